@@ -19,21 +19,19 @@ export const migrationTokenBytes = 16;
 type Take = (channel?: Channel, home?: LinkOwner) => void;
 
 /** Migrates a link that this node opened to another connection. Where that fails, the link stays. */
-export function migrateLink(
+export async function migrateLink(
   link: MigratableLink,
   connection: Connection,
   home: LinkOwner,
   { signal, random, log }: { signal: AbortSignal; random: Random; log: Logger },
-): void {
-  if (link.direction === "inbound") return;
-  connection.open(migrationProtocol, { signal }).then(
-    (channel) => link.migrateTo(channel, random.bytes(migrationTokenBytes), home),
-    (error) =>
-      log.debug("a link could not migrate: it stays on its connection", {
-        peer: connection.peer,
-        error,
-      }),
-  );
+): Promise<void> {
+  try {
+    const channel = await connection.open(migrationProtocol, { signal });
+    link.migrateTo(channel, random.bytes(migrationTokenBytes), home);
+  } catch (error) {
+    const { peer } = connection;
+    log.debug("a link could not migrate: it stays on its connection for now", { peer, error });
+  }
 }
 
 /** The inbound migrations: matches links with their new channels, whichever comes first. */

@@ -18,6 +18,8 @@ class Pair {
   readonly seen: string[] = [];
   readonly reasons: CloseReason[] = [];
   isRelayed = true;
+  /** The number of channels for migrations that cannot be opened. */
+  failingMigrations = 0;
 
   constructor(seed = 1) {
     this.world = new World({ seed });
@@ -76,7 +78,13 @@ class Pair {
 
   #marked(connection: Connection): Connection {
     const mark = { address: "/memory/relay/p2p-circuit", upgradable: true };
-    return this.isRelayed ? Object.assign(connection, mark) : connection;
+    if (this.isRelayed) return Object.assign(connection, mark);
+    const open = connection.open.bind(connection);
+    connection.open = (protocol, options) =>
+      protocol === migrationProtocol && this.failingMigrations-- > 0
+        ? Promise.reject(new Error("no channel"))
+        : open(protocol, options);
+    return connection;
   }
 }
 
@@ -113,6 +121,19 @@ describe("a link through a relay", () => {
       expect(ada.connections.value.size).toBe(1);
     },
   );
+
+  it("leaves the relay although its first attempts fail", async () => {
+    const pair = new Pair();
+    const { link } = await pair.start();
+    pair.failingMigrations = 2;
+    pair.isRelayed = false;
+    await pair.world.runUntil(() => pair.dialled.length === 2);
+    await pair.world.run(10_000);
+    pair.dialled[0]?.abort();
+    link.send("without the relay");
+    await pair.world.run(1_000);
+    expect([pair.seen, pair.reasons]).toEqual([["without the relay"], []]);
+  });
 
   it("is closed in order whenever the move is under way: what was said before is heard, and why", async () => {
     for (let seed = 1; seed <= 60; seed++) {

@@ -85,6 +85,7 @@ export class ConnectionManager {
       | "revoked"
       | "makeRoom"
       | "admitted"
+      | "direct"
       | "serve"
       | "awaitMigration"
       | "measured"
@@ -111,6 +112,7 @@ export class ConnectionManager {
       revoked: (managed, revocations) => this.#revoke(revocations, managed).length,
       makeRoom: () => this.#makeRoom(),
       admitted: (managed) => this.#addAdmitted(managed),
+      direct: (peer) => this.#direct(peer),
       serve: (managed, channel) => this.#serve(managed, channel),
       awaitMigration: (peer, token, take) => this.#migrations.linkArrived(peer, token, take),
       measured: (managed, ms) => this.#history.measured(managed, ms),
@@ -403,8 +405,8 @@ export class ConnectionManager {
     }
   }
 
-  #hasDirect(peer: PeerId): boolean {
-    return this.#admitted.get(peer)?.[0]?.isRelayed === false;
+  #direct(peer: PeerId): ManagedConnection | undefined {
+    return this.#admitted.get(peer)?.find(({ isRelayed }) => !isRelayed);
   }
 
   /**
@@ -413,13 +415,13 @@ export class ConnectionManager {
    */
   async #upgradeConnection(peer: PeerId): Promise<boolean> {
     const addresses = this.#addresses.get(peer);
-    const isStraight = this.#hasDirect(peer);
-    if (isStraight || addresses === undefined || this.#closing) return isStraight;
+    const isDirect = this.#direct(peer) !== undefined;
+    if (isDirect || addresses === undefined || this.#closing) return isDirect;
     const target = { peer, addresses, isUpgrade: true };
     try {
       const connection = await dialWithTimeout(this.#transport, target, this.#environment).catch(
         async (error) => {
-          const punched = this.#hasDirect(peer) ? undefined : await this.punch(peer);
+          const punched = this.#direct(peer) ? undefined : await this.punch(peer);
           if (punched === undefined) throw error;
           return punched;
         },
@@ -431,7 +433,7 @@ export class ConnectionManager {
       await this.#manage(connection).admitted;
       return true;
     } catch (error) {
-      if (this.#hasDirect(peer)) return true; // the other end has connected meanwhile
+      if (this.#direct(peer)) return true; // the other end has connected meanwhile
       this.#environment.log.debug("no direct connection yet: the peer is reached through a relay", {
         peer,
         error,
@@ -488,7 +490,7 @@ export class ConnectionManager {
     const relayed = managed.isRelayed ? [] : known.filter(({ isRelayed }) => isRelayed);
     const others = known.filter((other) => !relayed.includes(other));
     this.#admitted.set(peer, [...others, managed, ...relayed]);
-    for (const other of relayed) other.migrateLinksTo(managed);
+    for (const other of relayed) other.migrateLinks();
     if (managed.connection.upgradable) {
       scheduleUpgrades(managed, this.#environment, () => this.#upgradeConnection(peer));
     }

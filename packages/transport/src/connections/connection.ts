@@ -69,7 +69,8 @@ export class ManagedConnection implements LinkOwner {
   #bytesReceived = 0;
   #timer: Timer | undefined;
   #lingering: Timer | undefined;
-  #successor: ManagedConnection | undefined;
+  /** Links for which a channel of a direct connection is being opened. */
+  readonly #migrating = new Set<MigratableLink>();
   #emptySince: number;
   #state: "handshaking" | "admitted" | "over" = "handshaking";
   #waiting: Channel[] = [];
@@ -196,7 +197,7 @@ export class ManagedConnection implements LinkOwner {
   ): Link<Value, Reasons> {
     const link = this.#link(protocol, channel, direction);
     this.#links.add(link);
-    this.#migrate(link);
+    this.migrateLinks();
     return link;
   }
 
@@ -216,10 +217,19 @@ export class ManagedConnection implements LinkOwner {
     this.#environment.awaitMigration(this.connection.peer, token, take);
   }
 
-  /** Migrates the links that this node opened, now and later, to a direct connection to the same peer. */
-  migrateLinksTo(successor: ManagedConnection): void {
-    this.#successor = successor;
-    for (const link of this.#links) this.#migrate(link);
+  /**
+   * Migrates the links that this node opened through a relay to a direct connection to the same peer, if there is one.
+   * Those that could not are tried again with the next ping.
+   */
+  migrateLinks(): void {
+    const direct = this.isRelayed ? this.#environment.direct(this.connection.peer) : undefined;
+    if (direct === undefined) return;
+    for (const link of this.#links) {
+      if (link.direction === "inbound" || this.#migrating.has(link)) continue;
+      this.#migrating.add(link);
+      const migration = migrateLink(link, direct.connection, direct, this.#environment);
+      void migration.finally(() => this.#migrating.delete(link));
+    }
   }
 
   /** Sends everything that waits and the reason, then closes the connection. */
@@ -270,13 +280,6 @@ export class ManagedConnection implements LinkOwner {
     const link = new FramedLink(init);
     this.#traffic.opened(link);
     return link;
-  }
-
-  /** Migrates a link to the direct connection, if there is one. */
-  #migrate(link: MigratableLink): void {
-    const successor = this.#successor;
-    if (successor?.isAdmitted === true)
-      migrateLink(link, successor.connection, successor, this.#environment);
   }
 
   #openControl(): void {
@@ -411,6 +414,7 @@ export class ManagedConnection implements LinkOwner {
     if (dead) return this.#end("timeout", "the peer did not answer pings");
     this.#setResponsive(this.#liveness?.isSilent(now, this.#roundTrip.longestMs) !== true);
     if (ping !== undefined) this.#control?.send({ kind: "ping", id: ping });
+    this.migrateLinks();
     if (this.connection.inUse) this.#emptySince = now;
     const isIdle = this.unusedMs >= options.idleMs;
     if (isIdle && this.connection.direction === "outbound") return void this.close("idle");
@@ -512,6 +516,8 @@ export interface ConnectionEnvironment {
   makeRoom(): boolean;
   /** The peer was admitted. */
   admitted(session: ManagedConnection): void;
+  /** The admitted connection to a peer that needs no relay, if any. */
+  direct(peer: PeerId): ManagedConnection | undefined;
   /** The other end of an admitted connection has opened a channel. */
   serve(session: ManagedConnection, channel: Channel): void;
   /** See {@link LinkOwner.awaitMigration}. */
