@@ -138,6 +138,11 @@ export interface Discovery extends Service {
   /** The entry and measurements of a peer; `undefined` where it is not in the catalog. */
   info(peer: PeerId): PeerInfo | undefined;
   /**
+   * True while `offering(kind, id)` of the catalog may lack peers, as a question about the id has no answer yet. The
+   * catalog changes when it has. Check it before concluding that no peer offers the id.
+   */
+  isAsking(kind: string, id: Digest): boolean;
+  /**
    * Follows the events from now on. A slow reader gets a `lagged` event with the number of events it
    * missed. Ends when `signal` aborts or the service closes.
    */

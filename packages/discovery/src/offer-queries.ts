@@ -62,6 +62,8 @@ interface LargePeer {
   readonly wanted: Map<string, Set<Digest>>;
   /** Those that the peer has to be asked about. */
   readonly due: Map<string, Set<Digest>>;
+  /** Those about which it has never answered. */
+  readonly unanswered: Map<string, Set<Digest>>;
   isAsking: boolean;
 }
 
@@ -106,34 +108,31 @@ export class OfferQueries {
       if ((known.wanted.get(kind)?.size ?? 0) >= offerQueryLimits.wantedMax) continue;
       add(known.wanted, kind, id);
       add(known.due, kind, id);
+      add(known.unanswered, kind, id);
       this.#askSoon(peer, known);
     }
+  }
+
+  /** True while a peer that may have an id has not answered the first question about it. */
+  isAsking(kind: string, id: Digest): boolean {
+    return [...this.#peers.values()].some(({ unanswered }) => unanswered.get(kind)?.has(id));
   }
 
   /** Handles an event of the catalog. */
   apply(event: Exclude<DiscoveryEvent, { kind: "lagged" }>): void {
     const { entry } = event;
+    const more = event.kind === "departed" ? undefined : entry.more;
     const known = this.#peers.get(entry.peer);
-    const isLarge = event.kind !== "departed" && (entry.more?.size ?? 0) > 0;
-    if (known === undefined) {
-      if (!isLarge) return;
-      const fresh = { entry, wanted: new Map(), due: new Map(), isAsking: false };
-      return void this.#peers.set(entry.peer, fresh);
+    const before = known?.entry.more;
+    if (known !== undefined) this.#update(known, entry, more);
+    else if (more !== undefined) {
+      const ids = { wanted: new Map(), due: new Map(), unanswered: new Map() };
+      this.#peers.set(entry.peer, { entry, ...ids, isAsking: false });
     }
-    for (const [kind, ids] of known.wanted) {
-      const [before, now] = [known.entry.more?.get(kind), entry.more?.get(kind)];
-      const isSameRun = known.entry.version.epoch === entry.version.epoch;
-      if (isLarge && isSameRun && before?.revision === now?.revision) continue;
-      if (isLarge && now !== undefined) known.due.set(kind, new Set(ids));
-      else {
-        known.wanted.delete(kind);
-        known.due.delete(kind);
-        this.#answered(entry.peer, { kind, asked: [...ids], offered: new Set() });
-      }
+    // Those who looked when the catalog changed came before this event: another change lets them look again.
+    for (const kind of more?.keys() ?? []) {
+      if (!before?.has(kind)) this.#answered(entry.peer, { kind, asked: [], offered: new Set() });
     }
-    known.entry = entry;
-    if (!isLarge) this.#peers.delete(entry.peer);
-    else this.#askSoon(entry.peer, known);
   }
 
   /** Ends all questions. */
@@ -142,6 +141,24 @@ export class OfferQueries {
     this.#served[Symbol.dispose]();
     for (const timer of this.#timers) timer.cancel();
     this.#peers.clear();
+  }
+
+  /** Asks a peer again about kinds of offers that changed, and forgets those that its entry now has in full. */
+  #update(known: LargePeer, entry: PeerEntry, more: PeerEntry["more"]): void {
+    const before = known.entry;
+    const isSameRun = before.version.epoch === entry.version.epoch;
+    known.entry = entry;
+    if (more === undefined) this.#peers.delete(entry.peer);
+    for (const [kind, ids] of known.wanted) {
+      const now = more?.get(kind);
+      if (now === undefined) {
+        for (const sets of [known.wanted, known.due, known.unanswered]) sets.delete(kind);
+        this.#answered(entry.peer, { kind, asked: [...ids], offered: new Set() });
+      } else if (!isSameRun || before.more?.get(kind)?.revision !== now.revision) {
+        known.due.set(kind, new Set(ids));
+      }
+    }
+    this.#askSoon(entry.peer, known);
   }
 
   /** Asks at the end of this turn, so that many ids need one question. */
@@ -161,6 +178,7 @@ export class OfferQueries {
       if (due.size === 0) known.due.delete(kind);
       try {
         const offered = await this.#ask(peer, kind, asked);
+        for (const id of asked) known.unanswered.get(kind)?.delete(id);
         if (this.#peers.get(peer) === known) this.#answered(peer, { kind, asked, offered });
       } catch (error) {
         this.#context.log.debug("a peer did not say what it offers", { peer, kind, error });

@@ -2,6 +2,7 @@ import {
   Cleanup,
   type Condition,
   condition,
+  type Digest,
   type Ed25519,
   EventStream,
   every,
@@ -172,6 +173,11 @@ class RunningDiscovery implements Discovery {
       rttMs: this.#context.connections.value.get(peer)?.rttMs,
       estimatedRttMs: this.#store.estimatedRttMs(peer),
     };
+  }
+
+  isAsking(kind: string, id: Digest): boolean {
+    this.#offers.look(kind, id);
+    return this.#offers.isAsking(kind, id);
   }
 
   events(options: { readonly signal?: AbortSignal } = {}): AsyncIterable<DiscoveryEvent> {

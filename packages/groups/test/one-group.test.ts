@@ -1,3 +1,4 @@
+import { digest } from "@mosaik/primitives";
 import { describe, expect, inject, it } from "vitest";
 import { groupTimings, type Preference } from "../src/index.ts";
 import { MemoryDisk, memoryStorage } from "../src/storage/memory/index.ts";
@@ -53,6 +54,27 @@ describe("a group is bootstrapped once", () => {
         { seed, latencyMs: [1, 400] },
       ),
   );
+
+  it("only after a node with more groups than its entry holds has said whether it is a member", () =>
+    inCluster(async (cluster) => {
+      const [, large, newcomer] = (await cluster.nodes(3)) as [Node, Node, Node];
+      for (let at = 0; at < 64; at++)
+        large.discovery.offer("group.member", digest("other", `${at}`));
+      const first = await cluster.join(large, { storage: durable() });
+      await cluster.within(5_000, first.execute({ add: 1 }));
+      await cluster.until(() => newcomer.discovery.info(large.peer)?.more !== undefined);
+
+      const cut = cluster.memory.partition([large.peer], [newcomer.peer]);
+      const second = await cluster.join(newcomer, { storage: durable() });
+      await cluster.sleep(1_500);
+      expect(second.status.value).toMatchObject({
+        online: false,
+        reason: "peers were asked for members of the group, and have not answered yet",
+      });
+      cut[Symbol.dispose]();
+      expect(await cluster.within(20_000, second.execute({ add: 10 }))).toBe(11);
+      expect(instancesOf([first, second])).toHaveLength(1);
+    }));
 
   it("only after a seed was reached, and the status shows that it waits", () =>
     inCluster(async (cluster) => {

@@ -44,7 +44,7 @@ export class CatalogSnapshot implements Catalog {
     return peers.flatMap((peer) => this.peers.get(peer) ?? []);
   }
 
-  /** This catalog after a peer has told which of some ids of a kind it offers. */
+  /** This catalog after a peer has told which of some ids of a kind it offers; a new one also if it has none. */
   answered(
     peer: PeerId,
     kind: string,
@@ -59,7 +59,6 @@ export class CatalogSnapshot implements Catalog {
       if (offered.has(id)) answers = answers.with(key, inserted(known, peer));
       else answers = withdrawn(answers, key, peer);
     }
-    if (answers === this.#answers) return this;
     return new CatalogSnapshot(this.me, this.peers, this.#offers, answers, this.#looked);
   }
 

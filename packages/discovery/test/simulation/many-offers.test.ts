@@ -44,6 +44,28 @@ test("a node can offer 10,000 ids, and others find each until it is withdrawn", 
   await cluster.close();
 });
 
+test("a listener that looks only when the catalog changes finds the 65th offer of a new peer", async () => {
+  const cluster = new Cluster({ seed: 72 });
+  const a = await cluster.start("a");
+  let found: unknown[] = [];
+  a.discovery.catalog.subscribe(() => {
+    found = offerers(a, stream(64));
+  });
+  const b = await cluster.start("b");
+  await cluster.converge({ withinMs: 2_000 });
+  for (let at = 0; at <= 64; at++) b.discovery.offer(kind, stream(at));
+  await cluster.world.run(1_000);
+  expect(found).toEqual([b.peer]);
+  expect(a.discovery.isAsking(kind, stream(64))).toBe(false);
+
+  // The answer that a peer does not have an id is a change too.
+  expect(a.discovery.isAsking(kind, stream(65))).toBe(true);
+  const before = a.discovery.catalog.value;
+  await cluster.world.runUntil(() => !a.discovery.isAsking(kind, stream(65)), { withinMs: 1_000 });
+  expect(a.discovery.catalog.value).not.toBe(before);
+  await cluster.close();
+});
+
 test("what was announced before the 65th offer of a kind still stands in the entry", async () => {
   const cluster = new Cluster({ seed: 71 });
   const [a, b] = (await cluster.startAll(["a", "b"])) as [ClusterNode, ClusterNode];

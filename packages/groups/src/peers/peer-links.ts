@@ -165,10 +165,14 @@ export class PeerLinks {
    * it: a node that has not joined its network, or knows of members that have not answered, waits.
    */
   get obstacle(): string | undefined {
-    const { clock, joined } = this.#init.discovery;
+    const { discovery, identity } = this.#init;
+    const { clock, joined } = discovery;
     if (!joined.value) return "no seed has been reached yet";
     if (clock.differing.size * 2 > clock.compared) {
       return "the clock of this node differs from those of its peers, so members may be hidden";
+    }
+    if (announcedIds(identity).some((id) => discovery.isAsking("group.member", id))) {
+      return "peers were asked for members of the group, and have not answered yet";
     }
     const silent = this.#offering.filter((peer) => !this.#peers.includes(peer));
     const [first] = silent;

@@ -203,6 +203,11 @@ export class View {
     return entry && { ...entry, rttMs: undefined };
   }
 
+  /** Entries have all offers here. */
+  isAsking(): boolean {
+    return false;
+  }
+
   events({ signal }: { readonly signal?: AbortSignal } = {}): AsyncIterable<DiscoveryEvent> {
     const events = new EventStream<DiscoveryEvent>({
       backlogMax: 1_000,
