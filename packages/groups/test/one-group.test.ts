@@ -202,6 +202,36 @@ describe("a group is bootstrapped once", () => {
     }));
 });
 
+it("a newcomer that joins one of two instances names the other, of which it only reaches a follower", () =>
+  inCluster(async (cluster) => {
+    const nodes = await cluster.nodes(4);
+    const [alone, leader, follower, newcomer] = nodes as [Node, Node, Node, Node];
+    const cut = (one: Node, ...others: Node[]): Disposable[] => {
+      const [from, to] = [[one.peer], others.map(({ peer }) => peer)];
+      return [cluster.memory.partitionOneWay(from, to), cluster.memory.partitionOneWay(to, from)];
+    };
+    const apart = cut(alone, leader, follower, newcomer);
+    await cluster.sleep(30_000);
+    const join = async (node: Node): Promise<CounterGroup> => {
+      const member = await cluster.join(node, { storage: durable() });
+      await cluster.within(20_000, member.when.online());
+      return member;
+    };
+    const [first, second] = [await join(alone), await join(leader)];
+    await join(follower);
+    cut(leader, newcomer);
+    const late = await cluster.join(newcomer, { storage: durable() });
+    await cluster.until(() => late.status.value.bonds.includes(follower.peer));
+    cut(alone, leader, follower);
+    for (const half of apart) half[Symbol.dispose]();
+    await cluster.within(30_000, late.when.online());
+    await cluster.sleep(30_000); // a conflict that is not confirmed is forgotten
+    expect(late.status.value).toMatchObject({
+      instance: first.status.value.instance,
+      conflicts: [second.status.value.instance],
+    });
+  }));
+
 describe("voters", () => {
   it("members without a disk never vote in a group with disks, and nothing is lost when they leave", () =>
     inCluster(async (cluster) => {

@@ -112,6 +112,17 @@ export class GroupBootstrap {
     this.#proceed(core);
   }
 
+  /**
+   * Ends the bootstrap, as this node belongs to a group now. It tells the nodes that may be in another instance, or may
+   * join one: they only know it without a group, and would not notice that there are two (R8).
+   */
+  finish(core: Core): void {
+    for (const [to, kind] of core.bonds) {
+      const isSameInstance = this.#sightings.get(to)?.hello.instance === core.instance;
+      if (kind !== "observer" && !isSameInstance && !core.membership.find(to)) introduce(core, to);
+    }
+  }
+
   /** Answers a proposal, or adopts the chosen record. */
   requested(core: Core, from: MemberId, request: BootstrapRequest): void {
     const { step, ballot, genesis } = request;

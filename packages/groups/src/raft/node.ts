@@ -78,7 +78,9 @@ export class RaftNode {
     if (nowMs > core.now) core.now = nowMs;
     if (core.role.state === "leader") checkQuorum(core, core.role);
     this.#handle(input);
-    if (core.bootstrap && core.isFounded) core.bootstrap = undefined;
+    if (core.bootstrap === undefined || !core.isFounded) return;
+    core.bootstrap.finish(core);
+    core.bootstrap = undefined;
   }
 
   /** The effects to perform now. @throws InvariantError */

@@ -25,12 +25,12 @@ const run = promisify(execFile);
 const program = fileURLToPath(new URL("main.ts", import.meta.url));
 
 /** Searches for the bug that is planted in this process. */
-export async function search({ swarm }: Mutant, seedsMax: number): Promise<Catch> {
-  for (let seed = 1; seed <= seedsMax; seed++) {
+export async function search({ swarm }: Mutant, seedsMax: number, from = 1): Promise<Catch> {
+  for (let seed = from; seed < from + seedsMax; seed++) {
     const { violation } = await new Simulation({ seed, ...(swarm && { swarm }) }).run();
     if (violation !== undefined) return { seed, violation };
   }
-  return { seed: seedsMax, violation: undefined };
+  return { seed: from + seedsMax - 1, violation: undefined };
 }
 
 /**

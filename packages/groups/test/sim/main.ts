@@ -111,7 +111,10 @@ async function runMany(from: number, seeds: number): Promise<boolean> {
 async function main(): Promise<boolean> {
   if (values.plan !== undefined) return replay(JSON.parse(values.plan));
   if (values.seed !== undefined) return replay({ seed: Number(values.seed) });
-  if (planted) return say(JSON.stringify(await search(planted, Number(values.seeds ?? 200))));
+  if (planted) {
+    const found = await search(planted, Number(values.seeds ?? 200), Number(values.from));
+    return say(JSON.stringify(found));
+  }
   if (values.mutants) return huntAll(Number(values.seeds ?? 200));
   return runMany(Number(values.from), Number(values.seeds ?? 200));
 }

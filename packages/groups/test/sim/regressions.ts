@@ -47,4 +47,6 @@ export const regressions: readonly SimPlan[] = [
   { seed: 430_003_840 },
   // A restored member did not know a voter that had joined later, and helped to elect a leader without its entries.
   { seed: 440_008_171 },
+  // A node joined one instance after it had greeted members of another, and did not notice that there were two.
+  { seed: 32_014_478 },
 ];
