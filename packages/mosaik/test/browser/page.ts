@@ -1,3 +1,4 @@
+import { ConnectionsSection } from "@mosaik/transport/diagnostics";
 import { webrtc } from "@mosaik/transport/webrtc";
 import { createNode, type Node } from "mosaik";
 import { Blocks } from "./definitions.ts";
@@ -5,6 +6,7 @@ import { Blocks } from "./definitions.ts";
 export { hinderWebRtc } from "./hinder.ts";
 
 let node: Node | undefined;
+let sentBlocks = 0;
 
 /** A page of the network, in whatever tab this runs: who it is. */
 export async function join(init: { invite: string; straight: boolean }): Promise<string> {
@@ -28,15 +30,25 @@ export async function produce(count: number): Promise<void> {
 /** Sends blocks, ten at a time, until this page leaves. */
 export function produceOn(): void {
   const blocks = node?.streams.produce(Blocks);
-  let n = 0;
+  sentBlocks = 0;
   const go = async (): Promise<void> => {
     for (let left = 10; left > 0; left--) {
-      await blocks?.send(new Uint8Array(blockBytes).fill(n));
-      n += 1;
+      await blocks?.send(new Uint8Array(blockBytes).fill(sentBlocks));
+      sentBlocks += 1;
     }
     setTimeout(() => void go().catch(() => {}), 0);
   };
   void blocks?.when.subscribed().then(go);
+}
+
+/** The number of blocks that `produceOn` has sent. */
+export const sent = (): number => sentBlocks;
+
+/** True if the link of a stream to a peer is on a connection by WebRTC. */
+export async function sendsByWebRtc(peer: string): Promise<boolean> {
+  await using own = await node?.diagnostics.inspect(node.peer);
+  const { path, protocols = {} } = (await own?.read(ConnectionsSection))?.[peer] ?? {};
+  return path === "webrtc" && Object.keys(protocols).some((id) => id.includes("/streams/"));
 }
 
 /** Bytes of a block. */

@@ -51,6 +51,11 @@ async function pathTo(peer: string): Promise<string | undefined> {
   return (await inspection.read(ConnectionsSection))[peer]?.path;
 }
 
+/** True once the other page sends its stream to this one by WebRTC. */
+async function carriesStream(other: string): Promise<boolean> {
+  return (await pathTo(other)) === "webrtc" && (await call("sendsByWebRtc", page.peer)) === true;
+}
+
 /** Reads what the other page sends: all of it, in its order. */
 async function readAll(): Promise<void> {
   await using blocks = page.streams.consume(Blocks);
@@ -95,7 +100,9 @@ describe("two pages", () => {
     await read(100);
     expect(await pathTo(other)).toBe("relay");
     await hinder(false);
-    while ((await pathTo(other)) !== "webrtc") await read(20);
+    // The stream moves some round trips after the connection is there, and its last items may still be at the relay.
+    while (!(await carriesStream(other))) await read(20);
+    await read(Number(await call("sent")) - next);
     const before = await relayed();
     await read(count);
     expect((await relayed()) - before).toBeLessThan(40_000);
