@@ -14,7 +14,7 @@ import type { InspectFlags } from "../config/options.ts";
 import { readSecret } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
-import { inspectablePeers, inspectNodes, readKeyOf, readReport } from "../network/inspect.ts";
+import { inspectablePeers, inspectNodes, readFullReport, readKeyOf } from "../network/inspect.ts";
 import { withNode } from "../network/join.ts";
 import { formatBytes, Printer } from "../output/printer.ts";
 import { redacted } from "../terminal/stderr-log.ts";
@@ -82,7 +82,7 @@ export async function bundle(environment: Environment, options: BundleOptions): 
 }
 
 async function readAll(inspection: DiagnosticsClient, signal: AbortSignal) {
-  const report = await readReport(inspection, signal);
+  const report = await readFullReport(inspection, signal);
   const options = { signal };
   return {
     ...report,

@@ -127,7 +127,25 @@ export type NodeReport = PeerReport & {
   readonly relay?: Infer<typeof RelaySection.value>;
 };
 
-/** Reads the report of a node. Sections that it does not have are left out. */
+/** Reads the report of a node with all peers of its catalog, page by page. */
+export async function readFullReport(
+  inspection: DiagnosticsClient,
+  signal: AbortSignal,
+  clock: Clock = systemClock,
+): Promise<NodeReport> {
+  const report = await readReport(inspection, signal, clock);
+  if (report.catalog === undefined) return report;
+  const { next, ...catalog } = report.catalog;
+  const peers = { ...catalog.peers };
+  for (let from = next; from !== undefined; ) {
+    const page = await inspection.read(CatalogSection, { query: { from, limit: 512 }, signal });
+    Object.assign(peers, page.peers);
+    from = page.next;
+  }
+  return { ...report, catalog: { ...catalog, peers } };
+}
+
+/** Reads the report of a node, with only the first peer of its catalog. Sections that it does not have are left out. */
 export async function readReport(
   inspection: DiagnosticsClient,
   signal: AbortSignal,
@@ -150,7 +168,9 @@ export async function readReport(
     part("dials", DialsSection, () => inspection.read(DialsSection, options)),
     part("refusals", RefusalsSection, () => inspection.read(RefusalsSection, options)),
     part("reachability", ReachabilitySection, () => inspection.read(ReachabilitySection, options)),
-    part("catalog", CatalogSection, () => inspection.read(CatalogSection, options)),
+    part("catalog", CatalogSection, () =>
+      inspection.read(CatalogSection, { query: { from: "", limit: 1 }, signal }),
+    ),
     part("disappeared", DisappearedSection, () => inspection.read(DisappearedSection, options)),
     part("streams", StreamsSection, () => inspection.read(StreamsSection, options)),
     part("groups", GroupsSection, () => inspection.read(GroupsSection, options)),

@@ -7,8 +7,8 @@ import {
   inspectNodes,
   inspectToRead,
   type NodeReport,
+  readFullReport,
   readKeyOf,
-  readReport,
 } from "../network/inspect.ts";
 import { withNode } from "../network/join.ts";
 import { findPeer } from "../network/names.ts";
@@ -80,7 +80,7 @@ export async function why(
     const peers = [await find(one), await find(other)] as const;
     const init = { key: await readKeyOf(environment, options), signal: deadline };
     const results = await inspectNodes(node, peers, init, (inspection) =>
-      readReport(inspection, deadline),
+      readFullReport(inspection, deadline),
     );
     const reportOf = (peer: PeerId): NodeReport => {
       const result = results.get(peer);
