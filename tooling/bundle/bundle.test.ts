@@ -15,7 +15,7 @@ describe("bundled for browsers", () => {
     ["@mosaik/transport/webrtc", 66],
     ["@mosaik/transport/browser", 4],
     ["@mosaik/transport/memory", 6],
-    ["@mosaik/discovery", 42],
+    ["@mosaik/discovery", 45],
     ["@mosaik/streams", 58],
     ["@mosaik/functions", 33],
     ["@mosaik/zones", 25],
@@ -27,20 +27,20 @@ describe("bundled for browsers", () => {
     ["@mosaik/storage/memory", 4],
     ["@mosaik/store", 60],
     ["@mosaik/store/browser", 7],
-    ["mosaik", 384],
+    ["mosaik", 389],
   ])("%s asks for nothing of Node, and is below %i kB compressed", async (entry, kilobytes) => {
     const { ofNode, gzipped } = await bundle(entry);
     expect(ofNode).toEqual([]);
     expect(gzipped / 1_000).toBeLessThan(kilobytes);
   });
 
-  it("a page that reads a stream loads less than 221 kB compressed, ways through relays included", async () => {
+  it("a page that reads a stream loads less than 225 kB compressed, ways through relays included", async () => {
     const { ofNode, gzipped } = await bundle(join(import.meta.dirname, "src/streams-client.ts"));
     expect(ofNode).toEqual([]);
-    expect(gzipped).toBeLessThan(221_000);
+    expect(gzipped).toBeLessThan(225_000);
   });
 
-  it("a page that names its services loads less than 220 kB compressed before it is connected", async () => {
+  it("a page that names its services loads less than 224 kB compressed before it is connected", async () => {
     const config = configOf(join(import.meta.dirname, "src/chosen-services.ts"));
     const isLater = (module: string) => /\/(all-services|circuits)\.ts$/.test(module);
     const { gzipped, later } = await firstLoad(config, isLater);
@@ -48,10 +48,10 @@ describe("bundled for browsers", () => {
       "all-services.ts",
       "circuits.ts",
     ]);
-    expect(gzipped).toBeLessThan(220_000);
+    expect(gzipped).toBeLessThan(224_000);
   });
 
-  it("the inspector loads less than 275 kB compressed before it shows a network", async () => {
+  it("the inspector loads less than 279 kB compressed before it shows a network", async () => {
     const configFile = join(import.meta.dirname, "../../apps/inspector/vite.config.ts");
     const { gzipped, later } = await firstLoad({ configFile }, (module) =>
       module.includes("/screens/"),
@@ -62,7 +62,7 @@ describe("bundled for browsers", () => {
       "queue-jobs.tsx",
       "stream-detail.tsx",
     ]);
-    expect(gzipped).toBeLessThan(275_000);
+    expect(gzipped).toBeLessThan(279_000);
   });
 
   it("what is for Node is found out", async () => {

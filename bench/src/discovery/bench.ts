@@ -4,6 +4,7 @@ import { OwnEntry, openEntry, signEntry } from "../../../packages/discovery/src/
 import type { BenchOptions } from "../options.ts";
 import type { BenchCase, Figures, Seats } from "../run-cases.ts";
 import { fitLine, median } from "../statistics.ts";
+import { measurePartial } from "./partial.ts";
 import { measureProcesses } from "./processes.ts";
 import { Simulation } from "./simulation.ts";
 
@@ -24,6 +25,9 @@ export const benchCases: readonly BenchCase[] = [
   { name: "growth", run: growth },
   ...sizes.map((count) => ({ name: `start-${count}`, run: () => start(count) })),
   ...sizes.map((count) => ({ name: `partition-${count}`, run: () => partition(count) })),
+  ...sizes
+    .slice(1)
+    .map((count) => ({ name: `partial-${count}`, run: () => measurePartial(count) })),
   ...[20, 50, 100].map((count) => ({
     name: `processes-${count}`,
     run: (options: BenchOptions, seats: Seats) => measureProcesses(count, options, seats),

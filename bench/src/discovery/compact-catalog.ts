@@ -204,6 +204,14 @@ export class CompactCatalog implements ReplicatedCatalog {
     return this.#all.get(host, Math.abs(this.#held[host] ?? 0))?.id.version;
   }
 
+  fullPeers(): Iterable<PeerId> {
+    return this.#living();
+  }
+
+  isPartial(): boolean {
+    return false;
+  }
+
   unreachable(): PeerId[] {
     return [...this.#unreachable];
   }

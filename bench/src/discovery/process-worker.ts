@@ -9,12 +9,12 @@ import type { Calls } from "./process-calls.ts";
 
 const opened = Promise.withResolvers<Discovery>();
 
-function start(network: string, seeds: readonly string[]) {
+function start(network: string, seeds: readonly string[], catalog?: "full" | "partial") {
   return createNode({
     network,
     seeds,
     transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),
-    services: { discovery: discovery() },
+    services: { discovery: discovery({ catalog }) },
   });
 }
 
@@ -32,8 +32,9 @@ const answers: Answers<Calls> = {
     await Promise.all([first.close(), second.close()]);
     return process.pid;
   },
-  open: async (seeds) => {
-    const node = await start("bench", seeds);
+  open: async ({ seeds, catalog }) => {
+    const node = await start("bench", seeds, catalog);
+    node.discovery.when.discovered({ where: () => true }); // makes a partial catalog follow all
     opened.resolve(node.discovery);
     return node.addresses[0] ?? "";
   },

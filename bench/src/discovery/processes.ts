@@ -32,16 +32,19 @@ export interface Members {
   close(): Promise<void>;
 }
 
-/** So many real processes with a node each, and as many of `serf`. */
+/** So many real processes with a node each, with full catalogs and with partial ones, and as many of `serf`. */
 export async function measureProcesses(
   count: number,
   { quick, sides }: BenchOptions,
   seats: Seats,
 ): Promise<Figures> {
-  const wanted = selectSides(["ours", "serf"], sides);
+  const wanted = selectSides(["ours", "partial", "serf"], sides);
   const figures: Record<string, number> = {};
   for (const side of wanted) {
-    const members = side === "ours" ? new OurMembers(count, seats) : await serfMembers(count);
+    const members =
+      side === "serf"
+        ? await serfMembers(count)
+        : new OurMembers(count, seats, side === "ours" ? "full" : "partial");
     if (members === undefined) continue;
     try {
       await members.load();
@@ -77,9 +80,12 @@ class OurMembers implements Members {
   readonly processIds: number[] = [];
   readonly #count: number;
   readonly #seats: Seats;
+  /** The catalog of all but the first. A partial one asks for all peers here. */
+  readonly #catalog: "full" | "partial";
   readonly #all: Child<Calls>[] = [];
 
-  constructor(count: number, seats: Seats) {
+  constructor(count: number, seats: Seats, catalog: "full" | "partial") {
+    this.#catalog = catalog;
     this.#count = count;
     this.#seats = seats;
   }
@@ -98,9 +104,11 @@ class OurMembers implements Members {
 
   async start(): Promise<number> {
     const [first, ...others] = this.#all as [Child<Calls>, ...Child<Calls>[]]; // there are some
-    const address = await first.call("open", []);
+    const address = await first.call("open", { seeds: [], catalog: "full" });
     const startedUs = nowUs();
-    await Promise.all(others.map((child) => child.call("open", [address])));
+    await Promise.all(
+      others.map((child) => child.call("open", { seeds: [address], catalog: this.#catalog })),
+    );
     return since(startedUs, this.#all, (child) => child.call("knows", others.length));
   }
 

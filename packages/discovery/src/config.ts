@@ -220,6 +220,28 @@ export const syncLimits = {
   attemptsMax: 6,
 } as const;
 
+/** Partial catalogs: see `partial/catalog-watcher.ts`. */
+export const watchLimits = {
+  /** Nodes that one node with the full catalog is the source of. Each holds a connection. More are told of others. */
+  watchersMax: 256,
+  /** Nodes with the full catalog that a watcher keeps in mind. Too few: it needs its seeds when its source is lost. */
+  sparesMax: 4,
+  /** Selectors of a watcher. One that needs more selects all entries. */
+  selectorsMax: 16_384,
+  /** Selectors in one message, and characters of each: an id and a label. */
+  selectorsAtOnce: 128,
+  selectorLengthMax: 256,
+  /** Removed peers in one message. */
+  goneMax: 256,
+  /** Time for which a peer that was asked for by its id stays selected without a connection, ms. */
+  peerMs: 60_000,
+  /** Wait before a peer that failed as a source is asked again, ms, doubled each time up to the maximum. */
+  retryMs: 250,
+  retryMaxMs: 5_000,
+  /** Time without a source after which a node reports it, ms. Too short: it reports the restart of its only one. */
+  reportAfterMs: 10_000,
+} as const;
+
 /** Bootstrap: see `bootstrap.ts`. */
 export const bootstrapLimits = {
   /** Wait before a seed that did not answer is dialled again, doubled each time up to the maximum. */
@@ -319,6 +341,9 @@ export const duplicateForgottenMs = 60_000;
  * clock that was corrected since the last ping to its peer, which is up to 3.3 s old.
  */
 export const clockChecks = 5;
+
+/** Bytes of the signed entries on one page of the diagnostics. As text they have twice as many; an answer has 1 MiB. */
+export const catalogPageBytesMax = 256 * 1024;
 
 /** Interval at which expired entries and old departures are removed from the catalog. */
 export const sweepIntervalMs = 1_000;

@@ -42,7 +42,8 @@ export const CatalogEntrySection = defineSection({
 
 /**
  * The catalog of a node. Signatures were verified when the entries arrived. Without a query, it has all
- * peers, which do not fit into one answer above about a thousand; with one, a page of them by id.
+ * peers, which do not fit into one answer above about a thousand; with one, a page of them by id, which
+ * is shorter than `limit` where entries are large.
  */
 export const CatalogSection = defineSection({
   name: "catalog",
@@ -52,9 +53,11 @@ export const CatalogSection = defineSection({
     /** The other peers, and their number on all pages. */
     peers: v.record(text, entry),
     size: count,
+    /** True for a partial catalog, which lacks the peers that its node does not need. Absent for a full one. */
+    partial: v.optional(v.boolean()),
     /** The first id of the next page. */
     next: v.optional(text),
-    /** Its neighbours, with which it gossips. */
+    /** Its neighbours, with which it gossips; or the source of a partial catalog. */
     neighbours: v.array(text),
     /** The number of refused entries, by error code. */
     refused: v.record(text, count),

@@ -31,6 +31,8 @@ export interface PeerEntry {
   readonly more?: ReadonlyMap<string, MoreOffers>;
   /** Bearer tokens that prove permissions of the peer. Discovery does not read them. */
   readonly tickets: readonly string[];
+  /** True for a peer with a partial catalog; absent for others. */
+  readonly partial?: true;
 }
 
 /** The offers of one kind that do not all fit into an entry. */
@@ -64,13 +66,16 @@ export interface PeerInfo extends PeerEntry {
 
 /** An immutable snapshot of the peers of the network as this node knows them. */
 export interface Catalog {
-  /** The other peers, the local one not among them. In no particular order. */
+  /**
+   * The other peers, the local one not among them, in no particular order. A partial catalog has those that were asked
+   * for, those that are connected, and a few with the full one.
+   */
   readonly peers: ReadonlyMap<PeerId, PeerEntry>;
   /** The entry of the local peer. */
   readonly me: PeerEntry;
   /**
-   * The other peers that offer an id. Peers with more offers than fit into an entry are asked about it first:
-   * the catalog changes when they have answered.
+   * The other peers that offer an id. Peers with more offers than fit into an entry are asked about it first, and so
+   * is the source of a partial catalog: the catalog changes when they have answered.
    */
   offering(kind: string, id: Digest): readonly PeerEntry[];
 }
@@ -86,7 +91,7 @@ export type DiscoveryEvent =
 
 /**
  * The reason why a peer was removed from the catalog: it closed (`left`), it was silent for the purge
- * time, it could not be reached, or it was evicted from a full catalog.
+ * time, it could not be reached, or it was evicted: the catalog has no room, or is partial and no longer needs it.
  */
 export type DepartureReason = "left" | "expired" | "unreachable" | "evicted";
 
@@ -138,6 +143,13 @@ export interface Discovery extends Service {
   /** The entry and measurements of a peer; `undefined` where it is not in the catalog. */
   info(peer: PeerId): PeerInfo | undefined;
   /**
+   * As `info`, but a node with a partial catalog first asks for a peer that it lacks. It then follows the peer for a
+   * minute, and as long as the two are connected.
+   *
+   * @throws MosaikError with `CONDITION_CLOSED` when the service closes first; the reason of `signal` when it aborts.
+   */
+  find(peer: PeerId, options?: { readonly signal?: AbortSignal }): Promise<PeerInfo | undefined>;
+  /**
    * True while `offering(kind, id)` of the catalog may lack peers, as a question about the id has no answer yet. The
    * catalog changes when it has. Check it before concluding that no peer offers the id.
    */
@@ -147,7 +159,10 @@ export interface Discovery extends Service {
    * missed. Ends when `signal` aborts or the service closes.
    */
   events(options?: { readonly signal?: AbortSignal }): AsyncIterable<DiscoveryEvent>;
-  /** Conditions: `discovered` is true while at least `atLeast` (default: 1) matching peers are known. */
+  /**
+   * Conditions: `discovered` is true while at least `atLeast` (default: 1) matching peers are known. A partial catalog
+   * follows the peers with the first of `tags` from then on; without `tags`, `where` and `atLeast` make it follow all.
+   */
   readonly when: {
     discovered(options?: {
       readonly atLeast?: number;
@@ -184,7 +199,7 @@ export interface Discovery extends Service {
    */
   addEntry(signedEntry: Uint8Array): Result<PeerEntry, MosaikError<DiscoveryErrorCode>>;
   /**
-   * Synchronises the catalog with that of a peer now.
+   * Synchronises the catalog with that of a peer now. Where one of the two is partial, they only exchange their entries.
    *
    * @throws DiscoveryError with `DISCOVERY_SYNC_FAILED`; the reason of `signal` when it aborts.
    */

@@ -12,7 +12,7 @@ import {
 } from "./config.ts";
 import type { EntryVersion } from "./discovery.ts";
 import { type CheckReason, FailureDetector } from "./failure-detector.ts";
-import { type Announcer, Gossip } from "./gossip/gossip.ts";
+import { type Announcer, type Dissemination, Gossip } from "./gossip/gossip.ts";
 import { Suspicions } from "./suspicions.ts";
 
 /**
@@ -24,7 +24,7 @@ export class Replication {
   readonly announcer: Pick<Announcer, "changed" | "superseded">;
   readonly #context: ServiceContext;
   readonly #store: ReplicatedCatalog;
-  readonly #gossip: Gossip;
+  readonly #gossip: Dissemination;
   readonly #sync: CatalogSync;
   readonly #failureDetector: FailureDetector;
   readonly #suspicions: Suspicions;
@@ -40,6 +40,8 @@ export class Replication {
       /** The first or a later exchange of catalogs is complete. */
       synced(): void;
     },
+    /** The link to the source of a partial catalog, which takes the place of gossip. */
+    watcher?: Dissemination,
   ) {
     this.#context = context;
     this.#store = store;
@@ -57,10 +59,11 @@ export class Replication {
         this.#gossip.neighbours.fill();
       },
       failed: (peer) => this.#failureDetector.check(peer, "silent"),
-      refused: () => this.#gossip.neighbours.fill(),
+      referred: () => this.#gossip.neighbours.fill(),
+      hasNeighbours: () => this.neighbours.length > 0,
       isBanned: (peer) => this.#gossip.neighbours.isBanned(peer),
     });
-    this.#gossip = this.#createGossip();
+    this.#gossip = watcher ?? this.#createGossip();
     this.announcer = this.#gossip.announcer;
     this.#cleanup.add(() => this.#gossip.close());
     this.#cleanup.add(() => this.#sync.close());
@@ -103,6 +106,39 @@ export class Replication {
     else if (outcome === "disputed") this.#disputed(id, from);
   }
 
+  /** Handles the entry that a node with a partial catalog has announced to this one, its source. */
+  announced(entry: ReceivedEntry, from: PeerId): void {
+    if (entry.outcome === "new" && this.#gossip instanceof Gossip) this.#gossip.publish(entry);
+    else this.ingested(entry, from);
+  }
+
+  /** Handles that `by` could not reach some peers, as `from` says. */
+  suspected(ids: readonly EntryId[], by: PeerId, from: PeerId): void {
+    const { connections, peer: own } = this.#context;
+    const news = ids.filter((id) => {
+      const { peer, version } = id;
+      if (peer === own) this.#store.refute(version);
+      if (!this.#store.catalog.peers.has(peer)) return false;
+      // A node with a partial catalog has no neighbours who would confirm it: those of its source do.
+      const isConfirming = by === from && this.#store.isPartial(peer);
+      if (this.#isSmall || isConfirming || connections.value.has(peer)) {
+        this.#failureDetector.check(peer, "suspected");
+      }
+      const known = this.#store.versionOf(peer);
+      const isRefuted = known !== undefined && compareVersions(known, version) > 0;
+      return !this.#isSmall && !isRefuted && this.#suspicions.add(id, by);
+    });
+    this.#gossip.suspect(news, by, from);
+  }
+
+  /** Handles that the source of this partial catalog has removed a peer. A connection to it counts for more. */
+  removed({ peer, version }: EntryId): void {
+    const known = this.#store.versionOf(peer);
+    if (known === undefined || compareVersions(known, version) > 0) return;
+    if (this.#context.connections.value.has(peer)) this.#failureDetector.check(peer, "suspected");
+    else this.#store.lose(peer, known);
+  }
+
   /** Checks peers that have been silent for long; called every second. */
   sweep(): void {
     this.#gossip.announcer.adjust();
@@ -122,7 +158,7 @@ export class Replication {
   #createGossip(): Gossip {
     return new Gossip(this.#context, this.#store, {
       joined: (peer) => this.#sync.want(peer),
-      suspected: (ids, by, from) => this.#suspected(ids, by, from),
+      suspected: (ids, by, from) => this.suspected(ids, by, from),
       disputed: (id, from) => this.#disputed(id, from),
       isBack: () => this.#isBack(),
     });
@@ -200,23 +236,6 @@ export class Replication {
     if (isRemoved || cause === "disputed") {
       this.#gossip.suspect([{ peer, version }], this.#context.peer);
     }
-  }
-
-  /** Handles that `by` could not reach some peers. */
-  #suspected(ids: readonly EntryId[], by: PeerId, from: PeerId): void {
-    const { connections, peer: own } = this.#context;
-    const news = ids.filter((id) => {
-      const { peer, version } = id;
-      if (peer === own) this.#store.refute(version);
-      if (!this.#store.catalog.peers.has(peer)) return false;
-      if (this.#isSmall || connections.value.has(peer)) {
-        this.#failureDetector.check(peer, "suspected");
-      }
-      const known = this.#store.versionOf(peer);
-      const isRefuted = known !== undefined && compareVersions(known, version) > 0;
-      return !this.#isSmall && !isRefuted && this.#suspicions.add(id, by);
-    });
-    this.#gossip.suspect(news, by, from);
   }
 
   /** Handles that another node has an entry of a peer that this one removed as unreachable. */

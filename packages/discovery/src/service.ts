@@ -16,11 +16,16 @@ import {
 import type { ServiceContext, ServiceFactory } from "@mosaik/transport";
 import { type AddressBook, PeerMemory } from "./address-book.ts";
 import { Bootstrap } from "./bootstrap.ts";
-import { openEntry } from "./catalog/entry.ts";
+import { type EntryId, openEntry } from "./catalog/entry.ts";
 import { hasPeers } from "./catalog/snapshot.ts";
 import { CatalogStore } from "./catalog/store.ts";
 import { ClockWatch } from "./clock-watch.ts";
-import { type DiscoveryOptions, discoveryDefaults, sweepIntervalMs } from "./config.ts";
+import {
+  catalogPageBytesMax,
+  type DiscoveryOptions,
+  discoveryDefaults,
+  sweepIntervalMs,
+} from "./config.ts";
 import {
   type CatalogEntry,
   CatalogEntrySection,
@@ -30,16 +35,19 @@ import {
   discoveryMetrics,
 } from "./diagnostics.ts";
 import { DisappearedPeers } from "./disappeared.ts";
-import type { Discovery, DiscoveryEvent, PeerEntry, PeerInfo } from "./discovery.ts";
+import type { Catalog, Discovery, DiscoveryEvent, PeerEntry, PeerInfo } from "./discovery.ts";
 import { DiscoveryError, entryRefused } from "./errors.ts";
 import { OfferQueries } from "./offer-queries.ts";
+import { CatalogWatcher } from "./partial/catalog-watcher.ts";
+import { selectors } from "./partial/selectors.ts";
+import { WatchServer } from "./partial/watch-server.ts";
 import { Replication } from "./replication.ts";
 import { version } from "./version.ts";
 
 /**
  * The discovery service: finds the peers of the network and keeps a catalog of them.
  *
- * @throws `RangeError` where an option is not a number above 0.
+ * @throws `RangeError` where an option is not a number above 0, or `catalog` is unknown.
  * @example
  * ```ts
  * import { discovery } from "@mosaik/discovery";
@@ -58,8 +66,15 @@ import { version } from "./version.ts";
  */
 export function discovery({
   addressBook,
+  catalog = "full",
   ...options
 }: DiscoveryOptions & {
+  /**
+   * The entries that this node holds. `"partial"`, for most nodes of a large network: those that its streams, groups and
+   * functions need, which it gets from a node with the `"full"` catalog. The network needs some of these, one for every
+   * hundred nodes, such as its seeds. Default: `"full"`.
+   */
+  readonly catalog?: "full" | "partial" | undefined;
   /** The storage for addresses of peers, by which a restarted node finds them without its seeds. Default: none. */
   readonly addressBook?: AddressBook | undefined;
 } = {}): ServiceFactory<Discovery> {
@@ -69,11 +84,15 @@ export function discovery({
       throw new RangeError(`${name} must be a number above 0, got ${value}`);
     }
   }
+  if (catalog !== "full" && catalog !== "partial") {
+    throw new RangeError(`unknown catalog "${catalog}": expected "full" or "partial"`);
+  }
+  const isPartial = catalog === "partial";
   const origin = { name: "@mosaik/discovery", version };
   return {
     package: origin,
     dependencies: [],
-    create: (context) => new RunningDiscovery(context, complete, addressBook),
+    create: (context) => new RunningDiscovery(context, { ...complete, isPartial }, addressBook),
   };
 }
 
@@ -84,6 +103,9 @@ class RunningDiscovery implements Discovery {
   readonly #store: CatalogStore;
   readonly #replication: Replication;
   readonly #offers: OfferQueries;
+  /** A node has the one with a partial catalog, and the other with the full one. */
+  readonly #watcher: CatalogWatcher | undefined;
+  readonly #server: WatchServer | undefined;
   readonly #bootstrap: Bootstrap;
   readonly #clock: ClockWatch;
   readonly #streams = new Set<EventStream<DiscoveryEvent>>();
@@ -93,7 +115,7 @@ class RunningDiscovery implements Discovery {
 
   constructor(
     context: ServiceContext,
-    options: Required<DiscoveryOptions>,
+    options: Required<DiscoveryOptions> & { readonly isPartial: boolean },
     addressBook: AddressBook | undefined,
   ) {
     this.#context = context;
@@ -105,20 +127,32 @@ class RunningDiscovery implements Discovery {
       superseded: () => this.#replication.announcer.superseded(),
       event: (event) => this.#report(event),
       isClockWrong: () => this.#clock.isWrong,
-      looked: (kind, id) => this.#offers?.look(kind, id),
+      renewed: (peer) => this.#server?.changed(peer),
+      looked: (kind, id) => {
+        this.#watcher?.wantOffer(kind, id);
+        this.#offers?.look(kind, id);
+      },
     });
     this.#offers = new OfferQueries(context, {
       isOffered: (kind, id) => this.#store.catalog.me.offers.get(kind)?.has(id) === true,
       answered: (peer, answer) => this.#store.setAnswer(peer, answer),
     });
-    this.#replication = new Replication(context, options, this.#store, {
-      synced: () => this.#joined.set(true),
-    });
+    const joined = (): void => this.#joined.set(true);
+    this.#watcher = options.isPartial ? this.#createWatcher(joined) : undefined;
+    this.#replication = new Replication(
+      context,
+      options,
+      this.#store,
+      { synced: joined },
+      this.#watcher,
+    );
+    this.#server = options.isPartial ? undefined : this.#createServer();
     this.#bootstrap = new Bootstrap(context, {
       reached: (peer) => this.#replication.meet(peer),
-      isKnown: (peer) => this.#joined.value && this.#store.catalog.peers.has(peer),
-      areKnown: (addresses) => this.#store.areKnown(addresses),
-      alone: () => this.#joined.set(true),
+      isKnown: (peer) =>
+        this.#watcher?.hasSource ?? (this.#joined.value && this.#store.catalog.peers.has(peer)),
+      areKnown: (addresses) => this.#watcher?.hasSource === true || this.#store.areKnown(addresses),
+      alone: joined,
     });
     this.#follow();
     context.diagnostics.addSection(CatalogEntrySection, ({ peer }) =>
@@ -136,6 +170,7 @@ class RunningDiscovery implements Discovery {
       for (const stream of [...this.#streams]) stream.end();
     });
     this.#cleanup.add(() => this.#offers.close());
+    this.#cleanup.add(() => this.#server?.close()); // after the leave message
     this.#cleanup.add(() => this.#replication.close());
     this.#cleanup.add(() => this.#bootstrap.close());
     if (addressBook !== undefined) this.#rememberPeers(addressBook);
@@ -175,9 +210,19 @@ class RunningDiscovery implements Discovery {
     };
   }
 
+  async find(
+    peer: PeerId,
+    options: { readonly signal?: AbortSignal } = {},
+  ): Promise<PeerInfo | undefined> {
+    const isAnswered = ({ peers }: Catalog): boolean =>
+      this.#watcher?.wantPeer(peer) !== false || peers.has(peer);
+    await condition(this.catalog, isAnswered, options);
+    return this.info(peer);
+  }
+
   isAsking(kind: string, id: Digest): boolean {
     this.#offers.look(kind, id);
-    return this.#offers.isAsking(kind, id);
+    return this.#watcher?.wantOffer(kind, id) === false || this.#offers.isAsking(kind, id);
   }
 
   events(options: { readonly signal?: AbortSignal } = {}): AsyncIterable<DiscoveryEvent> {
@@ -215,7 +260,8 @@ class RunningDiscovery implements Discovery {
     const [ingested] = this.#store.ingest([signedEntry], source);
     invariant(ingested !== undefined, "an entry that is ingested has an outcome");
     this.#replication.ingested(ingested, source);
-    const { result } = ingested;
+    const { id, result } = ingested;
+    if (id !== undefined && id.peer !== source) this.#watcher?.wantPeer(id.peer);
     if (result.ok) return result;
     return fail(entryRefused(result.error));
   }
@@ -238,6 +284,19 @@ class RunningDiscovery implements Discovery {
 
   close(): Promise<void> {
     return this.#cleanup.close();
+  }
+
+  #createWatcher(answered: () => void): CatalogWatcher {
+    const removed = (id: EntryId): void => this.#replication.removed(id);
+    return new CatalogWatcher(this.#context, this.#store, { answered, removed });
+  }
+
+  #createServer(): WatchServer {
+    return new WatchServer(this.#context, this.#store, {
+      hasJoined: () => this.#joined.value,
+      announced: (entry, from) => this.#replication.announced(entry, from),
+      suspected: (ids, by) => this.#replication.suspected(ids, by, by),
+    });
   }
 
   #changeTickets(change: Parameters<CatalogStore["change"]>[0]): void {
@@ -308,6 +367,7 @@ class RunningDiscovery implements Discovery {
     this.#context.log.info("the clock of this machine was set", { byMs: stepMs });
     this.#store.restart();
     for (const peer of this.#context.connections.value.keys()) this.#replication.want(peer);
+    this.#watcher?.neighbours.renew();
     this.#bootstrap.hurry();
   }
 
@@ -320,6 +380,7 @@ class RunningDiscovery implements Discovery {
   #note(event: DiscoveryEvent): void {
     if (event.kind === "lagged") return;
     this.#offers.apply(event);
+    this.#server?.changed(event.entry.peer);
     if (event.kind !== "updated") this.#disappeared.apply(event, this.#context.clock.now());
     const facts = event.kind === "departed" ? { reason: event.reason } : {};
     const { meter } = this.#context;
@@ -329,7 +390,9 @@ class RunningDiscovery implements Discovery {
   }
 
   #whenDiscovered(wanted: Parameters<Discovery["when"]["discovered"]>[0] = {}): Condition {
-    const { signal } = wanted;
+    const { signal, tags: [tag] = [], atLeast = 1, where } = wanted;
+    if (tag !== undefined) this.#watcher?.want(selectors.tag(tag));
+    else if (atLeast > 1 || where !== undefined) this.#watcher?.want(selectors.all);
     return condition(this.catalog, (catalog) => hasPeers(catalog, wanted), { signal });
   }
 }
@@ -358,7 +421,8 @@ function describeCatalog(
   const ids = [...peers.keys()].sort();
   const duplicate = store.duplicate.value?.otherAddresses;
   const from = page === undefined ? 0 : ids.findIndex((id) => id >= page.from);
-  const shown = from < 0 ? [] : ids.slice(from, page === undefined ? undefined : from + page.limit);
+  const rest = from < 0 ? [] : ids.slice(from);
+  const shown = page === undefined ? rest : fittingPage(store, rest.slice(0, page.limit));
   const next = from < 0 ? undefined : ids[from + shown.length];
   const entries = shown.flatMap((id) => {
     const entry = peers.get(id);
@@ -371,11 +435,21 @@ function describeCatalog(
     me: entryValue(me, 0),
     peers: Object.fromEntries(entries),
     size: ids.length,
+    ...(me.partial && { partial: true }),
     neighbours: [...neighbours],
     refused: Object.fromEntries(store.refused),
     ...(duplicate && { duplicate: [...duplicate] }),
     ...(next === undefined ? {} : { next }),
   };
+}
+
+/** The first of some peers, as many as fit into an answer. */
+function fittingPage(store: CatalogStore, peers: readonly PeerId[]): readonly PeerId[] {
+  let bytes = 0;
+  return peers.filter((peer) => {
+    bytes += store.bytesOf(peer)?.byteLength ?? 0;
+    return bytes <= catalogPageBytesMax;
+  });
 }
 
 /** Creates the value of {@link CatalogEntrySection}. */

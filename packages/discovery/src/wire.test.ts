@@ -12,6 +12,8 @@ import {
   isTicket,
   type SyncMessage,
   SyncProtocol,
+  type WatchMessage,
+  WatchProtocol,
 } from "./wire.ts";
 
 const entry = new Uint8Array(200).fill(3);
@@ -35,11 +37,19 @@ const sync: SyncMessage[] = [
   { kind: "listing", ids, last: true },
   { kind: "entries", entries: [entry, entry], last: false },
 ];
+const watch: WatchMessage[] = [
+  { kind: "watch", selectors: ["all", "tag worker"] },
+  { kind: "unwatch", selectors: ["tag worker"] },
+  { kind: "entry", entry },
+  { kind: "suspect", ids },
+  { kind: "update", entries: [entry], gone: ids, answered: 1, repeatMs: 15_000 },
+];
 
 const protocols: [string, MessageDefinition<unknown>, readonly unknown[]][] = [
   // The arrays hold messages of just these protocols.
   ["gossip", GossipProtocol.message as MessageDefinition<unknown>, gossip],
   ["sync", SyncProtocol.message as MessageDefinition<unknown>, sync],
+  ["watch", WatchProtocol.message as MessageDefinition<unknown>, watch],
 ];
 
 test.each(protocols)("every %s message survives its way over the wire", (_name, message, all) => {

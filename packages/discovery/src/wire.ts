@@ -1,5 +1,5 @@
 import { compareBytes, defineMessage, encodeUtf8, type Infer } from "@mosaik/primitives";
-import { defineProtocol } from "@mosaik/transport";
+import { defineProtocol, type Link } from "@mosaik/transport";
 import * as v from "valibot";
 import {
   bucketCount,
@@ -10,6 +10,7 @@ import {
   summaryRowBytes,
   syncLimits,
   versionPartMax,
+  watchLimits,
 } from "./config.ts";
 
 /**
@@ -63,6 +64,8 @@ const entrySchema = v.object({
   /** The interval at which the peer repeats its entry, ms. Earlier releases do not say it. */
   repeatMs: v.optional(v.pipe(whole, v.maxValue(repeatMaxMs))),
   gone: v.boolean(),
+  /** Present for a peer with a partial catalog. */
+  partial: v.optional(v.literal(true)),
   addresses: v.pipe(
     v.array(v.pipe(v.string(), v.check(isAddress, "is not a multiaddr"))),
     v.maxLength(entryLimits.addressesMax),
@@ -243,8 +246,61 @@ export const SyncProtocol = defineProtocol({
     forged: 103,
     /** The sender broke the rules lately. */
     banned: 104,
+    /** One end has a partial catalog, so only the entries of the two were exchanged. */
+    partial: 105,
   },
 });
+
+const selectorList = v.pipe(
+  v.array(v.pipe(v.string(), v.maxLength(watchLimits.selectorLengthMax))),
+  v.maxLength(watchLimits.selectorsAtOnce),
+);
+
+const watchSchema = v.variant("kind", [
+  /** Asks for the entries that these selectors select, and for their changes. */
+  v.object({ kind: v.literal("watch"), selectors: selectorList }),
+  v.object({ kind: v.literal("unwatch"), selectors: selectorList }),
+  /** The watcher's own entry, to be announced. */
+  v.object({ kind: v.literal("entry"), entry: signedEntry }),
+  /** The watcher could not reach peers that were at these versions. */
+  v.object({ kind: v.literal("suspect"), ids: entryIds(gossipLimits.idsMax) }),
+  /** The only message of the source. */
+  v.object({
+    kind: v.literal("update"),
+    /** Signed entries and leave messages. */
+    entries: v.pipe(v.array(signedEntry), v.maxLength(syncLimits.listingIdsMax)),
+    /** Peers that the source has removed without a leave message. */
+    gone: entryIds(watchLimits.goneMax),
+    /** The number of `watch` messages that this one completes. */
+    answered: whole,
+    /** The interval at which entries are repeated in a network of this size, ms. */
+    repeatMs: v.pipe(whole, v.maxValue(repeatMaxMs)),
+  }),
+]);
+
+/** A message of {@link WatchProtocol}. */
+export type WatchMessage = Infer<typeof watchSchema>;
+
+/** The link of a node with a partial catalog to its source. */
+export const WatchProtocol = defineProtocol({
+  name: "discovery/watch",
+  version: 1,
+  runOnLimitedConnection: true,
+  message: defineMessage({
+    name: "discovery/watch",
+    bytesMax: syncLimits.messageBytesMax,
+    schema: watchSchema,
+  }),
+  reasons: {
+    /** An entry was sent whose signature is wrong. */
+    forged: 103,
+    /** The source has reached none of its seeds, so its catalog lacks peers. */
+    "not-joined": 106,
+  },
+});
+
+/** A link of {@link WatchProtocol}. */
+export type WatchLink = Link<WatchMessage, typeof WatchProtocol.reasons>;
 
 function isIdSet(ids: Uint8Array, countMax: number): boolean {
   const { byteLength } = ids;

@@ -47,6 +47,18 @@ export interface AllServices {
   readonly diagnostics: DiagnosticsService;
 }
 
+/** Options of a node that was not told which services to run. */
+export interface AllServicesOptions {
+  /**
+   * The entries of peers that this node holds. `"partial"`, for most nodes of a large network: those that its streams,
+   * groups and functions need. It gets them from a node with the `"full"` catalog: run one for every hundred nodes, such
+   * as the seeds. Default: `"full"`.
+   */
+  readonly catalog?: "full" | "partial";
+  /** Access to the diagnostics of the node. Default: this machine may read, no other. */
+  readonly diagnostics?: DiagnosticsOptions;
+}
+
 /** The opened folder of a node: its identity, and the storages of its services. */
 export interface DataFolder extends StoredIdentity {
   /** For `discovery({ addressBook })`. */
@@ -62,10 +74,10 @@ export interface DataFolder extends StoredIdentity {
 /** Creates the factories of all services, with the storages of the node's folder if it has one. */
 export function createAllServices(
   data: DataFolder | undefined,
-  options: DiagnosticsOptions | undefined,
+  { catalog, diagnostics: options }: AllServicesOptions,
 ): ServiceFactories {
   return {
-    discovery: discovery({ addressBook: data?.addressBook }),
+    discovery: discovery({ addressBook: data?.addressBook, catalog }),
     streams: streams(),
     functions: functions(),
     groups: groups(data && { storage: data.groups }),

@@ -2,7 +2,6 @@ import { checkType } from "@mosaik/primitives";
 import {
   type CheckedServices,
   type CreateNodeOptions,
-  type DiagnosticsOptions,
   type NodeHandle,
   type NodeWith,
   type ServiceFactories,
@@ -11,11 +10,12 @@ import {
 import { checkSecrets } from "@mosaik/transport/advanced";
 import { type Libp2pTransportOptions, libp2pTransport } from "@mosaik/transport/libp2p";
 import { libp2pLog } from "@mosaik/transport/log";
-import type { AllServices, DataFolder } from "./all-services.ts";
+import type { AllServices, AllServicesOptions, DataFolder } from "./all-services.ts";
 
 /** Options of {@link createNode}. Everything but the network's name has a default. */
 export type NodeOptions = Omit<CreateNodeOptions, "services" | "transport" | "seeds"> &
   Partial<Pick<CreateNodeOptions, "transport">> &
+  AllServicesOptions &
   Pick<
     Libp2pTransportOptions,
     "listen" | "announce" | "origins" | "mdns" | "relay" | "viaRelays" | "webrtc"
@@ -35,8 +35,6 @@ export type NodeOptions = Omit<CreateNodeOptions, "services" | "transport" | "se
      * **Never run a copy of the folder**: two nodes with one identity can lose the data of groups.
      */
     readonly dir?: string;
-    /** Access to the diagnostics of the node. Default: this machine may read, no other. */
-    readonly diagnostics?: DiagnosticsOptions;
   };
 
 /** A running node with all services. */
@@ -83,7 +81,7 @@ export type Node = NodeHandle & AllServices;
  */
 export function createNode(options: NodeOptions & { readonly services?: never }): Promise<Node>;
 export function createNode<const M extends ServiceFactories>(
-  options: Omit<NodeOptions, "diagnostics"> & {
+  options: Omit<NodeOptions, keyof AllServicesOptions> & {
     readonly services: M & CheckedServices<M, keyof NodeHandle & string>;
   },
 ): Promise<NodeWith<M>>;
@@ -111,7 +109,7 @@ export async function createNode(
       log,
       ...(data && { identity: data }),
       transport: options.transport ?? libp2pTransport(options),
-      services: options.services ?? (await allServices(data, options.diagnostics)),
+      services: options.services ?? (await allServices(data, options)),
       onClosed: async () => {
         await rendezvous?.close();
         await onClosed?.();
@@ -155,6 +153,7 @@ const optionNames: Readonly<Record<keyof NodeOptions | "services", true>> = {
   webrtc: true,
   origins: true,
   connections: true,
+  catalog: true,
   diagnostics: true,
   services: true,
   transport: true,
@@ -183,7 +182,7 @@ function secretForDht({ secret }: NodeOptions): string {
 /** Loads the services when no others were chosen, so that a page loads only those that it names. */
 async function allServices(
   data: DataFolder | undefined,
-  options: DiagnosticsOptions | undefined,
+  options: AllServicesOptions,
 ): Promise<ServiceFactories> {
   const { createAllServices } = await import("./all-services.ts");
   return createAllServices(data, options);

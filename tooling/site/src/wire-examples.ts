@@ -4,6 +4,7 @@ import {
   EntryMessage,
   GossipProtocol,
   SyncProtocol,
+  WatchProtocol,
 } from "../../../packages/discovery/src/wire.ts";
 import { encodeCallFrame } from "../../../packages/functions/src/frames.ts";
 import { FunctionProtocol } from "../../../packages/functions/src/wire.ts";
@@ -116,6 +117,7 @@ async function wireExamples(): Promise<Map<string, string>> {
     offers: "stream.producer",
     ids: encodeId(streamId("reading")),
   });
+  await message("select", WatchProtocol, { kind: "watch", selectors: ["tag station"] });
 
   await message("subscribe", StreamProtocol, {
     kind: "subscribe",

@@ -28,6 +28,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/discovery/src/catalog/snapshot.ts": ["@mosaik/primitives"],
   "packages/discovery/src/catalog/sync-session.ts": ["@mosaik/primitives"],
   "packages/discovery/src/gossip/broadcast.ts": ["@mosaik/primitives"],
+  "packages/discovery/src/partial/selectors.ts": ["@mosaik/primitives"],
   "packages/discovery/src/preferred-peers.ts": ["@mosaik/primitives"],
   "packages/functions/src/caller/choice.ts": ["@mosaik/primitives"],
   "packages/functions/src/caller/circuit-breaker.ts": [],

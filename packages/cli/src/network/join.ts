@@ -114,7 +114,14 @@ async function whenJoined(node: CliNode, seeds: number, deadline: AbortSignal): 
     over.abort();
   }
   const [first] = node.connections.value.keys();
-  if (first !== undefined) await node.discovery.sync(first, { signal: deadline });
+  if (first === undefined) return;
+  const { discovery } = node;
+  await discovery.sync(first, { signal: deadline });
+  if (discovery.info(first)?.partial !== true) return;
+  // It has only told of some that have the full catalog.
+  const full = [...discovery.catalog.value.peers.values()].filter(({ partial }) => !partial);
+  const syncs = full.map(({ peer }) => discovery.sync(peer, { signal: deadline }));
+  if (syncs.length > 0) await Promise.any(syncs).catch(() => syncs[0]);
 }
 
 /** Waits until a node was found by multicast DNS, which a transport without seeds uses. @throws `nothing` if none is. */

@@ -195,6 +195,15 @@ export class CatalogState {
     return { kind: "departed", entry: living.entry, reason };
   }
 
+  /** Removes a living peer without remembering that: its entry is welcome again. */
+  drop(peer: PeerId): readonly DiscoveryEvent[] {
+    const living = this.#living.get(peer);
+    this.#remove(peer);
+    return living === undefined
+      ? []
+      : [{ kind: "departed", entry: living.entry, reason: "evicted" }];
+  }
+
   /** Handles that a peer was reached: restores one that was removed as unreachable. */
   revive(peer: PeerId, now: Moment): readonly DiscoveryEvent[] {
     const living = this.#living.get(peer);
@@ -335,10 +344,7 @@ export class CatalogState {
   #makeRoom(source: PeerId): readonly DiscoveryEvent[] | "full" {
     if (this.#living.size < this.#init.peersMax) return [];
     const evicted = this.#sources.toEvict(source, (peer) => !this.#init.isConnected(peer));
-    const living = evicted === undefined ? undefined : this.#living.get(evicted);
-    if (evicted === undefined || living === undefined) return "full";
-    this.#remove(evicted);
-    return [{ kind: "departed", entry: living.entry, reason: "evicted" }];
+    return evicted === undefined ? "full" : this.drop(evicted);
   }
 
   #held(peer: PeerId): Held | undefined {

@@ -188,6 +188,7 @@ function toWire(entry: PeerEntry, gone: boolean): WireEntry {
     version: [entry.version.epoch, entry.version.sequence],
     at: entry.at,
     gone,
+    ...(entry.partial && { partial: true }),
     addresses: [...entry.addresses],
     tags: [...entry.tags].sort(),
     offers: kinds.map(([kind, ids]) => [kind, concatBytes(...ids.sort().map(encodeId))]),
@@ -212,6 +213,7 @@ function fromWire(peer: PeerId, wire: WireEntry): PeerEntry {
       more: new Map(wire.more.map(([kind, count, revision]) => [kind, { count, revision }])),
     }),
     tickets: wire.tickets,
+    ...(wire.partial && { partial: true }),
   };
 }
 
@@ -279,6 +281,7 @@ export class OwnEntry {
     readonly nowMs: number;
     readonly tags: readonly string[];
     readonly addresses: readonly string[];
+    readonly isPartial?: boolean;
   }) {
     this.#entry = {
       peer: init.peer,
@@ -289,6 +292,7 @@ export class OwnEntry {
       tags: new Set(),
       offers: new Map(),
       tickets: [],
+      ...(init.isPartial === true && { partial: true }),
     };
     this.addTags(init.tags);
   }

@@ -62,7 +62,7 @@ export class CatalogSnapshot implements Catalog {
     return new CatalogSnapshot(this.me, this.peers, this.#offers, answers, this.#looked);
   }
 
-  /** This catalog with another entry of the local peer. */
+  /** This catalog with another entry of the local peer; always a new one. */
   withMe(me: PeerEntry): CatalogSnapshot {
     return new CatalogSnapshot(me, this.peers, this.#offers, this.#answers, this.#looked);
   }

@@ -55,6 +55,10 @@ export interface ReplicatedCatalog extends SyncSource {
     /** The living peers. */
     readonly peers: Pick<ReadonlyMap<PeerId, unknown>, "has" | "keys" | "size">;
   };
+  /** The living peers that have the full catalog. */
+  fullPeers(): Iterable<PeerId>;
+  /** True for a peer with a partial catalog, be it the local one. */
+  isPartial(peer: PeerId): boolean;
   /** The local peer's id and version, signed. */
   readonly ownId: EntryId;
   /** Signs the local entry if it changed, or always with `anew`. */
@@ -88,6 +92,8 @@ export interface CatalogListener {
   superseded(): void;
   /** A peer was discovered, changed or departed. */
   event(event: DiscoveryEvent): void;
+  /** A peer, be it the local one, has a newer signed entry, whether or not that changed anything. */
+  renewed(peer: PeerId): void;
   /** True if the clock of this node differs too much from those of most peers. */
   isClockWrong(): boolean;
   /** An id of a kind of offer was looked for in the catalog. */
@@ -109,6 +115,8 @@ export class CatalogStore implements ReplicatedCatalog {
   readonly refused = new Map<DiscoveryErrorCode, number>();
   /** Another running node with the key of this one, and the time of its last entry, monotonic ms. */
   readonly duplicate = new WatchSource<DuplicateNode | undefined>(undefined);
+  /** For a partial catalog, which does not show the size of the network: the `repeatMs` of its source. */
+  sourceRepeatMs = 0;
   #duplicateProblem: Disposable | undefined;
   #duplicateAtMs = 0;
   #clockSetAtMs = Number.NEGATIVE_INFINITY;
@@ -120,7 +128,7 @@ export class CatalogStore implements ReplicatedCatalog {
   /** @throws DiscoveryError where the tags of the node are invalid or too many. */
   constructor(
     context: ServiceContext,
-    options: Required<DiscoveryOptions>,
+    options: Required<DiscoveryOptions> & { readonly isPartial: boolean },
     listener: CatalogListener,
   ) {
     this.#context = context;
@@ -133,6 +141,7 @@ export class CatalogStore implements ReplicatedCatalog {
       nowMs: context.clock.now(),
       tags: context.tags,
       addresses: context.addresses.value,
+      isPartial: options.isPartial,
     });
     for (const ticket of context.tickets) this.#own.addTicket(ticket);
     this.#state = new CatalogState({
@@ -181,6 +190,15 @@ export class CatalogStore implements ReplicatedCatalog {
   /** The newest version that is known of a peer, be it departed. */
   versionOf(peer: PeerId): EntryId["version"] | undefined {
     return this.#state.versionOf(peer);
+  }
+
+  *fullPeers(): Iterable<PeerId> {
+    for (const { peer, partial } of this.catalog.peers.values()) if (!partial) yield peer;
+  }
+
+  isPartial(peer: PeerId): boolean {
+    const { me, peers } = this.catalog;
+    return (peer === me.peer ? me : peers.get(peer))?.partial === true;
   }
 
   /** The peers that were removed as unreachable. */
@@ -245,7 +263,8 @@ export class CatalogStore implements ReplicatedCatalog {
     const isOften = isClockNew || this.#listener.isClockWrong() || this.#state.hasEarlierReleases;
     if (isOften) return announceIntervalMs;
     const { size } = this.catalog.peers;
-    return Math.round(announceIntervalMs * Math.max(1, size / smallNetworkPeers));
+    const bySize = Math.round(announceIntervalMs * Math.max(1, size / smallNetworkPeers));
+    return Math.max(bySize, this.sourceRepeatMs);
   }
 
   silent(): PeerId[] {
@@ -264,6 +283,7 @@ export class CatalogStore implements ReplicatedCatalog {
         repeatMs: this.repeatMs,
       });
       this.#state.setSignedOwn(this.#signed);
+      this.#listener.renewed(entry.peer);
     }
     return this.#signed;
   }
@@ -273,6 +293,7 @@ export class CatalogStore implements ReplicatedCatalog {
     const entry = this.#own.next(this.#context.clock.now());
     const repeatMs = Math.max(this.repeatMs, this.#signed?.repeatMs ?? 0);
     this.#signed = signEntry(entry, { identity: this.#context.identity, gone: true, repeatMs });
+    this.#listener.renewed(entry.peer);
     return this.#signed;
   }
 
@@ -332,6 +353,16 @@ export class CatalogStore implements ReplicatedCatalog {
     this.#report(this.#state.revive(peer, this.#moment()));
   }
 
+  /** Removes peers that a partial catalog no longer needs. */
+  drop(peers: readonly PeerId[]): void {
+    if (peers.length > 0) this.#report(peers.flatMap((peer) => this.#state.drop(peer)));
+  }
+
+  /** Replaces the catalog by an equal one, so that its listeners see what has been answered. */
+  touch(): void {
+    this.#setOwnEntry();
+  }
+
   /** Removes expired peers, and a duplicate of this node that is gone. */
   sweep(): void {
     const silentMs = this.#context.clock.monotonic() - this.#duplicateAtMs;
@@ -373,6 +404,7 @@ export class CatalogStore implements ReplicatedCatalog {
     const merged = this.#state.merge(valid, source, this.#moment());
     if (merged.kind === "refused") return this.#refusedBy(merged, entry);
     events.push(...merged.events);
+    this.#listener.renewed(entry.peer);
     const isRepeated = merged.events.length === 0;
     return { id: idOf(entry), outcome: "new", isBack, isRepeated, result: ok(entry) };
   }

@@ -108,18 +108,12 @@ export class SyncSession {
   #sendHello(): void {
     const summary = this.#source.summary.encode();
     this.#ownDigests = decodeSummary(summary);
-    const [epoch, sequence] = [this.#suspected?.epoch, this.#suspected?.sequence];
-    this.#outbox.push({
-      kind: "hello",
-      entry: this.#source.own,
-      summary,
-      ...(epoch === undefined || sequence === undefined ? {} : { suspected: [epoch, sequence] }),
-    });
+    this.#outbox.push(hello(this.#source.own, summary, this.#suspected));
   }
 
-  #compareSummaries(hello: Extract<SyncMessage, { kind: "hello" }>): SyncStep {
+  #compareSummaries(message: Extract<SyncMessage, { kind: "hello" }>): SyncStep {
     if (this.#ownDigests === undefined) this.#sendHello();
-    const theirs = decodeSummary(hello.summary);
+    const theirs = decodeSummary(message.summary);
     const ids: EntryId[] = [];
     for (const [bucket, own] of this.#ownDigests ?? []) {
       const other = theirs.get(bucket);
@@ -134,9 +128,9 @@ export class SyncSession {
     for (const { peer, version } of ids) this.#unmatched.set(peer, version);
     this.#list(ids);
     this.#expected = "listing";
-    const step = { entries: [hello.entry] };
-    if (hello.suspected === undefined) return step;
-    const [epoch, sequence] = hello.suspected;
+    const step = { entries: [message.entry] };
+    if (message.suspected === undefined) return step;
+    const [epoch, sequence] = message.suspected;
     return { ...step, suspected: { epoch, sequence } };
   }
 
@@ -186,13 +180,25 @@ export class SyncSession {
   }
 }
 
+/** The first message of either side; `suspected`: the version as of which it takes the other one for gone. */
+export function hello(
+  entry: Uint8Array,
+  summary: Uint8Array,
+  suspected?: EntryVersion,
+): SyncMessage {
+  return {
+    ...{ kind: "hello", entry, summary },
+    ...(suspected && { suspected: [suspected.epoch, suspected.sequence] }),
+  };
+}
+
 /**
  * The answer of a busy node to the hello of a newcomer: the entries of some peers, which have more time for it. Then the
  * session has to be refused.
  */
 export function referral(source: SyncSource, some: readonly PeerId[]): readonly SyncMessage[] {
   return [
-    { kind: "hello", entry: source.own, summary: new Uint8Array() },
+    hello(source.own, new Uint8Array()),
     { kind: "listing", ids: new Uint8Array(), last: true },
     { kind: "entries", entries: takeEntries(source, [...some]), last: false },
   ];

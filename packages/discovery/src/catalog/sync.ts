@@ -7,7 +7,7 @@ import { DiscoveryError } from "../errors.ts";
 import { backoffMs } from "../timing.ts";
 import { type SyncMessage, SyncProtocol } from "../wire.ts";
 import type { ReceivedEntry, ReplicatedCatalog } from "./store.ts";
-import { referral, SyncSession } from "./sync-session.ts";
+import { hello, referral, SyncSession } from "./sync-session.ts";
 
 type SyncLink = Link<SyncMessage, typeof SyncProtocol.reasons>;
 
@@ -21,8 +21,9 @@ export interface CatalogSyncListener {
   synced(): void;
   /** A peer did not answer. */
   failed(peer: PeerId): void;
-  /** A busy peer ended an exchange, perhaps after it told of others. */
-  refused(): void;
+  /** An exchange ended early, as one end is busy or has a partial catalog; it may have told of other peers. */
+  referred(): void;
+  hasNeighbours(): boolean;
   isBanned(peer: PeerId): boolean;
 }
 
@@ -166,15 +167,42 @@ export class CatalogSync {
       const link = await this.#context.open(SyncProtocol, peer, { signal });
       outcome = await new Promise((resolve) => {
         signal.addEventListener("abort", () => link.close("timeout"), { once: true });
-        this.#converse(link, { ...conversation, role: "opener", onEnd: resolve });
+        if (this.#isPartial) this.#greet(link, { ...conversation, onEnd: resolve });
+        else this.#converse(link, { ...conversation, role: "opener", onEnd: resolve });
       });
     } catch (cause) {
       throw failed(peer, { cause });
     } finally {
       this.#cancel(timer);
     }
-    if (outcome !== "complete") throw failed(peer, { reason: outcome });
-    this.#synced();
+    if (outcome === "complete") return this.#synced();
+    if (outcome.name !== "partial") throw failed(peer, { reason: outcome });
+    this.#listener.referred();
+  }
+
+  get #isPartial(): boolean {
+    return this.#store.isPartial(this.#context.peer);
+  }
+
+  /**
+   * The side of a node with a partial catalog that opens a session: it takes the entry of the other end, and those that
+   * it is referred to.
+   */
+  #greet(link: SyncLink, { suspected, onAnswered, onEnd }: Omit<Conversation, "role">): void {
+    link.listen({
+      message: (message) => {
+        if (message.kind === "listing") return;
+        const isHello = message.kind === "hello";
+        if (!this.#ingest(isHello ? [message.entry] : message.entries, link)) {
+          return link.close("forged");
+        }
+        if (isHello) onAnswered();
+        const isReferral = isHello && message.summary.byteLength === 0;
+        if (!isReferral || this.#listener.hasNeighbours()) link.close("partial");
+      },
+      closed: onEnd,
+    });
+    link.send(hello(this.#store.own, new Uint8Array(), suspected));
   }
 
   #synced(): void {
@@ -193,7 +221,7 @@ export class CatalogSync {
       this.#cancel(timer);
       this.#inbound.delete(link);
     };
-    if (this.#isBusy) return this.#refer(link, ended);
+    if (this.#isBusy || this.#isPartial) return this.#refer(link, ended);
     this.#comparing += 1;
     this.#converse(link, {
       role: "responder",
@@ -214,7 +242,7 @@ export class CatalogSync {
 
   /**
    * Tells a newcomer of some peers, which have more time for it, and refuses all else: when a large network starts, all
-   * its nodes ask the same few seeds.
+   * its nodes ask the same few seeds. A node with a partial catalog answers all in this way.
    */
   #refer(link: SyncLink, ended: () => void): void {
     link.listen({
@@ -224,12 +252,11 @@ export class CatalogSync {
         const [epoch, sequence] = message.suspected ?? [];
         if (epoch !== undefined && sequence !== undefined) this.#store.refute({ epoch, sequence });
         const { referredMax } = syncLimits;
-        if (message.summary.byteLength < referredMax * summaryRowBytes) {
-          const peers = [...this.#store.catalog.peers.keys()];
-          const some = sample(this.#context.random, peers, referredMax);
+        if (this.#isPartial || message.summary.byteLength < referredMax * summaryRowBytes) {
+          const some = sample(this.#context.random, [...this.#store.fullPeers()], referredMax);
           for (const answer of referral(this.#store, some)) link.send(answer);
         }
-        link.close("overloaded");
+        link.close(this.#isPartial ? "partial" : "overloaded");
       },
       closed: ended,
     });
@@ -293,7 +320,7 @@ export class CatalogSync {
           this.#context.meter.counter(discoveryMetrics.syncs, "failed").add();
           this.#context.log.debug("a catalog sync failed", { peer, error });
           this.#tookTurn();
-          if (isRefusal(error)) this.#listener.refused();
+          if (isRefusal(error)) this.#listener.referred();
           else this.#listener.failed(peer);
           this.#retry(peer, { failures: failures + 1, isMeeting });
         },
@@ -319,8 +346,13 @@ export class CatalogSync {
 
   #repeat(intervalMs: number): void {
     this.#after(jitter(this.#context.random, intervalMs, 0.5), () => {
-      const peers = [...this.#store.catalog.peers.keys()];
-      for (const peer of sample(this.#context.random, peers, 1)) this.want(peer);
+      const { random } = this.#context;
+      for (const peer of sample(random, [...this.#store.catalog.peers.keys()], 1)) {
+        this.want(peer);
+        // That shows whether it is there, but repairs nothing.
+        if (this.#isPartial || !this.#store.isPartial(peer)) continue;
+        for (const full of sample(random, [...this.#store.fullPeers()], 1)) this.want(full);
+      }
       this.#repeat(intervalMs);
     });
   }

@@ -10,7 +10,7 @@ import {
 } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { compareVersions, decodeEntryIds, type EntryId, encodeEntryIds } from "../catalog/entry.ts";
-import type { ReplicatedCatalog } from "../catalog/store.ts";
+import type { ReceivedEntry, ReplicatedCatalog } from "../catalog/store.ts";
 import { announceTimings, gossipLimits } from "../config.ts";
 import { discoveryMetrics } from "../diagnostics.ts";
 import type { GossipMessage } from "../wire.ts";
@@ -29,8 +29,25 @@ export interface GossipListener {
   isBack(): void;
 }
 
+/** The way on which entries reach a node, and its own reaches others: gossip, or the source of a partial catalog. */
+export interface Dissemination {
+  readonly announcer: Announcer;
+  readonly neighbours: Pick<
+    Neighbours,
+    "all" | "fill" | "ban" | "isBanned" | "reunite" | "resetBackoff"
+  >;
+  /** Sends the leave message. No announcement follows it. */
+  depart(): void;
+  /** Passes on the id of an entry that came in another way. */
+  synced(id: EntryId, from: PeerId): void;
+  /** Tells others, but not `from`, that `by` cannot reach some peers. */
+  suspect(suspected: readonly EntryId[], by: PeerId, from?: PeerId): void;
+  /** Closes all links, after what was sent. */
+  close(): void;
+}
+
 /** Gossip: spreads entries through the neighbours. */
-export class Gossip {
+export class Gossip implements Dissemination {
   readonly neighbours: Neighbours;
   readonly announcer: Announcer;
   readonly #context: ServiceContext;
@@ -52,7 +69,7 @@ export class Gossip {
       intervalMs: () => store.repeatMs,
       announce: (options) => this.#announce(options),
     });
-    this.neighbours = new Neighbours(context, () => store.catalog.peers.keys(), {
+    this.neighbours = new Neighbours(context, () => store.fullPeers(), {
       up: (peer, ours) => this.#up(peer, ours),
       down: (peer) => this.#down(peer),
       message: (peer, message) => this.#receive(peer, message),
@@ -64,6 +81,12 @@ export class Gossip {
     this.announcer.close();
     const { bytes } = this.#store.signLeave();
     for (const to of this.neighbours.all) this.neighbours.send(to, { kind: "entry", entry: bytes });
+  }
+
+  /** Spreads the entry of a node with a partial catalog, as its source. */
+  publish({ id, isRepeated }: ReceivedEntry): void {
+    if (id === undefined) return;
+    this.#perform(this.#broadcast.published(id, isRepeated ? "repeated" : "new", this.#now()));
   }
 
   /** Passes on the id of an entry that came in another way than gossip. */

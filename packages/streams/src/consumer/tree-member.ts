@@ -76,7 +76,8 @@ export class TreeMember {
         const peer = decodeId<PeerId>(message.peer);
         if (message.gone === true) return this.#dismiss(peer);
         if (!this.#children.has(peer)) this.#children.set(peer, new Set());
-        return this.#subscription.send({ kind: "ready", peer: message.peer });
+        const ready = (): void => this.#subscription.send({ kind: "ready", peer: message.peer });
+        return void this.#environment.discovery.find(peer).then(ready, () => {}); // fails when the node closes
       }
       default:
         return message satisfies never;
@@ -223,7 +224,7 @@ class ParentLink implements RawSource, LinkListener<StreamMessage> {
   #isOver = false;
 
   constructor(
-    { context }: StreamsEnvironment,
+    { context, discovery }: StreamsEnvironment,
     subscription: TreeSubscription,
     parent: PeerId,
     events: ParentLinkEvents,
@@ -236,15 +237,20 @@ class ParentLink implements RawSource, LinkListener<StreamMessage> {
       if (this.#at === undefined) this.close();
     });
     this.#abort.signal.addEventListener("abort", () => timer.cancel());
-    context.open(StreamProtocol, parent, { signal: this.#abort.signal }).then(
-      (link) => {
-        if (this.#isOver) return link.close("cancelled");
-        this.#link = link;
-        link.listen(this);
-        link.send({ kind: "follow", stream, producer: encodeId(peer), window });
-      },
-      () => this.close(),
-    );
+    const { signal } = this.#abort;
+    const open = () => context.open(StreamProtocol, parent, { signal });
+    discovery
+      .find(parent, { signal })
+      .then(open)
+      .then(
+        (link) => {
+          if (this.#isOver) return link.close("cancelled");
+          this.#link = link;
+          link.listen(this);
+          link.send({ kind: "follow", stream, producer: encodeId(peer), window });
+        },
+        () => this.close(),
+      );
   }
 
   get peer(): PeerId {

@@ -72,6 +72,8 @@ export interface CatalogReport {
   /** Known peers by id. */
   readonly peers: Readonly<Record<string, { readonly addresses: readonly string[] }>>;
   readonly size: number;
+  /** True if it only has the peers that its node needs. */
+  readonly partial?: boolean | undefined;
   /** Number of refused entries by error code. */
   readonly refused: Readonly<Record<string, number>>;
 }
@@ -361,9 +363,9 @@ function clockAheadMs({ node, readAt }: PeerReport): number | undefined {
   return node === undefined || readAt === undefined ? undefined : node.now - readAt;
 }
 
-/** True unless the catalog of a node is known to lack the other. */
+/** True unless the catalog of a node is known to lack the other, though it should have it. */
 function mayKnow({ catalog }: PeerReport, other: PeerReport): boolean {
-  return catalog === undefined || catalog.peers[other.peer] !== undefined;
+  return catalog === undefined || catalog.partial === true || other.peer in catalog.peers;
 }
 
 function behindNat(from: PeerReport, to: PeerReport): ConnectivityCause | undefined {
@@ -415,6 +417,7 @@ function noAddress(from: PeerReport, to: PeerReport): ConnectivityCause | undefi
 function unknownPeer({ catalog, node }: PeerReport, to: PeerReport): ConnectivityCause | undefined {
   if (catalog === undefined || catalog.peers[to.peer] !== undefined) return undefined;
   const isAlone = catalog.size === 0 && Object.keys(catalog.refused).length === 0;
+  if (catalog.partial === true && !isAlone) return undefined;
   return {
     kind: "unknown-peer",
     certainty: isAlone ? "certain" : "likely",

@@ -1,0 +1,224 @@
+import { type Digest, every, type PeerId } from "@mosaik/primitives";
+import type { ServiceContext } from "@mosaik/transport";
+import { decodeEntryIds, type EntryId, encodeEntryIds } from "../catalog/entry.ts";
+import type { CatalogStore } from "../catalog/store.ts";
+import { sweepIntervalMs, watchLimits } from "../config.ts";
+import { discoveryMetrics } from "../diagnostics.ts";
+import { Announcer, type Dissemination } from "../gossip/gossip.ts";
+import type { WatchMessage } from "../wire.ts";
+import { isSelected, selectors } from "./selectors.ts";
+import { SourceLink } from "./source-link.ts";
+
+/** Calls of a {@link CatalogWatcher}. */
+export interface WatcherListener {
+  /** The source has answered all that it was asked. */
+  answered(): void;
+  /** The source has removed a peer, which it could not reach at a version. */
+  removed(id: EntryId): void;
+}
+
+/**
+ * A partial catalog: the node takes no part in the gossip, but has a link to one source. That sends it the entries that
+ * it selects, and announces its own. After the watches of Kubernetes: a list first, then the changes.
+ *
+ * Invariants:
+ * 1. Each entry in the catalog is selected, so the source tells of its changes. Others are dropped within a second.
+ * 2. A selector counts as answered only by the present source.
+ */
+export class CatalogWatcher implements Dissemination {
+  readonly announcer: Announcer;
+  readonly neighbours: SourceLink;
+  readonly #context: ServiceContext;
+  readonly #store: CatalogStore;
+  readonly #listener: WatcherListener;
+  /** The selectors, and whether the source has answered each. */
+  readonly #wanted = new Map<string, boolean>();
+  /** The peers that are selected by id, with the time until which they are, monotonic ms. */
+  readonly #peers = new Map<PeerId, number>();
+  /** Peers with the full catalog, for when the source is lost. */
+  readonly #spares = new Set<PeerId>();
+  #unsent: string[] = [];
+  /** The selectors of each `watch` message without an answer, in order. */
+  #asked: (readonly string[])[] = [];
+  #hasSource = false;
+  #withoutSourceSinceMs: number;
+  #problem: Disposable | undefined;
+  readonly #following: Disposable;
+  readonly #stopSweeping: () => void;
+
+  constructor(context: ServiceContext, store: CatalogStore, listener: WatcherListener) {
+    const { clock, random } = context;
+    this.#context = context;
+    this.#store = store;
+    this.#listener = listener;
+    this.#withoutSourceSinceMs = clock.monotonic();
+    this.announcer = new Announcer({
+      ...{ clock, random, intervalMs: () => store.repeatMs },
+      announce: (options) => {
+        context.meter.counter(discoveryMetrics.announcements).add();
+        this.neighbours.send({ kind: "entry", entry: store.sign(options).bytes });
+      },
+    });
+    this.neighbours = new SourceLink(context, {
+      candidates: () => store.fullPeers(),
+      opened: () => this.#opened(),
+      message: (from, message) => this.#receive(from, message),
+      ended: () => this.#ended(),
+    });
+    this.#following = context.connections.subscribe((connections) => {
+      for (const peer of connections.keys()) this.wantPeer(peer);
+    });
+    this.#stopSweeping = every(clock, sweepIntervalMs, () => this.#sweep());
+  }
+
+  /** True while a source answers. */
+  get hasSource(): boolean {
+    return this.#hasSource;
+  }
+
+  /** Selects entries from now on. Returns `true` where the source has sent them. */
+  want(selector: string): boolean {
+    const isAnswered = this.#wanted.get(selector);
+    if (isAnswered !== undefined) return isAnswered;
+    const isFull = this.#wanted.size >= watchLimits.selectorsMax;
+    if (isFull && selector !== selectors.all) return this.want(selectors.all);
+    this.#wanted.set(selector, false);
+    if (this.#unsent.push(selector) === 1) this.#context.clock.soon(() => this.#ask());
+    return false;
+  }
+
+  /** Selects the peers that may offer an id. Returns `true` where the source has sent them. */
+  wantOffer(kind: string, id: Digest): boolean {
+    const answers = [this.want(selectors.offer(kind, id)), this.want(selectors.more(kind))];
+    return answers.every(Boolean);
+  }
+
+  /** Selects a peer for a while, and as long as it is connected. Returns `true` where the source has answered. */
+  wantPeer(peer: PeerId): boolean {
+    this.#peers.set(peer, this.#context.clock.monotonic() + watchLimits.peerMs);
+    return this.want(selectors.peer(peer));
+  }
+
+  depart(): void {
+    this.announcer.close();
+    this.neighbours.send({ kind: "entry", entry: this.#store.signLeave().bytes });
+  }
+
+  /** Passes nothing on: the source has the entries of others by gossip. */
+  synced(): void {}
+
+  suspect(suspected: readonly EntryId[]): void {
+    if (suspected.length > 0)
+      this.neighbours.send({ kind: "suspect", ids: encodeEntryIds(suspected) });
+  }
+
+  close(): void {
+    this.#stopSweeping();
+    this.#following[Symbol.dispose]();
+    this.#problem?.[Symbol.dispose]();
+    this.announcer.close();
+    this.neighbours.close();
+  }
+
+  #opened(): void {
+    this.neighbours.send({ kind: "entry", entry: this.#store.own });
+    // Those that have gone or changed since the last source told of them match nothing else.
+    for (const peer of this.#store.catalog.peers.keys()) this.wantPeer(peer);
+    this.#unsent = [...this.#wanted.keys()];
+    this.#ask();
+  }
+
+  #ended(): void {
+    for (const selector of this.#wanted.keys()) this.#wanted.set(selector, false);
+    this.#asked = [];
+    if (!this.#hasSource) return;
+    this.#hasSource = false;
+    this.#withoutSourceSinceMs = this.#context.clock.monotonic();
+    this.#store.touch();
+  }
+
+  #ask(): void {
+    const unsent = this.#unsent.splice(0);
+    if (this.neighbours.all.length === 0) return; // the next source is asked for all
+    for (const some of inBatches(unsent)) {
+      this.#asked.push(some);
+      this.neighbours.send({ kind: "watch", selectors: some });
+    }
+  }
+
+  #receive(from: PeerId, message: WatchMessage): void {
+    if (message.kind !== "update" || message.answered > this.#asked.length) {
+      return this.neighbours.ban(from, "protocol-violation");
+    }
+    this.#store.sourceRepeatMs = message.repeatMs;
+    for (const { id, outcome } of this.#store.ingest(message.entries, from)) {
+      if (outcome === "forged") return this.neighbours.ban(from, "forged");
+      if (outcome === "disputed" && id !== undefined) this.#store.revive(id.peer);
+    }
+    for (const id of decodeEntryIds(message.gone)) this.#listener.removed(id);
+    if (message.answered > 0) this.#answered(this.#asked.splice(0, message.answered).flat());
+  }
+
+  #answered(answered: readonly string[]): void {
+    for (const selector of answered)
+      if (this.#wanted.has(selector)) this.#wanted.set(selector, true);
+    this.#hasSource = true;
+    this.#problem?.[Symbol.dispose]();
+    this.#problem = undefined;
+    this.#store.touch();
+    if (this.#asked.length === 0) this.#listener.answered();
+  }
+
+  #sweep(): void {
+    this.neighbours.fill();
+    this.#keepSpares();
+    this.#expirePeers();
+    const unwanted = [...this.#store.catalog.peers.values()].filter(
+      (entry) => !isSelected(entry, this.#wanted),
+    );
+    this.#store.drop(unwanted.map(({ peer }) => peer));
+    this.#reportMissingSource();
+  }
+
+  #keepSpares(): void {
+    const usable = [...this.#store.fullPeers()].filter(
+      (peer) => !this.neighbours.isWaitedFor(peer),
+    );
+    for (const peer of this.#spares) if (!usable.includes(peer)) this.#spares.delete(peer);
+    for (const peer of usable)
+      if (this.#spares.size < watchLimits.sparesMax) this.#spares.add(peer);
+    for (const peer of this.#spares) this.wantPeer(peer);
+  }
+
+  #expirePeers(): void {
+    const { clock, connections } = this.#context;
+    for (const peer of connections.value.keys()) this.wantPeer(peer);
+    const expired: string[] = [];
+    for (const [peer, untilMs] of this.#peers) {
+      if (untilMs > clock.monotonic()) continue;
+      this.#peers.delete(peer);
+      if (this.#wanted.delete(selectors.peer(peer))) expired.push(selectors.peer(peer));
+    }
+    for (const some of inBatches(expired))
+      this.neighbours.send({ kind: "unwatch", selectors: some });
+  }
+
+  #reportMissingSource(): void {
+    const { clock, connections, diagnostics, log, seeds } = this.#context;
+    const isLong = clock.monotonic() - this.#withoutSourceSinceMs >= watchLimits.reportAfterMs;
+    const isSaidOfSeeds = seeds.length > 0 && connections.value.size === 0;
+    if (this.#hasSource || !isLong || isSaidOfSeeds || this.#problem !== undefined) return;
+    const message =
+      "this node has a partial catalog, and no node with the full one answers, so it finds no new peers: " +
+      `start its seeds without \`catalog: "partial"\`, and one such node for every ${watchLimits.watchersMax / 2} others`;
+    log.warn(message);
+    this.#problem = diagnostics.addProblem("catalog.unavailable", message, {});
+  }
+}
+
+function inBatches(all: readonly string[]): string[][] {
+  const { selectorsAtOnce } = watchLimits;
+  return Array.from({ length: Math.ceil(all.length / selectorsAtOnce) }, (_, at) =>
+    all.slice(at * selectorsAtOnce, (at + 1) * selectorsAtOnce),
+  );
+}

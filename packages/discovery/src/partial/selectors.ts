@@ -1,0 +1,34 @@
+import type { Digest, PeerId } from "@mosaik/primitives";
+import type { PeerEntry } from "../discovery.ts";
+
+/** The texts by which a node with a partial catalog says which entries it needs. */
+export const selectors = {
+  all: "all",
+  peer: (peer: PeerId): string => `peer ${peer}`,
+  tag: (tag: string): string => `tag ${tag}`,
+  offer: (kind: string, id: Digest): string => `offer ${id} ${kind}`,
+  /** The peers with more offers of a kind than their entries hold: they may have any id. */
+  more: (kind: string): string => `more ${kind}`,
+} as const;
+
+const known = new WeakMap<PeerEntry, readonly string[]>();
+
+/** True for an entry that one of some selectors selects. */
+export function isSelected(entry: PeerEntry, wanted: Pick<ReadonlySet<string>, "has">): boolean {
+  const own = known.get(entry) ?? selectorsOf(entry);
+  return own.some((selector) => wanted.has(selector));
+}
+
+/** The peer of a selector that selects one by its id. */
+export function selectedPeer(selector: string): PeerId | undefined {
+  return /^peer ([0-9a-f]{64})$/.exec(selector)?.[1] as PeerId | undefined; // it has the form of an id
+}
+
+function selectorsOf(entry: PeerEntry): readonly string[] {
+  const { peer, tags, offers, more } = entry;
+  const all = [selectors.all, selectors.peer(peer), ...[...tags].map(selectors.tag)];
+  for (const [kind, ids] of offers) for (const id of ids) all.push(selectors.offer(kind, id));
+  for (const kind of more?.keys() ?? []) all.push(selectors.more(kind));
+  known.set(entry, all);
+  return all;
+}

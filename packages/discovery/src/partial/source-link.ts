@@ -1,0 +1,128 @@
+import { type PeerId, sample } from "@mosaik/primitives";
+import type { ServiceContext } from "@mosaik/transport";
+import { viewLimits, watchLimits } from "../config.ts";
+import { backoffMs } from "../timing.ts";
+import { type WatchLink, type WatchMessage, WatchProtocol } from "../wire.ts";
+
+/** Calls of a {@link SourceLink}. */
+export interface SourceListener {
+  /** The peers with the full catalog that this node knows. */
+  candidates(): Iterable<PeerId>;
+  /** A link is open; the other end may still refuse it. */
+  opened(): void;
+  message(from: PeerId, message: WatchMessage): void;
+  /** The link has ended. */
+  ended(): void;
+}
+
+interface Backoff {
+  readonly failures: number;
+  readonly untilMs: number;
+  readonly isBan: boolean;
+}
+
+/** The link of a node with a partial catalog to its source, a random node with the full one. Replaced when it ends. */
+export class SourceLink {
+  readonly #context: ServiceContext;
+  readonly #listener: SourceListener;
+  readonly #backoffs = new Map<PeerId, Backoff>();
+  #link: WatchLink | undefined;
+  #isOpening = false;
+  #closed = false;
+
+  constructor(context: ServiceContext, listener: SourceListener) {
+    this.#context = context;
+    this.#listener = listener;
+  }
+
+  /** The source, if there is one. */
+  get all(): PeerId[] {
+    return this.#link === undefined ? [] : [this.#link.peer];
+  }
+
+  /** Sends a message; ignored without a source. */
+  send(message: WatchMessage): void {
+    this.#link?.send(message);
+  }
+
+  /** Asks a peer to be the source, if there is none. */
+  fill(): void {
+    if (this.#link !== undefined || this.#isOpening || this.#closed) return;
+    const nowMs = this.#context.clock.monotonic();
+    for (const [peer, { untilMs }] of this.#backoffs) {
+      if (untilMs + watchLimits.retryMaxMs < nowMs) this.#backoffs.delete(peer);
+    }
+    const ready = [...this.#listener.candidates()].filter((peer) => !this.isWaitedFor(peer));
+    for (const peer of sample(this.#context.random, ready, 1)) void this.#open(peer);
+  }
+
+  /** Ends the link, so that everything is asked again on the next one. */
+  renew(): void {
+    this.#link?.close("done");
+  }
+
+  /** True for a peer that failed as a source a moment ago. */
+  isWaitedFor(peer: PeerId): boolean {
+    return (this.#backoffs.get(peer)?.untilMs ?? 0) > this.#context.clock.monotonic();
+  }
+
+  /** True for a peer that violated the protocol lately. */
+  isBanned(peer: PeerId): boolean {
+    return this.#backoffs.get(peer)?.isBan === true && this.isWaitedFor(peer);
+  }
+
+  /** Refuses a peer that violated the protocol for a while. */
+  ban(peer: PeerId, reason: "forged" | "protocol-violation"): void {
+    const { clock, log } = this.#context;
+    log.warn("a peer violated the protocol: it is refused for a minute", { peer, reason });
+    const untilMs = clock.monotonic() + viewLimits.bannedMs;
+    this.#backoffs.set(peer, { failures: 1, untilMs, isBan: true });
+    if (this.#link?.peer === peer) this.#link.close(reason);
+  }
+
+  /** Handles that a peer is back which was unreachable: it may be the source. */
+  reunite(peer: PeerId): void {
+    this.resetBackoff(peer);
+    this.fill();
+  }
+
+  /** Forgets that a peer failed as a source, as it has restarted. */
+  resetBackoff(peer: PeerId): void {
+    if (!this.isBanned(peer)) this.#backoffs.delete(peer);
+  }
+
+  /** Ends the link, once what was sent has gone. */
+  close(): void {
+    this.#closed = true;
+    this.#link?.close("going-away");
+  }
+
+  async #open(peer: PeerId): Promise<void> {
+    this.#isOpening = true;
+    const link = await this.#context.open(WatchProtocol, peer).catch((error: unknown) => {
+      this.#context.log.debug("a peer could not be asked for its catalog", { peer, error });
+    });
+    this.#isOpening = false;
+    if (this.#closed) return link?.close("going-away");
+    if (link === undefined) return this.#failed(peer);
+    this.#link = link;
+    this.#listener.opened();
+    link.listen({
+      message: (message) => this.#listener.message(peer, message),
+      closed: () => {
+        this.#link = undefined;
+        this.#listener.ended();
+        this.#failed(peer);
+      },
+    });
+  }
+
+  #failed(peer: PeerId): void {
+    const { clock, random } = this.#context;
+    const failures = (this.#backoffs.get(peer)?.failures ?? 0) + 1;
+    const limits = { firstMs: watchLimits.retryMs, maxMs: watchLimits.retryMaxMs };
+    const untilMs = clock.monotonic() + backoffMs(failures, limits, random);
+    if (!this.isBanned(peer)) this.#backoffs.set(peer, { failures, untilMs, isBan: false });
+    this.fill();
+  }
+}

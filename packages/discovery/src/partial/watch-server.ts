@@ -1,0 +1,200 @@
+import { equalBytes, type PeerId, sample } from "@mosaik/primitives";
+import type { ServiceContext } from "@mosaik/transport";
+import { decodeEntryIds, type EntryId, encodeEntryIds } from "../catalog/entry.ts";
+import type { CatalogStore, ReceivedEntry } from "../catalog/store.ts";
+import { syncLimits, watchLimits } from "../config.ts";
+import type { PeerEntry } from "../discovery.ts";
+import { type WatchLink, type WatchMessage, WatchProtocol } from "../wire.ts";
+import { isSelected, selectedPeer } from "./selectors.ts";
+
+/** Calls of a {@link WatchServer}. */
+export interface WatchServerListener {
+  /** True once this node has joined its network: before, its catalog lacks peers. */
+  hasJoined(): boolean;
+  /** A watcher has announced its entry. */
+  announced(entry: ReceivedEntry, from: PeerId): void;
+  /** A watcher could not reach peers that were at these versions. */
+  suspected(ids: readonly EntryId[], by: PeerId): void;
+}
+
+/** A node with a partial catalog, at its source. */
+interface Watcher {
+  readonly link: WatchLink;
+  readonly selectors: Set<string>;
+  /** The peers whose entries it was sent: it also gets the entry that is no longer selected. */
+  readonly told: Set<PeerId>;
+  /** The peers whose state is sent next. */
+  readonly due: Set<PeerId>;
+  /** The number of its `watch` messages that are answered once nothing is due. */
+  unanswered: number;
+  /** The last entry that it announced, which it need not get back. */
+  announced: Uint8Array | undefined;
+}
+
+/**
+ * The source of nodes with partial catalogs: sends each the entries that it selects, and their changes, and takes
+ * their announcements into the gossip.
+ *
+ * Invariants:
+ * 1. A `watch` message is answered after all entries that it selects.
+ * 2. What waits for a slow watcher is at most one id for each peer: the newest state is sent.
+ */
+export class WatchServer {
+  readonly #context: ServiceContext;
+  readonly #store: CatalogStore;
+  readonly #listener: WatchServerListener;
+  readonly #watchers = new Map<PeerId, Watcher>();
+  readonly #changed = new Set<PeerId>();
+  readonly #served: Disposable;
+
+  constructor(context: ServiceContext, store: CatalogStore, listener: WatchServerListener) {
+    this.#context = context;
+    this.#store = store;
+    this.#listener = listener;
+    this.#served = context.serve(WatchProtocol, (link) => this.#accept(link));
+  }
+
+  /** Handles that a peer has a new entry, be it the same content, or was removed or restored. */
+  changed(peer: PeerId): void {
+    if (this.#watchers.size === 0) return;
+    if (this.#changed.size === 0) this.#context.clock.soon(() => this.#spread());
+    this.#changed.add(peer);
+  }
+
+  /** Ends all links, after what has changed. */
+  close(): void {
+    this.#served[Symbol.dispose]();
+    this.#spread();
+    for (const { link } of [...this.#watchers.values()]) link.close("going-away");
+  }
+
+  #accept(link: WatchLink): void {
+    if (!this.#listener.hasJoined()) return link.close("not-joined");
+    this.#watchers.get(link.peer)?.link.close("done");
+    const others = sample(
+      this.#context.random,
+      [...this.#store.fullPeers()],
+      watchLimits.sparesMax,
+    );
+    const watcher: Watcher = {
+      ...{ link, selectors: new Set(), told: new Set(), unanswered: 0, announced: undefined },
+      due: new Set([this.#context.peer, ...others]),
+    };
+    this.#send(watcher);
+    if (this.#watchers.size >= watchLimits.watchersMax) return link.close("overloaded");
+    this.#watchers.set(link.peer, watcher);
+    link.listen({
+      message: (message) => this.#receive(watcher, message),
+      drained: () => this.#send(watcher),
+      closed: () => this.#watchers.delete(link.peer),
+    });
+  }
+
+  #receive(watcher: Watcher, message: WatchMessage): void {
+    const { link } = watcher;
+    switch (message.kind) {
+      case "watch":
+        return this.#watch(watcher, message.selectors);
+      case "unwatch":
+        return this.#unwatch(watcher, message.selectors);
+      case "entry":
+        return this.#announced(watcher, message.entry);
+      case "suspect":
+        return this.#listener.suspected(decodeEntryIds(message.ids), link.peer);
+      case "update":
+        return link.close("protocol-violation");
+    }
+  }
+
+  #watch(watcher: Watcher, selectors: readonly string[]): void {
+    const others = new Set<string>();
+    for (const selector of selectors) {
+      watcher.selectors.add(selector);
+      const peer = selectedPeer(selector);
+      if (peer === undefined) others.add(selector);
+      else if (this.#store.versionOf(peer) !== undefined) watcher.due.add(peer);
+    }
+    if (watcher.selectors.size > 2 * watchLimits.selectorsMax) {
+      return watcher.link.close("protocol-violation", "too many selectors");
+    }
+    const { me, peers } = this.#store.catalog;
+    for (const entry of others.size === 0 ? [] : [me, ...peers.values()]) {
+      if (isSelected(entry, others) && entry.peer !== watcher.link.peer)
+        watcher.due.add(entry.peer);
+    }
+    watcher.unanswered += 1;
+    this.#send(watcher);
+  }
+
+  #unwatch({ selectors, told }: Watcher, ended: readonly string[]): void {
+    for (const selector of ended) selectors.delete(selector);
+    for (const peer of told) {
+      const entry = this.#entryOf(peer);
+      if (entry !== undefined && !isSelected(entry, selectors)) told.delete(peer);
+    }
+  }
+
+  #announced(watcher: Watcher, bytes: Uint8Array): void {
+    const { link } = watcher;
+    watcher.announced = Uint8Array.from(bytes);
+    for (const ingested of this.#store.ingest([bytes], link.peer)) {
+      if (ingested.outcome === "forged") return link.close("forged");
+      this.#listener.announced(ingested, link.peer);
+    }
+    // A newer entry of an earlier run, or of a clone, must be superseded.
+    watcher.due.add(link.peer);
+    this.#send(watcher);
+  }
+
+  #spread(): void {
+    const changed = [...this.#changed].map((peer) => ({ peer, entry: this.#entryOf(peer) }));
+    this.#changed.clear();
+    for (const watcher of [...this.#watchers.values()]) {
+      for (const { peer, entry } of changed) {
+        const isWanted = entry !== undefined && isSelected(entry, watcher.selectors);
+        if (isWanted || watcher.told.has(peer) || peer === watcher.link.peer) watcher.due.add(peer);
+      }
+      this.#send(watcher);
+    }
+  }
+
+  #send(watcher: Watcher): void {
+    const { link, due } = watcher;
+    while (!link.full && !link.closed && due.size + watcher.unanswered > 0) {
+      const { entries, gone } = this.#takeDue(watcher);
+      const answered = due.size === 0 ? watcher.unanswered : 0;
+      watcher.unanswered -= answered;
+      if (entries.length + gone.length + answered === 0) continue;
+      const { repeatMs } = this.#store;
+      link.send({ kind: "update", entries, gone: encodeEntryIds(gone), answered, repeatMs });
+    }
+  }
+
+  /** Takes as many due peers as fit into a message: their entries or leave messages, or else their last versions. */
+  #takeDue(watcher: Watcher): { readonly entries: Uint8Array[]; readonly gone: EntryId[] } {
+    const { link, due, told, announced } = watcher;
+    const [entries, gone]: [Uint8Array[], EntryId[]] = [[], []];
+    let bytes = 0;
+    for (const peer of due) {
+      if (bytes > syncLimits.entriesBytes || gone.length === watchLimits.goneMax) break;
+      due.delete(peer);
+      const [signed, version] = [this.#store.bytesOf(peer), this.#store.versionOf(peer)];
+      if (peer === link.peer && (!signed || !announced || equalBytes(signed, announced))) continue;
+      if (signed !== undefined) entries.push(signed);
+      else if (version !== undefined) gone.push({ peer, version });
+      bytes += signed?.byteLength ?? 0;
+      const entry = this.#entryOf(peer);
+      if (entry !== undefined && isSelected(entry, watcher.selectors)) told.add(peer);
+      else if (signed !== undefined) told.delete(peer); // one that is unreachable may still say that it left
+    }
+    for (const peer of gone.length === 0 ? [] : told) {
+      if (this.#store.versionOf(peer) === undefined) told.delete(peer);
+    }
+    return { entries, gone };
+  }
+
+  #entryOf(peer: PeerId): PeerEntry | undefined {
+    const { me, peers } = this.#store.catalog;
+    return peer === me.peer ? me : peers.get(peer);
+  }
+}
