@@ -41,7 +41,9 @@ export function movesTo({ instance, isLed }: Conflict, mover: Mover): boolean | 
     return isLeaderless ? isMemoryInstance(own) && bringsLog : undefined;
   }
   if (!isMemoryInstance(own) || (hasState && !bringsLog)) return undefined;
-  if (hasState && (!isMemoryInstance(instance) || instance < own)) return true;
+  // An instance is younger than the one that it continues, however their ids sort.
+  const isOlder = instance < own || isSuccessor(own, instance);
+  if (hasState && (!isMemoryInstance(instance) || isOlder)) return true;
   const votes = members.some(({ id, voting }) => voting && id === me);
   return isLeaderless && !votes ? bringsLog : undefined;
 }

@@ -49,4 +49,6 @@ export const regressions: readonly SimPlan[] = [
   { seed: 440_008_171 },
   // A node joined one instance after it had greeted members of another, and did not notice that there were two.
   { seed: 32_014_478 },
+  // A member continued a group in memory that went on too, and each instance waited for the other to move.
+  { seed: 32_014_696 },
 ];
