@@ -238,6 +238,12 @@ export const watchLimits = {
   /** Wait before a peer that failed as a source is asked again, ms, doubled each time up to the maximum. */
   retryMs: 250,
   retryMaxMs: 5_000,
+  /**
+   * Time after the start of a source in which a watcher that had one before takes no answer for complete, ms: a seed
+   * that has restarted knows only the watchers that are back. Too short (below twice `retryMaxMs`): **a group whose
+   * members are not back yet may be bootstrapped again.**
+   */
+  returnMs: 12_000,
   /** Time without a source after which a node reports it, ms. Too short: it reports the restart of its only one. */
   reportAfterMs: 10_000,
 } as const;

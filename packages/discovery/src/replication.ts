@@ -139,10 +139,15 @@ export class Replication {
     else this.#store.lose(peer, known);
   }
 
+  /** Checks a peer of which no other has heard. */
+  check(peer: PeerId): void {
+    this.#failureDetector.check(peer, "silent");
+  }
+
   /** Checks peers that have been silent for long; called every second. */
   sweep(): void {
     this.#gossip.announcer.adjust();
-    for (const peer of this.#store.silent()) this.#failureDetector.check(peer, "silent");
+    for (const peer of this.#store.silent()) this.check(peer);
   }
 
   /** Sends the leave message in this turn, without waiting for anything. */

@@ -16,7 +16,7 @@ import {
 import type { ServiceContext, ServiceFactory } from "@mosaik/transport";
 import { type AddressBook, PeerMemory } from "./address-book.ts";
 import { Bootstrap } from "./bootstrap.ts";
-import { type EntryId, openEntry } from "./catalog/entry.ts";
+import { openEntry } from "./catalog/entry.ts";
 import { hasPeers } from "./catalog/snapshot.ts";
 import { CatalogStore } from "./catalog/store.ts";
 import { ClockWatch } from "./clock-watch.ts";
@@ -25,6 +25,7 @@ import {
   type DiscoveryOptions,
   discoveryDefaults,
   sweepIntervalMs,
+  watchLimits,
 } from "./config.ts";
 import {
   type CatalogEntry,
@@ -38,7 +39,7 @@ import { DisappearedPeers } from "./disappeared.ts";
 import type { Catalog, Discovery, DiscoveryEvent, PeerEntry, PeerInfo } from "./discovery.ts";
 import { DiscoveryError, entryRefused } from "./errors.ts";
 import { OfferQueries } from "./offer-queries.ts";
-import { CatalogWatcher } from "./partial/catalog-watcher.ts";
+import { CatalogWatcher, fullSeedsRemedy } from "./partial/catalog-watcher.ts";
 import { selectors } from "./partial/selectors.ts";
 import { WatchServer } from "./partial/watch-server.ts";
 import { Replication } from "./replication.ts";
@@ -112,6 +113,8 @@ class RunningDiscovery implements Discovery {
   readonly #cleanup = new Cleanup();
   readonly #joined = new WatchSource(false);
   readonly #disappeared = new DisappearedPeers();
+  readonly #startedAtMs: number;
+  #seedsProblem: Disposable | undefined;
 
   constructor(
     context: ServiceContext,
@@ -120,6 +123,7 @@ class RunningDiscovery implements Discovery {
   ) {
     this.#context = context;
     this.#options = options;
+    this.#startedAtMs = context.clock.monotonic();
     this.when = { discovered: (wanted) => this.#whenDiscovered(wanted) };
     this.#clock = new ClockWatch(context, options);
     this.#store = new CatalogStore(context, options, {
@@ -272,6 +276,7 @@ class RunningDiscovery implements Discovery {
     if (this.#cleanup.closed) {
       throw new DiscoveryError("DISCOVERY_SYNC_FAILED", "discovery was closed");
     }
+    if (this.#watcher?.hasSource === true) await this.find(peer, options);
     const aborted = Promise.withResolvers<never>();
     const abort = (): void => aborted.reject(signal?.reason);
     signal?.addEventListener("abort", abort, { once: true });
@@ -287,8 +292,12 @@ class RunningDiscovery implements Discovery {
   }
 
   #createWatcher(answered: () => void): CatalogWatcher {
-    const removed = (id: EntryId): void => this.#replication.removed(id);
-    return new CatalogWatcher(this.#context, this.#store, { answered, removed });
+    return new CatalogWatcher(this.#context, this.#store, {
+      answered,
+      removed: (id) => this.#replication.removed(id),
+      unknown: (peer) => this.#replication.check(peer),
+      hasOtherClock: (peer) => this.#clock.status.differing.has(peer),
+    });
   }
 
   #createServer(): WatchServer {
@@ -336,6 +345,19 @@ class RunningDiscovery implements Discovery {
     this.#store.reviewCoordinate();
     this.#sweepDisappeared();
     this.#replication.sweep();
+    this.#reportPartialSeeds();
+  }
+
+  /** Reports that a node with the full catalog cannot join, as it only reaches nodes with partial ones. */
+  #reportPartialSeeds(): void {
+    const { clock, diagnostics, log } = this.#context;
+    if (this.#joined.value) return this.#seedsProblem?.[Symbol.dispose]();
+    const isLong = clock.monotonic() - this.#startedAtMs >= watchLimits.reportAfterMs;
+    if (!isLong || this.#seedsProblem !== undefined || this.#watcher !== undefined) return;
+    if (this.#store.catalog.peers.size === 0 || this.#store.sources().length > 0) return;
+    const message = `this node cannot join, as it only reaches nodes with partial catalogs: ${fullSeedsRemedy}`;
+    log.warn(message);
+    this.#seedsProblem = diagnostics.addProblem("catalog.unavailable", message, {});
   }
 
   #sweepDisappeared(): void {

@@ -42,7 +42,7 @@ const watch: WatchMessage[] = [
   { kind: "unwatch", selectors: ["tag worker"] },
   { kind: "entry", entry },
   { kind: "suspect", ids },
-  { kind: "update", entries: [entry], gone: ids, answered: 1, repeatMs: 15_000 },
+  { kind: "update", entries: [entry], gone: ids, answered: 1, upMs: 60_000, repeatMs: 15_000 },
 ];
 
 const protocols: [string, MessageDefinition<unknown>, readonly unknown[]][] = [

@@ -273,6 +273,8 @@ const watchSchema = v.variant("kind", [
     gone: entryIds(watchLimits.goneMax),
     /** The number of `watch` messages that this one completes. */
     answered: whole,
+    /** The time since the source started, ms. */
+    upMs: whole,
     /** The interval at which entries are repeated in a network of this size, ms. */
     repeatMs: v.pipe(whole, v.maxValue(repeatMaxMs)),
   }),

@@ -171,7 +171,9 @@ export class Functions implements Service {
    * Calls a function on all nodes that serve it now, this one included. Returns their answers and errors
    * when the last is there, at the latest at the deadline.
    *
-   * @throws FunctionError with `FUNCTION_INPUT_INVALID`, `FUNCTION_TOO_LARGE` or `FUNCTION_CLOSED`.
+   * @throws FunctionError with `FUNCTION_INPUT_INVALID`, `FUNCTION_TOO_LARGE` or `FUNCTION_CLOSED`; with
+   * `FUNCTION_UNAVAILABLE` where peers that must be asked for the nodes, such as the source of a partial catalog, do not
+   * answer in time.
    */
   callAll<Input, Output, Errors extends DeclaredErrors>(
     definition: FunctionDefinition<Input, Output, Errors>,

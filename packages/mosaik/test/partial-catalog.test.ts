@@ -11,6 +11,7 @@ import {
   discovery,
   functions,
   groups,
+  replay,
   stores,
   streams,
 } from "../src/index.ts";
@@ -26,7 +27,7 @@ const Notes = defineMap({
 
 const services = (catalog: "full" | "partial") => ({
   ...{ discovery: discovery({ catalog }), streams: streams(), functions: functions() },
-  ...{ groups: groups(), stores: stores() },
+  ...{ groups: groups(), stores: stores(), replay: replay() },
 });
 
 it("a node with a partial catalog joins the store that exists, however slow its source is", async () => {
@@ -48,6 +49,45 @@ it("a node with a partial catalog joins the store that exists, however slow its 
     cut[Symbol.dispose]();
     await network.within(20_000, notes.when.online());
     expect(notes.get("first")).toBe("here");
+  });
+});
+
+it("the first call to all handlers waits for the source to name them, until its deadline", async () => {
+  const network = new SimulatedNetwork();
+  await network.run(async () => {
+    const hub = await network.start(services("full"));
+    const start = () => network.start(services("partial"));
+    const [handler, caller, cutOff] = [await start(), await start(), await start()];
+    handler.functions.serve(Double, (n) => 2 * n);
+    await network.sleep(1_000);
+    expect(await caller.functions.callAll(Double, 1)).toMatchObject([
+      { peer: handler.peer, value: 2 },
+    ]);
+    network.memory.partitionOneWay([cutOff.peer], [hub.peer]);
+    await expect(cutOff.functions.callAll(Double, 1, { timeoutMs: 500 })).rejects.toMatchObject({
+      code: "FUNCTION_UNAVAILABLE",
+    });
+  });
+});
+
+it("a replay waits for the source to name the nodes that retain the stream", async () => {
+  const network = new SimulatedNetwork();
+  await network.run(async () => {
+    const hub = await network.start(services("full"));
+    const start = () => network.start(services("partial"));
+    const [sensor, archive, reader] = [await start(), await start(), await start()];
+    await archive.replay.retain(Ticks);
+    const producer = sensor.streams.produce(Ticks);
+    await producer.when.subscribed();
+    await producer.send(1);
+    await reader.streams.consume(Ticks).when.subscribed();
+
+    const cut = network.memory.partitionOneWay([reader.peer], [hub.peer]);
+    const history = reader.replay.consume(Ticks, { from: "start" });
+    await network.sleep(3_000);
+    cut[Symbol.dispose]();
+    await producer.send(2);
+    expect([await history.receive(), await history.receive()]).toEqual([1, 2]);
   });
 });
 

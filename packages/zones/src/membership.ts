@@ -155,10 +155,11 @@ export class ZoneMembership {
 
   /**
    * The members that the catalog has and the rule allows, those that have run for longest first. `undefined` while
-   * peers are asked for members, or the rule has not decided about one: there is a review afterwards.
+   * a new member asks peers for the others, or the rule has not decided about one: there is a review afterwards.
    */
   #visibleMembers(): PeerEntry[] | undefined {
-    if (this.#discovery.isAsking(memberOffer, this.#definition.id)) return undefined;
+    const isNew = this.keys.current === undefined;
+    if (isNew && this.#discovery.isAsking(memberOffer, this.#definition.id)) return undefined;
     const { value: catalog } = this.#discovery.catalog;
     const others = catalog.offering(memberOffer, this.#definition.id);
     const members = others.filter(({ peer }) => this.#isMember(peer));

@@ -196,6 +196,13 @@ export class CatalogStore implements ReplicatedCatalog {
     for (const { peer, partial } of this.catalog.peers.values()) if (!partial) yield peer;
   }
 
+  /** The peers that can be the source of a partial catalog: not those that cannot be dialled, if there are others. */
+  sources(): PeerId[] {
+    const full = [...this.catalog.peers.values()].filter(({ partial }) => !partial);
+    const dialable = full.filter(({ addresses }) => addresses.length > 0);
+    return (dialable.length > 0 ? dialable : full).map(({ peer }) => peer);
+  }
+
   isPartial(peer: PeerId): boolean {
     const { me, peers } = this.catalog;
     return (peer === me.peer ? me : peers.get(peer))?.partial === true;

@@ -9,12 +9,20 @@ import type { WatchMessage } from "../wire.ts";
 import { isSelected, selectors } from "./selectors.ts";
 import { SourceLink } from "./source-link.ts";
 
+/** The remedy for a network without sources. */
+export const fullSeedsRemedy =
+  'start its seeds, and one node in a hundred, without `catalog: "partial"`';
+
 /** Calls of a {@link CatalogWatcher}. */
 export interface WatcherListener {
   /** The source has answered all that it was asked. */
   answered(): void;
   /** The source has removed a peer, which it could not reach at a version. */
   removed(id: EntryId): void;
+  /** A new source does not know a peer of the catalog, which may have gone meanwhile. */
+  unknown(peer: PeerId): void;
+  /** True for a connected peer whose clock differs too much: it may refuse the entries of others. */
+  hasOtherClock(peer: PeerId): boolean;
 }
 
 /**
@@ -23,7 +31,7 @@ export interface WatcherListener {
  *
  * Invariants:
  * 1. Each entry in the catalog is selected, so the source tells of its changes. Others are dropped within a second.
- * 2. A selector counts as answered only by the present source.
+ * 2. A selector counts as answered only by the present source, and not by one that may have just restarted.
  */
 export class CatalogWatcher implements Dissemination {
   readonly announcer: Announcer;
@@ -40,7 +48,12 @@ export class CatalogWatcher implements Dissemination {
   #unsent: string[] = [];
   /** The selectors of each `watch` message without an answer, in order. */
   #asked: (readonly string[])[] = [];
+  /** The peers that the present source has not mentioned since it was first asked. */
+  #unconfirmed = new Set<PeerId>();
   #hasSource = false;
+  #hadSource = false;
+  /** The time until which the answers of a source that has just started are not complete, monotonic ms. */
+  #doubtsUntilMs: number | undefined;
   #withoutSourceSinceMs: number;
   #problem: Disposable | undefined;
   readonly #following: Disposable;
@@ -60,7 +73,7 @@ export class CatalogWatcher implements Dissemination {
       },
     });
     this.neighbours = new SourceLink(context, {
-      candidates: () => store.fullPeers(),
+      candidates: () => store.sources().filter((peer) => !listener.hasOtherClock(peer)),
       opened: () => this.#opened(),
       message: (from, message) => this.#receive(from, message),
       ended: () => this.#ended(),
@@ -79,7 +92,8 @@ export class CatalogWatcher implements Dissemination {
   /** Selects entries from now on. Returns `true` where the source has sent them. */
   want(selector: string): boolean {
     const isAnswered = this.#wanted.get(selector);
-    if (isAnswered !== undefined) return isAnswered;
+    if (isAnswered !== undefined) return isAnswered && this.#doubtsUntilMs === undefined;
+    if (selector.length > watchLimits.selectorLengthMax) return true; // no entry has so long a label
     const isFull = this.#wanted.size >= watchLimits.selectorsMax;
     if (isFull && selector !== selectors.all) return this.want(selectors.all);
     this.#wanted.set(selector, false);
@@ -123,7 +137,8 @@ export class CatalogWatcher implements Dissemination {
   #opened(): void {
     this.neighbours.send({ kind: "entry", entry: this.#store.own });
     // Those that have gone or changed since the last source told of them match nothing else.
-    for (const peer of this.#store.catalog.peers.keys()) this.wantPeer(peer);
+    this.#unconfirmed = new Set(this.#store.catalog.peers.keys());
+    for (const peer of this.#unconfirmed) this.wantPeer(peer);
     this.#unsent = [...this.#wanted.keys()];
     this.#ask();
   }
@@ -133,6 +148,7 @@ export class CatalogWatcher implements Dissemination {
     this.#asked = [];
     if (!this.#hasSource) return;
     this.#hasSource = false;
+    this.#hadSource = true;
     this.#withoutSourceSinceMs = this.#context.clock.monotonic();
     this.#store.touch();
   }
@@ -153,9 +169,14 @@ export class CatalogWatcher implements Dissemination {
     this.#store.sourceRepeatMs = message.repeatMs;
     for (const { id, outcome } of this.#store.ingest(message.entries, from)) {
       if (outcome === "forged") return this.neighbours.ban(from, "forged");
-      if (outcome === "disputed" && id !== undefined) this.#store.revive(id.peer);
+      if (id === undefined) continue;
+      this.#unconfirmed.delete(id.peer);
+      if (outcome === "disputed") this.#store.revive(id.peer);
     }
     for (const id of decodeEntryIds(message.gone)) this.#listener.removed(id);
+    if (this.#hadSource && message.upMs < watchLimits.returnMs) {
+      this.#doubtsUntilMs = this.#context.clock.monotonic() + watchLimits.returnMs - message.upMs;
+    }
     if (message.answered > 0) this.#answered(this.#asked.splice(0, message.answered).flat());
   }
 
@@ -166,10 +187,19 @@ export class CatalogWatcher implements Dissemination {
     this.#problem?.[Symbol.dispose]();
     this.#problem = undefined;
     this.#store.touch();
-    if (this.#asked.length === 0) this.#listener.answered();
+    if (this.#asked.length > 0) return;
+    const { peers } = this.#store.catalog;
+    for (const peer of this.#unconfirmed) if (peers.has(peer)) this.#listener.unknown(peer);
+    this.#unconfirmed.clear();
+    this.#listener.answered();
   }
 
   #sweep(): void {
+    if (this.#context.clock.monotonic() >= (this.#doubtsUntilMs ?? Number.POSITIVE_INFINITY)) {
+      this.#doubtsUntilMs = undefined;
+      this.#store.touch();
+    }
+    if (this.neighbours.all.some(this.#listener.hasOtherClock)) this.neighbours.renew();
     this.neighbours.fill();
     this.#keepSpares();
     this.#expirePeers();
@@ -181,9 +211,10 @@ export class CatalogWatcher implements Dissemination {
   }
 
   #keepSpares(): void {
-    const usable = [...this.#store.fullPeers()].filter(
-      (peer) => !this.neighbours.isWaitedFor(peer),
-    );
+    const { neighbours } = this;
+    const isSpare = (peer: PeerId) =>
+      !neighbours.isWaitedFor(peer) && !neighbours.all.includes(peer);
+    const usable = this.#store.sources().filter(isSpare);
     for (const peer of this.#spares) if (!usable.includes(peer)) this.#spares.delete(peer);
     for (const peer of usable)
       if (this.#spares.size < watchLimits.sparesMax) this.#spares.add(peer);
@@ -208,9 +239,7 @@ export class CatalogWatcher implements Dissemination {
     const isLong = clock.monotonic() - this.#withoutSourceSinceMs >= watchLimits.reportAfterMs;
     const isSaidOfSeeds = seeds.length > 0 && connections.value.size === 0;
     if (this.#hasSource || !isLong || isSaidOfSeeds || this.#problem !== undefined) return;
-    const message =
-      "this node has a partial catalog, and no node with the full one answers, so it finds no new peers: " +
-      `start its seeds without \`catalog: "partial"\`, and one such node for every ${watchLimits.watchersMax / 2} others`;
+    const message = `this node has a partial catalog, and no node with the full one answers, so it finds no new peers: ${fullSeedsRemedy}`;
     log.warn(message);
     this.#problem = diagnostics.addProblem("catalog.unavailable", message, {});
   }

@@ -23,6 +23,8 @@ interface Watcher {
   readonly selectors: Set<string>;
   /** The peers whose entries it was sent: it also gets the entry that is no longer selected. */
   readonly told: Set<PeerId>;
+  /** Other sources that it was told of, for when this one is lost. */
+  readonly spares: Set<PeerId>;
   /** The peers whose state is sent next. */
   readonly due: Set<PeerId>;
   /** The number of its `watch` messages that are answered once nothing is due. */
@@ -46,11 +48,13 @@ export class WatchServer {
   readonly #watchers = new Map<PeerId, Watcher>();
   readonly #changed = new Set<PeerId>();
   readonly #served: Disposable;
+  readonly #startedAtMs: number;
 
   constructor(context: ServiceContext, store: CatalogStore, listener: WatchServerListener) {
     this.#context = context;
     this.#store = store;
     this.#listener = listener;
+    this.#startedAtMs = context.clock.monotonic();
     this.#served = context.serve(WatchProtocol, (link) => this.#accept(link));
   }
 
@@ -71,15 +75,11 @@ export class WatchServer {
   #accept(link: WatchLink): void {
     if (!this.#listener.hasJoined()) return link.close("not-joined");
     this.#watchers.get(link.peer)?.link.close("done");
-    const others = sample(
-      this.#context.random,
-      [...this.#store.fullPeers()],
-      watchLimits.sparesMax,
-    );
     const watcher: Watcher = {
-      ...{ link, selectors: new Set(), told: new Set(), unanswered: 0, announced: undefined },
-      due: new Set([this.#context.peer, ...others]),
+      ...{ link, selectors: new Set(), told: new Set(), spares: new Set() },
+      ...{ due: new Set([this.#context.peer]), unanswered: 0, announced: undefined },
     };
+    this.#addSpares(watcher, this.#store.sources());
     this.#send(watcher);
     if (this.#watchers.size >= watchLimits.watchersMax) return link.close("overloaded");
     this.#watchers.set(link.peer, watcher);
@@ -88,6 +88,17 @@ export class WatchServer {
       drained: () => this.#send(watcher),
       closed: () => this.#watchers.delete(link.peer),
     });
+  }
+
+  /** Tells a watcher of random sources, in place of those that are gone, until it knows enough. */
+  #addSpares({ spares, due }: Watcher, sources: readonly PeerId[]): void {
+    for (const peer of spares) if (!sources.includes(peer)) spares.delete(peer);
+    const missing = watchLimits.sparesMax - spares.size;
+    const others = missing > 0 ? sources.filter((peer) => !spares.has(peer)) : [];
+    for (const peer of sample(this.#context.random, others, missing)) {
+      spares.add(peer);
+      due.add(peer);
+    }
   }
 
   #receive(watcher: Watcher, message: WatchMessage): void {
@@ -149,7 +160,11 @@ export class WatchServer {
   #spread(): void {
     const changed = [...this.#changed].map((peer) => ({ peer, entry: this.#entryOf(peer) }));
     this.#changed.clear();
+    const sources = changed.some(({ entry }) => !entry?.partial)
+      ? this.#store.sources()
+      : undefined;
     for (const watcher of [...this.#watchers.values()]) {
+      if (sources !== undefined) this.#addSpares(watcher, sources);
       for (const { peer, entry } of changed) {
         const isWanted = entry !== undefined && isSelected(entry, watcher.selectors);
         if (isWanted || watcher.told.has(peer) || peer === watcher.link.peer) watcher.due.add(peer);
@@ -165,8 +180,9 @@ export class WatchServer {
       const answered = due.size === 0 ? watcher.unanswered : 0;
       watcher.unanswered -= answered;
       if (entries.length + gone.length + answered === 0) continue;
+      const upMs = Math.floor(this.#context.clock.monotonic() - this.#startedAtMs);
       const { repeatMs } = this.#store;
-      link.send({ kind: "update", entries, gone: encodeEntryIds(gone), answered, repeatMs });
+      link.send({ kind: "update", entries, gone: encodeEntryIds(gone), answered, upMs, repeatMs });
     }
   }
 

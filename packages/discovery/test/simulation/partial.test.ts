@@ -63,6 +63,7 @@ test("it finds peers by a tag, by an id, and by an offer that their entries do n
   const { cluster, hub, nodes, until } = await start(2);
   const [a, b, c] = nodes;
   const { world } = cluster;
+  a.discovery.when.discovered({ tags: ["longer than any tag".repeat(20)] });
   b.discovery.addTags("wanted");
   await world.settle(Promise.resolve(a.discovery.when.discovered({ tags: ["wanted"] })));
   expect(knownTo(a).sort()).toEqual(peersOf([hub, b]));
@@ -148,6 +149,65 @@ test("a node without a source says so once, concludes nothing, and later learns 
   await cluster.start("hub");
   await world.runUntil(() => offerers(a, stream(1)).join() === c.peer, { withinMs: 10_000 });
   expect(a.network.status.value.problems).toEqual([]);
+  await cluster.close();
+});
+
+test("the answers of a seed that has restarted are complete only when all its watchers are back", async () => {
+  const { cluster, hub, nodes, until } = await start(10);
+  const [a, ...others] = nodes;
+  await cluster.stop(hub);
+  for (const node of others) node.discovery.offer(kind, stream(1));
+  await cluster.world.run(30_000);
+  await cluster.start("hub");
+  await until(() => !a.discovery.isAsking(kind, stream(1)), 15_000);
+  expect(offerers(a, stream(1))).toEqual(peersOf(others));
+  await cluster.close();
+});
+
+test("a peer that left while the source restarted is removed", async () => {
+  const { cluster, hub, nodes, until } = await start(11);
+  const [a, b] = nodes;
+  b.discovery.offer(kind, stream(1));
+  await until(() => offerers(a, stream(1)).length === 1);
+  cluster.kill(hub);
+  await cluster.stop(b);
+  await cluster.start("hub");
+  await until(() => offerers(a, stream(1)).length === 0, 5_000);
+  await cluster.close();
+});
+
+test("a node that cannot be dialled goes on with a source that started after it", async () => {
+  const { cluster, hub, nodes, until } = await start(12, { isHidden: true });
+  const later = await cluster.start("later");
+  await cluster.world.run(watchLimits.peerMs + 5_000);
+  await cluster.stop(hub);
+  later.discovery.offer(kind, stream(1));
+  await until(() => nodes.every((node) => offerers(node, stream(1)).length === 1), 2_000);
+  await cluster.close();
+});
+
+test.each([-3_600_000, 3_600_000])("a source whose clock is set by %i ms is left", async (byMs) => {
+  const { cluster, hub, nodes, until } = await start(13);
+  await cluster.start("other hub");
+  await cluster.world.run(2_000);
+  hub.clock.step(byMs);
+  const late = await cluster.start("late", { ...partial, seeds: ["other hub"] });
+  late.discovery.offer(kind, stream(1));
+  await until(() => offerers(nodes[0], stream(1)).length === 1, 6_000);
+  await cluster.close();
+});
+
+test("a node whose only seed has a partial catalog without a source says why it cannot join", async () => {
+  const cluster = new Cluster({ seed: 14 });
+  await cluster.start("a", partial);
+  const { network } = await cluster.start("full");
+  await cluster.world.run(15_000);
+  expect(network.status.value.problems).toMatchObject([
+    {
+      name: "catalog.unavailable",
+      message: expect.stringContaining("only reaches nodes with partial"),
+    },
+  ]);
   await cluster.close();
 });
 

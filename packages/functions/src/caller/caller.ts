@@ -2,6 +2,7 @@ import { allRules, PeerDecisions, type PeerPreference, type PeerRule } from "@mo
 import {
   checkDefinition,
   checkTrace,
+  condition,
   fail,
   ok,
   type PeerId,
@@ -29,7 +30,7 @@ import { FunctionError } from "../errors.ts";
 import { itemSchemaOf } from "../items.ts";
 import { Deadlines } from "./deadlines.ts";
 import { HandlerLink } from "./handler-link.ts";
-import { type KnownHandler, KnownHandlers } from "./known-handlers.ts";
+import { handlerOffer, type KnownHandler, KnownHandlers } from "./known-handlers.ts";
 import { type CallerContext, type CallRequest, PendingCall } from "./pending-call.ts";
 
 /** Options of a call. */
@@ -122,11 +123,14 @@ export class Caller implements CallerContext {
     options: CallOptions = {},
   ): Promise<PeerResult<unknown>[]> {
     checkDefinition(definition, "defineFunction");
-    const request = { ...this.#request(definition, input, options), key: undefined };
+    let request: CallRequest = { ...this.#request(definition, input, options), key: undefined };
     if (request.items !== undefined) {
       throw new TypeError(
         "callAll() cannot stream its input, which can be read only once: use call()",
       );
+    }
+    if (this.#environment.discovery.isAsking(handlerOffer, definition.id)) {
+      request = await this.#awaitHandlers(request);
     }
     const { handlers } = this.#calledOf(definition);
     let unwanted = handlers.refusals(request);
@@ -144,6 +148,30 @@ export class Caller implements CallerContext {
       }
     });
     return Promise.all(results);
+  }
+
+  /** Waits until peers have said which nodes serve a function. Returns the request with the time that is left. */
+  async #awaitHandlers(request: CallRequest): Promise<CallRequest> {
+    const { definition, timeoutMs } = request;
+    const { discovery, context } = this.#environment;
+    const startedMs = context.clock.monotonic();
+    const late = new AbortController();
+    const timer = context.clock.after(Math.min(timeoutMs, timeoutMsMax), () => {
+      const message = `peers did not say in time which nodes serve "${definition.name}": no node was called`;
+      late.abort(new FunctionError("FUNCTION_UNAVAILABLE", message, { retryable: true }));
+    });
+    const signal = AbortSignal.any([late.signal, ...(request.signal ? [request.signal] : [])]);
+    const isAnswered = (): boolean => !discovery.isAsking(handlerOffer, definition.id);
+    try {
+      await condition(discovery.catalog, isAnswered, { signal });
+    } catch (error) {
+      if (signal.aborted) throw error;
+      throw new FunctionError("FUNCTION_CLOSED", "the functions service is closed");
+    } finally {
+      timer.cancel();
+    }
+    const leftMs = timeoutMs - (context.clock.monotonic() - startedMs);
+    return { ...request, timeoutMs: Math.max(1, leftMs) };
   }
 
   /** The functions that this node has called, by id, for diagnostics. */

@@ -80,6 +80,7 @@ export class HistoryClients {
 
   constructor(init: HistoryClientsInit) {
     this.#init = init;
+    this.holdings.isAsking = true;
   }
 
   /** Reads the catalog again. Returns true if it contains new nodes that retain the stream. */
@@ -93,6 +94,7 @@ export class HistoryClients {
       if (info !== undefined && servers(info)) peers.add(peer);
     }
     if (own && catalog.me.offers.get("stream.history")?.has(definition.id)) peers.add(context.peer);
+    this.holdings.isAsking &&= discovery.isAsking("stream.history", definition.id);
     return this.holdings.setPeers(peers);
   }
 

@@ -21,6 +21,9 @@ interface HolderState {
 export class Holdings {
   readonly #holders = new Map<PeerId, HolderState>();
 
+  /** True until peers have first said which nodes retain the stream, where they must be asked. */
+  isAsking = false;
+
   /** Number of nodes that retain the stream. */
   get size(): number {
     return this.#holders.size;

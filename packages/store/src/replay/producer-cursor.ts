@@ -109,7 +109,9 @@ export class ProducerCursor<Source> {
   readonly #start: StartPosition;
   readonly #gapTimeoutMs: number;
   readonly #patience: Patience | undefined;
-  readonly #createdAt: number;
+  #createdAt: number;
+  /** True while the cursor waits to learn which nodes retain the stream. */
+  #isWaiting = false;
   #next: Offset | undefined;
   #live: { readonly incarnation: string; end: number } | undefined;
   /** The offset at which the first live subscription started. */
@@ -263,6 +265,10 @@ export class ProducerCursor<Source> {
 
   /** The next action. Called after every event, again and again until the result is `idle`. */
   nextAction(now: number, holdings: Holdings): NextAction<Source> {
+    if (this.#isWaiting) this.#createdAt = now; // the time that histories have begins when they are known
+    const readsHistory = this.#start.kind !== "latest" && this.#start.kind !== "initial-state";
+    this.#isWaiting = readsHistory && holdings.isAsking;
+    if (this.#isWaiting) return idle(never);
     if (this.#next === undefined) {
       const action = this.#findStart(now, holdings);
       if (action !== undefined) return action;
