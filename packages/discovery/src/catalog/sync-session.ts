@@ -115,7 +115,8 @@ export class SyncSession {
     if (this.#ownDigests === undefined) this.#sendHello();
     const theirs = decodeSummary(message.summary);
     const ids: EntryId[] = [];
-    for (const [bucket, own] of this.#ownDigests ?? []) {
+    // A catalog has at least the entry of its node: without any, the other end does not want to compare.
+    for (const [bucket, own] of theirs.size === 0 ? [] : (this.#ownDigests ?? [])) {
       const other = theirs.get(bucket);
       if (other === own) continue;
       const held = this.#source.summary.list(bucket);

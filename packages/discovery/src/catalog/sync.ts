@@ -221,7 +221,8 @@ export class CatalogSync {
       this.#cancel(timer);
       this.#inbound.delete(link);
     };
-    if (this.#isBusy || this.#isPartial) return this.#refer(link, ended);
+    if (this.#isBusy || this.#isPartial || this.#store.isPartial(link.peer))
+      return this.#refer(link, ended);
     this.#comparing += 1;
     this.#converse(link, {
       role: "responder",
@@ -242,7 +243,7 @@ export class CatalogSync {
 
   /**
    * Tells a newcomer of some peers, which have more time for it, and refuses all else: when a large network starts, all
-   * its nodes ask the same few seeds. A node with a partial catalog answers all in this way.
+   * its nodes ask the same few seeds. It is also the answer where either end has a partial catalog.
    */
   #refer(link: SyncLink, ended: () => void): void {
     link.listen({
@@ -251,12 +252,15 @@ export class CatalogSync {
         if (!this.#ingest([message.entry], link)) return link.close("forged");
         const [epoch, sequence] = message.suspected ?? [];
         if (epoch !== undefined && sequence !== undefined) this.#store.refute({ epoch, sequence });
+        const isPartial = this.#isPartial || this.#store.isPartial(link.peer);
         const { referredMax } = syncLimits;
-        if (this.#isPartial || message.summary.byteLength < referredMax * summaryRowBytes) {
-          const some = sample(this.#context.random, [...this.#store.fullPeers()], referredMax);
+        if (isPartial || message.summary.byteLength < referredMax * summaryRowBytes) {
+          // A source itself tells its watchers of others.
+          const peers = isPartial && !this.#isPartial ? [] : [...this.#store.fullPeers()];
+          const some = sample(this.#context.random, peers, referredMax);
           for (const answer of referral(this.#store, some)) link.send(answer);
         }
-        link.close(this.#isPartial ? "partial" : "overloaded");
+        link.close(isPartial ? "partial" : "overloaded");
       },
       closed: ended,
     });

@@ -83,6 +83,28 @@ test("it finds peers by a tag, by an id, and by an offer that their entries do n
   await cluster.close();
 });
 
+test("a sync with a partial catalog carries no other entries, whichever end begins it", async () => {
+  let sentBytes = 0;
+  const cluster = new Cluster({
+    seed: 15,
+    onRecord: ({ bytes }) => {
+      sentBytes += bytes;
+    },
+  });
+  const hub = await cluster.start("hub");
+  const [a] = (await cluster.startAll(names("n", 20), partial)) as Three;
+  await cluster.world.run(500);
+  for (const [from, to] of [
+    [hub, a],
+    [a, hub],
+  ] as const) {
+    sentBytes = 0;
+    await cluster.world.settle(from.discovery.sync(to.peer));
+    expect(sentBytes).toBeLessThan(6 * a.discovery.signedEntry.byteLength);
+  }
+  await cluster.close();
+});
+
 test("a peer that was found by its id is dropped after a minute, once", async () => {
   const { cluster, nodes } = await start(3, {
     options: { catalog: "partial", syncIntervalMs: 1e9 },
