@@ -30,6 +30,7 @@ export class InvariantChecker {
   readonly #sim: Simulation;
   /** The leader of each term, by instance and term. */
   readonly #leaders = new Map<string, string>();
+  /** The time at which the member of each node joined, or got its first entries after that. */
   readonly #joinedAtMs = new Map<SimNode, number>();
   /** The last status of each member. */
   readonly #statusOf = new Map<RegistersGroup, GroupStatus>();
@@ -130,6 +131,8 @@ export class InvariantChecker {
     if (state === "halted") this.#halted(node, reason);
     if (conflicts.length > 0) this.#conflictSeen(node, conflicts);
     this.#memberOf.set(node, me);
+    const hadEntries = (this.#statusOf.get(group)?.lastIndex ?? 0) > 0;
+    if (!hadEntries) this.#joinedAtMs.set(node, this.#sim.nowMs);
     if (instance !== "" && node.plan.preference !== "observer") {
       const held = this.#held.get(node) ?? new Map<string, number>();
       this.#held.set(node, held.set(instance, Math.max(lastIndex, held.get(instance) ?? 0)));

@@ -51,4 +51,6 @@ export const regressions: readonly SimPlan[] = [
   { seed: 32_014_478 },
   // A member continued a group in memory that went on too, and each instance waited for the other to move.
   { seed: 32_014_696 },
+  // The only record of a member that got its log late was damaged, which the simulation took for a fault of its storage.
+  { seed: 32_019_998 },
 ];
