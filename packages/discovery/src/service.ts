@@ -104,8 +104,9 @@ class RunningDiscovery implements Discovery {
   readonly #store: CatalogStore;
   readonly #replication: Replication;
   readonly #offers: OfferQueries;
-  /** A node has the one with a partial catalog, and the other with the full one. */
+  /** The link to the source, if the catalog is partial. */
   readonly #watcher: CatalogWatcher | undefined;
+  /** The source of partial catalogs, if this one is full. */
   readonly #server: WatchServer | undefined;
   readonly #bootstrap: Bootstrap;
   readonly #clock: ClockWatch;

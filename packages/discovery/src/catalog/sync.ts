@@ -353,7 +353,7 @@ export class CatalogSync {
       const { random } = this.#context;
       for (const peer of sample(random, [...this.#store.catalog.peers.keys()], 1)) {
         this.want(peer);
-        // That shows whether it is there, but repairs nothing.
+        // A sync with a partial catalog only checks that its node is alive, so a full one is compared too.
         if (this.#isPartial || !this.#store.isPartial(peer)) continue;
         for (const full of sample(random, [...this.#store.fullPeers()], 1)) this.want(full);
       }
