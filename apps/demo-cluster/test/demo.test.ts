@@ -48,6 +48,8 @@ test("Ctrl-C leaves no process behind, not even one that is starting", async () 
 
 test("a supervisor that is killed leaves no process behind, not even a paused one", async () => {
   const demo = start([]);
+  // A process can be seen before the supervisor knows its id. It does know it when it starts the next one.
+  await pidOf(demo.network, "sensor-2");
   process.kill(await pidOf(demo.network, "sensor-1"), "SIGSTOP");
   demo.child.kill("SIGKILL");
   await demo.ended;
