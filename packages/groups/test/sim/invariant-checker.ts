@@ -23,8 +23,8 @@ const leaderlessTermsMax = 20;
 
 /**
  * Checks the invariants of a run through the public API of the members: one leader per term, terms
- * that never go back, one history, no member that halts without a cause, and one converged group at
- * the end.
+ * that never go back, one history, no member that halts without a cause, no two clones that both go on,
+ * and one converged group at the end.
  */
 export class InvariantChecker {
   readonly #sim: Simulation;
@@ -42,6 +42,8 @@ export class InvariantChecker {
   readonly #held = new Map<SimNode, Map<string, number>>();
   /** The last index of each damaged log, before the damage. */
   readonly #damaged = new Map<SimNode, number>();
+  /** Members that took entries although their node knew of another one with its identity. */
+  readonly #despiteTwin = new Set<RegistersGroup>();
   /** The highest term at the time when all data was lost. */
   #lostTerm = 0;
   /** Instances seen since all data was lost last. */
@@ -142,6 +144,8 @@ export class InvariantChecker {
       this.#sim.fail(`${node.name} goes back from term ${before.term} to ${term}`);
     }
     this.#statusOf.set(group, status);
+    if (!node.knowsTwin) this.#despiteTwin.delete(group);
+    else if (before?.online && lastIndex > before.lastIndex) this.#wentOnDespiteTwin(node, group);
     if (role !== "leader") return;
     this.#instances.add(instance);
     const key = `${instance}/${term}`;
@@ -315,6 +319,15 @@ export class InvariantChecker {
     this.#instances = new Set();
     this.#bootstraps++;
     this.#sim.goals.add("bootstrapped again");
+  }
+
+  #wentOnDespiteTwin(node: SimNode, group: RegistersGroup): void {
+    this.#despiteTwin.add(group);
+    for (const { name, group: other, knowsTwin } of this.#sim.twinsOf(node)) {
+      if (other === undefined || other === group || !knowsTwin) continue;
+      if (!this.#despiteTwin.has(other) || !other.status.value.online) continue;
+      this.#sim.fail(`${node.name} and ${name} know of each other, and both go on as members`);
+    }
   }
 
   #halted(node: SimNode, reason: string | undefined): void {
