@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { defaultClientConditions, defaultServerConditions } from "vite";
 import { configDefaults, defineConfig } from "vitest/config";
+import { processEnv } from "./scripts/processes/env.ts";
 
 declare module "vitest" {
   interface ProvidedContext {
@@ -16,14 +17,6 @@ declare module "vitest" {
 /** Set for a run with all seeds and cases of every test. */
 const { MOSAIK_COMPLETE } = process.env;
 
-/** Where processes that tests start keep what Node compiled: it is half of a short life. */
-const compiled = join(import.meta.dirname, "node_modules", ".cache", "node-compiled");
-
-/** Lets those processes load the packages bundled, where `scripts/test.ts` has made a bundle. */
-const options = process.env["MOSAIK_BUNDLED"] && {
-  NODE_OPTIONS: `--require=${JSON.stringify(join(import.meta.dirname, "scripts", "processes", "use-bundle.cjs"))}`,
-};
-
 /** The common vitest config of all packages. Packages are tested from their sources. */
 export default defineConfig({
   resolve: { conditions: ["mosaik-source", ...defaultClientConditions] },
@@ -33,8 +26,7 @@ export default defineConfig({
     // Node loads the sources itself: twenty projects would each transform them, and calls between modules
     // cost more in what Vite makes of them. The loader is for mocks, which there are none of.
     experimental: { viteModuleRunner: false, nodeLoader: false },
-    // nodes without seeds would find those of other tests
-    env: { NODE_COMPILE_CACHE: compiled, MOSAIK_MDNS: "off", ...options },
+    env: processEnv,
     // These only stop tests that hang. A slow test is not a failure, since machines differ and are busy.
     testTimeout: 180_000,
     hookTimeout: 180_000,

@@ -5,6 +5,7 @@ import { globSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { findChromium } from "./browser/chromium.ts";
 import { browserTests, nodeTests, pageTests } from "./browser/tests.ts";
+import { processEnv } from "./processes/env.ts";
 
 const root = join(import.meta.dirname, "..");
 
@@ -19,6 +20,7 @@ if (findChromium() === undefined) {
   const env = {
     MOSAIK_SLACK: "5", // of limits on a quiet machine; 1 holds them as they are
     ...process.env,
+    ...processEnv,
     PATH: [join(root, "node_modules", ".bin"), PATH].join(delimiter),
   };
   const args = ["run", "--config", "vitest.browser.config.ts", ...process.argv.slice(2)];

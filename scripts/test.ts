@@ -1,11 +1,13 @@
 // Checks everything: format, lint and types; then tests of real processes, and those in a browser. Both wait much:
 // beside them, whenever a processor is free, tests that only compute, most of them in virtual time. Stops after the
-// first row of steps if one fails. Arguments go to vitest, and leave the browser out. The last line is always
-// `N passed, N failed, N skipped`, of all steps.
+// first row of steps if one fails. `--long` runs the long tests instead, which are left out otherwise. Other
+// arguments go to vitest, and leave the browser out. The last line is always `N passed, N failed, N skipped`, of
+// all steps.
 import { spawn } from "node:child_process";
 import { availableParallelism, setPriority } from "node:os";
 import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
+import { longTests, ofProcesses } from "./test-kinds.ts";
 
 interface Step {
   readonly name: string;
@@ -32,23 +34,32 @@ const colors = process.stdout.isTTY ? "force" : "off"; // it minds no environmen
 const filters = process.argv.slice(2);
 const bundled = join(root, "node_modules", ".cache", "bundled");
 
-/** Projects of vitest whose tests start processes, or wait for real sockets. */
-const ofProcesses = ["cli", "demo-cluster", "doctest", "examples", "mosaik", "site", "transport"];
-/** Builds and installs the packages: by itself as long as a third of the others. */
+/** Builds and installs the packages. */
 const ofReleases = "release-checks";
 
-const others = [...ofProcesses, ofReleases].map((project) => `!${project}`);
-
-/** Tests of projects, or without them (`!name`). */
-const tests = (name: string, ...projects: readonly string[]): Step => ({
+/** Tests of projects, or without them (`!name`), except the long ones. */
+const tests = (name: string, projects: readonly string[], config = "vitest.config.ts"): Step => ({
   name,
   command: "vitest",
-  args: ["run", ...projects.map((project) => `--project=${project}`)],
+  args: [
+    "run",
+    `--config=${config}`,
+    ...projects.map((project) => `--project=${project}`),
+    ...longTests.map((file) => `--exclude=${join(root, file).replaceAll("\\", "/")}`),
+  ],
 });
 
 /** A tenth of the share of others. The lowest priority gets nothing on a machine with other work. */
 const patientPriority = 10;
-const computing: Step = { ...tests("tests", ...others), isPatient: true };
+const others = [...ofProcesses, ofReleases].map((project) => `!${project}`);
+const computing: readonly Step[] = [
+  tests("release tests", [ofReleases]),
+  { ...tests("tests", others, "vitest.computing.config.ts"), isPatient: true },
+];
+const waiting: readonly Step[] = [
+  tests("process tests", ofProcesses),
+  { name: "browser tests", command: "node", args: ["scripts/test-browser.ts"] },
+];
 
 /** By default four checkers run, each with its own copy of the types: on two processors that is twice the work. */
 const typecheck: Step = {
@@ -57,25 +68,24 @@ const typecheck: Step = {
   args: ["-p", "tsconfig.json", "--checkers", String(Math.min(4, availableParallelism()))],
 };
 
+const lint: Step = { name: "lint", command: "biome", args: ["ci", `--colors=${colors}`, "."] };
+const bundle: Step = {
+  name: "bundle",
+  command: "node",
+  args: ["scripts/processes/bundle.ts", bundled],
+};
+
 /** Rows of lanes: the lanes of one row run side by side, the steps of one lane one after the other. */
-const rows: readonly (readonly (readonly Step[])[])[] = [
-  [
-    [{ name: "lint", command: "biome", args: ["ci", `--colors=${colors}`, "."] }],
-    [typecheck],
-    [{ name: "bundle", command: "node", args: ["scripts/processes/bundle.ts", bundled] }],
-  ],
-  ...(filters.length > 0
-    ? [[[{ name: "tests", command: "vitest", args: ["run", ...filters] }]]]
-    : [
-        [
-          [
-            tests("process tests", ...ofProcesses),
-            { name: "browser tests", command: "node", args: ["scripts/test-browser.ts"] },
-          ],
-          [tests("release tests", ofReleases), computing],
-        ],
-      ]),
-];
+function plan(): readonly (readonly (readonly Step[])[])[] {
+  const only = (files: readonly string[]): Step[][] => [
+    [{ name: "tests", command: "vitest", args: ["run", ...files] }],
+  ];
+  if (filters[0] === "--long") return [[[bundle]], only(longTests)];
+  return [
+    [[lint], [typecheck], [bundle]],
+    filters.length > 0 ? only(filters) : [waiting, computing],
+  ];
+}
 
 /** Runs a step. Prints its output at once, or as a whole when it has ended. */
 function run({ command, args, isPatient }: Step, atOnce: boolean): Promise<Outcome> {
@@ -130,7 +140,7 @@ async function report(step: Step, place: number): Promise<void> {
   if (!passed) process.exitCode = 1;
 }
 
-for (const row of rows) {
+for (const row of plan()) {
   await Promise.all(
     row.map(async (lane, place) => {
       for (const step of lane) await report(step, place);

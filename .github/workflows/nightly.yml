@@ -16,6 +16,8 @@ jobs:
         include:
           - name: all tests, complete
             run: MOSAIK_COMPLETE=1 pnpm test
+          - name: long tests, complete
+            run: MOSAIK_COMPLETE=1 pnpm test:long
           - name: groups
             run: pnpm sim groups --seeds 20000 --from "$FROM" --shrink
           - name: planted bugs

@@ -27,6 +27,7 @@ jobs:
         with:
           node: ${{ matrix.node }}
       - run: pnpm test
+      - run: pnpm test:long
 
   tutorials:
     name: What the tutorials say

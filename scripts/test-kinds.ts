@@ -1,0 +1,32 @@
+import { globSync } from "node:fs";
+import { join } from "node:path";
+
+/** Projects of vitest whose tests start processes, or wait for real sockets. */
+export const ofProcesses: readonly string[] = [
+  "cli",
+  "demo-cluster",
+  "doctest",
+  "examples",
+  "mosaik",
+  "site",
+  "transport",
+];
+
+/** Long runs, which `pnpm test` leaves to `pnpm test:long`. */
+export const longTests: readonly string[] = globSync(
+  [
+    // clusters of real processes that play a whole story
+    "apps/demo-cluster/test/dashboard.test.ts",
+    "examples/*.test.ts",
+    "packages/cli/test/{operations,security-guide}.test.ts",
+    "packages/mosaik/test/{problems,reach}.test.ts",
+    // large simulations
+    "packages/cli/test/{faults,trials}.test.ts",
+    "packages/discovery/test/simulation/large.test.ts",
+    "packages/streams/test/{tree,processes/tree}.test.ts",
+    // builds: of the last release, and of the site
+    "tooling/release/upgrade/upgrade.test.ts",
+    "tooling/site/site.test.ts",
+  ],
+  { cwd: join(import.meta.dirname, ".."), exclude: ["examples/hello-stream.test.ts"] },
+);

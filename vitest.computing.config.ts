@@ -1,0 +1,23 @@
+import { defineConfig, mergeConfig } from "vitest/config";
+import { ofProcesses } from "./scripts/test-kinds.ts";
+import shared from "./vitest.shared.ts";
+
+/** As one project: each project has workers of its own, which load and compile the same code again. */
+const packages = mergeConfig(
+  shared,
+  defineConfig({
+    test: {
+      name: "packages",
+      include: ["packages/*/{src,test}/**/*.test.ts"],
+      exclude: ["packages/*/test/browser/**", ...ofProcesses.map((name) => `packages/${name}/**`)],
+    },
+  }),
+);
+
+/** The tests that only compute, most of them in virtual time. */
+export default defineConfig({
+  test: {
+    projects: [packages, "apps/*", "tooling/*"],
+    reporters: ["default", "./scripts/count-reporter.ts"],
+  },
+});
