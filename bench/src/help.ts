@@ -46,6 +46,7 @@ groups    Three members on loopback, each a process, replicate values of 64 byte
           ours    the public API of @mosaik/groups over the libp2p transport, called in a member
           etcd    peer: etcd with its data on the same disk, called by a process beside a member;
                   left out with a line on stderr where no etcd is on the PATH
+          tls     ceiling of writes: a fixed leader, node:tls and a file, without Raft or state
 stores    A map of three writers on loopback, each a process: writes, reads, snapshots of up to a
           million entries, what a reader that joins costs the writers, and up to 500 readers that
           join at once. Ours alone.

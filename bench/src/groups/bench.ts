@@ -35,7 +35,9 @@ export async function benchGroups(options: BenchOptions, onOutcome: OnOutcome): 
           if (bench.kind === "load") await warmUp(teams, plan);
         }
         before = bench;
-        onOutcome(await measure(bench, teams, plan));
+        const isWrite = bench.kind === "load" && bench.operation === "write";
+        const able = teams.filter(({ side }) => side !== "tls" || isWrite);
+        if (able.length > 0) onOutcome(await measure(bench, able, plan));
       } catch (error) {
         console.error(`${bench.name} failed:`, error);
         allWell = false;

@@ -80,6 +80,7 @@ export async function settle(team: Team, { settleMs }: Plan): Promise<void> {
     for (const outstanding of [warmUpOutstanding, 1]) {
       const ask = { outstanding, durationMs: settleMs / 2 };
       await client.call("drive", { operation: "write", ...ask });
+      if (team.side === "tls") continue;
       await client.call("drive", { operation: "strong-read", ...ask, durationMs: settleMs / 8 });
     }
   }

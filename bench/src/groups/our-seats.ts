@@ -4,24 +4,29 @@ import { createGroupKey, formatGroupKey } from "@mosaik/groups";
 import type { Child } from "../processes/child.ts";
 import type { Calls } from "./calls.ts";
 import { type Seat, type SeatInit, startClient } from "./seat.ts";
-import { membersCount } from "./side.ts";
+import { membersCount, type SideName } from "./side.ts";
 
-/** Members of ours: each in a process of its own, which is its client too. */
-export function ourSeats(init: SeatInit): readonly Seat[] {
-  const shared = { init, key: formatGroupKey(createGroupKey()), addresses: new Map() };
+/** The settings that members have in common, and the addresses of those that run. */
+interface Shared {
+  readonly side: SideName;
+  readonly init: SeatInit;
+  readonly key: string;
+  readonly addresses: Map<number, string>;
+}
+
+/** Members of ours, or of the ceiling: each in a process of its own, which is its client too. */
+export function ourSeats(side: SideName, init: SeatInit): readonly Seat[] {
+  const shared = { side, init, key: formatGroupKey(createGroupKey()), addresses: new Map() };
   return Array.from({ length: membersCount }, (_, number) => new OurSeat(number, shared));
 }
 
 class OurSeat implements Seat {
   readonly #number: number;
-  readonly #shared: { init: SeatInit; key: string; addresses: Map<number, string> };
+  readonly #shared: Shared;
   readonly #secretKey = randomBytes(32).toString("hex");
   #client: Child<Calls> | undefined;
 
-  constructor(
-    number: number,
-    shared: { init: SeatInit; key: string; addresses: Map<number, string> },
-  ) {
+  constructor(number: number, shared: Shared) {
     this.#number = number;
     this.#shared = shared;
   }
@@ -32,9 +37,9 @@ class OurSeat implements Seat {
   }
 
   async start(): Promise<void> {
-    const { init, key, addresses } = this.#shared;
+    const { side, init, key, addresses } = this.#shared;
     const { storage, timings } = init.setting;
-    this.#client = await startClient("ours", this.#number, init);
+    this.#client = await startClient(side, this.#number, init);
     const directory = storage === "disk" ? join(init.directory, String(this.#number)) : "";
     addresses.delete(this.#number);
     const others = [...addresses.values()];

@@ -21,20 +21,25 @@ export function jsonLine(outcome: Outcome): string {
 }
 
 function loadJson({ bench, sides }: Loads): object {
-  const [ours, etcd] = [sides.get("ours"), sides.get("etcd")];
+  const [ours, etcd, tls] = [sides.get("ours"), sides.get("etcd"), sides.get("tls")];
+  const others = ours === undefined ? [] : [...sides].filter(([side]) => side !== "ours");
+  const ratios = (at: "leader" | "follower"): object =>
+    Object.fromEntries(others.map(([side, loads]) => [side, ratio(loads[at])]));
   return {
     bench: "groups",
     case: bench.name,
     unit: bench.kind === "load" && bench.operation === "write" ? "writes/s" : "reads/s",
     ours: ours === undefined ? null : Math.round(ours.leader.perSecond),
     peers: etcd === undefined ? {} : { etcd: Math.round(etcd.leader.perSecond) },
-    ratios: ours === undefined || etcd === undefined ? {} : { etcd: ratio(etcd.leader) },
+    ceilings: tls === undefined ? {} : { tls: Math.round(tls.leader.perSecond) },
+    ratios: ratios("leader"),
     ...timesOf(ours?.leader),
     latencies: etcd === undefined ? {} : { etcd: timesOf(etcd.leader) },
     follower: {
       ours: ours === undefined ? null : Math.round(ours.follower.perSecond),
       peers: etcd === undefined ? {} : { etcd: Math.round(etcd.follower.perSecond) },
-      ratios: ours === undefined || etcd === undefined ? {} : { etcd: ratio(etcd.follower) },
+      ceilings: tls === undefined ? {} : { tls: Math.round(tls.follower.perSecond) },
+      ratios: ratios("follower"),
       ...timesOf(ours?.follower),
       latencies: etcd === undefined ? {} : { etcd: timesOf(etcd.follower) },
     },
@@ -87,6 +92,7 @@ export const tableTitle: string = row([
   "case",
   "ours",
   "of etcd",
+  "of tls",
   "p50/p99 µs",
   "etcd p50/p99",
   "at follower",
@@ -101,13 +107,14 @@ export function tableLine(outcome: Outcome): string {
 
 function loadCells({ bench, sides }: Loads): string[] {
   const [ours, etcd] = [sides.get("ours"), sides.get("etcd")];
-  const first = ours ?? etcd;
+  const [first] = sides.values();
   const part = (load: Load | undefined): string =>
     ours === undefined || load === undefined ? "-" : `${ratio(load)}x`;
   return [
     bench.name,
     first === undefined ? "-" : short(first.leader.perSecond),
     part(etcd?.leader),
+    part(sides.get("tls")?.leader),
     times(ours?.leader),
     times(etcd?.leader),
     first === undefined ? "-" : short(first.follower.perSecond),
@@ -121,7 +128,7 @@ function failoverCells({ bench, sides }: Failovers): string[] {
   return [
     bench.name,
     ...[...sides].map(([side, runs]) => {
-      const { p50, p99 } = partsOf(runs, timeouts[side]);
+      const { p50, p99 } = partsOf(runs, side === "etcd" ? timeouts.etcd : timeouts.ours);
       return `  ${side}: ${Math.round(median(runs))} ms, p50 ${p50}x and p99 ${p99}x the timeout`;
     }),
   ];

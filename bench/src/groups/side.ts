@@ -1,7 +1,7 @@
 import type { Timings } from "./cases.ts";
 
-/** The systems that are compared. */
-export const sideNames = ["ours", "etcd"] as const;
+/** The systems that are compared: ours, a peer, and a ceiling for writes. */
+export const sideNames = ["ours", "etcd", "tls"] as const;
 
 /** The name of a system. */
 export type SideName = (typeof sideNames)[number];
@@ -14,7 +14,7 @@ export const valueBytes = 64;
 
 /** The settings of a member's process. */
 export interface Place {
-  /** Ours: those that are there already. The peer: the member whose client this is. */
+  /** Ours and the ceiling: those that are there already. The peer: the member whose client this is. */
   readonly addresses: readonly string[];
   /** Where the data goes; empty: to memory. */
   readonly directory: string;

@@ -18,7 +18,7 @@ const memoryFolder = "/dev/shm";
 
 /** True if a side supports a kind of storage on this machine. */
 export function canStore(side: SideName, storage: Storage): boolean {
-  return storage === "disk" || side === "ours" || existsSync(memoryFolder);
+  return storage === "disk" || side !== "etcd" || existsSync(memoryFolder);
 }
 
 /** A group gets this long to be whole, also on a busy machine. */
@@ -51,7 +51,7 @@ export class Team {
     const reaper = createProcessReaper("bench groups", directory);
     const { add: hold, remove: release } = reaper;
     const init = { setting, directory, profile, hold, release };
-    const seats = side === "ours" ? ourSeats(init) : await etcdSeats(init);
+    const seats = side === "etcd" ? await etcdSeats(init) : ourSeats(side, init);
     for (const seat of seats) await seat.start();
     const team = new Team(side, seats, reaper);
     await team.roles();

@@ -55,6 +55,8 @@ async function sideNamed(name: string | undefined): Promise<Side> {
       return (await import("./sides/ours.ts")).oursSide;
     case "etcd":
       return (await import("./sides/etcd.ts")).etcdSide;
+    case "tls":
+      return (await import("./sides/tls.ts")).tlsSide;
     default:
       throw new RangeError(`there is no side '${name}'`);
   }
