@@ -1,3 +1,4 @@
+import { CatalogSection } from "@mosaik/discovery/diagnostics";
 import { createGroupKey, createNode, lanTimings, memoryStorage, noMachine } from "mosaik";
 import { expect, test, vi } from "vitest";
 import { invoke } from "./invoke.ts";
@@ -39,4 +40,25 @@ test("status is one line and an exit code, before and after a member was killed"
     { args: [...dismiss, "--yes"] },
     { args: ["peers", "dismiss", "ffffffff", "--yes"] },
   );
+});
+
+test("a command whose seed has a partial catalog sees the whole network, and such a node can find and inspect any other", async () => {
+  const options = { network: "sparse", listen: ["127.0.0.1:0"] };
+  await using hub = await createNode(options);
+  const start = () => createNode({ ...options, seeds: [hub.invite()], catalog: "partial" });
+  await using seed = await start();
+  await using other = await start();
+  await hub.discovery.when.discovered({ atLeast: 2 });
+  await seed.discovery.when.discovered({ atLeast: 1 });
+  expect(seed.discovery.catalog.value.peers.has(other.peer)).toBe(false);
+
+  const join = ["--network", options.network, "--seed", seed.addresses[0] ?? "", "--json"];
+  const { peers }: { peers: { peer: string }[] } = JSON.parse(
+    (await invoke(["peers", "ls", ...join])).out,
+  );
+  expect(peers.map(({ peer }) => peer).sort()).toEqual([hub.peer, seed.peer, other.peer].sort());
+
+  await seed.discovery.find(other.peer);
+  await using inspection = await seed.diagnostics.inspect(other.peer);
+  expect(await inspection.read(CatalogSection)).toMatchObject({ partial: true });
 });
