@@ -18,11 +18,15 @@ export const longTests: readonly string[] = globSync(
     // clusters of real processes that play a whole story
     "apps/demo-cluster/test/dashboard.test.ts",
     "examples/*.test.ts",
-    "packages/cli/test/{operations,security-guide}.test.ts",
+    "packages/cli/test/{operations,recover,security-guide,split-brain}.test.ts",
     "packages/mosaik/test/{problems,reach}.test.ts",
     // large simulations
     "packages/cli/test/{faults,trials}.test.ts",
-    "packages/discovery/test/simulation/large.test.ts",
+    "packages/cli/src/network/network-watch.test.ts",
+    "packages/collections/test/queue/{processes,simulation}.test.ts",
+    "packages/discovery/test/simulation/{admission,clocks,large,many-offers}.test.ts",
+    "packages/functions/test/simulation/at-most-once.test.ts",
+    "packages/groups/test/{elections-faults,zones}.test.ts",
     "packages/streams/test/{tree,processes/tree}.test.ts",
     // builds: of the last release, and of the site
     "tooling/release/upgrade/upgrade.test.ts",

@@ -316,7 +316,7 @@ describe("an item that does not match the consumer's schema", () => {
       const Loose = defineStream<unknown>("text");
       const Strict = defineStream("text", { schema: z.string() });
       const producer = n0.streams.produce(Loose);
-      const consumer = n1.streams.consume(Strict);
+      const consumer = n1.streams.consume(Strict, { windowBytes: 4_096 });
       for (const item of ["good", 42, "next"]) await cluster.within(3_000, producer.send(item));
       const deliveries = consumer.deliveries()[Symbol.asyncIterator]();
       const seen = [];
@@ -330,7 +330,7 @@ describe("an item that does not match the consumer's schema", () => {
       expect(consumer.refusals).toEqual(new Map());
       // The credit of the item was returned: any number of them does not stop the stream.
       const last = consumer.receive();
-      for (let n = 0; n < 200_000; n++) if (producer.trySend(n) !== "sent") await producer.send(n);
+      for (let n = 0; n < 10_000; n++) if (producer.trySend(n) !== "sent") await producer.send(n);
       await producer.send("last");
       expect(await cluster.within(10_000, last)).toBe("last");
     }));

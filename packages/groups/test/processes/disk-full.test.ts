@@ -34,7 +34,7 @@ it("a member stops when its disk is full, the others continue, and it returns as
       if (reply.kind === "answer") acknowledged.push(operation);
       else expect(["GROUP_UNKNOWN_OUTCOME", "GROUP_NO_QUORUM"]).toContain(codeOf(reply));
     };
-    while (full.status?.state !== "halted") await change();
+    while (full.status?.state !== "halted") await Promise.all(Array.from({ length: 16 }, change));
     expect(full.status.reason).toMatch(/^the storage failed: no space is left for .*mosaik-full-/);
     const before = acknowledged.length;
     while (acknowledged.length < before + 20) await change();
