@@ -20,7 +20,7 @@ export const longTests: readonly string[] = globSync(
     "examples/*.test.ts",
     "packages/cli/test/{operations,recover,security-guide,split-brain}.test.ts",
     "packages/mosaik/test/{problems,reach}.test.ts",
-    // large simulations
+    // large simulations, and searches through many faults
     "packages/cli/test/{faults,trials}.test.ts",
     "packages/cli/src/network/network-watch.test.ts",
     "packages/collections/test/queue/{processes,simulation}.test.ts",

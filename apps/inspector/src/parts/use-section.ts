@@ -49,6 +49,36 @@ export function useSection<Value, Query>(
   return state.value;
 }
 
+/** Follows a section of several nodes while the component is mounted: the values of those that provide it. */
+export function useSections<Value>(
+  peers: readonly string[],
+  section: Section<Value, unknown>,
+  everyMs: number,
+): ReadonlyMap<string, Value> {
+  const values = useSignal<ReadonlyMap<string, Value>>(new Map());
+  const isLive = source.value.kind === "network" && route.value.at === undefined;
+  const inspections = (isLive ? peers : [])
+    .flatMap((peer) => inspectionOf(peer) ?? [])
+    .filter(({ sections }) => sections.has(section.name));
+  useEffect(() => {
+    const stop = new AbortController();
+    const { signal } = stop;
+    for (const inspection of inspections) {
+      const follow = async (): Promise<void> => {
+        for await (const value of inspection.follow(section, { everyMs, signal })) {
+          if (!signal.aborted) values.value = new Map(values.value).set(inspection.peer, value);
+        }
+      };
+      follow().catch(() => {}); // the screen of nodes says which cannot be inspected
+    }
+    return () => {
+      stop.abort();
+      values.value = new Map();
+    };
+  }, [inspections.map(({ peer }) => peer).join(), section.name]);
+  return values.value;
+}
+
 function causeOf(error: unknown): string {
   if (error instanceof MosaikError) return `${error.message} (${error.code})`;
   return error instanceof Error ? error.message : String(error);

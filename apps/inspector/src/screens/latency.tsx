@@ -1,4 +1,4 @@
-import { CatalogSection } from "@mosaik/discovery/diagnostics";
+import { type CatalogEntry, CatalogSection } from "@mosaik/discovery/diagnostics";
 import { ConnectionsSection } from "@mosaik/transport/diagnostics";
 import { nameOf, peersOf } from "../model/identity.ts";
 import { type Snapshot, sectionOf } from "../model/snapshot.ts";
@@ -6,6 +6,7 @@ import { type Column, DataTable } from "../parts/data-table.tsx";
 import { formatRtt } from "../parts/format.ts";
 import { PeerLink, peerColumn } from "../parts/peer.tsx";
 import { Empty, ScreenFrame } from "../parts/states.tsx";
+import { useSections } from "../parts/use-section.ts";
 import { view } from "../shell/app.ts";
 import { matches } from "./topology/filter.ts";
 
@@ -37,7 +38,11 @@ export function Latency() {
   const { snapshot } = view.value;
   const peers = peersOf(snapshot).filter(matches);
   const shown = new Set(peers.map(({ id }) => id));
-  const pairs = pairsOf(snapshot).filter(({ from, to }) => shown.has(from) && shown.has(to));
+  // Each catalog names all nodes, so they are read only here, and only for a matrix.
+  const catalogs = useSections(peers.length <= matrixMax ? [...shown] : [], CatalogSection, 5_000);
+  const pairs = pairsOf(snapshot, catalogs).filter(
+    ({ from, to }) => shown.has(from) && shown.has(to),
+  );
   return (
     <ScreenFrame title="Latency">
       {pairs.length === 0 ? (
@@ -58,10 +63,13 @@ export function Latency() {
   );
 }
 
-function pairsOf(snapshot: Snapshot): Pair[] {
+function pairsOf(
+  snapshot: Snapshot,
+  catalogs: ReadonlyMap<string, { readonly peers: Readonly<Record<string, CatalogEntry>> }>,
+): Pair[] {
   const pairs = [...snapshot.peers.values()].flatMap((peer): Pair[] => {
     const measured = sectionOf(peer, ConnectionsSection) ?? {};
-    const known = Object.entries(sectionOf(peer, CatalogSection)?.peers ?? {});
+    const known = Object.entries(catalogs.get(peer.id)?.peers ?? {});
     const estimated = known.flatMap(([to, { estimatedRttMs: rttMs }]) =>
       rttMs === undefined || to in measured
         ? []
