@@ -11,6 +11,8 @@ export type Timings = "default" | "lan";
 export interface Setting {
   readonly storage: Storage;
   readonly timings: Timings;
+  /** Ours: the option of the state machine with this name, which collections have. */
+  readonly sharesPositions?: true;
 }
 
 /** One thing to measure. */
@@ -28,6 +30,7 @@ const loads: readonly { prefix: string; operation: Operation; setting: Setting }
   { prefix: "durable-write", operation: "write", setting: onDisk },
   { prefix: "strong-read", operation: "strong-read", setting: onDisk },
   { prefix: "weak-read", operation: "weak-read", setting: onDisk },
+  { prefix: "shared-write", operation: "write", setting: { ...onDisk, sharesPositions: true } },
 ];
 
 /** All cases. Those of one setting are side by side. */

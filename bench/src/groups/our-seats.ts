@@ -38,12 +38,12 @@ class OurSeat implements Seat {
 
   async start(): Promise<void> {
     const { side, init, key, addresses } = this.#shared;
-    const { storage, timings } = init.setting;
+    const { storage, ...setting } = init.setting;
     this.#client = await startClient(side, this.#number, init);
     const directory = storage === "disk" ? join(init.directory, String(this.#number)) : "";
     addresses.delete(this.#number);
     const others = [...addresses.values()];
-    const place = { addresses: others, directory, timings, key, secretKey: this.#secretKey };
+    const place = { addresses: others, directory, key, secretKey: this.#secretKey, ...setting };
     addresses.set(this.#number, await this.#client.call("open", place));
   }
 

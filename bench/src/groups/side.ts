@@ -19,6 +19,8 @@ export interface Place {
   /** Where the data goes; empty: to memory. */
   readonly directory: string;
   readonly timings: Timings;
+  /** Ours: true if writes of one moment may share a log position. */
+  readonly sharesPositions?: boolean;
   /** Ours: what the members of this group share, and who this one is, also after a restart. */
   readonly key: string;
   readonly secretKey: string;

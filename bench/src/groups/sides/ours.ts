@@ -17,7 +17,7 @@ import { type Client, membersCount, type Side, valueBytes } from "../side.ts";
 
 /** Our groups as a user has them: the public API over the libp2p transport, from within a member. */
 export const oursSide: Side = {
-  async open({ addresses, directory, timings, key, secretKey }) {
+  async open({ addresses, directory, timings, key, secretKey, sharesPositions = false }) {
     const network = await createNode({
       network: "bench",
       seeds: addresses,
@@ -27,7 +27,7 @@ export const oursSide: Side = {
     });
     const group = await network.groups.join({
       key: parseGroupKey(key),
-      machine: Store,
+      machine: { ...Store, sharesPositions },
       founders: membersCount,
       timings: timings === "lan" ? lanTimings : groupTimings,
       storage: directory === "" ? memoryStorage() : fileStorage(directory),
