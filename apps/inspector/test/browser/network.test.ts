@@ -8,11 +8,13 @@ describe("what happens in the network", () => {
     const { page, faults } = await network.join("?s=overview");
     const verdict = page.getByTestId("verdict");
     await verdict.filter({ hasText: "9 nodes" }).waitFor();
-    const before = await page.evaluate(() => Date.now());
+    // The slider has steps of 100 ms. At the one before now, the ninth node may not have been known.
+    const before = 100 * Math.ceil((await page.evaluate(() => Date.now())) / 100);
+    await page.waitForFunction((moment) => Date.now() > moment, before);
     await page.locator("main").getByText("aggregator").first().waitFor();
     await network.tell("close sensor-2");
     await verdict.filter({ hasText: "8 nodes" }).waitFor();
-    await page.getByRole("slider", { name: "Moment" }).fill(String(before - (before % 100)));
+    await page.getByRole("slider", { name: "Moment" }).fill(String(before));
     await verdict.filter({ hasText: "9 nodes" }).waitFor();
     await page.getByText("Past state").waitFor();
     await page.getByRole("button", { name: "Back to live" }).click();

@@ -4,7 +4,7 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface, type Interface } from "node:readline";
 import { chromium, type Page } from "playwright";
-import { beforeAll } from "vitest";
+import { beforeAll, onTestFailed } from "vitest";
 import { chromiumFlags, findChromium } from "../../../../scripts/browser/chromium.ts";
 import { servePage } from "../../server/page.ts";
 
@@ -107,7 +107,9 @@ export function useNetwork(): UsedNetwork {
     open,
     async join(query = "") {
       const { invite } = await theCluster();
-      return open(`${query}#join=${encodeURIComponent(invite)}`);
+      const opened = await open(`${query}#join=${encodeURIComponent(invite)}`);
+      onTestFailed(() => opened.page.context().close()); // later tests would see it in the network
+      return opened;
     },
   };
 }
