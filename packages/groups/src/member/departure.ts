@@ -42,6 +42,8 @@ export class Departure {
   readonly #init: DepartureInit;
   /** Resolves with true when the leader has confirmed a request to leave. */
   #hasLeft = Promise.withResolvers<boolean>();
+  /** Checks that end a wait which has become useless. */
+  readonly #checks = new Set<() => void>();
 
   constructor(init: DepartureInit) {
     this.#init = init;
@@ -50,6 +52,11 @@ export class Departure {
   /** Called when the leader has confirmed the removal or demotion. */
   confirmed(): void {
     this.#hasLeft.resolve(true);
+  }
+
+  /** Called after each step of the member: others may have gone, or said that they will. */
+  review(): void {
+    for (const check of this.#checks) check();
   }
 
   /**
@@ -62,7 +69,7 @@ export class Departure {
     withinMs: number,
     isPossible: () => boolean = () => true,
   ): Promise<boolean> {
-    const { clock, driver, statusSource } = this.#init;
+    const { clock, driver } = this.#init;
     const endsAtMs = clock.monotonic() + withinMs;
     const left = Promise.withResolvers<boolean>();
     this.#hasLeft = left;
@@ -73,9 +80,10 @@ export class Departure {
       timer = clock.after(Math.min(2 * driver.status.limits.heartbeatMs, withinMs), ask);
     };
     ask();
-    const watching = statusSource.watch.subscribe(() => isPossible() || left.resolve(false));
+    const check = (): void => void (isPossible() || left.resolve(false));
+    this.#checks.add(check);
     const isConfirmed = await left.promise;
-    watching[Symbol.dispose]();
+    this.#checks.delete(check);
     timer?.cancel();
     return isConfirmed;
   }
@@ -105,17 +113,18 @@ export class Departure {
     driver.post({ kind: "leave", member: id, wish });
   }
 
-  /** Transfers leadership to another member and waits for it. */
+  /** Transfers leadership to another member, and waits for it as long as one of them stays. */
   async handOver(withinMs: number): Promise<void> {
     const over = Promise.withResolvers<void>();
-    const { id, clock, driver, statusSource } = this.#init;
+    const { id, clock, driver } = this.#init;
     const timer = clock.after(withinMs, () => over.resolve());
-    const following = statusSource.watch.subscribe(({ leader }) => {
-      if (leader !== undefined && leader !== id) over.resolve();
-    });
+    const check = (): void => {
+      if ((driver.leader ?? id) !== id || this.staying.length === 0) over.resolve();
+    };
+    this.#checks.add(check);
     driver.post({ kind: "transfer", to: undefined });
     await over.promise;
     timer.cancel();
-    following[Symbol.dispose]();
+    this.#checks.delete(check);
   }
 }

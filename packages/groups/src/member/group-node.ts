@@ -452,6 +452,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   performed(): void {
     const status = this.#driver.status;
     this.#statusSource.show(status, this.#queue.position, this.bonds);
+    this.departure.review();
     if (this.#isOrphaned && this.#driver.hasLongestLog) this.operator.continueAlone();
     if (!this.#leaderClient.update(status, (member) => this.bonds.has(member))) return;
     this.#carryover?.look();

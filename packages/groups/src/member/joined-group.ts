@@ -256,7 +256,8 @@ export class JoinedGroup {
     member.departure.announceClose();
     const canLeave = (): boolean => canBeSpared(member, durable, 2 * electionMs);
     // Once the leader has begun the change, only its confirmation says that it will not be rolled back.
-    const isPossible = (): boolean => hasGivenUp(member, durable) || canLeave();
+    const isPossible = (): boolean =>
+      (hasGivenUp(member, durable) && member.departure.staying.length > 0) || canLeave();
     const withinMs = electionMs + closeWaitMs;
     if (canLeave())
       await member.departure.leave(durable ? "retired" : "removed", withinMs, isPossible);

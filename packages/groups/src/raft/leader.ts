@@ -105,9 +105,11 @@ export function onAppendReply(core: Core, from: MemberId, message: AppendReply):
   if (message.accepted) {
     if (message.index > log.lastIndex)
       return core.refuseMessage(from, "confirms what is not there");
+    const hasCaughtUp = progress.state !== "replicate";
     progress.matched(message.index);
     progress.confirmedMs = core.now;
     advanceCommit(core);
+    if (hasCaughtUp && core.role === role && core.leaving.size > 0) reviewMembers(core, role);
     if (role.transfer?.to === from) transferLeadership(core, role);
     if (core.role === role && role.isLeaving) stepDownWhenReplaceable(core, role);
     return;
@@ -163,8 +165,12 @@ export function advanceCommit(core: Core): void {
   }
   core.uncommittedBytes = Math.max(0, core.uncommittedBytes);
   const changed = core.membership.latestIndex > core.commit;
+  const isFirst = role.firstIndex > core.commit; // changes have waited for it (R1)
   core.commitTo(held);
-  if (!changed) return;
+  if (!changed) {
+    if (isFirst && core.leaving.size > 0) confirmLeaves(core, role, [...core.leaving.keys()]);
+    return;
+  }
   if (core.membership.latestIndex <= core.commit) trackMembers(core, role);
   if (core.isPromotable) {
     if (core.leaving.size > 0) confirmLeaves(core, role, [...core.leaving.keys()]);
