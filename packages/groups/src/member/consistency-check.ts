@@ -1,7 +1,7 @@
 import type { Logger } from "@mosaik/primitives";
 import { stateHashesMax } from "../config.ts";
 import type { Frame } from "../peers/frames.ts";
-import type { MemberId } from "../raft/membership.ts";
+import type { InstanceId, MemberId } from "../raft/membership.ts";
 import type { StateHashRecord } from "./replica.ts";
 
 /** Key under which an observer stores the state that a majority of the voters agrees on. */
@@ -14,6 +14,8 @@ export interface ConsistencyCheckInit {
   readonly log: Logger;
   /** The voters of the configuration. */
   readonly voters: () => readonly MemberId[];
+  /** The instance of this member: positions of another one have other states. */
+  readonly instance: () => InstanceId;
   readonly broadcast: (frame: Frame, to: "members" | "observers") => void;
   /** Called when this member's state differs from the majority's. */
   readonly wrong: (position: number) => void;
@@ -38,8 +40,7 @@ export class ConsistencyCheck {
     if (stateHash === undefined || stateHash.position <= this.#sentPosition) return;
     this.#sentPosition = stateHash.position;
     this.#compare.own(stateHash);
-    if (!this.#init.isObserver)
-      this.#init.broadcast({ kind: "state-hash", ...stateHash }, "members");
+    if (!this.#init.isObserver) this.#send(stateHash, "members");
     this.#judge(stateHash.position);
   }
 
@@ -50,7 +51,7 @@ export class ConsistencyCheck {
   }
 
   #judge(position: number): void {
-    const { me, isObserver, log, broadcast, wrong } = this.#init;
+    const { me, isObserver, log, wrong } = this.#init;
     const voters = isObserver ? [majority] : this.#init.voters();
     const verdict = this.#compare.verdict(position, voters);
     if (verdict === "unclear") log.error("states of members differ", { position });
@@ -59,7 +60,12 @@ export class ConsistencyCheck {
     const agreed = this.#compare.agreed(position, voters, me);
     if (agreed === undefined) return;
     this.#agreed = position;
-    broadcast({ kind: "state-hash", ...agreed }, "observers");
+    this.#send(agreed, "observers");
+  }
+
+  #send(stateHash: StateHashRecord, to: "members" | "observers"): void {
+    const { broadcast, instance } = this.#init;
+    broadcast({ kind: "state-hash", ...stateHash, instance: instance() }, to);
   }
 }
 

@@ -133,6 +133,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       isObserver: kind === "observer",
       log: this.#log,
       voters: () => votersOf(this.#driver.status.configuration),
+      instance: () => this.#driver.status.instance,
       broadcast: (frame, to) => this.bonds.broadcast(frame, to),
       wrong: (position) => this.broken(`its state at ${position} is not what the others have`),
     });

@@ -19,6 +19,7 @@ const member = fc.record({
 const members = fc.uniqueArray(member, { maxLength: 6, selector: ({ id }) => id });
 const config = members.map(configuration);
 const own = "0mjuohs0-14a2a8a5bf9f798f53ffba91" as InstanceId; // as instanceName() writes it
+const hash = "0123456789abcdef";
 const instance = fc.string({ maxLength: 20 }).map((text) => text as InstanceId); // any short text
 const meta = fc.record({
   index: position,
@@ -136,7 +137,7 @@ const frames: fc.Arbitrary<Frame> = fc.oneof(
   fc
     .record({ id: position, index: position, ok: flag })
     .map((rest): Frame => ({ kind: "read-answer", ...rest })),
-  position.map((at): Frame => ({ kind: "state-hash", position: at, hash: "0123456789abcdef" })),
+  position.map((at): Frame => ({ kind: "state-hash", position: at, hash, instance: own })),
   fc
     .record({ message: of("snapshot", { meta }), count: fc.nat(3) })
     .map(({ message, count }): Frame => {
@@ -157,8 +158,12 @@ const frames: fc.Arbitrary<Frame> = fc.oneof(
     .map((rest): Frame => ({ kind: "snapshot-progress", ...rest })),
 );
 
-/** A request for a read index ends with a term, which earlier releases do not send. */
+/** Earlier releases do not send the term of a request for a read index, nor the instance of a hash. */
 const termBytes = 8;
+const addedBytes: Partial<Record<Frame["kind"], number>> = {
+  read: termBytes,
+  "state-hash": 2 + own.length,
+};
 const payloadOf = (frame: Frame): Uint8Array => encodeFrame(frame).subarray(frameHeaderBytes);
 
 describe("frames", () => {
@@ -177,7 +182,7 @@ describe("frames", () => {
     fc.assert(
       fc.property(frames, fc.nat(), (frame, cut) => {
         const payload = payloadOf(frame);
-        const needed = payload.byteLength - (frame.kind === "read" ? termBytes : 0);
+        const needed = payload.byteLength - (addedBytes[frame.kind] ?? 0);
         expect(decodeFrame(payload.subarray(0, cut % needed))).toBeUndefined();
         expect(decodeFrame(Uint8Array.of(...payload, cut % 256))).toEqual(frame);
       }),
@@ -188,6 +193,11 @@ describe("frames", () => {
     const payload = payloadOf({ kind: "read", id: 3, instance: own, term: 7 });
     const earlier = payload.subarray(0, payload.byteLength - termBytes);
     expect(decodeFrame(earlier)).toEqual({ kind: "read", id: 3, instance: own, term: 0 });
+  });
+
+  it("with the hash of a state name no instance if an earlier release sent them", () => {
+    const earlier = { kind: "state-hash", position: 256, hash } as const;
+    expect(decodeFrame(payloadOf(earlier))).toStrictEqual(earlier);
   });
 
   it("of changed or random bytes never make the decoder throw", () => {

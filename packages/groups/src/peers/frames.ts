@@ -51,8 +51,13 @@ export type Frame =
       readonly index: number;
       readonly ok: boolean;
     }
-  /** The hash of the sender's state at a position. */
-  | { readonly kind: "state-hash"; readonly position: number; readonly hash: string }
+  /** The hash of the sender's state at a position of its instance, which earlier releases do not name. */
+  | {
+      readonly kind: "state-hash";
+      readonly position: number;
+      readonly hash: string;
+      readonly instance?: InstanceId;
+    }
   /**
    * The leader offers a snapshot, which is installed by `message` once the receiver has all chunks.
    * `hashes`: the SHA-256 of each chunk, concatenated.
@@ -194,6 +199,7 @@ function writeBody(writer: ByteWriter, frame: Exclude<Frame, { kind: "raft" }>):
       return;
     case "state-hash":
       writer.position(frame.position).text(frame.hash);
+      if (frame.instance !== undefined) writer.text(frame.instance);
       return;
     case "snapshot-offer":
       writer.bytes(frame.hashes);
@@ -251,8 +257,10 @@ function readBody(reader: ByteReader, number: number): Frame | undefined {
       };
     case "read-answer":
       return { kind, id: reader.position(), index: reader.position(), ok: reader.flag() };
-    case "state-hash":
-      return { kind, position: reader.position(), hash: reader.text(hashBytesMax) };
+    case "state-hash": {
+      const frame = { kind, position: reader.position(), hash: reader.text(hashBytesMax) };
+      return reader.left > 0 ? { ...frame, instance: readInstance(reader) } : frame;
+    }
     case "snapshot-offer":
       return readOffer(reader);
     case "snapshot-fetch":

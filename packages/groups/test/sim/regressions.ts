@@ -40,6 +40,7 @@ export const regressions: readonly SimPlan[] = [
   // A member joined again, and a command that it had given up was applied after the next one.
   { seed: 430_003_292 },
   // An observer moved to another instance, and its earlier commands followed after its next ones.
+  // Later, observers stopped over the hash of a member that had moved to another instance before them.
   { seed: 430_003_236 },
   // A new member without a log kept the others from continuing a group in memory, also for an operator.
   { seed: 430_000_155 },
