@@ -3,6 +3,10 @@ import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
 /** The input is too short or malformed. Never leaves {@link decodeTotal}. */
 class Malformed extends Error {}
 
+/** The texts that were read and written last: each message names its instance, and to compare costs least. */
+let lastText = "";
+let written = { text: "", bytes: encodeUtf8("") };
+
 /**
  * A reader for the output of a `ByteWriter`. Its methods throw where the input ends too early: use
  * it within {@link decodeTotal}. It reads byte by byte, which costs less than making a `DataView`.
@@ -68,7 +72,9 @@ export class ByteReader {
   text(bytesMax: number): string {
     const length = this.u16();
     if (length > bytesMax) throw new Malformed();
-    return decodeUtf8(this.raw(length));
+    if (this.#continuesWith(lastText, length)) this.#take(length);
+    else lastText = decodeUtf8(this.raw(length));
+    return lastText;
   }
 
   /** A checked number of items: at most `most`, and no more than fit in the remaining bytes. */
@@ -87,6 +93,16 @@ export class ByteReader {
   /** Rejects the input as malformed. */
   refuse(): never {
     throw new Malformed();
+  }
+
+  /** True if the next bytes are those of a text in ASCII. */
+  #continuesWith(text: string, length: number): boolean {
+    if (text.length !== length) return false;
+    for (let at = 0; at < length; at++) {
+      const unit = text.charCodeAt(at);
+      if (unit > 0x7f || unit !== this.#bytes[this.#at + at]) return false;
+    }
+    return true;
   }
 
   #byte(at: number): number {
@@ -186,7 +202,8 @@ export class ByteWriter {
 
   /** A length, then a text of at most 65535 bytes. */
   text(text: string): this {
-    const bytes = encodeUtf8(text);
+    if (text !== written.text) written = { text, bytes: encodeUtf8(text) };
+    const { bytes } = written;
     return this.u16(bytes.byteLength).raw(bytes);
   }
 

@@ -74,22 +74,24 @@ export class GroupHandle<Command, Result, Query, Answer>
     return this.#status;
   }
 
-  async execute(command: Command, options?: Wait): Promise<Result> {
-    const [outcome] = await this.#applied([command], options);
-    return resultOf(outcome, []);
+  execute(command: Command, options?: Wait): Promise<Result> {
+    return this.#send([command], options, awaitResult<Result>);
   }
 
   async executeMany(commands: readonly Command[], options?: Wait): Promise<Result[]> {
-    const outcomes = await this.#applied(commands, options);
-    return outcomes.map((outcome) => resultOf(outcome, outcomes));
+    const outcomes = await this.#send(commands, options, awaitOutcomes<Result>);
+    return outcomes.map((outcome) => {
+      if (outcome.kind === "result") return outcome.result;
+      throw rejected({ reason: outcome.reason, outcomes });
+    });
   }
 
-  async feed(command: Command, options?: Wait): Promise<number> {
+  feed(command: Command, options?: Wait): Promise<number> {
     return this.feedMany([command], options);
   }
 
-  async feedMany(commands: readonly Command[], options?: Wait): Promise<number> {
-    return this.#send(commands, options, (accepted) => ({ accepted, applied: () => {} }));
+  feedMany(commands: readonly Command[], options?: Wait): Promise<number> {
+    return this.#send(commands, options, awaitPosition);
   }
 
   async query(query: Query, options: QueryOptions = {}): Promise<Answered<Answer>> {
@@ -177,7 +179,7 @@ export class GroupHandle<Command, Result, Query, Answer>
   async #executeUpgrade(command: VersionCommand): Promise<void> {
     let isApplied = true;
     try {
-      await this.#applied([command as Command], undefined);
+      await this.#send([command as Command], undefined, awaitOutcomes<Result>);
     } catch {
       isApplied = false; // tried again after the next change of the status
     }
@@ -185,35 +187,28 @@ export class GroupHandle<Command, Result, Query, Answer>
     if (isApplied) this.#upgrade();
   }
 
-  #applied(
-    commands: readonly Command[],
-    options: Wait | undefined,
-  ): Promise<readonly Outcome<Result>[]> {
-    return this.#send(commands, options, (applied) => ({ accepted: () => {}, applied }));
-  }
-
-  /** Sends commands. `callbacks`: those that resolve the promise. */
+  /** Sends commands; all errors reject the promise. */
   #send<Value>(
     commands: readonly Command[],
-    { signal }: Wait = {},
-    callbacks: (resolve: (value: Value) => void) => Omit<PendingCommand<Result>, "failed">,
+    options: Wait | undefined,
+    awaits: Awaits<Result, Value>,
   ): Promise<Value> {
-    signal?.throwIfAborted();
-    this.#checkOpen();
-    if (this.#member.isWitness) throw noState();
-    if (commands.length === 0 || commands.length > batchCommandsMax) {
-      throw new RangeError(`a batch must have 1 to ${batchCommandsMax} commands`);
-    }
-    const encoded = this.#encodeAll(commands);
-    const { definition, commandBytesMax } = this.#init;
-    const [first] = encoded;
+    const signal = options?.signal;
     const done = new Promise<Value>((resolve, failed) => {
-      const pending = { ...callbacks(resolve), failed };
+      signal?.throwIfAborted();
+      this.#checkOpen();
+      if (this.#member.isWitness) throw noState();
+      if (commands.length === 0 || commands.length > batchCommandsMax) {
+        throw new RangeError(`a batch must have 1 to ${batchCommandsMax} commands`);
+      }
+      const encoded = this.#encodeAll(commands);
+      const { definition, commandBytesMax } = this.#init;
+      const first = encoded[0];
       if (definition.sharesPositions && first !== undefined && encoded.length === 1) {
-        this.#session.sendShared(first, commandBytesMax, pending);
-      } else this.#session.send(encoded, pending);
+        this.#session.sendShared(first, commandBytesMax, awaits(resolve, failed));
+      } else this.#session.send(encoded, awaits(resolve, failed));
     });
-    return signal === undefined ? done : abortable(done, signal);
+    return signal === undefined || signal.aborted ? done : abortable(done, signal);
   }
 
   check(command: Command): void {
@@ -255,14 +250,41 @@ export class GroupHandle<Command, Result, Query, Answer>
   }
 }
 
-function resultOf<Result>(
-  outcome: Outcome<Result> | undefined,
-  outcomes: readonly Outcome<Result>[],
-): Result {
-  if (outcome?.kind === "result") return outcome.result;
-  const reason = outcome?.reason ?? "no outcome";
-  const data = outcomes.length > 0 ? { reason, outcomes } : { reason };
-  throw new GroupError("GROUP_REJECTED", `the command was rejected: ${reason}`, { data });
+/** The callbacks of a call, which settle its promise. */
+type Awaits<Result, Value> = (
+  resolve: (value: Value) => void,
+  failed: (error: GroupError) => void,
+) => PendingCommand<Result>;
+
+const ignore = (): void => {};
+
+function awaitResult<Result>(
+  resolve: (result: Result) => void,
+  failed: (error: GroupError) => void,
+): PendingCommand<Result> {
+  const applied = (outcomes: readonly Outcome<Result>[]): void => {
+    const outcome = outcomes[0];
+    if (outcome?.kind === "result") resolve(outcome.result);
+    else failed(rejected({ reason: outcome?.reason ?? "no outcome" }));
+  };
+  return { accepted: ignore, applied, failed };
+}
+
+function awaitOutcomes<Result>(
+  applied: (outcomes: readonly Outcome<Result>[]) => void,
+  failed: (error: GroupError) => void,
+): PendingCommand<Result> {
+  return { accepted: ignore, applied, failed };
+}
+
+const awaitPosition: Awaits<unknown, number> = (accepted, failed) => ({
+  accepted,
+  applied: ignore,
+  failed,
+});
+
+function rejected(data: { readonly reason: string; readonly outcomes?: unknown }): GroupError {
+  return new GroupError("GROUP_REJECTED", `the command was rejected: ${data.reason}`, { data });
 }
 
 function conditions(status: Watch<GroupStatus>): GroupConditions {

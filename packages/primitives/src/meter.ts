@@ -187,11 +187,7 @@ export class InMemoryMeter implements Meter {
       observe(value) {
         made.count += 1;
         made.sum += value;
-        for (
-          let at = buckets.length - 1;
-          value <= (buckets[at] ?? Number.NEGATIVE_INFINITY);
-          at--
-        ) {
+        for (let at = buckets.length - 1; at >= 0 && value <= (buckets[at] ?? 0); at--) {
           made.atMost[at] = (made.atMost[at] ?? 0) + 1;
         }
       },

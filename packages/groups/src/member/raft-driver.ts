@@ -182,7 +182,7 @@ export class RaftDriver {
     if (effects.persist) this.#persist(effects.persist);
     for (const { to, message } of effects.sends) this.#send(to, message);
     this.#encoded = undefined;
-    this.#shared.clear();
+    if (this.#shared.size > 0) this.#shared.clear(); // it allocates, also when empty
     if (effects.restore) listener.restore(effects.restore, this.#inForce(effects.restore));
     if (effects.apply.length > 0) {
       listener.apply(effects.apply, effects.snapshot, effects.persist !== undefined);
@@ -257,7 +257,7 @@ export class RaftDriver {
   #sendNow(later: Map<MemberId, Append>): void {
     if (this.#mailbox.closed) return;
     for (const [to, message] of later) this.#sendAppend(to, message);
-    later.clear();
+    if (later.size > 0) later.clear();
     this.#encoded = undefined;
   }
 

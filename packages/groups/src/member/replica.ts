@@ -179,12 +179,15 @@ export class Replica<Command, Result, Query, Answer> {
   }
 
   #carryOut(frame: CommandFrame, entry: Entry): readonly Outcome<Result>[] {
-    const outcomes: Outcome<Result>[] = [];
-    const remembered: Uint8Array[] = [];
-    for (const command of frame.commands) {
-      const { outcome, bytes } = this.#encoded(this.#run(command, entry, frame.session));
-      outcomes.push(outcome);
-      remembered.push(bytes);
+    const { commands, session } = frame;
+    // Of their final length: an array that grows reserves room for 17, and most have one.
+    const outcomes = new Array<Outcome<Result>>(commands.length);
+    const remembered = new Array<Uint8Array>(commands.length);
+    let at = 0;
+    for (const command of commands) {
+      const { outcome, bytes } = this.#encoded(this.#run(command, entry, session));
+      outcomes[at] = outcome;
+      remembered[at++] = bytes;
       this.#hash.bytes(bytes);
     }
     this.#unsettled = true;

@@ -16,6 +16,8 @@ interface Session {
   /** Results by sequence, oldest first; those that the client has received are removed. */
   readonly answers: Map<number, SessionAnswer>;
   answerBytes: number;
+  /** No results up to this sequence are left to remove. */
+  settled: number;
   /** True if captured since the last change: the next change makes a copy. */
   isShared: boolean;
 }
@@ -57,7 +59,8 @@ export class Sessions {
   /** Decides about a frame at a position. A fresh one counts as applied from then on. */
   admit(frame: CommandFrame, position: number): Verdict {
     const { session: key, sequence, settled, givenAt } = frame;
-    let session = this.#sessions.get(key);
+    const known = this.#sessions.get(key);
+    let session = known;
     if (session === undefined) {
       if (givenAt < this.#horizon) return "stale";
       session = {
@@ -65,10 +68,12 @@ export class Sessions {
         usedAt: position,
         answers: new Map(),
         answerBytes: 0,
+        settled: 0,
         isShared: false,
       };
     } else session = owned(session);
-    this.#use(key, session, position);
+    session.usedAt = position;
+    if (session !== known || key !== this.#latest) this.#use(key, session);
     if (settled > session.last) session.last = settled;
     forgetUpTo(session, settled);
     if (sequence <= session.last) return "duplicate";
@@ -125,8 +130,7 @@ export class Sessions {
     return true;
   }
 
-  #use(key: string, session: Session, position: number): void {
-    session.usedAt = position;
+  #use(key: string, session: Session): void {
     if (key !== this.#latest) this.#sessions.delete(key);
     this.#sessions.set(key, session);
     this.#latest = key;
@@ -172,10 +176,12 @@ function readRecord(reader: ByteReader): [string, Session] {
     answers.set(sequence, { position, outcomes });
     answerBytes += bytesOf({ position, outcomes });
   }
-  return [key, { last, usedAt, answers, answerBytes, isShared: false }];
+  return [key, { last, usedAt, answers, answerBytes, settled: 0, isShared: false }];
 }
 
 function forgetUpTo(session: Session, settled: number): void {
+  if (settled <= session.settled) return;
+  session.settled = settled;
   for (const sequence of session.answers.keys()) {
     if (sequence > settled) return;
     const answer = session.answers.get(sequence);

@@ -369,14 +369,16 @@ export function reportChanges(
   status.subscribe((now) => {
     for (const [name, facts] of changes(before, now)) diagnostics.emit(name, { group, ...facts });
     count(before, now, now.leader === id);
-    const isSameOf = (name: keyof GroupStatus): boolean => before[name] === now[name];
-    if (!problemFacts.every(isSameOf)) problems.update(status);
+    if (!haveSameProblems(before, now)) problems.update(status);
     before = now;
   });
 }
 
-/** The facts of a status that problems rest on. Most changes are of positions only. */
-const problemFacts = ["state", "online", "conflicts", "alarms"] as const;
+/** True if the facts that problems rest on are the same. Most changes are of positions only. */
+function haveSameProblems(one: GroupStatus, other: GroupStatus): boolean {
+  const isSame = one.state === other.state && one.online === other.online;
+  return isSame && one.conflicts === other.conflicts && one.alarms === other.alarms;
+}
 
 function groupCounts(meter: ServiceContext["meter"], group: GroupId) {
   const metrics = groupsMetrics;

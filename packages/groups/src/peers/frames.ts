@@ -1,5 +1,10 @@
 import { concatBytes, decodeHex, type PeerId, type Random } from "@mosaik/primitives";
-import { frameHeaderBytes, frameKinds, writeFrameHeader } from "@mosaik/transport/advanced";
+import {
+  frameHeaderBytes,
+  frameKinds,
+  frameLength,
+  writeFrameHeader,
+} from "@mosaik/transport/advanced";
 import { ByteReader, ByteWriter, decodeTotal } from "../bytes.ts";
 import { batchCommandsMax, snapshotChunksMax } from "../config.ts";
 import {
@@ -164,6 +169,20 @@ export function decodeFrame(payload: Uint8Array): Frame | undefined {
     return { kind: "raft", message };
   };
   return decodeTotal(payload, read, "ignored");
+}
+
+/** Decodes a number of data frames with their headers, up to the first malformed one. Never throws. */
+export function decodeFrames(bytes: Uint8Array, count: number): Frame[] {
+  const frames: Frame[] = [];
+  for (let at = 0; frames.length < count; ) {
+    const from = at + frameHeaderBytes;
+    at = from + frameLength(bytes, at);
+    // Not `subarray`: that of a socket's `Buffer` is a `Buffer`, and each part of it costs twice as much.
+    const frame = decodeFrame(new Uint8Array(bytes.buffer, bytes.byteOffset + from, at - from));
+    if (frame === undefined) break;
+    frames.push(frame);
+  }
+  return frames;
 }
 
 function sizeOf(frame: Frame): number {
@@ -346,9 +365,19 @@ export function writerOf(session: string): string {
 
 /** Reads a session's key of 16 bytes. */
 export function readSession(reader: ByteReader): string {
-  const next = (): number => reader.u16();
-  return String.fromCharCode(next(), next(), next(), next(), next(), next(), next(), next());
+  for (let at = 0; at < lastUnits.length; at++) {
+    const unit = reader.u16();
+    if (unit === lastUnits[at]) continue;
+    lastUnits[at] = unit;
+    lastSession = undefined;
+  }
+  lastSession ??= String.fromCharCode(...lastUnits);
+  return lastSession;
 }
+
+/** The key that was read last. Frames of a session follow each other, and a new text must be hashed again. */
+const lastUnits = [0, 0, 0, 0, 0, 0, 0, 0];
+let lastSession: string | undefined;
 
 /** Writes a session's key as 16 bytes. */
 export function writeSession(writer: ByteWriter, session: string): void {
@@ -380,11 +409,13 @@ export function decodeCommandFrame(bytes: Uint8Array): CommandFrame | undefined 
   return decodeTotal(bytes, (reader) => {
     if (reader.u8() !== version) return undefined;
     const session = readSession(reader);
-    const [sequence, settled, givenAt] = [reader.position(), reader.position(), reader.position()];
+    const sequence = reader.position();
+    const settled = reader.position();
+    const givenAt = reader.position();
     const count = reader.count(reader.u16(), batchCommandsMax, 4);
     if (count === 0 || settled >= sequence) return undefined;
-    const commands: Uint8Array[] = [];
-    for (let index = 0; index < count; index++) commands.push(reader.bytes());
+    const commands = [reader.bytes()];
+    for (let index = 1; index < count; index++) commands.push(reader.bytes());
     return { session, sequence, settled, givenAt, commands };
   });
 }

@@ -14,7 +14,6 @@ import {
   type Timer,
 } from "@mosaik/primitives";
 import type { CloseReason, ServiceContext } from "@mosaik/transport";
-import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
 import { bondLimits } from "../config.ts";
 import { announcedIds, type GroupIdentity } from "../group-key.ts";
 import { settingsLevel } from "../raft/limits.ts";
@@ -22,7 +21,7 @@ import { type MemberId, type MemberKind, memberId } from "../raft/membership.ts"
 import type { GroupPolicy } from "../state-machine.ts";
 import { type BondMessage, type GroupLink, GroupProtocol } from "../wire.ts";
 import { BondDialer, BondedPeers } from "./dialing.ts";
-import { decodeFrame, encodeFrame, type Frame, isWrite } from "./frames.ts";
+import { decodeFrames, encodeFrame, type Frame, isWrite } from "./frames.ts";
 import { type BondRole, type BondStep, PeerHandshake } from "./handshake.ts";
 
 /** Events of a member's bonds. */
@@ -579,19 +578,9 @@ export class PeerLink {
     if (this.#member === undefined) {
       return this.link.close("protocol-violation", "data before the handshake was complete");
     }
-    const frames: Frame[] = [];
-    let at = 0;
-    for (let index = 0; index < count; index++) {
-      const from = at + frameHeaderBytes;
-      at = from + frameLength(bytes, at);
-      const frame = decodeFrame(bytes.subarray(from, at));
-      if (frame === undefined) {
-        this.#owner.received(this, frames);
-        return this.link.close("protocol-violation", "malformed frame");
-      }
-      frames.push(frame);
-    }
+    const frames = decodeFrames(bytes, count);
     this.#owner.received(this, frames);
+    if (frames.length < count) this.link.close("protocol-violation", "malformed frame");
   }
 }
 

@@ -195,47 +195,46 @@ export function readMessage(reader: ByteReader, number: number): Message | undef
   if (kind === undefined) return undefined;
   const instance = readInstance(reader);
   const term = reader.position();
-  const envelope = { instance, term };
   switch (kind) {
     case "vote-request": {
       const [pre, forced] = [reader.flag(), reader.flag()];
       const [lastIndex, lastTerm] = [reader.position(), reader.position()];
-      return { kind, ...envelope, pre, forced, lastIndex, lastTerm };
+      return { kind, instance, term, pre, forced, lastIndex, lastTerm };
     }
     case "vote-reply": {
       const [pre, granted] = [reader.flag(), reader.flag()];
-      return { kind, ...envelope, pre, granted, ballot: reader.position() };
+      return { kind, instance, term, pre, granted, ballot: reader.position() };
     }
     case "append": {
       const [prevIndex, prevTerm] = [reader.position(), reader.position()];
       const commit = reader.position();
       const answered = reader.flag();
       const entries = readEntries(reader, prevIndex);
-      return { kind, ...envelope, prevIndex, prevTerm, entries, commit, answered };
+      return { kind, instance, term, prevIndex, prevTerm, entries, commit, answered };
     }
     case "append-reply": {
       const [accepted, index] = [reader.flag(), reader.position()];
       const [hintIndex, hintTerm] = [reader.position(), reader.position()];
-      return { kind, ...envelope, accepted, index, hintIndex, hintTerm };
+      return { kind, instance, term, accepted, index, hintIndex, hintTerm };
     }
     case "heartbeat":
-      return { kind, ...envelope, commit: reader.position(), round: reader.position() };
+      return { kind, instance, term, commit: reader.position(), round: reader.position() };
     case "heartbeat-reply":
-      return { kind, ...envelope, round: reader.position() };
+      return { kind, instance, term, round: reader.position() };
     case "snapshot":
-      return { kind, ...envelope, meta: readSnapshotMeta(reader) };
+      return { kind, instance, term, meta: readSnapshotMeta(reader) };
     case "hello": {
       const [memberKind, founder] = [reader.oneOf(memberKinds), reader.u8()];
       const [founders, founderNames] = [reader.u8(), reader.text(instanceBytesMax)];
       const flags = Object.fromEntries(helloFlags.map((flag) => [flag, reader.flag()]));
       const [lastIndex, lastTerm] = [reader.position(), reader.position()];
       const fields = { memberKind, founder, founders, founderNames, lastIndex, lastTerm };
-      return { kind, ...envelope, ...fields, ...(flags as Record<HelloFlag, boolean>) }; // every flag is set
+      return { kind, instance, term, ...fields, ...(flags as Record<HelloFlag, boolean>) }; // every flag is set
     }
     case "bootstrap": {
       const [step, ballot] = [reader.oneOf(bootstrapSteps), readBallot(reader)];
       const genesis = reader.flag() ? readGenesis(reader) : undefined;
-      return { kind, ...envelope, step, ballot, genesis };
+      return { kind, instance, term, step, ballot, genesis };
     }
     case "bootstrap-reply": {
       const step = reader.oneOf(bootstrapSteps);
@@ -245,7 +244,7 @@ export function readMessage(reader: ByteReader, number: number): Message | undef
       const accepted = reader.flag()
         ? { ballot: readBallot(reader), genesis: readGenesis(reader) }
         : undefined;
-      return { kind, ...envelope, step, ballot, granted, latest, accepted };
+      return { kind, instance, term, step, ballot, granted, latest, accepted };
     }
     case "checkpoint": {
       const fromIndex = reader.position();
@@ -255,17 +254,17 @@ export function readMessage(reader: ByteReader, number: number): Message | undef
         digest: encodeHex(reader.raw(digestBytes)) as Digest, // any 32 bytes
       }));
       const providers = readList(reader, membersMax, 2, () => reader.text(memberBytesMax));
-      return { kind, ...envelope, fromIndex, ranges, providers };
+      return { kind, instance, term, fromIndex, ranges, providers };
     }
     case "fetch":
-      return { kind, ...envelope, fromIndex: reader.position(), toIndex: reader.position() };
+      return { kind, instance, term, fromIndex: reader.position(), toIndex: reader.position() };
     case "fetch-reply": {
       const fromIndex = reader.position();
       if (fromIndex === 0) return undefined;
-      return { kind, ...envelope, fromIndex, entries: readEntries(reader, fromIndex - 1) };
+      return { kind, instance, term, fromIndex, entries: readEntries(reader, fromIndex - 1) };
     }
     case "follow":
-      return { kind, ...envelope, want: reader.oneOf(wants), index: reader.position() };
+      return { kind, instance, term, want: reader.oneOf(wants), index: reader.position() };
     case "committed": {
       const leader = (reader.text(memberBytesMax) || undefined) as MemberId | undefined; // as above
       const [silentMs, observers] = [reader.position(), reader.position()];
@@ -277,10 +276,10 @@ export function readMessage(reader: ByteReader, number: number): Message | undef
       const answered = reader.flag();
       const entries = readEntries(reader, prevIndex);
       const fields = { leader, silentMs, observers, commit, prevIndex, prevTerm };
-      return { kind, ...envelope, ...fields, entries, answered };
+      return { kind, instance, term, ...fields, entries, answered };
     }
     case "timeout-now":
-      return { kind, ...envelope };
+      return { kind, instance, term };
     default:
       return kind satisfies never;
   }

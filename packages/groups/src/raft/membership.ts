@@ -335,6 +335,12 @@ export function reachedBy(
   voters: readonly MemberId[],
   valueFor: (voter: MemberId) => number,
 ): number {
-  const values = voters.map(valueFor).sort((a, b) => b - a);
-  return values[voters.length >> 1] ?? 0;
+  const values = voters.map(valueFor);
+  let highest = 0; // not by `sort`, which costs more than all of this for so few
+  for (const value of values) {
+    let count = 0;
+    for (const other of values) if (other >= value) count++;
+    if (count * 2 > values.length && value > highest) highest = value;
+  }
+  return highest;
 }

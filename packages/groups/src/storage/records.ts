@@ -73,15 +73,14 @@ export function sealRecord(
   previous: Uint8Array,
   hash: Hash,
 ): Uint8Array {
-  const { entries, ...rest } = change;
-  const head = encodeUtf8(JSON.stringify(rest));
-  const front = new Uint8Array(headAt);
-  front.set(previous);
-  const view = new DataView(front.buffer);
+  const { header, hard, snapshot, resets, truncateFrom, entries } = change;
+  const head = encodeUtf8(JSON.stringify({ header, hard, snapshot, resets, truncateFrom }));
+  const record = encodeEntries(entries, headAt + head.byteLength, chainBytes);
+  const view = new DataView(record.buffer);
+  record.set(previous);
   view.setFloat64(chainBytes, sequence);
   view.setUint32(chainBytes + 8, head.byteLength);
-  const chainSpace = new Uint8Array(chainBytes);
-  const record = concatBytes(front, head, encodeEntries(entries), chainSpace);
+  record.set(head, headAt);
   const body = record.subarray(0, -chainBytes);
   record.set(hash(body), body.byteLength);
   return record;
@@ -119,12 +118,12 @@ export function openRecord(record: Uint8Array, hash: Hash): OpenedRecord | undef
 const kinds: readonly EntryKind[] = ["command", "noop", "configuration"];
 const frontBytes = 17;
 
-/** Encodes consecutive entries. */
-function encodeEntries(entries: readonly Entry[]): Uint8Array {
+/** Encodes consecutive entries, with room for a number of bytes before and after them. */
+function encodeEntries(entries: readonly Entry[], before: number, after: number): Uint8Array {
   const [first] = entries;
-  if (!first) return nothing;
+  if (!first) return new Uint8Array(before + after);
   const configurations: Uint8Array[] = [];
-  let size = 8;
+  let size = before + 8 + after;
   for (const { data, configuration } of entries) {
     size += frontBytes + data.byteLength;
     if (configuration === undefined) continue;
@@ -134,8 +133,8 @@ function encodeEntries(entries: readonly Entry[]): Uint8Array {
   }
   const bytes = new Uint8Array(size);
   const view = new DataView(bytes.buffer);
-  view.setFloat64(0, first.index);
-  let at = 8;
+  view.setFloat64(before, first.index);
+  let at = before + 8;
   for (const { term, kind, data, configuration } of entries) {
     const encoded = configuration && configurations.shift();
     view.setFloat64(at, term);
@@ -179,8 +178,6 @@ function decodeConfiguration(bytes: Uint8Array): Configuration | undefined {
   if (bytes.byteLength === 0) return undefined;
   return JSON.parse(decodeUtf8(bytes)) as Configuration; // a checked record: we wrote it
 }
-
-const nothing = new Uint8Array(0);
 
 /**
  * The last acknowledged record, stored apart from the records: shows that the end of a log was lost

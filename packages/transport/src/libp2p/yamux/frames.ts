@@ -24,7 +24,7 @@ export interface OutgoingFrame {
   /** Of data, their length; of other types, their value. */
   readonly length?: number;
   /** `length` bytes, which must not change before the call of `sent`. */
-  readonly data?: Uint8Array;
+  readonly data?: Uint8Array | undefined;
   readonly sent?: (() => void) | undefined;
 }
 

@@ -169,9 +169,9 @@ export class YamuxStream extends AbstractStream implements DirectStream {
     this.#write({ type: frameTypes.windowUpdate, length: bytes });
   }
 
-  #write(frame: Omit<OutgoingFrame, "stream">): void {
+  #write({ type, flags = 0, length = 0, data, sent }: Omit<OutgoingFrame, "stream">): void {
     const first = this.#firstFlag;
     this.#firstFlag = 0;
-    this.#owner.write({ ...frame, flags: (frame.flags ?? 0) | first, stream: this.number });
+    this.#owner.write({ type, flags: flags | first, stream: this.number, length, data, sent });
   }
 }
