@@ -1,4 +1,4 @@
-import { CatalogSection, DisappearedSection } from "@mosaik/discovery/diagnostics";
+import { DisappearedSection } from "@mosaik/discovery/diagnostics";
 import { StreamsSection } from "@mosaik/streams/diagnostics";
 import {
   ConnectionsSection,
@@ -13,17 +13,25 @@ import { type Snapshot, sectionOf } from "./snapshot.ts";
 
 type PeerReport = Parameters<typeof explainDisconnect>[0];
 
+/** The first pages of catalogs, by the id of their node. No snapshot has them, since each names all nodes. */
+type Catalogs = ReadonlyMap<
+  string,
+  NonNullable<PeerReport["catalog"]> & { readonly next?: string | undefined }
+>;
+
 /** Explains why two peers are not connected, based on their diagnostics. */
 export function explainConnectivity(
   snapshot: Snapshot,
   one: string,
   two: string,
+  catalogs: Catalogs,
 ): readonly ConnectivityCause[] {
-  return explainDisconnect(reportOf(snapshot, one), reportOf(snapshot, two));
+  return explainDisconnect(reportOf(snapshot, one, catalogs), reportOf(snapshot, two, catalogs));
 }
 
-function reportOf(snapshot: Snapshot, id: string): PeerReport {
+function reportOf(snapshot: Snapshot, id: string, catalogs: Catalogs): PeerReport {
   const peer = snapshot.peers.get(id);
+  const page = catalogs.get(id);
   const reported = {
     node: sectionOf(peer, NodeSection),
     connections: sectionOf(peer, ConnectionsSection),
@@ -31,7 +39,7 @@ function reportOf(snapshot: Snapshot, id: string): PeerReport {
     reachability: sectionOf(peer, ReachabilitySection),
     refusals: sectionOf(peer, RefusalsSection),
     streams: sectionOf(peer, StreamsSection),
-    catalog: sectionOf(peer, CatalogSection),
+    catalog: page?.next === undefined ? page : undefined, // the other may be on a later page
     disappeared: sectionOf(peer, DisappearedSection),
   };
   const held = peer?.sections.get(NodeSection.name);

@@ -75,8 +75,18 @@ export function useSections<Value>(
       stop.abort();
       values.value = new Map();
     };
-  }, [inspections.map(({ peer }) => peer).join(), section.name]);
+  }, [inspections.map(numberOf).join(), section.name]);
   return values.value;
+}
+
+const numbers = new WeakMap<object, number>();
+let count = 0;
+
+/** A number for each inspection: one that was opened again has another one. */
+function numberOf(inspection: object): number {
+  const number = numbers.get(inspection) ?? ++count;
+  numbers.set(inspection, number);
+  return number;
 }
 
 function causeOf(error: unknown): string {

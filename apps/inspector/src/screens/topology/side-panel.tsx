@@ -1,3 +1,4 @@
+import { CatalogSection } from "@mosaik/discovery/diagnostics";
 import { GroupsSection } from "@mosaik/groups";
 import { StreamsSection } from "@mosaik/streams/diagnostics";
 import { ConnectionsSection } from "@mosaik/transport/diagnostics";
@@ -7,6 +8,7 @@ import { sectionOf } from "../../model/snapshot.ts";
 import { formatRate, formatRtt } from "../../parts/format.ts";
 import { Link, PeerFacts, PeerLink, PeerMark } from "../../parts/peer.tsx";
 import { SafeText } from "../../parts/text.tsx";
+import { useSections } from "../../parts/use-section.ts";
 import { view } from "../../shell/app.ts";
 import { route, setScreenState, updateRoute } from "../../shell/route.ts";
 
@@ -116,6 +118,8 @@ function Flows({ id }: { readonly id: string }) {
 function Why({ id, other }: { readonly id: string; readonly other: string }) {
   const { snapshot } = view.value;
   const others = peersOf(snapshot, true).filter((peer) => peer.id !== id);
+  const catalogs = useSections(other === "" ? [] : [id, other], CatalogSection, 5_000);
+  const causes = other === "" ? [] : explainConnectivity(snapshot, id, other, catalogs);
   return (
     <section class="why" aria-labelledby="why">
       <h3 id="why">Why are they not connected?</h3>
@@ -135,7 +139,7 @@ function Why({ id, other }: { readonly id: string; readonly other: string }) {
       </label>
       {other !== "" && (
         <ol>
-          {explainConnectivity(snapshot, id, other).map(({ kind, certainty, text, remedy }) => (
+          {causes.map(({ kind, certainty, text, remedy }) => (
             <li key={`${kind} ${text}`}>
               <strong>
                 <SafeText text={text} max={300} />

@@ -1,0 +1,17 @@
+import { expect, it } from "vitest";
+import { explainConnectivity } from "./connectivity.ts";
+import { emptySnapshot } from "./snapshot.ts";
+
+const [a, b, c] = ["a".repeat(64), "b".repeat(64), "c".repeat(64)];
+const withoutB = { peers: { [c]: { addresses: [] } }, size: 1, refused: {} };
+
+const kindsWith = (catalog: typeof withoutB & { readonly next?: string }): string[] =>
+  explainConnectivity(emptySnapshot, a, b, new Map([[a, catalog]])).map(({ kind }) => kind);
+
+it("a catalog that lacks the other node explains why they are not connected", () => {
+  expect(kindsWith(withoutB)).toContain("unknown-peer");
+});
+
+it("the first of several pages of a catalog does not", () => {
+  expect(kindsWith({ ...withoutB, next: b })).not.toContain("unknown-peer");
+});
