@@ -117,6 +117,15 @@ export const snapshotPauseFactor = 1;
 
 /** Distance between two state comparisons, in applied positions. */
 export const stateHashInterval = 256;
+/**
+ * Time after a member has sent a hash in which it sends no other, ms. Each hash covers all earlier ones. Too small:
+ * under load members send each other about as many hashes as appends.
+ */
+export const stateHashPauseMs = 100;
+
+/** Entries between the hashes that all members send under any load, so that a majority can be compared. */
+export const stateHashSharedInterval = 16 * stateHashInterval;
+
 /** Checkpoints remembered, for comparison with members that lag. */
 export const stateHashesMax = 32;
 

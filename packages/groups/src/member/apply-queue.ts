@@ -25,7 +25,7 @@ interface ApplyListener<Result> {
   /** An entry with commands was applied. */
   applied(applied: Applied<Result>): void;
   /** The state has another hash, to be compared with those of other members. */
-  hashed(stateHash: StateHashRecord | undefined): void;
+  hashed(stateHash: StateHashRecord): void;
   /** All waiting entries up to a position were applied. */
   advanced(position: number): void;
   /** The state was replaced by a snapshot. */
@@ -135,7 +135,6 @@ export class ApplyQueue<Result> {
   /** Applies as many entries as one turn may; puts the others back in front. */
   #apply({ entries, snapshot }: Extract<Step, { kind: "entries" }>): void {
     const { replica, listener } = this.#init;
-    const stateHash = replica?.stateHash;
     for (const [number, entry] of entries.entries()) {
       if (this.#closed) return;
       if (entry.index <= this.#position) continue;
@@ -149,10 +148,10 @@ export class ApplyQueue<Result> {
       const applied = replica?.apply(entry);
       if (applied) listener.applied(applied);
       if (entry.index === snapshot?.index) this.#take(snapshot);
+      if (replica?.stateHash?.position === entry.index) listener.hashed(replica.stateHash);
     }
     replica?.settle();
     listener.advanced(this.#position);
-    if (replica?.stateHash !== stateHash) listener.hashed(replica?.stateHash);
   }
 
   /** Processes the queue; as much as fits into this turn before it returns. */

@@ -1,6 +1,9 @@
+import { silentLogger } from "@mosaik/primitives";
+import { World } from "@mosaik/testing";
 import { describe, expect, it } from "vitest";
 import { stateHashesMax } from "../config.ts";
-import { StateComparison } from "./consistency-check.ts";
+import type { InstanceId, MemberId } from "../raft/membership.ts";
+import { ConsistencyCheck, StateComparison } from "./consistency-check.ts";
 
 const voters = ["a", "b", "c"];
 
@@ -55,4 +58,27 @@ describe("comparing states", () => {
     expect(one.verdict(1, voters)).toBe("same");
     expect(one.verdict(3 * stateHashesMax, voters)).toBe("unclear");
   });
+});
+
+it("a busy member sends its first hash, those that all members send, and its last one", async () => {
+  const world = new World({ seed: 1 });
+  const sent: unknown[] = [];
+  using check = new ConsistencyCheck({
+    me: "a" as MemberId,
+    isObserver: false,
+    clock: world.clock(),
+    log: silentLogger,
+    voters: () => voters as MemberId[],
+    instance: () => "own" as InstanceId,
+    broadcast: (frame) => void sent.push(frame),
+    wrong: () => {},
+  });
+  const framesAt = (...positions: readonly number[]) =>
+    positions.map((position) => ({ kind: "state-hash", position, hash: "x", instance: "own" }));
+  for (let position = 256; position <= 10_240; position += 256) check.own({ position, hash: "x" });
+  expect(sent.splice(0)).toEqual(framesAt(256, 4_096, 8_192));
+  await world.run(1_000);
+  expect(sent.splice(0)).toEqual(framesAt(10_240));
+  check.own({ position: 10_496, hash: "x" });
+  expect(sent).toEqual(framesAt(10_496));
 });

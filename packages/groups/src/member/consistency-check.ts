@@ -1,5 +1,5 @@
-import type { Logger } from "@mosaik/primitives";
-import { stateHashesMax } from "../config.ts";
+import type { Clock, Logger, Timer } from "@mosaik/primitives";
+import { stateHashesMax, stateHashPauseMs, stateHashSharedInterval } from "../config.ts";
 import type { Frame } from "../peers/frames.ts";
 import type { InstanceId, MemberId } from "../raft/membership.ts";
 import type { StateHashRecord } from "./replica.ts";
@@ -11,6 +11,7 @@ export interface ConsistencyCheckInit {
   readonly me: MemberId;
   /** True if it receives only states that a majority agrees on. */
   readonly isObserver: boolean;
+  readonly clock: Clock;
   readonly log: Logger;
   /** The voters of the configuration. */
   readonly voters: () => readonly MemberId[];
@@ -25,22 +26,25 @@ export interface ConsistencyCheckInit {
  * The comparison of this member's state with the others': sends its hash to the members, and
  * receives theirs. Observers receive the hash that a majority of the voters agrees on.
  */
-export class ConsistencyCheck {
+export class ConsistencyCheck implements Disposable {
   readonly #init: ConsistencyCheckInit;
   readonly #compare = new StateComparison();
-  #sentPosition = 0;
+  #position = 0;
   #agreed = 0;
+  #pause: Timer | undefined;
+  /** The latest hash, if it waits for the end of the pause. */
+  #unsent: StateHashRecord | undefined;
 
   constructor(init: ConsistencyCheckInit) {
     this.#init = init;
   }
 
   /** Sets the latest hash of the own state. */
-  own(stateHash: StateHashRecord | undefined): void {
-    if (stateHash === undefined || stateHash.position <= this.#sentPosition) return;
-    this.#sentPosition = stateHash.position;
+  own(stateHash: StateHashRecord): void {
+    if (stateHash.position <= this.#position) return;
+    this.#position = stateHash.position;
     this.#compare.own(stateHash);
-    if (!this.#init.isObserver) this.#send(stateHash, "members");
+    if (!this.#init.isObserver) this.#tellMembers(stateHash);
     this.#judge(stateHash.position);
   }
 
@@ -48,6 +52,21 @@ export class ConsistencyCheck {
   other(from: MemberId, stateHash: StateHashRecord): void {
     this.#compare.other(this.#init.isObserver ? majority : from, stateHash);
     this.#judge(stateHash.position);
+  }
+
+  [Symbol.dispose](): void {
+    this.#pause?.cancel();
+  }
+
+  #tellMembers(stateHash: StateHashRecord): void {
+    this.#unsent = stateHash;
+    if (this.#pause && stateHash.position % stateHashSharedInterval > 0) return;
+    this.#unsent = undefined;
+    this.#send(stateHash, "members");
+    this.#pause ??= this.#init.clock.after(stateHashPauseMs, () => {
+      this.#pause = undefined;
+      if (this.#unsent) this.#tellMembers(this.#unsent);
+    });
   }
 
   #judge(position: number): void {

@@ -131,6 +131,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.#consistency = new ConsistencyCheck({
       me: this.id,
       isObserver: kind === "observer",
+      clock,
       log: this.#log,
       voters: () => votersOf(this.#driver.status.configuration),
       instance: () => this.#driver.status.instance,
@@ -232,7 +233,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       },
       mustStop: (error, mayContinue) => this.#suspend(error, mayContinue),
     });
-    this.#watching.push(this.#duplicates);
+    this.#watching.push(this.#duplicates, this.#consistency);
   }
 
   /** Resolves when this member's state may be shown: at once, unless it replaces another member. */
@@ -493,7 +494,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.commands.applied(applied);
   }
 
-  hashed(stateHash: StateHashRecord | undefined): void {
+  hashed(stateHash: StateHashRecord): void {
     this.#consistency.own(stateHash);
   }
 
