@@ -74,8 +74,10 @@ export class GroupHandle<Command, Result, Query, Answer>
     return this.#status;
   }
 
-  execute(command: Command, options?: Wait): Promise<Result> {
-    return this.#send([command], options, awaitResult<Result>);
+  async execute(command: Command, options?: Wait): Promise<Result> {
+    const outcome = (await this.#send([command], options, awaitOutcomes<Result>))[0];
+    if (outcome?.kind === "result") return outcome.result;
+    throw rejected({ reason: outcome?.reason ?? "no outcome" });
   }
 
   async executeMany(commands: readonly Command[], options?: Wait): Promise<Result[]> {
@@ -257,18 +259,6 @@ type Awaits<Result, Value> = (
 ) => PendingCommand<Result>;
 
 const ignore = (): void => {};
-
-function awaitResult<Result>(
-  resolve: (result: Result) => void,
-  failed: (error: GroupError) => void,
-): PendingCommand<Result> {
-  const applied = (outcomes: readonly Outcome<Result>[]): void => {
-    const outcome = outcomes[0];
-    if (outcome?.kind === "result") resolve(outcome.result);
-    else failed(rejected({ reason: outcome?.reason ?? "no outcome" }));
-  };
-  return { accepted: ignore, applied, failed };
-}
 
 function awaitOutcomes<Result>(
   applied: (outcomes: readonly Outcome<Result>[]) => void,
