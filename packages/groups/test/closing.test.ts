@@ -1,7 +1,7 @@
 import { describe, expect, inject, it } from "vitest";
 import { groupTimings } from "../src/index.ts";
 import { MemoryDisk, memoryStorage } from "../src/storage/memory/index.ts";
-import { at, type Cluster, followersOf, inCluster, leaderOf } from "./cluster.ts";
+import { at, type Cluster, followersOf, inCluster, leaderOf, nodeOf } from "./cluster.ts";
 
 /** Some round trips of the simulated network: a fifth of the default time between heartbeats. */
 const promptMs = 100;
@@ -57,3 +57,19 @@ describe.each(groups)("close() waits for no timer: %s, %i members", (kind, count
     }
   });
 });
+
+it("a member whose removal is pending outlasts a lost connection, so that the leader keeps a majority", () =>
+  inCluster(async (cluster) => {
+    const { nodes, members } = await steadyGroup(cluster, "in memory", 3);
+    const followers = followersOf(members);
+    const [leader, closing, silent] = [leaderOf(members), at(followers, 0), at(followers, 1)];
+    cluster.memory.partition([nodeOf(nodes, silent).peer]);
+    const closed = closing.close();
+    await cluster.until(() => closing.status.value.members.length === 2);
+    cluster.memory.change({ connectionLoss: 1 });
+    await cluster.until(() => closing.status.value.bonds.length === 0);
+    cluster.memory.change({ connectionLoss: 0 });
+    await closed;
+    await cluster.sleep(30_000);
+    expect(await cluster.within(promptMs, leader.execute({ add: 1 }))).toBe(1);
+  }));

@@ -101,6 +101,12 @@ export class Departure {
     );
   }
 
+  /** True if all other members have said that they are about to stop. One that cannot be reached may stay. */
+  get areAllLeaving(): boolean {
+    const { id: me, driver, statusSource } = this.#init;
+    return statusSource.watch.value.members.every(({ id }) => id === me || driver.isLeaving(id));
+  }
+
   /** Withdraws the request to leave. */
   withdraw(): void {
     this.#sendLeave("stays");

@@ -257,7 +257,7 @@ export class JoinedGroup {
     const canLeave = (): boolean => canBeSpared(member, durable, 2 * electionMs);
     // Once the leader has begun the change, only its confirmation says that it will not be rolled back.
     const isPossible = (): boolean =>
-      (hasGivenUp(member, durable) && member.departure.staying.length > 0) || canLeave();
+      (hasGivenUp(member, durable) && !member.departure.areAllLeaving) || canLeave();
     const withinMs = electionMs + closeWaitMs;
     if (canLeave())
       await member.departure.leave(durable ? "retired" : "removed", withinMs, isPossible);
