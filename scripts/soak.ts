@@ -1,4 +1,7 @@
 // `pnpm soak <what> …`: long runs. Each has its own options; see the file's head.
+import { execFileSync } from "node:child_process";
+import { join } from "node:path";
+
 const runs: Readonly<Record<string, string>> = {
   groups: "../packages/groups/test/processes/main.ts",
   operations: "../packages/collections/test/operations/main.ts",
@@ -10,4 +13,19 @@ const path = runs[what];
 if (path === undefined) {
   process.stderr.write(`usage: pnpm soak ${Object.keys(runs).join("|")} [options]\n`);
   process.exitCode = 2;
-} else await import(path);
+} else {
+  if (what === "operations") await useBundle();
+  await import(path);
+}
+
+/**
+ * Lets processes load the packages bundled, as those of users do. From the sources, a server that starts keeps a
+ * processor busy three times as long, and delays the others on the same machine.
+ */
+async function useBundle(): Promise<void> {
+  const folder = join(import.meta.dirname, "..", "node_modules", ".cache", "bundled-for-soak");
+  execFileSync(process.execPath, [join(import.meta.dirname, "processes", "bundle.ts"), folder]);
+  process.env["MOSAIK_BUNDLED"] = join(folder, "entries.json");
+  const { processEnv } = await import("./processes/env.ts");
+  process.env["NODE_OPTIONS"] = processEnv["NODE_OPTIONS"];
+}
