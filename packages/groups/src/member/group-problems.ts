@@ -80,6 +80,10 @@ function offlineText({ members, reason, leader, lag }: GroupStatus): string {
     return `a member of a group has not caught up after a minute: ${lag} entries are missing, so its reads are outdated`;
   const voters = members.filter(({ voting }) => voting);
   const present = voters.filter(({ bonded }) => bonded);
-  const why = `${present.length} of ${voters.length} voters answer, and more than half must; start the others`;
+  const count = `${present.length} of ${voters.length} voters answer`;
+  const why =
+    present.length * 2 > voters.length
+      ? `${count}, but elect none, as when they have lost their data; see the warnings of the other members`
+      : `${count}, and more than half must; start the others`;
   return `a group has had no leader for a minute, so it accepts no writes: ${why}`;
 }
