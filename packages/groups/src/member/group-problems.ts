@@ -1,7 +1,7 @@
 import type { GroupId, Timer, Watch } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { notBegunReportMs, offlineReportMs } from "../config.ts";
-import type { GroupStatus } from "../groups.ts";
+import type { GroupMember, GroupStatus } from "../groups.ts";
 
 /** The problems of a group in the status of its node, for all members that it has here one after the other. */
 export class GroupProblems {
@@ -72,7 +72,13 @@ export class GroupProblems {
   }
 }
 
-function offlineText({ members, reason, leader, lag }: GroupStatus): string {
+/** The cause and the remedy for a member that stays offline. */
+export function offlineText(
+  status: {
+    readonly members: readonly Pick<GroupMember, "voting" | "bonded">[];
+  } & Pick<GroupStatus, "reason" | "leader" | "lag">,
+): string {
+  const { members, reason, leader, lag } = status;
   if (reason !== undefined) {
     return `a group has not begun, so it accepts no writes: ${reason}; start the other members`;
   }
@@ -83,7 +89,7 @@ function offlineText({ members, reason, leader, lag }: GroupStatus): string {
   const count = `${present.length} of ${voters.length} voters answer`;
   const why =
     present.length * 2 > voters.length
-      ? `${count}, but elect none, as when they have lost their data; see the warnings of the other members`
+      ? `${count}, but elect none, as when they have lost their data, or their leader does not reach this member; see the warnings of the other members`
       : `${count}, and more than half must; start the others`;
   return `a group has had no leader for a minute, so it accepts no writes: ${why}`;
 }

@@ -1,0 +1,15 @@
+import { expect, it } from "vitest";
+import { offlineText } from "./group-problems.ts";
+
+function withoutLeader(...answering: boolean[]): string {
+  const members = answering.map((bonded) => ({ voting: true, bonded }));
+  return offlineText({ members, reason: undefined, leader: undefined, lag: 0 });
+}
+
+it("a member without a leader asks for more voters only where no majority answers", () => {
+  expect(withoutLeader(true, false, false)).toMatch(/1 of 3 voters answer.*start the others/);
+  expect(withoutLeader(true, true, false, false)).toMatch(/2 of 4 voters answer.*start the others/);
+  const withMajority = withoutLeader(true, true, false);
+  expect(withMajority).toMatch(/2 of 3 voters answer.*elect none.*does not reach this member/);
+  expect(withMajority).not.toContain("start the others");
+});
