@@ -1,7 +1,7 @@
 import { concatBytes, encodeHex } from "@mosaik/primitives";
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { type FrameSocket, frameTypes, YamuxReader, YamuxWriter } from "./frames.ts";
+import { BacklogLimit, type FrameSocket, frameTypes, YamuxReader, YamuxWriter } from "./frames.ts";
 
 /** A socket that counts calls, corked writes as one. What is written is in use until it was passed on. */
 class Sink implements FrameSocket {
@@ -119,4 +119,19 @@ it("nothing is read after a frame of an unknown version", () => {
   const frames = new Uint8Array(36);
   frames[12] = 3;
   expect(read([frames])).toEqual(["0 0 0 0", "version 3"]);
+});
+
+it("up to 1 MiB may wait in a fast socket, and 256 KiB as soon as it is slow", () => {
+  let nowMs = 0;
+  const limit = new BacklogLimit({ monotonic: () => nowMs });
+  /** Fills the socket, which then writes at a speed; returns the KiB that it took. */
+  const fill = (kibPerMs: number): number => {
+    let kib = 0;
+    while (!limit.isReachedBy(kib * 1024)) kib++;
+    nowMs += kib / kibPerMs;
+    limit.drained();
+    return kib;
+  };
+  expect([Infinity, 500, 500, 500].map(fill)).toEqual([256, 512, 1024, 1024]);
+  expect([8, 8, 1, 1].map(fill)).toEqual([1024, 400, 400, 256]);
 });

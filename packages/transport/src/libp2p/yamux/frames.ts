@@ -1,3 +1,4 @@
+import type { Clock } from "@mosaik/primitives";
 import { pieceBytesMax } from "../options.ts";
 
 /** The length of the header of a frame: version, type, flags (16 bits), stream and length (32 bits each). */
@@ -188,6 +189,39 @@ export class YamuxWriter {
     }
     this.#socket.write(this.#buffer.subarray(this.#from, this.#to));
     this.#from = this.#to;
+  }
+}
+
+/**
+ * Bounds for the bytes that wait in a socket, and the time that it may take to write them, ms. Too few: the process at
+ * the other end is woken for little each time; too many: pings and small messages are late.
+ */
+const backlogBytes = { min: 256 * 1024, max: 1024 * 1024 } as const;
+const backlogMs = 50;
+
+/** The limit for the bytes that wait in a socket. It follows the speed at which the socket wrote them last. */
+export class BacklogLimit {
+  readonly #clock: Pick<Clock, "monotonic">;
+  #bytes: number = backlogBytes.min;
+  #reachedMs: number | undefined;
+
+  constructor(clock: Pick<Clock, "monotonic">) {
+    this.#clock = clock;
+  }
+
+  /** True if so many bytes reach the limit. */
+  isReachedBy(bytes: number): boolean {
+    if (bytes < this.#bytes) return false;
+    this.#reachedMs ??= this.#clock.monotonic();
+    return true;
+  }
+
+  /** Notes that the socket has written everything. */
+  drained(): void {
+    if (this.#reachedMs === undefined) return;
+    const factor = Math.min(2, backlogMs / (this.#clock.monotonic() - this.#reachedMs));
+    this.#bytes = Math.min(Math.max(this.#bytes * factor, backlogBytes.min), backlogBytes.max);
+    this.#reachedMs = undefined;
   }
 }
 

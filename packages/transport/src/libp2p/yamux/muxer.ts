@@ -7,11 +7,19 @@ import {
 } from "@libp2p/interface";
 import { AbstractStreamMuxer } from "@libp2p/utils";
 import { yamux } from "@libp2p/yamux";
+import { systemClock } from "@mosaik/primitives/system";
 import type { Uint8ArrayList } from "uint8arraylist";
 import type { MuxerLimits } from "../node.ts";
 import { countRead, freeRead } from "../read-buffers.ts";
 import { tlsSocketOf } from "../tls.ts";
-import { flags, frameTypes, type OutgoingFrame, YamuxReader, YamuxWriter } from "./frames.ts";
+import {
+  BacklogLimit,
+  flags,
+  frameTypes,
+  type OutgoingFrame,
+  YamuxReader,
+  YamuxWriter,
+} from "./frames.ts";
 import { YamuxStream } from "./stream.ts";
 
 /**
@@ -32,9 +40,6 @@ export function socketYamux(limits: MuxerLimits): () => StreamMuxerFactory {
   };
 }
 
-/** Bytes that may wait in the socket. Too few: it is idle between turns; too many: pings are late. */
-const waitingBytesMax = 256 * 1024;
-
 /**
  * Answers to pings and to refused streams that may wait while the socket is full. A peer that provokes
  * more and does not read them would fill the memory.
@@ -50,6 +55,7 @@ class YamuxMuxer extends AbstractStreamMuxer<YamuxStream> {
   readonly #socket: TLSSocket;
   readonly #writer: YamuxWriter;
   readonly #reader: YamuxReader;
+  readonly #backlog = new BacklogLimit(systemClock);
   readonly #byNumber = new Map<number, YamuxStream>();
   readonly #isClient: boolean;
   #nextNumber: number;
@@ -92,11 +98,12 @@ class YamuxMuxer extends AbstractStreamMuxer<YamuxStream> {
   }
 
   get #isFull(): boolean {
-    return this.#socket.writableLength >= waitingBytesMax;
+    return this.#backlog.isReachedBy(this.#socket.writableLength);
   }
 
   /** Tells the streams that wait, not all: there may be a thousand. */
   #drained(): void {
+    this.#backlog.drained();
     const waiting = [...this.#waiting];
     this.#waiting.clear();
     for (const stream of waiting) stream.onMuxerDrain();
