@@ -6,7 +6,7 @@ import type { SideName } from "./side.ts";
 
 /** How long and how often to measure. */
 export interface Plan {
-  /** Until compilers and windows have settled; not counted. */
+  /** Until compilers and windows have settled, for each consumer: they share the processors. Not counted. */
   readonly warmUpMs: number;
   /** How long the producer sends in one run. */
   readonly runMs: number;
@@ -61,7 +61,7 @@ export async function measure(
 ): Promise<Outcome> {
   let itemBytes = bench.bytes;
   for (const crew of crews) itemBytes = await crew.open(bench);
-  for (const crew of crews) await crew.pump(plan.warmUpMs);
+  for (const crew of crews) await crew.pump(plan.warmUpMs * bench.consumers);
   const runs = await inTurns(crews, plan.rounds, (crew) => crew.pump(plan.runMs));
   const rates = runs.map((own) => own.map(rateOf));
   const first = rates[0] ?? [];
