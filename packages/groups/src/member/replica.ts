@@ -179,7 +179,7 @@ export class Replica<Command, Result, Query, Answer> {
   }
 
   #carryOut(frame: CommandFrame, entry: Entry): readonly Outcome<Result>[] {
-    const { commands, session } = frame;
+    const { commands, session, sequence } = frame;
     // Of their final length: an array that grows reserves room for 17, and most have one.
     const outcomes = new Array<Outcome<Result>>(commands.length);
     const remembered = new Array<Uint8Array>(commands.length);
@@ -191,7 +191,7 @@ export class Replica<Command, Result, Query, Answer> {
       this.#hash.bytes(bytes);
     }
     this.#unsettled = true;
-    this.#sessions.answer(frame, { position: entry.index, outcomes: remembered });
+    this.#sessions.answer(session, { sequence, position: entry.index, outcomes: remembered });
     return outcomes;
   }
 

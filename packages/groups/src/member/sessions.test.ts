@@ -22,9 +22,9 @@ function copy(sessions: Sessions): Sessions {
 describe("sessions", () => {
   it("a retry is not applied again, and gets the same result", () => {
     const sessions = new Sessions();
-    const answer = { position: 7, outcomes: [Uint8Array.of(1, 2)] };
+    const answer = { sequence: 1, position: 7, outcomes: [Uint8Array.of(1, 2)] };
     expect(sessions.admit(frame("a", 1), 7)).toBe("fresh");
-    sessions.answer(frame("a", 1), answer);
+    sessions.answer(frame("a", 1).session, answer);
     expect(sessions.admit(frame("a", 1), 9)).toBe("duplicate");
     expect(sessions.lookUp("a".padEnd(8), 1)).toEqual(answer);
     expect(copy(sessions).lookUp("a".padEnd(8), 1)).toEqual(answer);
@@ -47,7 +47,7 @@ describe("sessions", () => {
   it("a result is forgotten once its client has received it", () => {
     const sessions = new Sessions();
     sessions.admit(frame("a", 1), 1);
-    sessions.answer(frame("a", 1), { position: 1, outcomes: [] });
+    sessions.answer(frame("a", 1).session, { sequence: 1, position: 1, outcomes: [] });
     sessions.admit(frame("a", 2, 1), 2);
     expect(sessions.lookUp("a".padEnd(8), 1)).toBe("forgotten");
   });
@@ -69,7 +69,8 @@ describe("sessions", () => {
     for (const sequence of [1, 2]) {
       sessions.admit(frame("a", sequence), sequence);
       const bytes = sequence === 1 ? 10 : answerBytesMax;
-      sessions.answer(frame("a", sequence), {
+      sessions.answer(frame("a", sequence).session, {
+        sequence,
         position: sequence,
         outcomes: [new Uint8Array(bytes)],
       });
@@ -91,7 +92,11 @@ describe("sessions", () => {
             next[session] = sequence + 1;
             const sent = frame(`${session}`, sequence, settled ? sequence - 1 : 0);
             sessions.admit(sent, ++position);
-            sessions.answer(sent, { position, outcomes: [Uint8Array.of(sequence)] });
+            sessions.answer(sent.session, {
+              sequence,
+              position,
+              outcomes: [Uint8Array.of(sequence)],
+            });
           }
         };
         carryOut(before);
@@ -110,7 +115,8 @@ describe("sessions", () => {
     const sessions = new Sessions();
     for (let sequence = 1; sequence < 1_000; sequence++) {
       sessions.admit(frame("a", sequence), sequence);
-      sessions.answer(frame("a", sequence), {
+      sessions.answer(frame("a", sequence).session, {
+        sequence,
         position: sequence,
         outcomes: Array.from({ length: 200 }, () => new Uint8Array(0)),
       });

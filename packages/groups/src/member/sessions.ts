@@ -4,6 +4,7 @@ import { type CommandFrame, readSession, writeSession } from "../peers/frames.ts
 
 /** The remembered result of a frame: one encoded outcome per command. */
 export interface SessionAnswer {
+  readonly sequence: number;
   readonly position: number;
   readonly outcomes: readonly Uint8Array[];
 }
@@ -13,11 +14,9 @@ interface Session {
   last: number;
   /** Position of its last frame. */
   usedAt: number;
-  /** Results by sequence, oldest first; those that the client has received are removed. */
-  readonly answers: Map<number, SessionAnswer>;
+  /** Results in the order of their sequences; those that the client has received are removed. */
+  readonly answers: SessionAnswer[];
   answerBytes: number;
-  /** No results up to this sequence are left to remove. */
-  settled: number;
   /** True if captured since the last change: the next change makes a copy. */
   isShared: boolean;
 }
@@ -63,19 +62,12 @@ export class Sessions {
     let session = known;
     if (session === undefined) {
       if (givenAt < this.#horizon) return "stale";
-      session = {
-        last: 0,
-        usedAt: position,
-        answers: new Map(),
-        answerBytes: 0,
-        settled: 0,
-        isShared: false,
-      };
+      session = { last: 0, usedAt: position, answers: [], answerBytes: 0, isShared: false };
     } else session = owned(session);
     session.usedAt = position;
     if (session !== known || key !== this.#latest) this.#use(key, session);
     if (settled > session.last) session.last = settled;
-    forgetUpTo(session, settled);
+    forget(session, settled);
     if (sequence <= session.last) return "duplicate";
     if (sequence > session.last + 1 || sequence - settled > commandsMax) return "gap";
     session.last = sequence;
@@ -83,28 +75,23 @@ export class Sessions {
   }
 
   /** Remembers the result of a fresh frame. */
-  answer(frame: CommandFrame, answer: SessionAnswer): void {
-    const known = this.#sessions.get(frame.session);
+  answer(key: string, answer: SessionAnswer): void {
+    const known = this.#sessions.get(key);
     if (known === undefined) return;
     const session = owned(known);
-    if (session !== known) this.#sessions.set(frame.session, session);
+    if (session !== known) this.#sessions.set(key, session);
     const bytes = bytesOf(answer);
     if (bytes > answerBytesMax) return;
-    session.answers.set(frame.sequence, answer);
+    session.answers.push(answer);
     session.answerBytes += bytes;
-    if (session.answerBytes <= answerBytesMax) return;
-    for (const [sequence, old] of session.answers) {
-      if (session.answerBytes <= answerBytesMax) return;
-      session.answers.delete(sequence);
-      session.answerBytes -= bytesOf(old);
-    }
+    if (session.answerBytes > answerBytesMax) forget(session, 0);
   }
 
   /** The remembered result of a frame. `forgotten`: it was applied, but its result is not known. */
   lookUp(key: string, sequence: number): SessionAnswer | "forgotten" | "unseen" {
     const session = this.#sessions.get(key);
     if (session === undefined || sequence > session.last) return "unseen";
-    return session.answers.get(sequence) ?? "forgotten";
+    return session.answers.find((answer) => answer.sequence === sequence) ?? "forgotten";
   }
 
   /** The present content; takes one step per session, however large its results are. */
@@ -146,15 +133,15 @@ export class Sessions {
 /** A session that may be changed. */
 function owned(session: Session): Session {
   if (!session.isShared) return session;
-  return { ...session, answers: new Map(session.answers), isShared: false };
+  return { ...session, answers: [...session.answers], isShared: false };
 }
 
 function* written(sessions: readonly (readonly [string, Session])[]): Generator<Uint8Array> {
   for (const [key, { last, usedAt, answers }] of sessions) {
     const writer = new ByteWriter();
     writeSession(writer, key);
-    writer.position(last).position(usedAt).u32(answers.size);
-    for (const [sequence, { position, outcomes }] of answers) {
+    writer.position(last).position(usedAt).u32(answers.length);
+    for (const { sequence, position, outcomes } of answers) {
       writer.position(sequence).position(position).u16(outcomes.length);
       for (const outcome of outcomes) writer.bytes(outcome);
     }
@@ -165,7 +152,7 @@ function* written(sessions: readonly (readonly [string, Session])[]): Generator<
 function readRecord(reader: ByteReader): [string, Session] {
   const key = readSession(reader);
   const [last, usedAt] = [reader.position(), reader.position()];
-  const answers = new Map<number, SessionAnswer>();
+  const answers: SessionAnswer[] = [];
   let answerBytes = 0;
   const count = reader.count(reader.u32(), commandsMax, 18);
   for (let at = 0; at < count; at++) {
@@ -173,21 +160,23 @@ function readRecord(reader: ByteReader): [string, Session] {
     const outcomes = Array.from({ length: reader.count(reader.u16(), 0xffff, 4) }, () =>
       reader.bytes().slice(),
     );
-    answers.set(sequence, { position, outcomes });
-    answerBytes += bytesOf({ position, outcomes });
+    const answer = { sequence, position, outcomes };
+    answers.push(answer);
+    answerBytes += bytesOf(answer);
   }
-  return [key, { last, usedAt, answers, answerBytes, settled: 0, isShared: false }];
+  return [key, { last, usedAt, answers, answerBytes, isShared: false }];
 }
 
-function forgetUpTo(session: Session, settled: number): void {
-  if (settled <= session.settled) return;
-  session.settled = settled;
-  for (const sequence of session.answers.keys()) {
-    if (sequence > settled) return;
-    const answer = session.answers.get(sequence);
-    session.answers.delete(sequence);
-    if (answer !== undefined) session.answerBytes -= bytesOf(answer);
+/** Removes the results up to a sequence, and further old ones while there are too many bytes. */
+function forget(session: Session, upTo: number): void {
+  const { answers } = session;
+  let count = 0;
+  for (const answer of answers) {
+    if (answer.sequence > upTo && session.answerBytes <= answerBytesMax) break;
+    session.answerBytes -= bytesOf(answer);
+    count++;
   }
+  if (count > 0) answers.splice(0, count);
 }
 
 /** Upper bound of its size in a record, bytes. */
