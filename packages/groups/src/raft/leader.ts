@@ -399,19 +399,21 @@ export function beginRound(core: Core, leader: Leader): void {
  */
 function askVoters(core: Core, leader: Leader): void {
   const { voteQuorums, unreachable, now, limits } = core;
-  const voters = new Set(voteQuorums.flat());
-  const asked = new Set([core.id]);
-  const lastRound = (id: MemberId, { round }: Progress): number =>
-    unreachable.has(id) ? -1 : round;
-  const byRound = [...leader.progress].sort((a, b) => lastRound(...b) - lastRound(...a));
-  for (const [id, progress] of byRound) {
-    if (!voters.has(id)) continue;
-    if (limits.readPatienceMs > 0 && hasMajority(voteQuorums, (voter) => asked.has(voter))) {
+  const asked = [core.id];
+  for (;;) {
+    let next: { id: MemberId; progress: Progress; round: number } | undefined;
+    for (const [id, progress] of leader.progress) {
+      const round = unreachable.has(id) ? -1 : progress.round;
+      if (asked.includes(id) || (next !== undefined && next.round >= round)) continue;
+      if (voteQuorums.some((voters) => voters.includes(id))) next = { id, progress, round };
+    }
+    if (next === undefined) return;
+    if (limits.readPatienceMs > 0 && hasMajority(voteQuorums, (voter) => asked.includes(voter))) {
       leader.roundDeadlineMs = now + limits.readPatienceMs;
       return;
     }
-    asked.add(id);
-    sendHeartbeat(core, leader, id, progress);
+    asked.push(next.id);
+    sendHeartbeat(core, leader, next.id, next.progress);
   }
 }
 
