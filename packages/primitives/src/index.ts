@@ -108,6 +108,7 @@ export {
 } from "./ports.ts";
 export { BoundedQueue, EventStream, type EventStreamInit } from "./queues.ts";
 export { hashText, rendezvousScore } from "./rendezvous.ts";
+export { SharedBuffer } from "./shared-buffer.ts";
 export {
   checkTrace,
   decodeTrace,

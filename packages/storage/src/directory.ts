@@ -35,7 +35,8 @@ export interface OpenFile {
   /** The bytes from an offset on; fewer if the file ends. */
   read(offset: number, bytes: number): Promise<Uint8Array>;
   /**
-   * Writes bytes at an offset, possibly past the end. `inBackground`: without blocking the process.
+   * Writes bytes at an offset, possibly past the end; the caller may change them when that is done.
+   * `inBackground`: without blocking the process.
    */
   write(offset: number, bytes: Uint8Array, inBackground?: boolean): Promise<void>;
   /** Makes content and size durable. */

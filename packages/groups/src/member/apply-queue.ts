@@ -138,7 +138,7 @@ export class ApplyQueue<Result> {
     for (const [number, entry] of entries.entries()) {
       if (this.#closed) return;
       if (entry.index <= this.#position) continue;
-      if (this.#isTurnOver) {
+      if (this.#isTurnOver()) {
         this.#waiting.unshift({ kind: "entries", entries: entries.slice(number), snapshot });
         break;
       }
@@ -162,7 +162,7 @@ export class ApplyQueue<Result> {
       for (let step = this.#waiting.shift(); step && !this.#closed; step = this.#waiting.shift()) {
         if (step.kind === "restore") await this.#read(step.meta, step.durable);
         else this.#apply(step);
-        if (!this.#isTurnOver) continue;
+        if (!this.#isTurnOver()) continue;
         await new TimeSlicer(this.#init.clock).turn();
         this.#beginTurn();
       }
@@ -180,7 +180,7 @@ export class ApplyQueue<Result> {
     this.#turnBeganMs = this.#init.clock.monotonic();
   }
 
-  get #isTurnOver(): boolean {
+  #isTurnOver(): boolean {
     const spentMs = this.#init.clock.monotonic() - this.#turnBeganMs;
     return this.#turnBytes > applyTurnBytes || spentMs >= applyTurnMs;
   }

@@ -393,8 +393,8 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
 
   // Events of the Raft driver.
 
-  send(to: MemberId, frame: Uint8Array): void {
-    this.bonds.sendEncoded(to, frame);
+  send(to: MemberId, frame: Uint8Array, sent?: () => void): void {
+    this.bonds.sendEncoded(to, frame, sent);
   }
 
   sendSnapshot(to: MemberId, message: InstallSnapshot): void {

@@ -74,9 +74,11 @@ class Turns implements Clock {
 async function createLeader() {
   const clock = new Turns();
   const sent: Message[] = [];
+  const frames: { frame: Uint8Array; written: (() => void) | undefined }[] = [];
   const nothing = (): void => {};
   const listener: DriverListener = {
-    send: (_, frame) => {
+    send: (_, frame, written) => {
+      frames.push({ frame, written });
       const decoded = decodeFrame(frame.subarray(frameHeaderBytes));
       if (decoded?.kind === "raft") sent.push(decoded.message);
     },
@@ -145,7 +147,7 @@ async function createLeader() {
   }
   await settle();
   const appends = (): Append[] => sent.splice(0).filter((message) => message.kind === "append");
-  return { driver, clock, settle, receive, confirm, appends, batches, sent };
+  return { driver, clock, settle, receive, confirm, appends, batches, sent, frames };
 }
 
 const propose = (id: number): Input => ({
@@ -190,6 +192,24 @@ it("a commit index is not sent early because an earlier one was due", async () =
   expect(appends()).toEqual([]);
   clock.end();
   expect(appends().map(({ entries, commit }) => [entries.length, commit])).toEqual([[0, 3]]);
+});
+
+it("the memory of an append is used again, but only after the link has written it", async () => {
+  const { driver, settle, confirm, frames } = await createLeader();
+  confirm(2);
+  const append = async (id: number) => {
+    driver.post({ kind: "propose", id, commands: [new Uint8Array(3_000).fill(id)] });
+    const last = frames.at(-1);
+    await settle();
+    return last;
+  };
+  const first = await append(1);
+  const second = await append(2);
+  expect([first?.frame.at(-1), second?.frame.at(-1)]).toEqual([1, 2]);
+  first?.written?.();
+  const third = await append(3);
+  expect(third?.frame.buffer).toBe(first?.frame.buffer);
+  expect([second?.frame.at(-1), third?.frame.at(-1)]).toEqual([2, 3]);
 });
 
 it("a leader writes in the background, so that it can receive messages meanwhile", async () => {

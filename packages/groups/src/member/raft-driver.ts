@@ -1,7 +1,7 @@
 import { type Clock, encodeHex, type Logger, type Timer } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { loopDelayMinMs } from "../config.ts";
-import { encodeFrame } from "../peers/frames.ts";
+import { encodeFrame, encodeSharedFrame } from "../peers/frames.ts";
 import type { RaftLimits } from "../raft/limits.ts";
 import type { Entry, SnapshotMeta } from "../raft/log.ts";
 import {
@@ -29,7 +29,8 @@ import { groupVersion } from "../wire.ts";
 
 /** Effects that the driver leaves to its owner, in the order in which they are called. */
 export interface DriverListener {
-  send(to: MemberId, frame: Uint8Array): void;
+  /** `sent` may be called, once, when the bytes are read no more. */
+  send(to: MemberId, frame: Uint8Array, sent?: () => void): void;
   /** Sends a member the current snapshot, then the message. */
   sendSnapshot(to: MemberId, message: InstallSnapshot): void;
   /** Replaces the state by the snapshot, which is current once `durable` resolves, or already. */
@@ -84,7 +85,8 @@ export class RaftDriver {
   #started = false;
   /** Appends without entries that are about to be sent, one per member. */
   #later = new Map<MemberId, Append>();
-  #encoded: { readonly message: Append; readonly frame: Uint8Array } | undefined;
+  /** The last append of the present step. */
+  #encoded: (ReturnType<typeof encodeSharedFrame> & { readonly message: Append }) | undefined;
   /** Frames that go to many observers, encoded once. */
   readonly #shared = new Map<Message, Uint8Array>();
 
@@ -181,7 +183,7 @@ export class RaftDriver {
     const { listener } = this.#init;
     if (effects.persist) this.#persist(effects.persist);
     for (const { to, message } of effects.sends) this.#send(to, message);
-    this.#encoded = undefined;
+    this.#releaseEncoded();
     if (this.#shared.size > 0) this.#shared.clear(); // it allocates, also when empty
     if (effects.restore) listener.restore(effects.restore, this.#inForce(effects.restore));
     if (effects.apply.length > 0) {
@@ -233,7 +235,10 @@ export class RaftDriver {
     const { listener } = this.#init;
     if (message.kind === "snapshot") return listener.sendSnapshot(to, message);
     if (message.kind === "committed") return listener.send(to, this.#sharedFrame(message));
-    if (message.kind !== "append") return listener.send(to, encodeFrame({ kind: "raft", message }));
+    if (message.kind !== "append") {
+      const { bytes, buffer } = encodeSharedFrame({ kind: "raft", message });
+      return listener.send(to, bytes, buffer.release);
+    }
     if (message.entries.length === 0) return this.#sendLater(to, message);
     if (this.#later.get(to)?.prevIndex === message.prevIndex) this.#later.delete(to);
     this.#sendAppend(to, message);
@@ -258,7 +263,7 @@ export class RaftDriver {
     if (this.#mailbox.closed) return;
     for (const [to, message] of later) this.#sendAppend(to, message);
     if (later.size > 0) later.clear();
-    this.#encoded = undefined;
+    this.#releaseEncoded();
   }
 
   #sharedFrame(message: Message): Uint8Array {
@@ -269,9 +274,18 @@ export class RaftDriver {
 
   #sendAppend(to: MemberId, message: Append): void {
     if (this.#encoded === undefined || !saysTheSame(this.#encoded.message, message)) {
-      this.#encoded = { message, frame: encodeFrame({ kind: "raft", message }) };
+      this.#releaseEncoded();
+      const { bytes, buffer } = encodeSharedFrame({ kind: "raft", message });
+      this.#encoded = { message, bytes, buffer };
     }
-    this.#init.listener.send(to, this.#encoded.frame);
+    const { bytes, buffer } = this.#encoded;
+    buffer.hold();
+    this.#init.listener.send(to, bytes, buffer.release);
+  }
+
+  #releaseEncoded(): void {
+    this.#encoded?.buffer.release();
+    this.#encoded = undefined;
   }
 
   /**

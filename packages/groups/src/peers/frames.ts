@@ -1,11 +1,17 @@
-import { concatBytes, decodeHex, type PeerId, type Random } from "@mosaik/primitives";
+import {
+  concatBytes,
+  decodeHex,
+  type PeerId,
+  type Random,
+  type SharedBuffer,
+} from "@mosaik/primitives";
 import {
   frameHeaderBytes,
   frameKinds,
   frameLength,
   writeFrameHeader,
 } from "@mosaik/transport/advanced";
-import { ByteReader, ByteWriter, decodeTotal } from "../bytes.ts";
+import { ByteReader, ByteWriter, decodeTotal, takeBuffer } from "../bytes.ts";
 import { batchCommandsMax, snapshotChunksMax } from "../config.ts";
 import {
   memberBytesMax,
@@ -128,8 +134,17 @@ const hashBytes = 32;
 
 /** Encodes a frame as a data frame, including its header. */
 export function encodeFrame(frame: Frame): Uint8Array {
-  const size = frameHeaderBytes + 1 + sizeOf(frame);
-  const writer = new ByteWriter(size > smallFrameBytes ? size : smallFrames.subarray(usedBytes));
+  return encodeInto(new Uint8Array(sizeOf(frame)), frame);
+}
+
+/** Like {@link encodeFrame}, into a buffer that is used again when the caller and all links have released it. */
+export function encodeSharedFrame(frame: Frame): { bytes: Uint8Array; buffer: SharedBuffer } {
+  const buffer = takeBuffer(sizeOf(frame));
+  return { bytes: encodeInto(buffer.bytes, frame), buffer };
+}
+
+function encodeInto(room: Uint8Array, frame: Frame): Uint8Array {
+  const writer = new ByteWriter(room);
   writer.u32(0);
   if (frame.kind === "raft") {
     writer.u8(messageNumber(frame.message));
@@ -140,21 +155,8 @@ export function encodeFrame(frame: Frame): Uint8Array {
   }
   const bytes = writer.finish();
   writeFrameHeader(bytes, 0, frameKinds.data, bytes.byteLength - frameHeaderBytes);
-  if (bytes.buffer === smallFrames.buffer) usedBytes += bytes.byteLength;
-  if (usedBytes + smallFrameBytes > smallFrames.byteLength) {
-    smallFrames = new Uint8Array(smallFrames.byteLength);
-    usedBytes = 0;
-  }
   return bytes;
 }
-
-/**
- * Small frames are written one after the other into the same memory: to allocate each takes longer than to write it.
- * They are sent soon, so none of them keeps it for long.
- */
-const smallFrameBytes = 1_024;
-let smallFrames = new Uint8Array(8 * smallFrameBytes);
-let usedBytes = 0;
 
 /**
  * Decodes the payload of a data frame, sharing its bytes; `undefined` if it is malformed. Never
@@ -171,7 +173,7 @@ export function decodeFrame(payload: Uint8Array): Frame | undefined {
   return decodeTotal(payload, read, "ignored");
 }
 
-/** Decodes a number of data frames with their headers, up to the first malformed one. Never throws. */
+/** Decodes a number of complete data frames with their headers, up to the first with a malformed payload. */
 export function decodeFrames(bytes: Uint8Array, count: number): Frame[] {
   const frames: Frame[] = [];
   for (let at = 0; frames.length < count; ) {
@@ -186,6 +188,10 @@ export function decodeFrames(bytes: Uint8Array, count: number): Frame[] {
 }
 
 function sizeOf(frame: Frame): number {
+  return frameHeaderBytes + 1 + bodySizeOf(frame);
+}
+
+function bodySizeOf(frame: Frame): number {
   if (frame.kind === "raft") return messageSize(frame.message);
   if (frame.kind === "snapshot-chunk") return 24 + frame.bytes.byteLength;
   if (frame.kind === "snapshot-offer") return 512 + frame.hashes.byteLength;

@@ -21,7 +21,7 @@ import { type MemberId, type MemberKind, memberId } from "../raft/membership.ts"
 import type { GroupPolicy } from "../state-machine.ts";
 import { type BondMessage, type GroupLink, GroupProtocol } from "../wire.ts";
 import { BondDialer, BondedPeers } from "./dialing.ts";
-import { decodeFrames, encodeFrame, type Frame, isWrite } from "./frames.ts";
+import { decodeFrames, encodeFrame, encodeSharedFrame, type Frame, isWrite } from "./frames.ts";
 import { type BondRole, type BondStep, PeerHandshake } from "./handshake.ts";
 
 /** Events of a member's bonds. */
@@ -143,12 +143,13 @@ export class PeerLinks {
 
   /** Sends a frame to a member; dropped without a bond. */
   send(to: MemberId, frame: Frame): void {
-    this.sendEncoded(to, encodeFrame(frame));
+    const { bytes, buffer } = encodeSharedFrame(frame);
+    this.sendEncoded(to, bytes, buffer.release);
   }
 
-  /** Like `send`, for an encoded frame, whose bytes may be shared. */
-  sendEncoded(to: MemberId, frame: Uint8Array): void {
-    this.#byMember.get(to)?.link.sendData(frame);
+  /** Like `send`, for an encoded frame, whose bytes may be shared. `sent`: as that of a link. */
+  sendEncoded(to: MemberId, frame: Uint8Array, sent?: () => void): void {
+    this.#byMember.get(to)?.link.sendData(frame, sent);
   }
 
   /** Sends to all members, or to all observers. */

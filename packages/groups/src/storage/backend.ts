@@ -1,5 +1,6 @@
 import { concatBytes, decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
 import { type Directory, DirectoryError, LockedError, type OpenFile } from "@mosaik/storage";
+import { takeBuffer } from "../bytes.ts";
 import { GroupStorageError, snapshotChunkBytesMax } from "./port.ts";
 import { markBytes } from "./records.ts";
 import type { LogBackendTraits } from "./recovery.ts";
@@ -31,7 +32,8 @@ export interface AppendOptions {
 
 /**
  * The backend of a write-ahead log: stores records in segments, commit marks, and chunks of
- * snapshots, without interpreting them. Operations that change records are never concurrent.
+ * snapshots, without interpreting them. Operations that change records are never concurrent, except that
+ * records are appended during `dropBefore`.
  */
 export interface LogBackend extends LogBackendTraits, ChunkStore {
   /** All commit marks, including damaged ones. */
@@ -51,7 +53,7 @@ export interface LogBackend extends LogBackendTraits, ChunkStore {
    * `segment`, and removes those after it.
    */
   resume(segment: number, sequence: number): Promise<void>;
-  /** Appends a record durably. */
+  /** Appends a record durably. Its bytes are a part of a buffer that is used again afterwards. */
   append(sequence: number, record: Uint8Array, how: AppendOptions): Promise<void>;
   /** True if the records were copied or restored since they were last accepted. */
   isCopy(): Promise<boolean>;
@@ -173,10 +175,13 @@ export class FileLogBackend implements LogBackend {
     const end = this.#end + 4 + record.byteLength;
     const isGrowing = end > this.#size;
     if (isGrowing) this.#size = end + this.#growthBytes;
-    const bytes = new Uint8Array(isGrowing ? this.#size - this.#end : 4 + record.byteLength);
+    const length = (isGrowing ? this.#size : end) - this.#end;
+    const buffer = takeBuffer(length);
+    const bytes = buffer.bytes.subarray(0, length).fill(0, end - this.#end);
     new DataView(bytes.buffer).setUint32(0, record.byteLength);
     bytes.set(record, 4);
     await file.write(this.#end, bytes, inBackground);
+    buffer.release();
     if (isSegmentStart) await this.#directory.sync();
     this.#end = end;
   }

@@ -1,4 +1,6 @@
+import { digest } from "@mosaik/primitives";
 import type { Directory, OpenFile } from "@mosaik/storage";
+import { MemoryDisk } from "@mosaik/storage/memory";
 import { expect, test } from "vitest";
 import { FileLogBackend } from "./backend.ts";
 
@@ -37,4 +39,13 @@ test("a record is written in the background if requested", async () => {
     ["log-1", true],
     ["log-3", true],
   ]);
+});
+
+test("zeros follow the last record, also where it is written from the memory of a longer one", async () => {
+  const directory = new MemoryDisk().open(digest("test", "log"));
+  const backend = new FileLogBackend(directory, 100);
+  const how = { isSegmentStart: true, inBackground: false };
+  await backend.append(1, new Uint8Array(150).fill(1), how);
+  await backend.append(2, Uint8Array.of(2), how);
+  expect(await backend.recordsOf(2)).toEqual([{ sequence: 2, bytes: Uint8Array.of(2) }]);
 });

@@ -1,4 +1,11 @@
-import { concatBytes, decodeUtf8, encodeUtf8, equalBytes } from "@mosaik/primitives";
+import {
+  concatBytes,
+  decodeUtf8,
+  encodeUtf8,
+  equalBytes,
+  type SharedBuffer,
+} from "@mosaik/primitives";
+import { takeBuffer } from "../bytes.ts";
 import type { Entry, EntryKind, HardState, SnapshotMeta } from "../raft/log.ts";
 import type { Configuration } from "../raft/membership.ts";
 
@@ -50,6 +57,8 @@ export interface RecordChange {
   readonly entries: readonly Entry[];
 }
 
+type RecordHead = Omit<RecordChange, "entries">;
+
 /** A record that is complete and unchanged. */
 export interface OpenedRecord {
   readonly sequence: number;
@@ -66,24 +75,28 @@ export function firstChain(group: string, hash: Hash): Uint8Array {
   return hash(encodeUtf8(`mosaik/group-log/1/${group}`));
 }
 
-/** The encoded record, which ends with its hash chain of 32 bytes. */
+const encoder = new TextEncoder();
+
+/** The encoded record, which ends with its hash chain of 32 bytes, and its buffer, to be released after the write. */
 export function sealRecord(
   change: RecordChange,
   sequence: number,
   previous: Uint8Array,
   hash: Hash,
-): Uint8Array {
+): { record: Uint8Array; buffer: SharedBuffer } {
   const { header, hard, snapshot, resets, truncateFrom, entries } = change;
-  const head = encodeUtf8(JSON.stringify({ header, hard, snapshot, resets, truncateFrom }));
-  const record = encodeEntries(entries, headAt + head.byteLength, chainBytes);
-  const view = new DataView(record.buffer);
-  record.set(previous);
+  const fields = { header, hard, snapshot, resets, truncateFrom };
+  const head = JSON.stringify(fields satisfies Record<keyof RecordHead, unknown>); // none is left out
+  const buffer = takeBuffer(headAt + 3 * head.length + entriesSize(entries) + chainBytes);
+  const { bytes } = buffer;
+  const view = new DataView(bytes.buffer);
+  const { written } = encoder.encodeInto(head, bytes.subarray(headAt));
+  bytes.set(previous);
   view.setFloat64(chainBytes, sequence);
-  view.setUint32(chainBytes + 8, head.byteLength);
-  record.set(head, headAt);
-  const body = record.subarray(0, -chainBytes);
-  record.set(hash(body), body.byteLength);
-  return record;
+  view.setUint32(chainBytes + 8, written);
+  const end = writeEntries(entries, bytes, view, headAt + written);
+  bytes.set(hash(bytes.subarray(0, end)), end);
+  return { record: bytes.subarray(0, end + chainBytes), buffer };
 }
 
 /** The hash chain at the end of an encoded record. */
@@ -100,7 +113,7 @@ export function openRecord(record: Uint8Array, hash: Hash): OpenedRecord | undef
   const view = new DataView(body.buffer, body.byteOffset, body.byteLength);
   const headEnd = headAt + view.getUint32(chainBytes + 8);
   const head = JSON.parse(decodeUtf8(body.subarray(headAt, headEnd)));
-  const rest = head as Omit<RecordChange, "entries">; // its hash says that `sealRecord` wrote it
+  const rest = head as RecordHead; // its hash says that `sealRecord` wrote it
   return {
     sequence: view.getFloat64(chainBytes),
     previous: record.slice(0, chainBytes),
@@ -118,25 +131,33 @@ export function openRecord(record: Uint8Array, hash: Hash): OpenedRecord | undef
 const kinds: readonly EntryKind[] = ["command", "noop", "configuration"];
 const frontBytes = 17;
 
-/** Encodes consecutive entries, with room for a number of bytes before and after them. */
-function encodeEntries(entries: readonly Entry[], before: number, after: number): Uint8Array {
-  const [first] = entries;
-  if (!first) return new Uint8Array(before + after);
-  const configurations: Uint8Array[] = [];
-  let size = before + 8 + after;
+function encodeConfiguration(configuration: Configuration): Uint8Array {
+  return encodeUtf8(JSON.stringify(configuration));
+}
+
+/** Size of encoded entries, at most, bytes. */
+function entriesSize(entries: readonly Entry[]): number {
+  let size = 8;
   for (const { data, configuration } of entries) {
     size += frontBytes + data.byteLength;
-    if (configuration === undefined) continue;
-    const encoded = encodeUtf8(JSON.stringify(configuration));
-    configurations.push(encoded);
-    size += encoded.byteLength;
+    if (configuration !== undefined) size += encodeConfiguration(configuration).byteLength;
   }
-  const bytes = new Uint8Array(size);
-  const view = new DataView(bytes.buffer);
-  view.setFloat64(before, first.index);
-  let at = before + 8;
+  return size;
+}
+
+/** Writes consecutive entries from an offset on, and returns their end. */
+function writeEntries(
+  entries: readonly Entry[],
+  bytes: Uint8Array,
+  view: DataView,
+  from: number,
+): number {
+  const first = entries[0];
+  if (first === undefined) return from;
+  view.setFloat64(from, first.index);
+  let at = from + 8;
   for (const { term, kind, data, configuration } of entries) {
-    const encoded = configuration && configurations.shift();
+    const encoded = configuration && encodeConfiguration(configuration);
     view.setFloat64(at, term);
     view.setUint8(at + 8, kinds.indexOf(kind));
     view.setUint32(at + 9, data.byteLength);
@@ -148,10 +169,10 @@ function encodeEntries(entries: readonly Entry[], before: number, after: number)
     bytes.set(encoded, at);
     at += encoded.byteLength;
   }
-  return bytes;
+  return at;
 }
 
-/** Decodes the output of {@link encodeEntries}. */
+/** Decodes the output of {@link writeEntries}. */
 function decodeLogEntries(bytes: Uint8Array): Entry[] {
   const entries: Entry[] = [];
   if (bytes.byteLength === 0) return entries;

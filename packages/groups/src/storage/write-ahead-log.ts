@@ -87,6 +87,7 @@ class WriteAheadLog implements GroupLog {
   #segmentBytes = 0;
   #failure: GroupStorageError | undefined;
   #last: Promise<void> = Promise.resolve();
+  #tidying: Promise<void> = Promise.resolve();
   #marking: Promise<void> | undefined;
   #marked = 0;
   readonly #active = new Set<Promise<unknown>>();
@@ -139,14 +140,14 @@ class WriteAheadLog implements GroupLog {
   }
 
   append(batch: LogBatch): Promise<void> {
-    return this.#serial(async () => {
+    return this.#serial(() => {
       const { hard, truncateFrom, entries, inBackground } = batch;
       this.#stored = undefined;
       const snapshot = batch.snapshot && this.#snapshots.finished(batch.snapshot);
       if (batch.snapshot && !snapshot)
         throw new RangeError("no finished snapshot of this position and term is staged");
       const change = { hard, snapshot, resets: snapshot && true, truncateFrom, entries };
-      await this.#write(change, { inBackground });
+      return this.#write(change, { inBackground });
     });
   }
 
@@ -184,6 +185,7 @@ class WriteAheadLog implements GroupLog {
     let chain: Uint8Array | undefined;
     for (const segment of [...(this.#backend.segments ?? [])]) {
       const records = await this.#serial(async () => {
+        await this.#tidying;
         const isThere = this.#backend.segments?.includes(segment);
         return isThere ? await this.#guard(async () => this.#backend.recordsOf?.(segment)) : [];
       });
@@ -207,6 +209,7 @@ class WriteAheadLog implements GroupLog {
   async #close(): Promise<void> {
     this.#isClosed = true;
     await this.#last;
+    await this.#tidying;
     while (this.#active.size > 0) await Promise.allSettled(this.#active);
     if (this.#backend.marks) await this.#writeMark().catch(() => {}); // recorded by #guard
     await this.#backend.close().catch((cause: unknown) => {
@@ -228,27 +231,31 @@ class WriteAheadLog implements GroupLog {
     const isStart = begins || this.#segmentBytes >= segmentBytesMax;
     const whole = isStart ? { header: this.#manifest.segmentHeader(), ...change } : change;
     const sequence = this.#sequence + 1;
-    const record = sealRecord(whole, sequence, this.#chain, hash);
+    const { record, buffer } = sealRecord(whole, sequence, this.#chain, hash);
     const how = { isSegmentStart: isStart, inBackground };
     await this.#guard(() => this.#backend.append(sequence, record, how));
     this.#manifest.apply(sequence, whole);
     this.#sequence = sequence;
     this.#chain = chainOf(record);
     this.#segmentBytes = record.byteLength + (isStart ? 0 : this.#segmentBytes);
+    buffer.release();
     this.#keepMark();
     if (!change.snapshot) return;
     this.#snapshots.install(change.snapshot);
     this.#tidy();
   }
 
-  /** Removes data that the current snapshot makes obsolete, after pending writes. */
+  /**
+   * Removes data that the current snapshot makes obsolete. Appends do not wait for it: to remove a large file takes
+   * long, and all members do so at the same position.
+   */
   #tidy(): void {
     const from = this.#manifest.neededFrom;
     const act = async (): Promise<void> => {
       await this.#snapshots.tidy();
       await this.#backend.dropBefore(from);
     };
-    this.#last = this.#last.then(() => this.#guard(act)).catch(() => {}); // recorded by #guard
+    this.#tidying = this.#tidying.then(() => this.#guard(act)).catch(() => {}); // recorded by #guard
   }
 
   #mark(): CommitMark {

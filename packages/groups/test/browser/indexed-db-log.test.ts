@@ -94,6 +94,16 @@ describe("a batch in IndexedDB", () => {
   });
 });
 
+it("a record is stored without the rest of the buffer that it was made in", async () => {
+  await fill();
+  const opened = await openDB(database);
+  const records: { bytes: Uint8Array }[] = await opened.getAll("records");
+  opened.close();
+  expect(records.map(({ bytes }) => bytes.buffer.byteLength - bytes.byteLength)).toEqual([
+    0, 0, 0, 0,
+  ]);
+});
+
 describe("a second tab", () => {
   it("can open the log only after the first has closed it or is gone", async () => {
     const tab = await commands.openTab();

@@ -64,6 +64,43 @@ describe("a failure of the disk", () => {
   });
 });
 
+describe("a disk that takes long to remove what a snapshot has made obsolete", () => {
+  async function logThatRemoves() {
+    const { disk, log, setOnCall } = await logOnFaultyDisk();
+    for (let index = 3; index <= 40; index++) {
+      await log.append(batchOf({ hard: hardOf(1), entries: entriesOf(index, 1) }));
+    }
+    const [asked, removed] = [Promise.withResolvers<void>(), Promise.withResolvers<"done">()];
+    setOnCall(({ kind }) => {
+      if (kind !== "remove") return "done";
+      asked.resolve();
+      return removed.promise;
+    });
+    await log.stageSnapshot(metaOf(40)).finish();
+    await log.saveSnapshot(metaOf(40));
+    await asked.promise;
+    return { disk, log, finish: () => removed.resolve("done") };
+  }
+
+  it("delays no append, and a crash meanwhile loses none", async () => {
+    const { disk, log, finish } = await logThatRemoves();
+    for (let index = 41; index <= 80; index++) {
+      await log.append(batchOf({ entries: entriesOf(index, 1) }));
+    }
+    disk.crash("dropped");
+    finish();
+    expect((await openLog(storageOn(disk))).stored?.entries).toEqual(entriesOf(41, 40));
+  });
+
+  it("does not look damaged to a verification meanwhile", async () => {
+    const { log, finish } = await logThatRemoves();
+    const verified = log.verify();
+    finish();
+    await expect(verified).resolves.toBeUndefined();
+    await log.close();
+  });
+});
+
 describe("a disk that reports a sync without syncing", () => {
   it("loses acknowledged data, which is detected if the commit mark was written", async () => {
     const { disk, log, setOnCall } = await logOnFaultyDisk();

@@ -7,6 +7,7 @@ import {
   sign,
   verify,
 } from "node:crypto";
+import { performance } from "node:perf_hooks"; // the global is a getter, called each time
 import { concatBytes, decodeHex } from "../bytes.ts";
 import { encodeId, isId, type PeerId, peerId } from "../ids.ts";
 import type { Ed25519 } from "../keys.ts";
@@ -48,7 +49,11 @@ export const ed25519: Ed25519 = {
 
 /** The 32-byte SHA-256 of bytes, by `node:crypto`: several times as fast as the one for every platform. */
 export function systemSha256(bytes: Uint8Array): Uint8Array {
-  return hash("sha256", bytes, "buffer");
+  // Not as a Buffer, whose allocation takes as long as to hash a few hundred bytes.
+  const text = hash("sha256", bytes, "binary");
+  const digest = new Uint8Array(text.length);
+  for (let at = 0; at < text.length; at++) digest[at] = text.charCodeAt(at);
+  return digest;
 }
 
 /** The clock of the machine. */

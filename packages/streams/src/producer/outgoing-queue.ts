@@ -1,18 +1,9 @@
-/** A buffer that several holders read. It is used again when all of them have released it. */
-export interface HeldBuffer {
-  readonly bytes: Uint8Array;
-  /** True if there are several holders. */
-  readonly isShared: boolean;
-  /** Adds a holder. */
-  hold(): void;
-  /** Removes a holder; each calls it once, and reads the bytes no more. */
-  readonly release: () => void;
-}
+import type { SharedBuffer } from "@mosaik/primitives";
 
 /** The source of a producer's buffers. */
 export interface BufferSource {
   /** A buffer with at least so many bytes, of any content; with room for many more unless `isLight`. */
-  take(bytes: number, isLight?: boolean): HeldBuffer;
+  take(bytes: number, isLight?: boolean): SharedBuffer;
 }
 
 /**
@@ -23,7 +14,7 @@ export interface EncodedBatch {
   readonly frames: Uint8Array;
   readonly items: number;
   /** The buffer of the frames, where it is used again. */
-  readonly buffer?: HeldBuffer;
+  readonly buffer?: SharedBuffer;
   /** The items that were left out, if the consumers do not want all. */
   readonly selected?: SelectedItems;
 }

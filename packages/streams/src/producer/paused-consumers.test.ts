@@ -1,4 +1,4 @@
-import { concatBytes } from "@mosaik/primitives";
+import { concatBytes, SharedBuffer } from "@mosaik/primitives";
 import { frame, frameKinds } from "@mosaik/transport/advanced";
 import fc from "fast-check";
 import { expect, it } from "vitest";
@@ -6,7 +6,6 @@ import { itemCost } from "../credit.ts";
 import type { Lag, OutgoingQueue } from "./outgoing-queue.ts";
 import { type PausableStream, PausedConsumers } from "./paused-consumers.ts";
 import { SendQueue } from "./send-queue.ts";
-import { SharedBuffer } from "./shared-resources.ts";
 
 const itemBytes = 8;
 const windowItems = 4;

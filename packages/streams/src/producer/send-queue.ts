@@ -1,3 +1,4 @@
+import type { SharedBuffer } from "@mosaik/primitives";
 import {
   frameHeaderBytes,
   frameKinds,
@@ -9,7 +10,6 @@ import { framesCost, itemCost, payloadBytes, SendCredit } from "../credit.ts";
 import type {
   BufferSource,
   EncodedBatch,
-  HeldBuffer,
   Lag,
   LaggingConsumer,
   LagPolicy,
@@ -34,7 +34,7 @@ const smallBytes = 24;
  */
 export class BatchWriter {
   readonly #pool: BufferSource;
-  #shared: HeldBuffer | undefined;
+  #shared: SharedBuffer | undefined;
   #buffer: Uint8Array = noBytes;
   #start = 0;
   #end = 0;

@@ -1,46 +1,14 @@
 // The resources that all producers of a node share, so that a thousand of them cost little.
-import type { Clock } from "@mosaik/primitives";
+import { type Clock, SharedBuffer } from "@mosaik/primitives";
 import { queueMemory, smallBatchBytes } from "../config.ts";
 import type {
   BufferSource,
-  HeldBuffer,
   Lag,
   LagPolicy,
   MeasuredQueues,
   MemoryShare,
   QueueLimits,
 } from "./outgoing-queue.ts";
-
-/**
- * A buffer that several holders read: batches that are being distributed, send queues, and links until
- * they have written it. It is used again when the last one has released it. A holder that never does
- * only leaves it to the garbage collector.
- */
-export class SharedBuffer implements HeldBuffer {
-  readonly bytes: Uint8Array;
-  readonly #onFree: (bytes: Uint8Array) => void;
-  #holders = 1;
-
-  /** The creator is the first holder. */
-  constructor(bytes: Uint8Array, onFree: (bytes: Uint8Array) => void) {
-    this.bytes = bytes;
-    this.#onFree = onFree;
-  }
-
-  get isShared(): boolean {
-    return this.#holders > 1;
-  }
-
-  /** Adds a holder. */
-  hold(): void {
-    this.#holders++;
-  }
-
-  /** Removes a holder; each calls it once, and reads the bytes no more. */
-  readonly release = (): void => {
-    if (--this.#holders === 0) this.#onFree(this.bytes);
-  };
-}
 
 /** The free buffers of a node, of two sizes. New ones cost more than the items that they carry. */
 export class BufferPool implements BufferSource {

@@ -207,7 +207,8 @@ class IndexedDbBackend implements LogBackend {
 
   async acceptCopy(): Promise<void> {}
 
-  append(sequence: number, bytes: Uint8Array): Promise<void> {
+  append(sequence: number, record: Uint8Array): Promise<void> {
+    const bytes = record.slice(); // of a view, IndexedDB stores the whole buffer
     return this.#change(["records"], (transaction) => [
       transaction.objectStore("records").add({ sequence, bytes }),
     ]);

@@ -89,7 +89,7 @@ async function isSpaceLow(path: string): Promise<boolean> {
  * processor of a busy member. Marks are not synced: after a power failure they lag by much more
  * than this anyway.
  */
-const marksEveryMs = 5;
+const marksEveryMs = 25;
 const pauseMarks = (): Promise<void> => setTimeout(marksEveryMs, undefined, { ref: false });
 
 /** Bytes that a segment grows by: one larger write each time, and plain overwriting between. */
