@@ -1,7 +1,7 @@
 /** The output of `pnpm bench help`. */
 export const help = `Side-by-side benchmarks: ours, the ceilings and the peers, in one run.
 
-  pnpm bench streams|sharing|limits|functions|actors|jobs|groups|stores|journal|diagnostics|discovery|browser [--json] [--quick] [--case NAME]... [--side NAME]... [--profile FOLDER] [--page]
+  pnpm bench streams|sharing|limits|functions|actors|jobs|groups|stores|journal|diagnostics|discovery|browser|weight [--json] [--quick] [--case NAME]... [--side NAME]... [--profile FOLDER] [--page]
   pnpm bench list
   pnpm bench help
 
@@ -68,6 +68,8 @@ browser   Items from a process to a page over WebSockets, and from a page to a p
           real Chromium; left out with a line on stderr where there is none.
           ours    the public API of @mosaik/streams
           libp2p  ceiling: a bare libp2p stream over the same, written in batches of 64 KiB
+weight    What mosaik adds to a program: packages and bytes installed, processor time until a node is ready,
+          its memory at rest; the size of pages beside bare libp2p; the default codec beside JSON.stringify.
 list      The names of the cases.
 
 --json     One JSON object a line on stdout; otherwise a table.

@@ -21,6 +21,7 @@ import { benchCases as storeCases } from "./stores/bench.ts";
 import { benchStreams } from "./streams/bench.ts";
 import { benchCases as streamCases } from "./streams/cases.ts";
 import * as streamsReport from "./streams/report.ts";
+import { benchCases as weightCases } from "./weight/bench.ts";
 
 async function main(): Promise<number> {
   const { values, positionals } = parseArgs({
@@ -80,6 +81,7 @@ async function run(
       for (const { name } of diagnosticsCases) console.log(`diagnostics ${name}`);
       for (const { name } of discoveryCases) console.log(`discovery ${name}`);
       for (const { name } of browserCases) console.log(`browser ${name}`);
+      for (const { name } of weightCases) console.log(`weight ${name}`);
       return 0;
     case "streams":
       return exitCode(await benchStreams(options, print(streamsReport)));
@@ -107,6 +109,8 @@ async function run(
       return exitCode(await runCases(discoveryCases, options, print(figuresReport("discovery"))));
     case "browser":
       return exitCode(await benchBrowser(options, print(figuresReport("browser"))));
+    case "weight":
+      return exitCode(await runCases(weightCases, options, print(figuresReport("weight"))));
     default:
       throw new RangeError(`there is no bench '${command}'`);
   }

@@ -1,20 +1,11 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import {
-  copyFile,
-  glob,
-  mkdir,
-  mkdtemp,
-  readdir,
-  readFile,
-  rm,
-  stat,
-  writeFile,
-} from "node:fs/promises";
+import { copyFile, mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { createInterface } from "node:readline";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { bytesOf, installedPackages } from "./src/installed.ts";
 import { pnpm, run } from "./src/run.ts";
 import { packAll, type Tarball } from "./src/tarball.ts";
 import { shapeProblems, typeProblems } from "./src/tarball-problems.ts";
@@ -295,26 +286,3 @@ describe("the mosaik command, installed into an empty folder", () => {
     expect(await ended).toEqual([0, null]);
   });
 });
-
-/** The names of all packages under a folder of modules, however deep. */
-async function installedPackages(modules: string): Promise<string[]> {
-  const names = new Set<string>();
-  for await (const file of glob("**/package.json", { cwd: modules })) {
-    const parts = file.split("/").slice(0, -1);
-    const at = parts.lastIndexOf("node_modules") + 1;
-    const [scope = "", name = ""] = parts.slice(at);
-    const own = scope.startsWith("@") ? 2 : 1;
-    if (parts.length - at === own) names.add(own === 2 ? `${scope}/${name}` : scope);
-  }
-  if (names.size === 0) throw new Error(`nothing is installed: ${await readdir(modules)}`);
-  return [...names].sort();
-}
-
-/** The size of all files under a folder. */
-async function bytesOf(folder: string): Promise<number> {
-  let bytes = 0;
-  for await (const entry of glob("**", { cwd: folder, withFileTypes: true })) {
-    if (entry.isFile()) bytes += (await stat(join(entry.parentPath, entry.name))).size;
-  }
-  return bytes;
-}
