@@ -187,8 +187,9 @@ class WriteAheadLog implements GroupLog {
       const records = await this.#serial(async () => {
         await this.#tidying;
         const isThere = this.#backend.segments?.includes(segment);
-        return isThere ? await this.#guard(async () => this.#backend.recordsOf?.(segment)) : [];
+        return isThere ? this.#guard(async () => this.#backend.recordsOf?.(segment)) : undefined;
       });
+      if (records === undefined) chain = undefined; // removed meanwhile: the next one does not follow the last
       for (const { sequence, bytes } of records ?? []) {
         const record = bytes && openRecord(bytes, hash);
         const follows = chain === undefined || (record && equalBytes(record.previous, chain));

@@ -101,6 +101,18 @@ describe("a disk that takes long to remove what a snapshot has made obsolete", (
   });
 });
 
+it("a snapshot that frees several segments during a verification does not look like damage", async () => {
+  const { log } = await logOnFaultyDisk();
+  for (let index = 3; index <= 40; index++) {
+    await log.append(batchOf({ hard: hardOf(1), entries: entriesOf(index, 1) }));
+  }
+  await log.stageSnapshot(metaOf(40)).finish();
+  const verified = log.verify(); // reads the first segment before the snapshot is saved
+  await log.saveSnapshot(metaOf(40));
+  await expect(verified).resolves.toBeUndefined();
+  await log.close();
+});
+
 describe("a disk that reports a sync without syncing", () => {
   it("loses acknowledged data, which is detected if the commit mark was written", async () => {
     const { disk, log, setOnCall } = await logOnFaultyDisk();
