@@ -240,8 +240,8 @@ const keptMax = 4;
  * A buffer of at least this size, with any content, for bytes that are written to a socket or a disk and then
  * dropped. Each 8 MB of new buffers start a full garbage collection: several a second at a busy member.
  */
-export function takeBuffer(bytes: number): SharedBuffer {
-  if (bytes > keptBytesMax) return new SharedBuffer(new Uint8Array(bytes), () => {});
+export function takeBuffer(bytes: number, isKept: boolean = bytes <= keptBytesMax): SharedBuffer {
+  if (!isKept) return new SharedBuffer(new Uint8Array(bytes), () => {});
   const size = 2 ** Math.ceil(Math.log2(Math.max(bytes, 256)));
   return new SharedBuffer(freeBuffers.get(size)?.pop() ?? new Uint8Array(size), keepBuffer);
 }

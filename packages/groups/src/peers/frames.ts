@@ -137,9 +137,13 @@ export function encodeFrame(frame: Frame): Uint8Array {
   return encodeInto(new Uint8Array(sizeOf(frame)), frame);
 }
 
+/** Larger frames, such as chunks of snapshots, are sent in pieces, and no link releases them. */
+const releasedFrameBytesMax = 256 * 1_024;
+
 /** Like {@link encodeFrame}, into a buffer that is used again when the caller and all links have released it. */
 export function encodeSharedFrame(frame: Frame): { bytes: Uint8Array; buffer: SharedBuffer } {
-  const buffer = takeBuffer(sizeOf(frame));
+  const size = sizeOf(frame);
+  const buffer = takeBuffer(size, size <= releasedFrameBytesMax);
   return { bytes: encodeInto(buffer.bytes, frame), buffer };
 }
 

@@ -247,7 +247,7 @@ class WriteAheadLog implements GroupLog {
   }
 
   /**
-   * Removes data that the current snapshot makes obsolete. Appends do not wait for it: to remove a large file takes
+   * Removes data that the current snapshot makes obsolete. Appends are not queued behind it: to remove a large file takes
    * long, and all members do so at the same position.
    */
   #tidy(): void {
