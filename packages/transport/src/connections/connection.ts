@@ -539,7 +539,7 @@ export interface ConnectionEnvironment {
  *
  * @throws as `Connection.open` does.
  */
-export async function openNewest(
+async function openNewest(
   connection: Connection,
   protocol: Pick<Protocol<unknown>, "ids" | "runOnLimitedConnection">,
   signal: AbortSignal,
