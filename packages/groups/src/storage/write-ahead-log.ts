@@ -186,8 +186,8 @@ class WriteAheadLog implements GroupLog {
     for (const segment of [...(this.#backend.segments ?? [])]) {
       const records = await this.#serial(async () => {
         await this.#tidying;
-        const isThere = this.#backend.segments?.includes(segment);
-        return isThere ? this.#guard(async () => this.#backend.recordsOf?.(segment)) : undefined;
+        if (!this.#backend.segments?.includes(segment)) return undefined;
+        return this.#guard(async () => this.#backend.recordsOf?.(segment));
       });
       if (records === undefined) chain = undefined; // removed meanwhile: the next one does not follow the last
       for (const { sequence, bytes } of records ?? []) {

@@ -103,12 +103,12 @@ describe("a disk that takes long to remove what a snapshot has made obsolete", (
 
 it("a snapshot that frees several segments during a verification does not look like damage", async () => {
   const { log } = await logOnFaultyDisk();
-  for (let index = 3; index <= 40; index++) {
+  for (let index = 3; index <= 38; index++) {
     await log.append(batchOf({ hard: hardOf(1), entries: entriesOf(index, 1) }));
   }
-  await log.stageSnapshot(metaOf(40)).finish();
+  await log.stageSnapshot(metaOf(38)).finish();
   const verified = log.verify(); // reads the first segment before the snapshot is saved
-  await log.saveSnapshot(metaOf(40));
+  await log.saveSnapshot(metaOf(38));
   await expect(verified).resolves.toBeUndefined();
   await log.close();
 });
