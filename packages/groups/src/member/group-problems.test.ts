@@ -10,6 +10,6 @@ it("a member without a leader asks for more voters only where no majority answer
   expect(withoutLeader(true, false, false)).toMatch(/1 of 3 voters answer.*start the others/);
   expect(withoutLeader(true, true, false, false)).toMatch(/2 of 4 voters answer.*start the others/);
   const withMajority = withoutLeader(true, true, false);
-  expect(withMajority).toMatch(/2 of 3 voters answer.*elect none.*does not reach this member/);
+  expect(withMajority).toMatch(/2 of 3 voters answer.*elect none.*cannot reach this member/);
   expect(withMajority).not.toContain("start the others");
 });

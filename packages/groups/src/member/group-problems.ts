@@ -73,12 +73,14 @@ export class GroupProblems {
 }
 
 /** The cause and the remedy for a member that stays offline. */
-export function offlineText(
-  status: {
-    readonly members: readonly Pick<GroupMember, "voting" | "bonded">[];
-  } & Pick<GroupStatus, "reason" | "leader" | "lag">,
-): string {
-  const { members, reason, leader, lag } = status;
+export function offlineText({
+  members,
+  reason,
+  leader,
+  lag,
+}: {
+  readonly members: readonly Pick<GroupMember, "voting" | "bonded">[];
+} & Pick<GroupStatus, "reason" | "leader" | "lag">): string {
   if (reason !== undefined) {
     return `a group has not begun, so it accepts no writes: ${reason}; start the other members`;
   }
@@ -89,7 +91,7 @@ export function offlineText(
   const count = `${present.length} of ${voters.length} voters answer`;
   const why =
     present.length * 2 > voters.length
-      ? `${count}, but elect none, as when they have lost their data, or their leader does not reach this member; see the warnings of the other members`
+      ? `${count}, but elect none, as when they have lost their data, or their leader cannot reach this member; see their warnings`
       : `${count}, and more than half must; start the others`;
   return `a group has had no leader for a minute, so it accepts no writes: ${why}`;
 }

@@ -57,8 +57,6 @@ export interface RecordChange {
   readonly entries: readonly Entry[];
 }
 
-type RecordHead = Omit<RecordChange, "entries">;
-
 /** A record that is complete and unchanged. */
 export interface OpenedRecord {
   readonly sequence: number;
@@ -84,9 +82,8 @@ export function sealRecord(
   previous: Uint8Array,
   hash: Hash,
 ): { record: Uint8Array; buffer: SharedBuffer } {
-  const { header, hard, snapshot, resets, truncateFrom, entries } = change;
-  const fields = { header, hard, snapshot, resets, truncateFrom };
-  const head = JSON.stringify(fields satisfies Record<keyof RecordHead, unknown>); // none is left out
+  const { entries, ...fields } = change;
+  const head = JSON.stringify(fields);
   const buffer = takeBuffer(headAt + 3 * head.length + entriesSize(entries) + chainBytes);
   const { bytes } = buffer;
   const view = new DataView(bytes.buffer);
@@ -113,7 +110,7 @@ export function openRecord(record: Uint8Array, hash: Hash): OpenedRecord | undef
   const view = new DataView(body.buffer, body.byteOffset, body.byteLength);
   const headEnd = headAt + view.getUint32(chainBytes + 8);
   const head = JSON.parse(decodeUtf8(body.subarray(headAt, headEnd)));
-  const rest = head as RecordHead; // its hash says that `sealRecord` wrote it
+  const rest = head as Omit<RecordChange, "entries">; // its hash says that `sealRecord` wrote it
   return {
     sequence: view.getFloat64(chainBytes),
     previous: record.slice(0, chainBytes),
