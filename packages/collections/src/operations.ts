@@ -70,17 +70,28 @@ export function valueOutcome<Value>(
   return ({ applied, previous }, version) => {
     if (previous === undefined) return { applied, previous, version };
     let value: Value | undefined;
-    return {
-      applied,
-      version,
-      // decoded when it is read, which few callers do; where this node cannot read it, it throws
-      get previous() {
-        value ??= values.decode(previous);
-        return value;
-      },
+    const decode = (): Value => {
+      value ??= values.decode(previous);
+      return value;
     };
+    const outcome = Object.defineProperty({ applied, version }, decodePrevious, { value: decode });
+    return Object.defineProperty(outcome, "previous", lazyPrevious) as WriteOutcome<Value>; // as just defined
   };
 }
+
+const decodePrevious = Symbol("decode previous");
+
+/**
+ * A previous value that is decoded when it is read, which few callers do; where this node cannot read it, it throws.
+ * All outcomes share the getter: V8 keeps a new one, and all that it refers to, until a full garbage collection.
+ */
+const lazyPrevious: PropertyDescriptor = {
+  enumerable: true,
+  configurable: true,
+  get(this: { [decodePrevious]: () => unknown }) {
+    return this[decodePrevious]();
+  },
+};
 
 /** Decodes results without a previous value. */
 export function plainOutcome({ applied }: ChangeOutcome, version: number): WriteOutcome<never> {
