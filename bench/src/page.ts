@@ -69,7 +69,7 @@ function flat(outcome: Json): string[] {
 function ratiosOf(outcome: Json): Ratio[] {
   const within = Object.entries(numbers(outcome["ratios"]));
   const own = Object.entries(outcome).flatMap(([name, value]) => {
-    const of = /^(\w+)Ratio$/.exec(name)?.[1];
+    const of = /^(?!cpu|p99|time)(\w+)Ratio$/.exec(name)?.[1]; // those are costs, not rates beside a peer
     return of === undefined || typeof value !== "number" ? [] : [[of, value] as const];
   });
   return [...within, ...own].map(([of, value]) => ({ name: `${outcome["case"]} ÷ ${of}`, value }));
