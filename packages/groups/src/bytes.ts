@@ -1,4 +1,4 @@
-import { decodeUtf8, encodeUtf8, SharedBuffer } from "@mosaik/primitives";
+import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
 
 /** The input is too short or malformed. Never leaves {@link decodeTotal}. */
 class Malformed extends Error {}
@@ -228,26 +228,4 @@ export class ByteWriter {
     this.#bytes = grown;
     return at;
   }
-}
-
-/** Free buffers by their size, a power of two. */
-const freeBuffers = new Map<number, Uint8Array[]>();
-/** Size of the largest buffer that is kept, and how many of each size: at most 4 MiB in a process. */
-const keptBytesMax = 512 * 1_024;
-const keptMax = 4;
-
-/**
- * A buffer of at least this size, with any content, for bytes that are written to a socket or a disk and then
- * dropped. Each 8 MB of new buffers start a full garbage collection: several a second at a busy member.
- */
-export function takeBuffer(bytes: number, isKept: boolean = bytes <= keptBytesMax): SharedBuffer {
-  if (!isKept) return new SharedBuffer(new Uint8Array(bytes), () => {});
-  const size = 2 ** Math.ceil(Math.log2(Math.max(bytes, 256)));
-  return new SharedBuffer(freeBuffers.get(size)?.pop() ?? new Uint8Array(size), keepBuffer);
-}
-
-function keepBuffer(buffer: Uint8Array): void {
-  const free = freeBuffers.get(buffer.byteLength);
-  if (free === undefined) freeBuffers.set(buffer.byteLength, [buffer]);
-  else if (free.length < keptMax) free.push(buffer);
 }

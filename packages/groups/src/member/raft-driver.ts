@@ -85,8 +85,8 @@ export class RaftDriver {
   #started = false;
   /** Appends without entries that are about to be sent, one per member. */
   #later = new Map<MemberId, Append>();
-  /** The last append of the present step. */
-  #encoded: (ReturnType<typeof encodeSharedFrame> & { readonly message: Append }) | undefined;
+  /** The last message of the present step. */
+  #encoded: (ReturnType<typeof encodeSharedFrame> & { readonly message: Message }) | undefined;
   /** Frames that go to many observers, encoded once. */
   readonly #shared = new Map<Message, Uint8Array>();
 
@@ -235,13 +235,10 @@ export class RaftDriver {
     const { listener } = this.#init;
     if (message.kind === "snapshot") return listener.sendSnapshot(to, message);
     if (message.kind === "committed") return listener.send(to, this.#sharedFrame(message));
-    if (message.kind !== "append") {
-      const { bytes, buffer } = encodeSharedFrame({ kind: "raft", message });
-      return listener.send(to, bytes, buffer.release);
-    }
+    if (message.kind !== "append") return this.#sendEncoded(to, message);
     if (message.entries.length === 0) return this.#sendLater(to, message);
     if (this.#later.get(to)?.prevIndex === message.prevIndex) this.#later.delete(to);
-    this.#sendAppend(to, message);
+    this.#sendEncoded(to, message);
   }
 
   /**
@@ -261,7 +258,7 @@ export class RaftDriver {
 
   #sendNow(later: Map<MemberId, Append>): void {
     if (this.#mailbox.closed) return;
-    for (const [to, message] of later) this.#sendAppend(to, message);
+    for (const [to, message] of later) this.#sendEncoded(to, message);
     if (later.size > 0) later.clear();
     this.#releaseEncoded();
   }
@@ -272,7 +269,7 @@ export class RaftDriver {
     return frame;
   }
 
-  #sendAppend(to: MemberId, message: Append): void {
+  #sendEncoded(to: MemberId, message: Message): void {
     if (this.#encoded === undefined || !saysTheSame(this.#encoded.message, message)) {
       this.#releaseEncoded();
       const { bytes, buffer } = encodeSharedFrame({ kind: "raft", message });
@@ -328,9 +325,11 @@ export class RaftDriver {
   }
 }
 
-/** True if two appends of one step have the same bytes, so that they are encoded once. */
-function saysTheSame(one: Append, other: Append): boolean {
+/** True for two appends of one step with the same bytes, so that they are encoded once. */
+function saysTheSame(one: Message, other: Message): boolean {
   return (
+    one.kind === "append" &&
+    other.kind === "append" &&
     one.prevIndex === other.prevIndex &&
     one.entries.length === other.entries.length &&
     one.entries.every((entry, at) => entry === other.entries[at]) &&

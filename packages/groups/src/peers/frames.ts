@@ -11,7 +11,8 @@ import {
   frameLength,
   writeFrameHeader,
 } from "@mosaik/transport/advanced";
-import { ByteReader, ByteWriter, decodeTotal, takeBuffer } from "../bytes.ts";
+import { takeBuffer } from "../buffer-pool.ts";
+import { ByteReader, ByteWriter, decodeTotal } from "../bytes.ts";
 import { batchCommandsMax, snapshotChunksMax } from "../config.ts";
 import {
   memberBytesMax,
@@ -132,22 +133,8 @@ const submitEntriesMax = 16_384;
 const hashBytesMax = 32;
 const hashBytes = 32;
 
-/** Encodes a frame as a data frame, including its header. */
-export function encodeFrame(frame: Frame): Uint8Array {
-  return encodeInto(new Uint8Array(sizeOf(frame)), frame);
-}
-
-/** Larger frames, such as chunks of snapshots, are sent in pieces, and no link releases them. */
-const releasedFrameBytesMax = 256 * 1_024;
-
-/** Like {@link encodeFrame}, into a buffer that is used again when the caller and all links have released it. */
-export function encodeSharedFrame(frame: Frame): { bytes: Uint8Array; buffer: SharedBuffer } {
-  const size = sizeOf(frame);
-  const buffer = takeBuffer(size, size <= releasedFrameBytesMax);
-  return { bytes: encodeInto(buffer.bytes, frame), buffer };
-}
-
-function encodeInto(room: Uint8Array, frame: Frame): Uint8Array {
+/** Encodes a frame as a data frame, including its header; into `room` as far as that suffices. */
+export function encodeFrame(frame: Frame, room: Uint8Array | number = sizeOf(frame)): Uint8Array {
   const writer = new ByteWriter(room);
   writer.u32(0);
   if (frame.kind === "raft") {
@@ -160,6 +147,16 @@ function encodeInto(room: Uint8Array, frame: Frame): Uint8Array {
   const bytes = writer.finish();
   writeFrameHeader(bytes, 0, frameKinds.data, bytes.byteLength - frameHeaderBytes);
   return bytes;
+}
+
+/** Larger frames, such as chunks of snapshots, are sent in pieces, and no link releases them. */
+const releasedFrameBytesMax = 256 * 1_024;
+
+/** Like {@link encodeFrame}, into a buffer that is used again when the caller and all links have released it. */
+export function encodeSharedFrame(frame: Frame): { bytes: Uint8Array; buffer: SharedBuffer } {
+  const size = sizeOf(frame);
+  const buffer = takeBuffer(size, size <= releasedFrameBytesMax);
+  return { bytes: encodeFrame(frame, buffer.bytes), buffer };
 }
 
 /**

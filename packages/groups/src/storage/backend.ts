@@ -1,6 +1,6 @@
 import { concatBytes, decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
 import { type Directory, DirectoryError, LockedError, type OpenFile } from "@mosaik/storage";
-import { takeBuffer } from "../bytes.ts";
+import { takeBuffer } from "../buffer-pool.ts";
 import { GroupStorageError, snapshotChunkBytesMax } from "./port.ts";
 import { markBytes } from "./records.ts";
 import type { LogBackendTraits } from "./recovery.ts";

@@ -5,7 +5,7 @@ import {
   equalBytes,
   type SharedBuffer,
 } from "@mosaik/primitives";
-import { takeBuffer } from "../bytes.ts";
+import { takeBuffer } from "../buffer-pool.ts";
 import type { Entry, EntryKind, HardState, SnapshotMeta } from "../raft/log.ts";
 import type { Configuration } from "../raft/membership.ts";
 
