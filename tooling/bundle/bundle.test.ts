@@ -27,7 +27,7 @@ describe("bundled for browsers", () => {
     ["@mosaik/storage/memory", 4],
     ["@mosaik/store", 60],
     ["@mosaik/store/browser", 7],
-    ["mosaik", 390],
+    ["mosaik", 389],
   ])("%s asks for nothing of Node, and is below %i kB compressed", async (entry, kilobytes) => {
     const { ofNode, gzipped } = await bundle(entry);
     expect(ofNode).toEqual([]);
