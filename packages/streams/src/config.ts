@@ -140,11 +140,12 @@ export const lagDefaults = {
 } as const;
 
 /**
- * Time after which a consumer that accepts no data is disconnected, while the queues of all consumers
- * are full. Too small: a hiccup of the network ends subscriptions. Too large: a producer stands still
- * that long when its only consumer is stuck.
+ * Time after which a producer that is online without it disconnects a consumer that holds it up and accepts no data.
+ * Too small: a hiccup of the network ends subscriptions. Too large: such a producer stands still that long.
  */
 export const stallMs = 1_000;
+/** Time after which any other producer warns of such a consumer. It goes on waiting. */
+export const stallWarningMs = 10_000;
 
 /**
  * Times that a consumer without credit is offered new items before it is paused. Too small: consumers that read are

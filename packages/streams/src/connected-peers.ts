@@ -87,6 +87,11 @@ export class ConnectedPeers {
     return this.#online.value;
   }
 
+  /** True if these peers alone meet the `onlineWhen` condition. */
+  isOnlineWith(peers: readonly PeerInfo[]): boolean {
+    return isMet(this.#onlineWhen, peers);
+  }
+
   /** Replaces the peers: one per subscription, with what is known of it now. */
   set(peers: readonly PeerInfo[]): void {
     if (peers.length === 0 && this.#peers.value.length === 0) return;

@@ -72,6 +72,14 @@ export class SendCredit {
     return this.allows(cost) || this.#outstanding < creditBatch(this.#window);
   }
 
+  /**
+   * True if the consumer is about to run out of items, with so many bytes on their way besides. A quarter of the
+   * window may be read without being returned; an eighth more lasts until new items arrive.
+   */
+  isStarving(bytes: number): boolean {
+    return this.#outstanding + bytes < creditBatch(this.#window) * 1.5;
+  }
+
   /** Uses credit for items that are being sent. */
   spend(cost: number): void {
     this.#outstanding += cost;

@@ -1,5 +1,6 @@
 import { rawCodec } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
+import { warnings } from "../../discovery/test/cluster.ts";
 import { type Consumer, defineStream, type LagOptions } from "../src/index.ts";
 import { Account, itemBytes, numbered, numberOf } from "./account.ts";
 import { type Cluster, inCluster, type Node } from "./cluster.ts";
@@ -75,18 +76,79 @@ describe("a consumer that does not read", () => {
       expect(producer.consumers.map(({ peer }) => peer)).toEqual([n1.peer]);
     }));
 
-  it("delays the producer for a second if it is the only one", () =>
+  it("makes the producer wait if it is the only one, which says so once, and loses nothing", () =>
     inCluster(async (cluster) => {
-      const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
+      const { log, lines } = warnings();
+      const [n0, n1] = await Promise.all([cluster.nodeWith({ log }), cluster.node()]);
       const producer = n0.streams.produce(Bytes, { lag: { itemsMax: 50 } });
       const consumer = n1.streams.consume(Bytes, { windowBytes: 10_000 });
       await cluster.within(3_000, consumer.when.subscribed());
-      const windowItems = Math.floor(10_000 / (itemBytes + 32));
-      expect(await flood(cluster, producer, 1_000)).toBe(windowItems + 50);
+      const room = Math.floor(10_000 / (itemBytes + 32)) + 25;
+      expect(await flood(cluster, producer, 1_000)).toBe(room);
+      await cluster.sleep(60_000);
       expect(producer.trySend(numbered(0))).toBe("full");
+      expect(lines).toEqual([
+        { message: expect.stringContaining("the producer waits"), facts: { consumer: n1.peer } },
+      ]);
+      const got = readAll(consumer);
+      await cluster.until(() => got.length === room);
+      expect(consumer.stats.gaps).toBe(0);
+    }));
+
+  it("delays a consumer that comes later no more than one that was there", () =>
+    inCluster(async (cluster) => {
+      const [n0, n1, n2] = await Promise.all([cluster.node(), cluster.node(), cluster.node()]);
+      const producer = n0.streams.produce(Bytes, { lag: { itemsMax: 50 } });
+      const stuck = n1.streams.consume(Bytes, { windowBytes: 10_000 });
+      await cluster.within(3_000, stuck.when.subscribed());
+      await flood(cluster, producer, 1_000);
+      const got = readAll(n2.streams.consume(Bytes));
+      await cluster.within(3_000, producer.when.subscribed({ atLeast: 2 }));
+      for (let number = 0; number < 1_000; number++) await producer.send(numbered(number));
+      await cluster.until(() => got.length === 1_000, 100);
+      expect([...stuck.refusals.values()]).toEqual(["too-slow"]);
+    }));
+
+  it.each([
+    ["at once", 100],
+    ["one by one, so that the consumer is paused", 1],
+  ])("delays a producer that is online without it for a second; items sent %s", (_, together) =>
+    inCluster(async (cluster) => {
+      const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
+      const options = { lag: { itemsMax: 200 }, onlineWhen: { atLeast: 0 } };
+      const producer = n0.streams.produce(Bytes, options);
+      const consumer = n1.streams.consume(Bytes, { windowBytes: 10_000 });
+      await cluster.within(3_000, consumer.when.subscribed());
+      for (let sent = 1; producer.trySend(numbered(0)) === "sent"; sent++) {
+        if (sent % together === 0) await cluster.sleep(1);
+      }
       await cluster.sleep(900);
-      expect(producer.consumers).toHaveLength(1);
-      await cluster.within(200, producer.when.offline());
+      expect(producer.trySend(numbered(0))).toBe("full");
+      await cluster.within(200, producer.when.unsubscribed());
+      expect(producer.trySend(numbered(0))).toBe("sent");
+    }),
+  );
+
+  it("delays a consumer group for a second", () =>
+    inCluster(async (cluster) => {
+      const [n0, n1, n2] = await Promise.all([cluster.node(), cluster.node(), cluster.node()]);
+      const producer = n0.streams.produce(Bytes, { lag: { itemsMax: 50 } });
+      n1.streams.consume(Bytes, { windowBytes: 10_000 });
+      const got = readAll(n2.streams.consume(Bytes, { group: "workers" }));
+      await cluster.within(3_000, producer.when.subscribed({ atLeast: 2 }));
+      for (let number = 0; number < 200; number++) void producer.send(numbered(number));
+      await cluster.until(() => got.length === 200, 1_500);
+    }));
+
+  it("never delays a producer with drop-oldest, whatever it chose", () =>
+    inCluster(async (cluster) => {
+      const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
+      const lag = { policy: "drop-oldest", itemsMax: 500 } as const;
+      const producer = n0.streams.produce(Bytes, { lag });
+      const consumer = n1.streams.consume(Bytes, { windowBytes: 10_000, lag: "disconnect" });
+      await cluster.within(3_000, consumer.when.subscribed());
+      const room = Math.floor(10_000 / (itemBytes + 32)) + 500;
+      expect(await flood(cluster, producer, 1_000)).toBeGreaterThan(room);
       expect(producer.trySend(numbered(0))).toBe("offline");
     }));
 
@@ -119,6 +181,28 @@ describe("a consumer that does not read", () => {
       const { items, missed } = account.book;
       expect([account.faults, items + missed]).toEqual([[], 2_001]);
       expect(stuck.stats).toMatchObject({ items, gaps: missed });
+    }));
+
+  it("says once that it has lost items", () =>
+    inCluster(async (cluster) => {
+      const { log, lines } = warnings();
+      const [n0, n1, n2] = await Promise.all([
+        cluster.node(),
+        cluster.node(),
+        cluster.nodeWith({ log }),
+      ]);
+      const producer = n0.streams.produce(Bytes, { lag: { itemsMax: 100 } });
+      readAll(n1.streams.consume(Bytes));
+      const slow = n2.streams.consume(Bytes, { windowBytes: 10_000 });
+      for (let round = 0; round < 2; round++) {
+        await cluster.within(30_000, producer.when.subscribed({ atLeast: 2 }));
+        await flood(cluster, producer, 2_000);
+        expect([...slow.refusals.values()]).toEqual(["too-slow"]);
+        while (slow.tryReceive() !== undefined);
+      }
+      expect(lines).toEqual([
+        { message: expect.stringContaining("items are lost"), facts: { producer: n0.peer } },
+      ]);
     }));
 
   it("loses its oldest items with drop-oldest, and receives their number in their place", () =>
@@ -175,6 +259,67 @@ describe("a consumer that does not read", () => {
       await stuck.close();
       await cluster.within(3_000, waiting);
     }));
+});
+
+describe("with default options and a producer that is faster than all consumers", () => {
+  const total = 40_000;
+
+  interface Reader {
+    /** Items of 1 KiB that it reads in a second. Default: all that arrive. */
+    readonly perSecond?: number;
+    readonly afterMs?: number;
+    readonly lag?: "drop-oldest";
+  }
+
+  /** Sends all items. Returns the items that each reader missed, and the time that sending took. */
+  async function run(cluster: Cluster, readers: readonly Reader[]) {
+    const producer = (await cluster.node()).streams.produce(Bytes);
+    const consumers = readers.map(async ({ perSecond, afterMs = 0, lag }) => {
+      const node = await cluster.node();
+      await cluster.sleep(afterMs);
+      const consumer = node.streams.consume(Bytes, lag && { lag });
+      void (async () => {
+        let count = 0;
+        for await (const _ of consumer) {
+          if (perSecond !== undefined && ++count % 20 === 0)
+            await cluster.sleep(20_000 / perSecond);
+        }
+      })();
+      return consumer;
+    });
+    const atLeast = readers.filter(({ afterMs }) => afterMs === undefined).length;
+    await cluster.within(3_000, producer.when.subscribed({ atLeast }));
+    const startMs = cluster.world.elapsedMs;
+    for (let number = 0; number < total; number++) await producer.send(numbered(number, 1_024));
+    const sendingMs = cluster.world.elapsedMs - startMs;
+    await cluster.sleep(120_000); // those that were disconnected come back, and learn what they missed
+    return { missed: (await Promise.all(consumers)).map(({ stats }) => stats.gaps), sendingMs };
+  }
+
+  it.each<[string, Reader[]]>([
+    ["one that reads slowly", [{ perSecond: 200 }]],
+    ["four that read all that arrives", [{}, {}, {}, {}]],
+    ["three that read at the same rate", Array(3).fill({ perSecond: 500 })],
+    [
+      "one of the same rate that comes later",
+      [{ perSecond: 500 }, { perSecond: 500, afterMs: 30_000 }],
+    ],
+  ])("no item is lost for %s", (_, readers) =>
+    inCluster(async (cluster) => {
+      expect((await run(cluster, readers)).missed).toEqual(readers.map(() => 0));
+    }),
+  );
+
+  it.each([undefined, "drop-oldest"] as const)(
+    "slower ones (lag: %s) cost the fastest neither items nor time",
+    (lag) =>
+      inCluster(async (cluster) => {
+        const slower = [200, 300, 400].map((perSecond) => ({ perSecond, ...(lag && { lag }) }));
+        const { missed, sendingMs } = await run(cluster, [{ perSecond: 1_000 }, ...slower]);
+        expect(missed.map((items) => items > 0)).toEqual([false, true, true, true]);
+        expect(sendingMs).toBeLessThan(total); // it reads an item in a millisecond
+      }),
+  );
 });
 
 it("many consumers that do not read share the memory that a node has for queues", () =>

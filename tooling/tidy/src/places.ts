@@ -81,6 +81,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
     "@mosaik/primitives",
     "@mosaik/transport/advanced",
   ],
+  "packages/streams/src/producer/lag-policies.ts": [],
   "packages/streams/src/producer/member-pace.ts": [],
   "packages/streams/src/producer/send-queue.ts": ["@mosaik/transport/advanced"],
   "packages/streams/src/producer/outgoing-queue.ts": [],

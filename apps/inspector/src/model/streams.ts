@@ -3,6 +3,7 @@ import {
   type ProducedStream,
   StreamsSection,
 } from "@mosaik/streams/diagnostics";
+import { queueCapacity } from "@mosaik/transport/diagnostics";
 import { earlierOf, type Peer, perSecond, type Snapshot, sectionOf } from "./snapshot.ts";
 
 /** A subscription as reported by the producer, with its rates. */
@@ -14,7 +15,7 @@ export interface Subscription {
   /** Items that the producer dropped for this consumer. */
   readonly dropped: number;
   readonly waitingItems: number;
-  /** Limit of the send queue, items. */
+  /** Limit of the send queue, in items like those that wait. */
   readonly waitingMax: number;
   readonly uptimeMs: number;
   /** `undefined` until two reports have arrived. */
@@ -96,7 +97,7 @@ export function streamsOf(snapshot: Snapshot): Stream[] {
 
 /** Subscriptions that lose items come first, then those with a queue that is more than half full. */
 function trouble({ droppedPerSecond = 0, waitingItems, waitingMax }: Subscription): number {
-  return droppedPerSecond > 0 ? 2 : waitingMax > 0 && waitingItems > waitingMax / 2 ? 1 : 0;
+  return droppedPerSecond > 0 ? 2 : waitingMax > 0 && waitingItems >= waitingMax / 2 ? 1 : 0;
 }
 
 /** The consumer groups of a stream, sorted by name. */
@@ -143,7 +144,7 @@ function addProduced(stream: Draft, peer: Peer, produced: ProducedStream): void 
       consumer,
       ...figures,
       group: groups.find(([, { members }]) => Object.hasOwn(members, consumer))?.[0],
-      waitingMax: produced.lag.itemsMax,
+      waitingMax: queueCapacity(produced.lag, figures),
       itemsPerSecond: perSecond(figures.items, was?.items, earlier?.elapsedMs),
       bytesPerSecond: perSecond(figures.bytes, was?.bytes, earlier?.elapsedMs),
       droppedPerSecond: perSecond(figures.dropped, was?.dropped, earlier?.elapsedMs),

@@ -129,6 +129,7 @@ export class RawConsumer {
   /** True if a subscription needed a slot when none was free. */
   #isSlotNeeded = false;
   #isClosed = false;
+  #wasTooSlow = false;
   /** Timer of the next measurement of the producers' load. */
   #measuring: Timer | undefined;
 
@@ -368,6 +369,11 @@ export class RawConsumer {
       const facts = { stream: this.definition.name, producer: peer };
       const { diagnostics } = this.#consumer.environment.context;
       this.#problems.set(peer, diagnostics.addProblem("stream.incompatible", text, facts));
+    } else if (refusal === "too-slow" && !this.#wasTooSlow) {
+      this.#wasTooSlow = true; // one warning: it may happen again and again
+      const text =
+        "the consumer was too slow, and items are lost: read faster, or use another lag policy";
+      log.warn(text, { producer: peer });
     } else log.debug("not subscribed", { producer: peer, reason: refusal });
     const reason = refusal === undefined ? {} : { reason: refusal };
     this.#emit("stream.disconnected", { producer: peer, ...reason });

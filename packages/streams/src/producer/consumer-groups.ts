@@ -8,6 +8,7 @@ import type { BulkWindow } from "./bulk-window.ts";
 import { ConsumerGroup, type GroupHistory } from "./consumer-group.ts";
 import type { PaceLimits } from "./egress.ts";
 import type { NumberedBatch } from "./group-queue.ts";
+import { least } from "./lag-policies.ts";
 import { type MemberOwner, MemberStream } from "./member-stream.ts";
 import type { EncodedBatch, Lag, Space } from "./outgoing-queue.ts";
 import type { ProducerRun } from "./producer-run.ts";
@@ -135,18 +136,18 @@ export class ConsumerGroups {
   }
 
   /** Limits the space that a producer may fill: it waits for groups with members, unless it drops items. */
-  limit(space: Space | undefined): Space | undefined {
+  limit(space: Space): Space {
     const { policy, itemsMax, bytesMax } = this.#init.lag;
     if (policy === "drop-oldest") return space;
-    let { itemsLeft, bytesLeft } = space ?? { itemsLeft: itemsMax, bytesLeft: bytesMax };
-    let isLimited = space !== undefined;
+    let left = space;
     for (const { members, waiting, behind } of this.#groups.values()) {
       if (members.size === 0 || behind > 0) continue; // it reads from history
-      isLimited = true;
-      itemsLeft = Math.min(itemsLeft, itemsMax - waiting.items);
-      bytesLeft = Math.min(bytesLeft, bytesMax - waiting.bytes);
+      left = least(left, {
+        itemsLeft: itemsMax - waiting.items,
+        bytesLeft: bytesMax - waiting.bytes,
+      });
     }
-    return isLimited ? { itemsLeft, bytesLeft } : undefined;
+    return left;
   }
 
   /** Ends the subscriptions of each group once its members have acknowledged everything. */

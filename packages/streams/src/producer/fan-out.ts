@@ -1,10 +1,12 @@
 import type { PeerInfo } from "@mosaik/discovery";
-import { encodeHex } from "@mosaik/primitives";
+import { encodeHex, type Timer } from "@mosaik/primitives";
 import { frameHeaderBytes } from "@mosaik/transport/advanced";
 import {
   flushesBeforePause,
   lowPriority,
   type StreamsEnvironment,
+  stallMs,
+  stallWarningMs,
   turnBytesMax,
   turnItemsMax,
 } from "../config.ts";
@@ -15,14 +17,15 @@ import type { ProducedStream } from "../diagnostics.ts";
 import { PendingCalls } from "../pending-calls.ts";
 import { Sampler } from "../sampler.ts";
 import type { StreamLink, Subscribe } from "../wire.ts";
+import { hasSpace, holdsUp, spaceLeft, tooSlow } from "./lag-policies.ts";
 import type { EncodedBatch } from "./outgoing-queue.ts";
-import { type OutgoingStream, StallDetector } from "./outgoing-stream.ts";
+import type { OutgoingStream } from "./outgoing-stream.ts";
 import type { OwnHistory } from "./own-history.ts";
 import { type ProduceOptions, type ProducerSettings, producerSettings } from "./produce-options.ts";
 import { ProducerRun } from "./producer-run.ts";
 import { describeSubscriptions, figuresOf, ProducerStats } from "./producer-stats.ts";
 import type { Selection } from "./selection.ts";
-import { BatchWriter, SendBudget, spaceLeft, tooSlow } from "./send-queue.ts";
+import { BatchWriter, SendBudget } from "./send-queue.ts";
 import { type Subscribed, Subscribers } from "./subscribers.ts";
 
 /** Result of `trySend`. Only `sent` means that the item was queued. */
@@ -65,7 +68,10 @@ export class FanOut {
   isPlain = true;
   /** Pending `flush()` calls, each with the sequence that it waits for. */
   #flushes: PendingCalls<number> | undefined;
-  #stall: StallDetector | undefined;
+  /** Runs while the producer waits for its consumers. */
+  #stall: Timer | undefined;
+  /** True if it would be online with the members of its groups alone, or with no consumer. */
+  #needsNoOthers = false;
   #producerStats: ProducerStats | undefined;
   #sequence = 0;
   /** The sequence at the start of this turn of the event loop. */
@@ -304,6 +310,11 @@ export class FanOut {
     this.#stats.setConsumers(all.length);
     this.connected.set(all.map(({ info }) => info));
     this.#isOnline = this.connected.online;
+    const needsNoOthers = this.connected.isOnlineWith(
+      (groups?.members ?? []).map(({ info }) => info),
+    );
+    if (needsNoOthers !== this.#needsNoOthers) this.#stopWatching();
+    this.#needsNoOthers = needsNoOthers;
     this.#hasGroups = groups !== undefined && groups.size > 0;
     this.#hasReceivers = all.length > 0 || this.#hasGroups;
     this.isPlain = selections?.empty !== false && !this.#hasGroups && !this.traces;
@@ -378,7 +389,7 @@ export class FanOut {
       if (queue.policy === "drop-oldest") this.#stats.countLost(queue.dropped - before);
       if (stream.flushesWithoutCredit >= flushesBeforePause) subscribers.pause(stream);
     }
-    this.#disconnect(tooSlow(this.#lagging()));
+    this.#disconnect(tooSlow(this.#lagging(), this.#settings.lag.policy));
   }
 
   /** The consumers that the lag policies look at. */
@@ -396,12 +407,11 @@ export class FanOut {
   }
 
   #updateOutcome(): void {
-    const space = spaceLeft(this.#lagging());
+    const space = spaceLeft(this.#lagging(), this.#settings.lag.policy);
     const groups = this.#hasGroups ? this.#subscribers?.groups : undefined;
     this.#budget.limitTo(groups === undefined ? space : groups.limit(space));
-    const isBlocked = space !== undefined && (space.itemsLeft <= 0 || space.bytesLeft <= 0);
-    if (isBlocked) this.#detectStall();
-    else this.#stall?.stop();
+    if (hasSpace(space)) this.#stopWatching();
+    else this.#stall ??= this.#watchStall();
     const before = this.#outcome;
     if (!this.#isOpen) this.#outcome = "closed";
     else if (!this.#isOnline) this.#outcome = "offline";
@@ -410,20 +420,34 @@ export class FanOut {
     if (this.#outcome === "sent" || this.#outcome === "closed") this.onOutcome();
   }
 
-  /** Disconnects consumers that accept no data while the queues of all consumers are full. */
-  #detectStall(): void {
-    this.#stall ??= new StallDetector(this.#environment.context.clock);
-    this.#stall.start(this.#subscribers?.active ?? noStreams, (stalled) => {
-      this.#disconnect(stalled);
+  /**
+   * Looks for consumers that hold the producer up and accept nothing. They are disconnected only if the producer can go
+   * on without them: otherwise it would wait all the same, and their queues would be lost.
+   */
+  #watchStall(): Timer {
+    const streams = (): readonly OutgoingStream[] => this.#subscribers?.direct ?? [];
+    const positions = new Map(streams().map((stream) => [stream, stream.queue.position]));
+    const waitMs = this.#needsNoOthers ? stallMs : stallWarningMs;
+    return this.#environment.context.clock.after(waitMs, () => {
+      this.#stall = undefined;
+      const stalled = streams().filter(
+        (stream) => stream.queue.position === positions.get(stream) && holdsUp(stream),
+      );
+      if (this.#needsNoOthers) this.#disconnect(stalled);
+      else if (stalled[0] !== undefined) this.#stats.warnOfStall(stalled[0].info.peer);
       this.#updateOutcome();
     });
   }
 
+  #stopWatching(): void {
+    this.#stall?.cancel();
+    this.#stall = undefined;
+  }
+
   #resolveFlushes(): void {
     if (!this.#flushes?.size) return;
-    const { active = noStreams, groups, paused } = this.#subscribers ?? {};
-    const streams = [...active, ...(paused?.streams ?? [])];
-    const positions = streams.map(({ queue }) => queue.position);
+    const { direct = [], groups } = this.#subscribers ?? {};
+    const positions = direct.map(({ queue }) => queue.position);
     const sent = Math.min(...positions, groups?.waitingPosition ?? Number.POSITIVE_INFINITY);
     for (const flush of this.#flushes) if (sent >= flush.call) flush.resolve();
   }

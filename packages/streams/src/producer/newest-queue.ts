@@ -27,6 +27,9 @@ interface WaitingItem {
  */
 export class NewestQueue implements OutgoingQueue {
   readonly policy = "latest";
+  readonly hasRoom = true;
+  /** Always: a newer item is better than any that waits. */
+  readonly isStarving = true;
   readonly #lag: Lag;
   readonly #credit: SendCredit;
   readonly #start: number;
@@ -94,10 +97,6 @@ export class NewestQueue implements OutgoingQueue {
 
   get bytesLeft(): number {
     return this.#lag.bytesMax - this.#waitingBytes;
-  }
-
-  get hasRoom(): boolean {
-    return true;
   }
 
   get isOverLimit(): boolean {

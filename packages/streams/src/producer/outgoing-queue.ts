@@ -94,8 +94,6 @@ export interface OutgoingQueue extends QueueSpace {
   readonly dropped: number;
   /** Items that the consumer's filter left out. */
   readonly filtered: number;
-  /** Items and bytes of frames that are waiting. */
-  readonly waiting: { readonly items: number; readonly bytes: number };
   /** Sequence of the oldest waiting item; if the queue is empty, of the next item. */
   readonly position: number;
   readonly empty: boolean;
@@ -122,6 +120,10 @@ export interface QueueSpace extends Space {
   readonly policy: LagPolicy;
   readonly hasRoom: boolean;
   readonly isOverLimit: boolean;
+  /** True if the consumer has read nearly everything, as far as its credit shows. */
+  readonly isStarving: boolean;
+  /** Items and bytes of frames that are waiting. */
+  readonly waiting: { readonly items: number; readonly bytes: number };
 }
 
 /** The parts of a consumer that the lag policies look at. */

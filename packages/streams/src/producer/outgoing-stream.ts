@@ -1,8 +1,7 @@
 import type { PeerInfo } from "@mosaik/discovery";
-import { type Clock, concatBytes, type Timer } from "@mosaik/primitives";
+import { type Clock, concatBytes } from "@mosaik/primitives";
 import type { CloseReason, LinkListener } from "@mosaik/transport";
 import { frame, frameKinds } from "@mosaik/transport/advanced";
-import { stallMs } from "../config.ts";
 import { type StreamLink, type StreamMessage, StreamProtocol, type Subscribe } from "../wire.ts";
 import type { BulkWindow } from "./bulk-window.ts";
 import { createPace, type Pace, type PaceLimits } from "./egress.ts";
@@ -162,41 +161,5 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
   closed(reason: CloseReason): void {
     this.#pace?.close();
     this.#onEnd(this, reason);
-  }
-}
-
-/** Detector of consumers that accept no data while their producer waits for them. */
-export class StallDetector {
-  readonly #clock: Clock;
-  #timer: Timer | undefined;
-
-  constructor(clock: Clock) {
-    this.#clock = clock;
-  }
-
-  /**
-   * Reports the consumers that make no progress within {@link stallMs}, unless it runs already. Stops if the
-   * producer has to wait for one of them.
-   */
-  start(
-    consumers: Iterable<OutgoingStream>,
-    onStalled: (stalled: readonly OutgoingStream[]) => void,
-  ): void {
-    const all = [...consumers];
-    if (all.some(({ queue }) => queue.policy === "wait")) return this.stop();
-    if (this.#timer !== undefined) return;
-    const positions = all.map((stream) => [stream, stream.queue.position] as const);
-    this.#timer = this.#clock.after(stallMs, () => {
-      this.#timer = undefined;
-      const stalled = positions.filter(
-        ([{ queue, isPaced }, before]) => queue.position === before && !isPaced,
-      );
-      onStalled(stalled.map(([stream]) => stream));
-    });
-  }
-
-  stop(): void {
-    this.#timer?.cancel();
-    this.#timer = undefined;
   }
 }

@@ -138,6 +138,7 @@ export interface PausedConsumersEvents<Stream> {
 class PausedQueue implements OutgoingQueue {
   readonly hasRoom = true;
   readonly isOverLimit = false;
+  readonly isStarving = false;
   readonly empty = false;
   readonly ready = false;
   readonly filtered = 0;

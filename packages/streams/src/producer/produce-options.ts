@@ -22,9 +22,9 @@ export interface LagOptions {
    * Action when the send queue of a consumer is full, unless the consumer chooses another one. Default:
    * `disconnect`.
    *
-   * - `disconnect`: if other consumers keep up, the consumer is disconnected with `too-slow`; it
-   *   subscribes again later. If none keeps up, the producer waits, and consumers that accept no data
-   *   for one second are disconnected.
+   * - `disconnect`: the producer waits from half of the limits on, unless another consumer would run out
+   *   of items. Then the slow one is disconnected with `too-slow` at its limits, and subscribes again later.
+   *   A producer that is online without it also disconnects one that accepts no data for a second.
    * - `drop-oldest`: the oldest items in the queue are dropped. The consumer receives their exact number.
    * - `wait`: the producer waits for the consumer, and so do all other consumers.
    */

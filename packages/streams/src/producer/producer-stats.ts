@@ -17,6 +17,7 @@ export class ProducerStats {
   /** The most recently refused consumers: when (wall clock), and why. */
   readonly #refused = new Map<PeerId, { readonly at: number; readonly reason: string }>();
   #isMeasuring = false;
+  #hasWarned = false;
   #lost = 0;
   /** Dropped items by minute of the monotonic clock, the oldest first. */
   readonly #lostByMinute = new Map<number, number>();
@@ -54,6 +55,15 @@ export class ProducerStats {
   countTooSlow(consumer: PeerId): void {
     this.#context.meter.counter(streamsMetrics.tooSlow, this.#stream).add();
     this.#emit("stream.too-slow", { consumer });
+  }
+
+  /** Says once that the producer waits for a consumer. */
+  warnOfStall(consumer: PeerId): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    const message =
+      "the producer waits for a consumer that hardly reads: read faster, or use another lag policy";
+    this.#context.log.child(this.#stream).warn(message, { consumer });
   }
 
   /** Counts the items that a member of a consumer group left to the others. */

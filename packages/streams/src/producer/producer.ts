@@ -90,9 +90,8 @@ export class Producer<Item> {
 
   /**
    * Queues an item if that is possible immediately, and returns the outcome. This is the fastest way to
-   * send: it creates no promise. `full` means that the queues have no room (of all consumers with the
-   * lag policy `disconnect`, of any consumer with `wait`), that `send()` calls are pending, or that this
-   * turn of the event loop has sent 32,768 items or 4 MiB.
+   * send: it creates no promise. `full` means that the producer waits for its consumers (see `lag`),
+   * that `send()` calls are pending, or that this turn of the event loop has sent 32,768 items or 4 MiB.
    *
    * @throws StreamError with `STREAM_ITEM_INVALID` or `STREAM_ITEM_TOO_LARGE`.
    */

@@ -3,8 +3,8 @@ import { frame, frameHeaderBytes, frameKinds, frameLength } from "@mosaik/transp
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { itemCost } from "../credit.ts";
-import type { Lag, LaggingConsumer, LagPolicy } from "./outgoing-queue.ts";
-import { SendBudget, SendQueue, spaceLeft, tooSlow } from "./send-queue.ts";
+import type { Lag } from "./outgoing-queue.ts";
+import { SendBudget, SendQueue } from "./send-queue.ts";
 
 const unlimited: Lag = { policy: "wait", itemsMax: 1e9, bytesMax: 1e9 };
 
@@ -148,61 +148,14 @@ describe("a send queue", () => {
   });
 });
 
-/** Creates consumers with one policy. */
-const withPolicy =
-  (policy: LagPolicy, isPaced = false) =>
-  (itemsLeft: number, bytesLeft = 100): LaggingConsumer => {
-    const hasRoom = itemsLeft > 0 && bytesLeft > 0;
-    const isOverLimit = itemsLeft < 0 || bytesLeft < 0;
-    return { queue: { policy, itemsLeft, bytesLeft, hasRoom, isOverLimit }, isPaced };
-  };
-const waiting = withPolicy("wait");
-const consumer = withPolicy("disconnect");
-const dropping = withPolicy("drop-oldest");
-
-describe("the lag policies", () => {
-  it("do not limit a producer without consumers", () => {
-    expect(spaceLeft([])).toBeUndefined();
-  });
-
-  it("`wait` follows the slowest consumer, in items and in bytes", () => {
-    expect(spaceLeft([waiting(5, 80), consumer(1), dropping(1), waiting(9, 20)])).toEqual({
-      itemsLeft: 5,
-      bytesLeft: 20,
-    });
-  });
-
-  it("`disconnect` follows the fastest consumer", () => {
-    const consumers = [consumer(-1), consumer(0, 50), consumer(7, 10), consumer(3, 40)];
-    expect(spaceLeft(consumers)).toEqual({ itemsLeft: 3, bytesLeft: 40 });
-    expect(spaceLeft([consumer(0), consumer(-2)])?.itemsLeft).toBe(0);
-  });
-
-  it("`drop-oldest` never waits", () => {
-    expect(spaceLeft([dropping(-5), consumer(3)])).toBeUndefined();
-  });
-
-  it("wait for a consumer that the producer's own limit delays", () => {
-    const paced = withPolicy("disconnect", true);
-    expect(spaceLeft([paced(2), consumer(9)])).toEqual({ itemsLeft: 2, bytesLeft: 100 });
-    expect(tooSlow(new Set([paced(-1), consumer(9)]))).toEqual([]);
-  });
-
-  it("disconnect only a consumer that is over its limits while another has room", () => {
-    const [slow, at, good] = [consumer(-1), consumer(0), consumer(1)];
-    expect(tooSlow(new Set([slow, at, good]))).toEqual([slow]);
-    expect(tooSlow(new Set([slow, at]))).toEqual([]);
-  });
-});
-
 describe("a send budget", () => {
   it("ends with the turn's items, and is renewed in the next turn", () => {
     const budget = new SendBudget({ itemsLeft: 3, bytesLeft: 1000 });
     expect([1, 2, 3].map(() => budget.spend(1))).toEqual([true, true, false]);
-    budget.limitTo(undefined);
+    budget.limitTo({ itemsLeft: Infinity, bytesLeft: Infinity });
     expect(budget.isLeft).toBe(false);
     budget.startTurn();
-    budget.limitTo(undefined);
+    budget.limitTo({ itemsLeft: Infinity, bytesLeft: Infinity });
     expect(budget.isLeft).toBe(true);
   });
 

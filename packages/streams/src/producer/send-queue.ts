@@ -11,10 +11,8 @@ import type {
   BufferSource,
   EncodedBatch,
   Lag,
-  LaggingConsumer,
   LagPolicy,
   OutgoingQueue,
-  QueueSpace,
   SelectedItems,
   Space,
   TakenFrames,
@@ -199,6 +197,10 @@ export class SendQueue implements OutgoingQueue {
 
   get hasRoom(): boolean {
     return this.itemsLeft > 0 && this.bytesLeft > 0;
+  }
+
+  get isStarving(): boolean {
+    return this.#credit.isStarving(this.#waitingBytes);
   }
 
   /** True if the queue exceeds its limits. A single item never does, whatever its size. */
@@ -399,50 +401,6 @@ function sum(numbers: readonly number[], from: number, count: number): number {
 }
 
 /**
- * Space that a producer may fill before it must wait. `undefined`: unlimited.
- *
- * - If there are consumers with `wait`, or that wait for a limit of the producer itself: the space that is left
- *   in each of their queues.
- * - Otherwise, if there are others than with `disconnect`: unlimited.
- * - Otherwise: the space in the emptiest queue, so that the producer is as fast as its fastest consumer
- *   and a slow consumer delays no other.
- */
-export function spaceLeft(consumers: Iterable<LaggingConsumer>): Space | undefined {
-  let shared: { itemsLeft: number; bytesLeft: number } | undefined;
-  let fastest: Space | undefined;
-  let isUnlimited = false;
-  for (const { queue, isPaced } of consumers) {
-    const { policy, itemsLeft, bytesLeft } = queue;
-    if (policy === "wait" || (isPaced && policy === "disconnect")) {
-      shared ??= { itemsLeft, bytesLeft };
-      shared.itemsLeft = Math.min(shared.itemsLeft, itemsLeft);
-      shared.bytesLeft = Math.min(shared.bytesLeft, bytesLeft);
-    } else if (policy !== "disconnect") isUnlimited = true;
-    else if (fastest === undefined || isRoomier(queue, fastest)) fastest = { itemsLeft, bytesLeft };
-  }
-  return shared ?? (isUnlimited ? undefined : fastest);
-}
-
-function isRoomier({ hasRoom, bytesLeft }: QueueSpace, than: Space): boolean {
-  return hasRoom && (bytesLeft > than.bytesLeft || than.itemsLeft <= 0);
-}
-
-/** Consumers to disconnect under `disconnect`: those over their limits while another has room. */
-export function tooSlow<Consumer extends LaggingConsumer>(
-  consumers: ReadonlySet<Consumer>,
-): readonly Consumer[] {
-  const slow: Consumer[] = [];
-  let isAnyReading = false;
-  for (const consumer of consumers) {
-    const { policy, hasRoom, isOverLimit } = consumer.queue;
-    if (hasRoom || policy === "drop-oldest")
-      isAnyReading = true; // the producer does not wait for it
-    else if (!consumer.isPaced && policy === "disconnect" && isOverLimit) slow.push(consumer);
-  }
-  return isAnyReading ? slow : [];
-}
-
-/**
  * Budget of items and bytes that a producer may still accept. It is limited per turn of the event loop
  * and by the space in the send queues.
  *
@@ -464,7 +422,7 @@ export class SendBudget {
     this.#turn = turn;
     this.#turnItems = turn.itemsLeft;
     this.#turnBytes = turn.bytesLeft;
-    this.limitTo(undefined);
+    this.limitTo(turn);
   }
 
   get isLeft(): boolean {
@@ -488,8 +446,8 @@ export class SendBudget {
   }
 
   /** Limits the rest of the turn's budget to the space in the send queues. */
-  limitTo(space: Space | undefined): void {
-    this.#items = Math.min(this.#turnItems, space?.itemsLeft ?? this.#turnItems);
-    this.#bytes = Math.min(this.#turnBytes, space?.bytesLeft ?? this.#turnBytes);
+  limitTo(space: Space): void {
+    this.#items = Math.min(this.#turnItems, space.itemsLeft);
+    this.#bytes = Math.min(this.#turnBytes, space.bytesLeft);
   }
 }

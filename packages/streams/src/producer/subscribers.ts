@@ -97,8 +97,12 @@ export class Subscribers {
 
   /** All subscriptions, those of members of consumer groups included. */
   get all(): readonly (OutgoingStream | MemberStream)[] {
-    const sent = [...this.active, ...(this.paused?.streams ?? [])];
-    return [...sent, ...(this.tree?.relayed ?? []), ...(this.groups?.members ?? [])];
+    return [...this.direct, ...(this.tree?.relayed ?? []), ...(this.groups?.members ?? [])];
+  }
+
+  /** The consumers with a queue: active or paused. */
+  get direct(): readonly OutgoingStream[] {
+    return [...this.active, ...(this.paused?.streams ?? [])];
   }
 
   /** The consumers that the lag policies look at. */

@@ -35,7 +35,13 @@ export type {
   ObservedNode,
   StreamLoads,
 } from "./health/network-state.ts";
-export { accessAfter, isObserver, nameFrom, roleFrom } from "./health/network-state.ts";
+export {
+  accessAfter,
+  isObserver,
+  nameFrom,
+  queueCapacity,
+  roleFrom,
+} from "./health/network-state.ts";
 export type { Problem } from "./health/problem.ts";
 export {
   ConnectionsSection,

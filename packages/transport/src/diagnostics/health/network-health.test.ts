@@ -16,15 +16,22 @@ const gone = (name: string, at = now - 40_000, offers: ObservedNode["offers"] = 
 });
 
 /** A node that produces a stream with an id like its name. */
-function producer(name: string, stream: string, load?: object): ObservedNode {
-  const consumers = load === undefined ? {} : { "reader-1": { items: 0, dropped: 0, ...load } };
-  const produced = { [stream]: producedBy(stream, consumers) };
+function producer(name: string, stream: string, load?: object, lag?: object): ObservedNode {
+  const consumers =
+    load === undefined ? {} : { "reader-1": { items: 0, dropped: 0, waitingBytes: 0, ...load } };
+  const produced = { [stream]: { ...producedBy(stream, consumers), ...(lag && { lag }) } };
   const streams = { produced, consumed: {} } as StreamLoads;
   return node(name, { offers: { "stream.producer": [stream] }, streams });
 }
 
 const producedBy = (stream: string, consumers: object) => ({
-  ...{ ...format, name: stream, stream, incarnation: "i", lag: { itemsMax: 32 } },
+  ...{
+    ...format,
+    name: stream,
+    stream,
+    incarnation: "i",
+    lag: { policy: "drop-oldest", itemsMax: 32, bytesMax: 1_000 },
+  },
   ...{ consumers, refused: {} },
 });
 
@@ -199,6 +206,20 @@ test("a slow consumer of several producers is one problem, with its rates", () =
       evidence: "reads 2/s of 42/s, loses 40/s; 64 of at most 64 items wait",
     },
   ]);
+});
+
+test("a consumer for which its producer waits is slow, also if the bytes of its queue are the limit", () => {
+  const reader = consumer("reader-1", "readings", { producers: { "sensor-1": {} } });
+  const problemsAt = (waitingItems: number, policy: string) => {
+    const load = { waitingItems, waitingBytes: waitingItems * 1_028 };
+    const lag = { policy, itemsMax: 65_536, bytesMax: 8 * 1024 * 1024 };
+    return look([producer("sensor-1", "readings", load, lag), reader]).problems;
+  };
+  expect(problemsAt(4_081, "disconnect")).toMatchObject([
+    { evidence: "4081 of at most 8161 items wait, 0 were dropped" },
+  ]);
+  expect([problemsAt(4_080, "disconnect"), problemsAt(4_081, "wait")]).toEqual([[], []]);
+  expect(problemsAt(8_161, "wait")).toHaveLength(1);
 });
 
 test("a consumer that takes nothing for a while is slow, and has stopped only if it does not answer", () => {

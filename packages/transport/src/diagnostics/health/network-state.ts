@@ -102,7 +102,7 @@ interface ProducerLoad {
   readonly name: string;
   readonly stream: string;
   readonly incarnation: string;
-  readonly lag: { readonly itemsMax: number };
+  readonly lag: { readonly policy: string; readonly itemsMax: number; readonly bytesMax: number };
   readonly consumers: Readonly<Record<string, ConsumerLoad>>;
 }
 
@@ -110,6 +110,7 @@ interface ConsumerLoad {
   readonly items: number;
   readonly dropped: number;
   readonly waitingItems: number;
+  readonly waitingBytes: number;
   /** The lag policy that the consumer chose. One of `latest` wants to miss items. */
   readonly lag?: string | undefined;
 }
@@ -249,4 +250,12 @@ function replaces({ tags, node, readAt }: ObservedNode, gone: DisappearedNode): 
   if (node === undefined || readAt === undefined) return false;
   const startedAt = readAt - (node.now - node.startedAt);
   return startedAt > gone.at - noticeMs && [...tags].sort().join() === [...gone.tags].sort().join();
+}
+
+/** Number of items that a send queue holds at most, if they are of the size of those that wait in it. */
+export function queueCapacity(
+  { itemsMax, bytesMax }: Pick<ProducerLoad["lag"], "itemsMax" | "bytesMax">,
+  { waitingItems, waitingBytes }: Pick<ConsumerLoad, "waitingItems" | "waitingBytes">,
+): number {
+  return Math.min(itemsMax, Math.ceil((bytesMax * waitingItems) / waitingBytes) || itemsMax);
 }

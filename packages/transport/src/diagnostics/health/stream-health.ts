@@ -1,9 +1,11 @@
 import { explainNoSubscription } from "../connectivity.ts";
-import type { Look, ObservedNode } from "./network-state.ts";
+import { type Look, type ObservedNode, queueCapacity } from "./network-state.ts";
 import { countOf, type FoundProblem, found, listOf } from "./problem.ts";
 
 /** Share of a send queue from which on its consumer is too slow. */
 const fullShare = 0.8;
+/** The same with the policy `disconnect`, whose producers begin to wait when a queue is half full. */
+const waitingShare = 0.5;
 
 /** Time that new consumers and producers need to find each other, ms. */
 const meetingMs = 2_000;
@@ -159,10 +161,11 @@ function addLoads(
       const place = `${stream} ${consumer}`;
       const sum = sums.get(place) ?? { ...blank, read: undefined, lost: undefined };
       const lost = rate(dropped, was?.dropped);
-      sum.isSlow ||=
-        (lost ?? 0) > 0 || (lag.itemsMax > 0 && waitingItems >= fullShare * lag.itemsMax);
+      const room = queueCapacity(lag, load);
+      const share = (load.lag ?? lag.policy) === "disconnect" ? waitingShare : fullShare;
+      sum.isSlow ||= (lost ?? 0) > 0 || (room > 0 && waitingItems >= share * room);
       sum.waiting += waitingItems;
-      sum.room += lag.itemsMax;
+      sum.room += room;
       sum.dropped += dropped;
       sum.read = plus(sum.read, rate(items, was?.items));
       sum.lost = plus(sum.lost, lost);

@@ -1,0 +1,80 @@
+import { describe, expect, it } from "vitest";
+import { batchBytes } from "../config.ts";
+import { hasSpace, holdsUp, spaceLeft, tooSlow } from "./lag-policies.ts";
+import type { LaggingConsumer, LagPolicy } from "./outgoing-queue.ts";
+
+const itemsMax = 100;
+const bytesMax = 1_000_000;
+const unlimited = { itemsLeft: Infinity, bytesLeft: Infinity };
+
+/** Creates consumers with one policy, by the items and bytes that wait for them. */
+const withPolicy =
+  (policy: LagPolicy, { isPaced = false, isStarving = false } = {}) =>
+  (items: number, bytes = 0): LaggingConsumer => {
+    const space = { itemsLeft: itemsMax - items, bytesLeft: bytesMax - bytes };
+    const isOverLimit = items > itemsMax || bytes > bytesMax;
+    const queue = { policy, ...space, hasRoom: hasSpace(space), isOverLimit, isStarving };
+    return { queue: { ...queue, waiting: { items, bytes } }, isPaced };
+  };
+const waiting = withPolicy("wait");
+const consumer = withPolicy("disconnect");
+const starving = withPolicy("disconnect", { isStarving: true });
+const paced = withPolicy("disconnect", { isPaced: true });
+const dropping = withPolicy("drop-oldest");
+const space = (...consumers: LaggingConsumer[]) => spaceLeft(consumers, "disconnect");
+
+describe("the space of a producer", () => {
+  it("is unlimited without consumers, and with those that drop items", () => {
+    expect([space(), space(dropping(105))]).toEqual([unlimited, unlimited]);
+  });
+
+  it("follows the slowest consumer with `wait`, in items and in bytes", () => {
+    expect(space(waiting(95, 20), consumer(1), dropping(99), waiting(91, 600_000))).toEqual({
+      itemsLeft: 5,
+      bytesLeft: 400_000,
+    });
+  });
+
+  it("ends where a queue with `disconnect` is half full, however empty the others are", () => {
+    expect(space(consumer(47, 10), consumer(0, 100_000))).toEqual({
+      itemsLeft: 3,
+      bytesLeft: 400_000,
+    });
+    for (const other of [consumer(0), dropping(0), waiting(0)]) {
+      expect(hasSpace(space(consumer(50), other))).toBe(false);
+      expect(hasSpace(space(consumer(1, 500_000), other))).toBe(false);
+    }
+  });
+
+  it("is one more batch for a consumer that runs out of items, within half of its own queue", () => {
+    expect(space(consumer(100), starving(10))).toEqual({ itemsLeft: 40, bytesLeft: batchBytes });
+    expect(hasSpace(space(consumer(100), starving(50)))).toBe(false);
+    const latest = withPolicy("latest", { isStarving: true });
+    expect(space(consumer(100), latest(100))).toEqual({ ...unlimited, bytesLeft: batchBytes });
+  });
+
+  it("never overfills the queue of a consumer with `wait`, or of one that its own limit delays", () => {
+    expect(space(waiting(98), consumer(60), starving(0)).itemsLeft).toBe(2);
+    expect(space(paced(98), starving(0)).itemsLeft).toBe(2);
+  });
+
+  it("does not depend on consumers with `disconnect` if its own policy is `drop-oldest`", () => {
+    expect(spaceLeft([consumer(100)], "drop-oldest")).toEqual(unlimited);
+  });
+});
+
+describe("a consumer", () => {
+  const [slow, at, good] = [consumer(101), consumer(100), consumer(99)];
+
+  it("is too slow if it is over its limits while the producer goes on", () => {
+    expect(tooSlow([slow, at, good], "disconnect")).toEqual([slow]);
+    expect(tooSlow([slow, at], "disconnect")).toEqual([]);
+    expect(tooSlow([slow, at], "drop-oldest")).toEqual([slow]);
+    expect(tooSlow([paced(101), good], "disconnect")).toEqual([]);
+  });
+
+  it("holds the producer up from half of its limits on", () => {
+    const all = [consumer(49), consumer(50), paced(50), dropping(100), waiting(100)];
+    expect(all.map(holdsUp)).toEqual([false, true, false, false, false]);
+  });
+});
