@@ -11,7 +11,9 @@ const nodes = new Map<number, ChildProcess>();
 export const startNode = defineBrowserCommand<[path: string]>(async (_context, path) => {
   const args = ["--conditions=mosaik-source", join(root, path)];
   const child = spawn(process.execPath, args, { stdio: ["pipe", "pipe", "inherit"] });
-  const [line] = await once(createInterface(child.stdout), "line");
+  const lines = createInterface(child.stdout);
+  const [line] = await Promise.race([once(lines, "line"), once(lines, "close")]);
+  if (line === undefined) throw new Error(`${path} ended before it wrote a line`);
   const pid = child.pid ?? 0;
   nodes.set(pid, child);
   return { pid, line: String(line) };
