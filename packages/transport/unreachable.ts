@@ -4,6 +4,28 @@ const unreachable: Readonly<Record<string, { readonly names: readonly string[]; 
     names: ["secp256k1"],
     why: "keys of peers are of the type Ed25519, not secp256k1",
   },
+  // two parts of @libp2p/crypto, as it imports them
+  "./ecdsa/utils.js": {
+    names: [
+      "generateECDSAKeyPair",
+      "pkiMessageToECDSAPrivateKey",
+      "pkiMessageToECDSAPublicKey",
+      "unmarshalECDSAPrivateKey",
+      "unmarshalECDSAPublicKey",
+    ],
+    why: "keys of peers are of the type Ed25519, not ECDSA",
+  },
+  "./rsa/utils.js": {
+    names: [
+      "generateRSAKeyPair",
+      "jwkToRSAPrivateKey",
+      "pkcs1MessageToRSAPrivateKey",
+      "pkcs1ToRSAPrivateKey",
+      "pkixMessageToRSAPublicKey",
+      "pkixToRSAPublicKey",
+    ],
+    why: "keys of peers are of the type Ed25519, not RSA",
+  },
   "@multiformats/dns": {
     names: ["dns", "RecordType"],
     why: "the browser resolves names: /dnsaddr is not supported",
@@ -17,11 +39,12 @@ const unreachable: Readonly<Record<string, { readonly names: readonly string[]; 
 const prefix = "\0unreachable:";
 
 /**
- * A plugin of Rolldown and Vite that leaves these libraries out of pages: 15 kB compressed. Where libp2p uses one after
+ * A plugin of Rolldown and Vite that leaves these libraries out of pages: 17 kB compressed. Where libp2p uses one after
  * all, an error says why it is not there.
  */
 export const withoutUnreachable = {
-  name: "without-unreachable",
+  // Vite keeps the dependencies that it has prepared until the name of a plugin changes.
+  name: `without ${Object.keys(unreachable).join(", ")}` as string,
   enforce: "pre",
   resolveId: (id: string, importer?: string): string | undefined =>
     isUnreachable(id, importer) ? `${prefix}${id}` : undefined,

@@ -102,8 +102,10 @@ describe("libp2p in a page", () => {
   it("refuses a peer whose key is not of the type Ed25519", async () => {
     const other = await commands.startNode("packages/transport/test/browser/foreign-key-node.ts");
     const page = await start();
-    const dialled = page.dial({ addresses: JSON.parse(other.line) }, { signal });
-    await expect(dialled).rejects.toThrow("keys of peers are of the type Ed25519");
+    for (const type of ["secp256k1", "RSA"]) {
+      const dialled = page.dial({ addresses: JSON.parse(other.line)[type] }, { signal });
+      await expect(dialled).rejects.toThrow(`keys of peers are of the type Ed25519, not ${type}`);
+    }
     await commands.stopNode(other.pid, "SIGKILL");
   });
 
