@@ -261,6 +261,52 @@ describe("a consumer that does not read", () => {
     }));
 });
 
+describe("a producer that closes before a consumer has read", () => {
+  it.each([
+    ["disconnect", { itemsMax: 1_000 }, undefined, 1],
+    ["wait", { policy: "wait" }, undefined, 1],
+    ["drop-oldest", { policy: "drop-oldest", itemsMax: 50 }, undefined, 0],
+    ["latest", {}, "latest", 0],
+  ] as const)("leaves it a gap of all that it has not sent: %s", (_, lag, choice, warned) =>
+    inCluster(async (cluster) => {
+      const { log, lines } = warnings();
+      const [n0, n1] = await Promise.all([cluster.nodeWith({ log }), cluster.node()]);
+      const producer = n0.streams.produce(Bytes, { lag });
+      const options = { windowBytes: 10_000, ...(choice && { lag: choice }) };
+      const consumer = n1.streams.consume(Bytes, options);
+      await cluster.within(3_000, consumer.when.subscribed());
+      expect(await flood(cluster, producer, 200)).toBe(200);
+      await cluster.sleep(100);
+      for (let count = 0; count < 30; count++) {
+        consumer.tryReceive(); // so it is told of some dropped items
+        await cluster.sleep(10);
+      }
+      expect(await flood(cluster, producer, 200)).toBe(200);
+      await cluster.within(2_100, producer.close());
+      await cluster.within(100, consumer.when.unsubscribed());
+      const { items, gaps } = consumer.stats;
+      expect([items + gaps, items < 200]).toEqual([400, true]);
+      expect(lines).toMatchObject(
+        Array(warned).fill({ facts: { consumer: n1.peer, items: gaps } }),
+      );
+    }),
+  );
+
+  it("loses nothing if it was flushed first", () =>
+    inCluster(async (cluster) => {
+      const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
+      const producer = n0.streams.produce(Bytes);
+      const consumer = n1.streams.consume(Bytes, { windowBytes: 10_000 });
+      await cluster.within(3_000, consumer.when.subscribed());
+      await flood(cluster, producer, 400);
+      const closed = producer.flush().then(() => producer.close());
+      await cluster.sleep(60_000);
+      const got = readAll(consumer);
+      await cluster.within(3_000, closed);
+      await cluster.until(() => got.length === 400);
+    }));
+});
+
 describe("with default options and a producer that is faster than all consumers", () => {
   const total = 40_000;
 

@@ -36,6 +36,8 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
   #needsCredit = false;
   /** True if only a limit of the producer delays the next item. */
   #isPaced = false;
+  /** Dropped items that the consumer was told of. */
+  #toldDropped = 0;
   #state: "open" | "finishing" | "finished" = "open";
 
   constructor(init: {
@@ -103,6 +105,7 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
       this.#pace?.spend(next.frames.byteLength);
       if (next.runs !== undefined) this.#sendRuns(next.runs, next);
       else {
+        this.#toldDropped += next.gap;
         if (next.gap > 0) this.#link.send({ kind: "gap", count: next.gap });
         this.#link.sendData(next.frames, next.sent);
       }
@@ -116,6 +119,7 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
 
   /** Sends runs and their items at once: selected items are few, and a write costs more than they do. */
   #sendRuns(runs: readonly number[], { frames, sent }: TakenFrames): void {
+    for (let at = 1; at < runs.length; at += 3) this.#toldDropped += runs[at] ?? 0;
     const message = StreamProtocol.message.encode({ kind: "runs", runs: [...runs] });
     this.#link.sendData(concatBytes(frame(frameKinds.message, message), frames));
     sent?.();
@@ -131,6 +135,12 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
   finish(): void {
     this.#state = "finishing";
     this.flush();
+  }
+
+  /** Tells the consumer how many items it will not get, before the subscription is closed for good. */
+  sendLastGap(): void {
+    const count = this.queue.waiting.items + this.queue.dropped - this.#toldDropped;
+    if (count > 0) this.#link.send({ kind: "gap", count });
   }
 
   /** Ends the subscription now. */

@@ -57,6 +57,18 @@ export class ProducerStats {
     this.#emit("stream.too-slow", { consumer });
   }
 
+  /** Counts the items that wait for a consumer when the producer has closed; warns unless they may be dropped. */
+  countUnsent({ queue: { waiting, policy }, info }: OutgoingStream): void {
+    if (waiting.items === 0 || policy === "latest") return;
+    this.countLost(waiting.items);
+    if (policy === "drop-oldest") return;
+    const message =
+      "the producer has closed, and items that a slow consumer had not read are lost: await flush() first";
+    this.#context.log
+      .child(this.#stream)
+      .warn(message, { consumer: info.peer, items: waiting.items });
+  }
+
   /** Says once that the producer waits for a consumer. */
   warnOfStall(consumer: PeerId): void {
     if (this.#hasWarned) return;

@@ -207,6 +207,10 @@ export class Subscribers {
 
   /** Ends all subscriptions now. */
   close(reason: "done" | "going-away"): void {
+    for (const stream of this.direct) {
+      stream.sendLastGap();
+      this.#producer.stats.countUnsent(stream);
+    }
     for (const stream of this.all) stream.close(reason);
     this.#memory[Symbol.dispose]();
     this.#admission.close();
