@@ -140,8 +140,8 @@ export const lagDefaults = {
 } as const;
 
 /**
- * Time after which a producer that is online without it disconnects a consumer that holds it up and accepts no data.
- * Too small: a hiccup of the network ends subscriptions. Too large: such a producer stands still that long.
+ * Time after which a consumer that returns no credit is not waited for, if the producer has somebody else to send to
+ * or is online without it. Too small: a hiccup fills its queue. Too large: the others are delayed that long.
  */
 export const stallMs = 1_000;
 /** Time after which any other producer warns of such a consumer. It goes on waiting. */

@@ -73,11 +73,11 @@ export class SendCredit {
   }
 
   /**
-   * True if the consumer is about to run out of items, with so many bytes on their way besides. A quarter of the
+   * True if the consumer is about to run out of items, though items of that cost wait for it. A quarter of the
    * window may be read without being returned; an eighth more lasts until new items arrive.
    */
-  isStarving(bytes: number): boolean {
-    return this.#outstanding + bytes < creditBatch(this.#window) * 1.5;
+  isStarving(cost: number): boolean {
+    return this.#outstanding + cost < creditBatch(this.#window) * 1.5;
   }
 
   /** Uses credit for items that are being sent. */

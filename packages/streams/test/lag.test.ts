@@ -124,8 +124,11 @@ describe("a consumer that does not read", () => {
       }
       await cluster.sleep(900);
       expect(producer.trySend(numbered(0))).toBe("full");
-      await cluster.within(200, producer.when.unsubscribed());
-      expect(producer.trySend(numbered(0))).toBe("sent");
+      await cluster.sleep(200);
+      expect(await flood(cluster, producer, 100)).toBe(100);
+      expect(producer.consumers).toHaveLength(1); // only a full queue ends a subscription
+      expect(await flood(cluster, producer, 100)).toBe(100);
+      expect(producer.consumers).toEqual([]);
     }),
   );
 
@@ -138,6 +141,46 @@ describe("a consumer that does not read", () => {
       await cluster.within(3_000, producer.when.subscribed({ atLeast: 2 }));
       for (let number = 0; number < 200; number++) void producer.send(numbered(number));
       await cluster.until(() => got.length === 200, 1_500);
+    }));
+
+  it("loses nothing to a producer that waits for a group anyway", () =>
+    inCluster(async (cluster) => {
+      const [n0, n1, n2] = await Promise.all([cluster.node(), cluster.node(), cluster.node()]);
+      const producer = n0.streams.produce(Bytes, { lag: { itemsMax: 100 } });
+      const consumer = n1.streams.consume(Bytes, { windowBytes: 10_000 });
+      n2.streams.consume(Bytes, { group: "workers", windowBytes: 2_000 });
+      await cluster.within(3_000, producer.when.subscribed({ atLeast: 2 }));
+      let sent = await flood(cluster, producer, 1_000);
+      await cluster.sleep(2_000);
+      sent += await flood(cluster, producer, 1_000);
+      await cluster.sleep(60_000);
+      const got = readAll(consumer);
+      await cluster.until(() => got.length === sent);
+    }));
+
+  it("does not cut the bursts for a consumer that reads", () =>
+    inCluster(async (cluster) => {
+      const { producer, reading, stuck } = await pair(cluster, {}, 4 * 1024 * 1024);
+      const got = readAll(reading);
+      const item = numbered(0, 1_024);
+      for (let burst = 0; burst < 5; burst++) {
+        const outcomes = Array.from({ length: 3_000 }, () => producer.trySend(item));
+        expect(new Set(outcomes)).toEqual(new Set(["sent"]));
+        await cluster.sleep(1_100);
+      }
+      expect([got.length, [...stuck.refusals.values()]]).toEqual([15_000, ["too-slow"]]);
+    }));
+
+  it("is disconnected also while a limit of the producer delays the items for the others", () =>
+    inCluster(async (cluster) => {
+      const [n0, n1, n2] = await Promise.all([cluster.node(), cluster.node(), cluster.node()]);
+      const options = { egress: { bytesPerSecond: 10_000_000 }, lag: { bytesMax: 100_000 } };
+      const producer = n0.streams.produce(Bytes, options);
+      readAll(n1.streams.consume(Bytes));
+      const stuck = n2.streams.consume(Bytes, { windowBytes: 200_000 });
+      await cluster.within(3_000, producer.when.subscribed({ atLeast: 2 }));
+      for (let number = 0; number < 20; number++) await producer.send(numbered(number, 100_000));
+      expect([...stuck.refusals.values()]).toEqual(["too-slow"]);
     }));
 
   it("never delays a producer with drop-oldest, whatever it chose", () =>

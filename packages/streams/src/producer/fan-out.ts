@@ -18,7 +18,7 @@ import { PendingCalls } from "../pending-calls.ts";
 import { Sampler } from "../sampler.ts";
 import type { StreamLink, Subscribe } from "../wire.ts";
 import { hasSpace, holdsUp, spaceLeft, tooSlow } from "./lag-policies.ts";
-import type { EncodedBatch } from "./outgoing-queue.ts";
+import type { EncodedBatch, Space } from "./outgoing-queue.ts";
 import type { OutgoingStream } from "./outgoing-stream.ts";
 import type { OwnHistory } from "./own-history.ts";
 import { type ProduceOptions, type ProducerSettings, producerSettings } from "./produce-options.ts";
@@ -70,6 +70,8 @@ export class FanOut {
   #flushes: PendingCalls<number> | undefined;
   /** Runs while the producer waits for its consumers. */
   #stall: Timer | undefined;
+  /** True if it has waited long enough, and goes on until they have caught up or are disconnected. */
+  #isStalled = false;
   /** True if it would be online with the members of its groups alone, or with no consumer. */
   #needsNoOthers = false;
   #producerStats: ProducerStats | undefined;
@@ -313,7 +315,7 @@ export class FanOut {
     const needsNoOthers = this.connected.isOnlineWith(
       (groups?.members ?? []).map(({ info }) => info),
     );
-    if (needsNoOthers !== this.#needsNoOthers) this.#stopWatching();
+    if (needsNoOthers !== this.#needsNoOthers) this.#stopWaiting();
     this.#needsNoOthers = needsNoOthers;
     this.#hasGroups = groups !== undefined && groups.size > 0;
     this.#hasReceivers = all.length > 0 || this.#hasGroups;
@@ -389,7 +391,12 @@ export class FanOut {
       if (queue.policy === "drop-oldest") this.#stats.countLost(queue.dropped - before);
       if (stream.flushesWithoutCredit >= flushesBeforePause) subscribers.pause(stream);
     }
-    this.#disconnect(tooSlow(this.#lagging(), this.#settings.lag.policy));
+    const waits = this.#settings.lag.policy !== "drop-oldest" && !this.#isStalled;
+    for (const stream of tooSlow(this.#lagging(), waits)) {
+      this.#stats.countTooSlow(stream.info.peer);
+      this.#stats.countLost(stream.queue.waiting.items);
+      stream.close("too-slow");
+    }
   }
 
   /** The consumers that the lag policies look at. */
@@ -398,20 +405,10 @@ export class FanOut {
     return (subscribers?.paused?.size ? subscribers.lagging : subscribers?.active) ?? noStreams;
   }
 
-  #disconnect(slow: Iterable<OutgoingStream>): void {
-    for (const stream of slow) {
-      this.#stats.countTooSlow(stream.info.peer);
-      this.#stats.countLost(stream.queue.waiting.items);
-      stream.close("too-slow");
-    }
-  }
-
   #updateOutcome(): void {
-    const space = spaceLeft(this.#lagging(), this.#settings.lag.policy);
+    const space = this.#space();
     const groups = this.#hasGroups ? this.#subscribers?.groups : undefined;
     this.#budget.limitTo(groups === undefined ? space : groups.limit(space));
-    if (hasSpace(space)) this.#stopWatching();
-    else this.#stall ??= this.#watchStall();
     const before = this.#outcome;
     if (!this.#isOpen) this.#outcome = "closed";
     else if (!this.#isOnline) this.#outcome = "offline";
@@ -420,28 +417,34 @@ export class FanOut {
     if (this.#outcome === "sent" || this.#outcome === "closed") this.onOutcome();
   }
 
+  /** The space that the lag policies leave. */
+  #space(): Space {
+    const consumers = this.#lagging();
+    const space = spaceLeft(consumers, this.#settings.lag.policy !== "drop-oldest");
+    if (hasSpace(space)) this.#stopWaiting();
+    else if (this.#isStalled) return spaceLeft(consumers, false);
+    else this.#stall ??= this.#watchStall();
+    return space;
+  }
+
   /**
-   * Looks for consumers that hold the producer up and accept nothing. They are disconnected only if the producer can go
-   * on without them: otherwise it would wait all the same, and their queues would be lost.
+   * Ends the wait for slow consumers after a while, if the producer can go on without them. Otherwise it only warns: it
+   * would wait all the same, and their queues would be lost.
    */
   #watchStall(): Timer {
-    const streams = (): readonly OutgoingStream[] => this.#subscribers?.direct ?? [];
-    const positions = new Map(streams().map((stream) => [stream, stream.queue.position]));
-    const waitMs = this.#needsNoOthers ? stallMs : stallWarningMs;
-    return this.#environment.context.clock.after(waitMs, () => {
-      this.#stall = undefined;
-      const stalled = streams().filter(
-        (stream) => stream.queue.position === positions.get(stream) && holdsUp(stream),
-      );
-      if (this.#needsNoOthers) this.#disconnect(stalled);
-      else if (stalled[0] !== undefined) this.#stats.warnOfStall(stalled[0].info.peer);
-      this.#updateOutcome();
+    const { clock } = this.#environment.context;
+    return clock.after(this.#needsNoOthers ? stallMs : stallWarningMs, () => {
+      this.#isStalled = this.#needsNoOthers;
+      if (this.#isStalled) return this.#updateOutcome();
+      const slow = this.#subscribers?.direct.find(holdsUp);
+      if (slow !== undefined) this.#stats.warnOfStall(slow.info.peer);
     });
   }
 
-  #stopWatching(): void {
+  #stopWaiting(): void {
     this.#stall?.cancel();
     this.#stall = undefined;
+    this.#isStalled = false;
   }
 
   #resolveFlushes(): void {

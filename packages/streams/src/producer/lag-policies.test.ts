@@ -9,19 +9,22 @@ const unlimited = { itemsLeft: Infinity, bytesLeft: Infinity };
 
 /** Creates consumers with one policy, by the items and bytes that wait for them. */
 const withPolicy =
-  (policy: LagPolicy, { isPaced = false, isStarving = false } = {}) =>
+  (
+    policy: LagPolicy,
+    { isPaced = false, isStarving = false, hasRead = false, isStuck = false } = {},
+  ) =>
   (items: number, bytes = 0): LaggingConsumer => {
     const space = { itemsLeft: itemsMax - items, bytesLeft: bytesMax - bytes };
     const isOverLimit = items > itemsMax || bytes > bytesMax;
     const queue = { policy, ...space, hasRoom: hasSpace(space), isOverLimit, isStarving };
-    return { queue: { ...queue, waiting: { items, bytes } }, isPaced };
+    return { queue: { ...queue, waiting: { items, bytes } }, isPaced, hasRead, isStuck };
   };
 const waiting = withPolicy("wait");
 const consumer = withPolicy("disconnect");
 const starving = withPolicy("disconnect", { isStarving: true });
 const paced = withPolicy("disconnect", { isPaced: true });
 const dropping = withPolicy("drop-oldest");
-const space = (...consumers: LaggingConsumer[]) => spaceLeft(consumers, "disconnect");
+const space = (...consumers: LaggingConsumer[]) => spaceLeft(consumers, true);
 
 describe("the space of a producer", () => {
   it("is unlimited without consumers, and with those that drop items", () => {
@@ -53,13 +56,21 @@ describe("the space of a producer", () => {
     expect(space(consumer(100), latest(100))).toEqual({ ...unlimited, bytesLeft: batchBytes });
   });
 
+  it("is half of the queues of those that read, if only stuck ones are behind", () => {
+    const stuck = withPolicy("disconnect", { isStuck: true });
+    const reader = withPolicy("disconnect", { hasRead: true });
+    expect(space(stuck(100), reader(10), consumer(20)).itemsLeft).toBe(30);
+    expect(hasSpace(space(stuck(100), reader(10), consumer(50)))).toBe(false);
+    expect(hasSpace(space(stuck(50), consumer(0)))).toBe(false);
+  });
+
   it("never overfills the queue of a consumer with `wait`, or of one that its own limit delays", () => {
     expect(space(waiting(98), consumer(60), starving(0)).itemsLeft).toBe(2);
     expect(space(paced(98), starving(0)).itemsLeft).toBe(2);
   });
 
-  it("does not depend on consumers with `disconnect` if its own policy is `drop-oldest`", () => {
-    expect(spaceLeft([consumer(100)], "drop-oldest")).toEqual(unlimited);
+  it("does not depend on consumers with `disconnect` if it does not wait for them", () => {
+    expect(spaceLeft([consumer(100)], false)).toEqual(unlimited);
   });
 });
 
@@ -67,10 +78,11 @@ describe("a consumer", () => {
   const [slow, at, good] = [consumer(101), consumer(100), consumer(99)];
 
   it("is too slow if it is over its limits while the producer goes on", () => {
-    expect(tooSlow([slow, at, good], "disconnect")).toEqual([slow]);
-    expect(tooSlow([slow, at], "disconnect")).toEqual([]);
-    expect(tooSlow([slow, at], "drop-oldest")).toEqual([slow]);
-    expect(tooSlow([paced(101), good], "disconnect")).toEqual([]);
+    expect(tooSlow([slow, at, good], true)).toEqual([slow]);
+    expect(tooSlow([slow, at], true)).toEqual([]);
+    expect(tooSlow([slow, at], false)).toEqual([slow]);
+    expect(tooSlow([paced(101), good], true)).toEqual([]);
+    expect(tooSlow([slow, paced(101)], true)).toEqual([slow]);
   });
 
   it("holds the producer up from half of its limits on", () => {

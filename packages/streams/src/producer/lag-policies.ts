@@ -1,47 +1,55 @@
 // The lag policies: when a producer waits for its consumers, and which of them it disconnects.
 import { batchBytes } from "../config.ts";
-import type { LaggingConsumer, LagPolicy, QueueSpace, Space } from "./outgoing-queue.ts";
+import type { LaggingConsumer, QueueSpace, Space } from "./outgoing-queue.ts";
 
 const unlimited: Space = { itemsLeft: Infinity, bytesLeft: Infinity };
+const oneBatch: Space = { itemsLeft: Infinity, bytesLeft: batchBytes };
 
 /**
- * Space that a producer with that policy may fill before it must wait.
+ * Space that a producer may fill before it must wait. `waits`: false if it does not wait for `disconnect` at all.
  *
  * - It never overfills the queue of a consumer with `wait`, or of one that waits for a limit of the producer itself.
- * - It fills the queue of a consumer with `disconnect` by half, unless its own policy is never to wait.
- * - It uses the other half only for a consumer that is about to run out of items, one batch at a time.
+ * - It fills the queue of a consumer with `disconnect` by half.
+ * - It uses the other half only for another consumer: one batch at a time for one that is about to run out of items,
+ *   and without that restraint for one that reads while this one is stuck.
  *
- * So a consumer is disconnected only if another one has read more. An empty queue alone does not show that: every
- * consumer begins with one, also the slow one that has just come back.
+ * An empty queue alone does not show that a consumer is faster: each begins with one, also the slow one that has just
+ * come back.
  */
-export function spaceLeft(consumers: Iterable<LaggingConsumer>, own: LagPolicy): Space {
+export function spaceLeft(consumers: Iterable<LaggingConsumer>, waits: boolean): Space {
   let limit = unlimited;
-  let wanted = unlimited;
-  for (const { queue, isPaced } of consumers) {
+  let ofAll = unlimited;
+  let ofReaders = unlimited;
+  for (const consumer of consumers) {
+    const { queue, isPaced } = consumer;
     const { policy } = queue;
     if (policy === "wait" || (isPaced && policy === "disconnect")) limit = least(limit, queue);
-    if (policy === "disconnect" && own !== "drop-oldest") wanted = least(wanted, firstHalf(queue));
+    if (policy !== "disconnect" || !waits) continue;
+    const half = firstHalf(queue);
+    ofAll = least(ofAll, half);
+    if (!consumer.isStuck) ofReaders = least(ofReaders, half);
   }
-  if (hasSpace(wanted)) return least(limit, wanted);
-  for (const { queue } of consumers) {
-    const space = queue.policy === "latest" ? unlimited : firstHalf(queue);
-    if (queue.isStarving && hasSpace(space))
-      return least(least(limit, space), { itemsLeft: Infinity, bytesLeft: batchBytes });
+  if (hasSpace(ofAll)) return least(limit, ofAll);
+  for (const { queue, hasRead } of consumers) {
+    const space = queue.policy === "latest" ? limit : least(limit, firstHalf(queue));
+    if (!hasSpace(space)) continue;
+    if (hasRead && hasSpace(ofReaders)) return least(space, ofReaders);
+    if (queue.isStarving) return least(space, oneBatch);
   }
-  return wanted;
+  return ofAll;
 }
 
 /** The consumers to disconnect: those with `disconnect` that are over their limits, while the producer goes on. */
 export function tooSlow<Consumer extends LaggingConsumer>(
   consumers: Iterable<Consumer>,
-  own: LagPolicy,
+  waits: boolean,
 ): readonly Consumer[] {
   const slow: Consumer[] = [];
-  let goesOn = own === "drop-oldest";
+  let goesOn = !waits;
   for (const consumer of consumers) {
     const { policy, hasRoom, isOverLimit } = consumer.queue;
-    if (hasRoom || policy === "drop-oldest") goesOn = true;
-    else if (!consumer.isPaced && policy === "disconnect" && isOverLimit) slow.push(consumer);
+    if (hasRoom || consumer.isPaced || policy === "drop-oldest") goesOn = true;
+    else if (policy === "disconnect" && isOverLimit) slow.push(consumer);
   }
   return goesOn ? slow : [];
 }

@@ -131,4 +131,8 @@ export interface LaggingConsumer {
   readonly queue: QueueSpace;
   /** True if its next item waits for a limit of the producer, not for the consumer. */
   readonly isPaced: boolean;
+  /** True if it has ever returned credit. */
+  readonly hasRead: boolean;
+  /** True if it has returned no credit since its queue began to fill, a while ago. */
+  readonly isStuck: boolean;
 }

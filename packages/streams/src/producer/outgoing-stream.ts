@@ -2,6 +2,7 @@ import type { PeerInfo } from "@mosaik/discovery";
 import { type Clock, concatBytes } from "@mosaik/primitives";
 import type { CloseReason, LinkListener } from "@mosaik/transport";
 import { frame, frameKinds } from "@mosaik/transport/advanced";
+import { stallMs } from "../config.ts";
 import { type StreamLink, type StreamMessage, StreamProtocol, type Subscribe } from "../wire.ts";
 import type { BulkWindow } from "./bulk-window.ts";
 import { createPace, type Pace, type PaceLimits } from "./egress.ts";
@@ -15,6 +16,8 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
   onOther: ((message: StreamMessage) => boolean) | undefined;
   /** Number of times that there was something to send, since the consumer ran out of credit. */
   flushesWithoutCredit = 0;
+  /** True if the consumer has ever returned credit. */
+  hasRead = false;
   /** The items that the consumer gets. Undefined: all. */
   readonly selection: Selection | undefined;
   /** The consumer's choice for when it is slow. */
@@ -36,6 +39,8 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
   #needsCredit = false;
   /** True if only a limit of the producer delays the next item. */
   #isPaced = false;
+  /** Time from which on it counts as stuck: none while its queue is empty, infinite after credit while it is not. */
+  #stuckAtMs: number | undefined;
   /** Dropped items that the consumer was told of. */
   #toldDropped = 0;
   #state: "open" | "finishing" | "finished" = "open";
@@ -86,8 +91,19 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
     return this.#isPaced;
   }
 
+  /** True if it has returned no credit since its queue began to fill, {@link stallMs} ago or more. */
+  get isStuck(): boolean {
+    return this.#stuckAtMs !== undefined && this.#clock.monotonic() >= this.#stuckAtMs;
+  }
+
   /** Sends queued items while there is credit and the link has room. */
   flush(): void {
+    this.#send();
+    if (this.queue.empty) this.#stuckAtMs = undefined;
+    else this.#stuckAtMs ??= this.#clock.monotonic() + stallMs;
+  }
+
+  #send(): void {
     if (this.#needsCredit) {
       this.flushesWithoutCredit++;
       return;
@@ -158,6 +174,8 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
       this.#bulk.onReturned(cost, this.#clock.monotonic());
       this.queue.resizeWindow(this.#bulk.bytes);
     }
+    this.hasRead = true;
+    this.#stuckAtMs = Infinity;
     this.#needsCredit = false;
     this.flushesWithoutCredit = 0;
     this.drained();

@@ -24,7 +24,7 @@ export interface LagOptions {
    *
    * - `disconnect`: the producer waits from half of the limits on, unless another consumer would run out
    *   of items. Then the slow one is disconnected with `too-slow` at its limits, and subscribes again later.
-   *   A producer that is online without it also disconnects one that accepts no data for a second.
+   *   A producer that is online without it waits for a second at most.
    * - `drop-oldest`: the oldest items in the queue are dropped. The consumer receives their exact number.
    * - `wait`: the producer waits for the consumer, and so do all other consumers.
    */

@@ -200,7 +200,9 @@ export class SendQueue implements OutgoingQueue {
   }
 
   get isStarving(): boolean {
-    return this.#credit.isStarving(this.#waitingBytes);
+    return this.#credit.isStarving(
+      this.#waitingBytes + this.#waitingItems * (itemCost(0) - frameHeaderBytes),
+    );
   }
 
   /** True if the queue exceeds its limits. A single item never does, whatever its size. */
