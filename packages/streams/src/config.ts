@@ -140,7 +140,7 @@ export const lagDefaults = {
 } as const;
 
 /**
- * Time after which a consumer that returns no credit is not waited for, if the producer has somebody else to send to
+ * Time after which a consumer that returns no credit is not waited for, if the producer has another one to send to
  * or is online without it. Too small: a hiccup fills its queue. Too large: the others are delayed that long.
  */
 export const stallMs = 1_000;
