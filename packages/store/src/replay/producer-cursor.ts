@@ -212,11 +212,6 @@ export class ProducerCursor<Source> {
     if (this.#live !== undefined) this.#live.end = batch.sequence + batch.items;
   }
 
-  /** The producer dropped live items. */
-  onDropped(items: number): void {
-    if (this.#live !== undefined) this.#live.end += items;
-  }
-
   /** The live subscription ended. */
   onUnsubscribed(): void {
     this.#live = undefined;

@@ -64,7 +64,6 @@ export class ReplayReader implements RawListener {
   readonly #cursors = new Map<PeerId, CursorState>();
   readonly #consumer: RawConsumer;
   readonly #catalogListener: Disposable;
-  readonly #subscribed = new Set<RawSource>();
   #isReviewScheduled = false;
   #closed = false;
 
@@ -133,7 +132,6 @@ export class ReplayReader implements RawListener {
   }
 
   onSubscribed(source: RawSource, sequence: number): void {
-    this.#subscribed.add(source);
     const state = this.#cursorOf(source.peer);
     state.cursor.onSubscribed(source.incarnation, sequence);
     this.#advance(state);
@@ -146,16 +144,11 @@ export class ReplayReader implements RawListener {
     this.#advance(state);
   }
 
-  onGap(source: RawSource, items: number | undefined): void {
-    // Gaps before the subscription follow from the sequence in `onSubscribed`.
-    if (!this.#subscribed.has(source) || items === undefined) return;
-    const state = this.#cursorOf(source.peer);
-    state.cursor.onDropped(items);
-    this.#advance(state);
+  onGap(): void {
+    // The sequence of the next batch shows a gap. Where none follows, a history may still have the items.
   }
 
   onUnsubscribed(source: RawSource): void {
-    this.#subscribed.delete(source);
     const state = this.#cursorOf(source.peer);
     state.cursor.onUnsubscribed();
     this.#advance(state);

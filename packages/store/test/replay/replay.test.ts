@@ -229,6 +229,30 @@ describe("a late reader", () => {
       expect(account.faults).toEqual([]);
     }));
 
+  it("waits for a history that is away for the items that a closing producer could not send", () =>
+    inCluster(async (cluster) => {
+      const [source, storeNode, node] = [
+        await cluster.node(),
+        await cluster.node(),
+        await cluster.node(),
+      ];
+      const store = await storeNode.replay.retain(Bytes);
+      const producer = source.streams.produce(Bytes);
+      const replay = node.replay.consume(Bytes);
+      await cluster.until(() => replay.when.live().met && producer.consumers.length === 2);
+      for (let n = 0; n < 700; n++) await producer.send(numbered(n, 10_000)); // more than its window
+      await store.when.reaches(new Map([[source.peer, producer.position]]));
+      const partition = cluster.memory.partition([storeNode.peer], [node.peer, source.peer]);
+      await cluster.sleep(120_000);
+      await producer.close();
+      await cluster.sleep(3_000);
+      partition[Symbol.dispose]();
+      await cluster.sleep(120_000);
+      const account = new Account(replay);
+      await cluster.until(() => account.next(source.peer) === 700);
+      expect([account.missed, account.faults]).toEqual([0, []]);
+    }));
+
   it("gets a gap for all earlier items if no node retains the stream", () =>
     inCluster(async (cluster) => {
       const source = await cluster.node();
