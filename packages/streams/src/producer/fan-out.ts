@@ -17,7 +17,7 @@ import type { ProducedStream } from "../diagnostics.ts";
 import { PendingCalls } from "../pending-calls.ts";
 import { Sampler } from "../sampler.ts";
 import type { StreamLink, Subscribe } from "../wire.ts";
-import { hasSpace, holdsUp, spaceLeft, tooSlow } from "./lag-policies.ts";
+import { hasSpace, holdsUp, spaceLeft } from "./lag-policies.ts";
 import type { EncodedBatch, Space } from "./outgoing-queue.ts";
 import type { OutgoingStream } from "./outgoing-stream.ts";
 import type { OwnHistory } from "./own-history.ts";
@@ -72,6 +72,8 @@ export class FanOut {
   #stall: Timer | undefined;
   /** True if it has waited long enough, and goes on until they have caught up or are disconnected. */
   #isStalled = false;
+  /** The slow consumers that it does not wait for. Only these are disconnected, when they are over their limits. */
+  #overrun: readonly OutgoingStream[] = [];
   /** True if it would be online with the members of its groups alone, or with no consumer. */
   #needsNoOthers = false;
   #producerStats: ProducerStats | undefined;
@@ -391,8 +393,8 @@ export class FanOut {
       if (queue.policy === "drop-oldest") this.#stats.countLost(queue.dropped - before);
       if (stream.flushesWithoutCredit >= flushesBeforePause) subscribers.pause(stream);
     }
-    const waits = this.#settings.lag.policy !== "drop-oldest" && !this.#isStalled;
-    for (const stream of tooSlow(this.#lagging(), waits)) {
+    for (const stream of this.#overrun) {
+      if (!stream.queue.isOverLimit || !subscribers.active.has(stream)) continue;
       this.#stats.countTooSlow(stream.info.peer);
       this.#stats.countLost(stream.queue.waiting.items);
       stream.close("too-slow");
@@ -406,7 +408,9 @@ export class FanOut {
   }
 
   #updateOutcome(): void {
-    const space = this.#space();
+    const consumers = this.#lagging();
+    const space = this.#space(consumers);
+    this.#overrun = hasSpace(space) ? [...consumers].filter(holdsUp) : [];
     const groups = this.#hasGroups ? this.#subscribers?.groups : undefined;
     this.#budget.limitTo(groups === undefined ? space : groups.limit(space));
     const before = this.#outcome;
@@ -418,8 +422,7 @@ export class FanOut {
   }
 
   /** The space that the lag policies leave. */
-  #space(): Space {
-    const consumers = this.#lagging();
+  #space(consumers: ReadonlySet<OutgoingStream>): Space {
     const space = spaceLeft(consumers, this.#settings.lag.policy !== "drop-oldest");
     if (hasSpace(space)) this.#stopWaiting();
     else if (this.#isStalled) return spaceLeft(consumers, false);

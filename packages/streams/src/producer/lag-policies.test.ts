@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { batchBytes } from "../config.ts";
-import { hasSpace, holdsUp, spaceLeft, tooSlow } from "./lag-policies.ts";
+import { hasSpace, holdsUp, spaceLeft } from "./lag-policies.ts";
 import type { LaggingConsumer, LagPolicy } from "./outgoing-queue.ts";
 
 const itemsMax = 100;
@@ -15,8 +15,7 @@ const withPolicy =
   ) =>
   (items: number, bytes = 0): LaggingConsumer => {
     const space = { itemsLeft: itemsMax - items, bytesLeft: bytesMax - bytes };
-    const isOverLimit = items > itemsMax || bytes > bytesMax;
-    const queue = { policy, ...space, hasRoom: hasSpace(space), isOverLimit, isStarving };
+    const queue = { policy, ...space, isStarving };
     return { queue: { ...queue, waiting: { items, bytes } }, isPaced, hasRead, isStuck };
   };
 const waiting = withPolicy("wait");
@@ -75,16 +74,6 @@ describe("the space of a producer", () => {
 });
 
 describe("a consumer", () => {
-  const [slow, at, good] = [consumer(101), consumer(100), consumer(99)];
-
-  it("is too slow if it is over its limits while the producer goes on", () => {
-    expect(tooSlow([slow, at, good], true)).toEqual([slow]);
-    expect(tooSlow([slow, at], true)).toEqual([]);
-    expect(tooSlow([slow, at], false)).toEqual([slow]);
-    expect(tooSlow([paced(101), good], true)).toEqual([]);
-    expect(tooSlow([slow, paced(101)], true)).toEqual([slow]);
-  });
-
   it("holds the producer up from half of its limits on", () => {
     const all = [consumer(49), consumer(50), paced(50), dropping(100), waiting(100)];
     expect(all.map(holdsUp)).toEqual([false, true, false, false, false]);

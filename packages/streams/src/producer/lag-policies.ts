@@ -1,4 +1,4 @@
-// The lag policies: when a producer waits for its consumers, and which of them it disconnects.
+// The lag policies: when a producer waits for its consumers, and which of them it leaves behind.
 import { batchBytes } from "../config.ts";
 import type { LaggingConsumer, QueueSpace, Space } from "./outgoing-queue.ts";
 
@@ -39,22 +39,7 @@ export function spaceLeft(consumers: Iterable<LaggingConsumer>, waits: boolean):
   return ofAll;
 }
 
-/** The consumers to disconnect: those with `disconnect` that are over their limits, while the producer goes on. */
-export function tooSlow<Consumer extends LaggingConsumer>(
-  consumers: Iterable<Consumer>,
-  waits: boolean,
-): readonly Consumer[] {
-  const slow: Consumer[] = [];
-  let goesOn = !waits;
-  for (const consumer of consumers) {
-    const { policy, hasRoom, isOverLimit } = consumer.queue;
-    if (hasRoom || consumer.isPaced || policy === "drop-oldest") goesOn = true;
-    else if (policy === "disconnect" && isOverLimit) slow.push(consumer);
-  }
-  return goesOn ? slow : [];
-}
-
-/** True if a consumer with `disconnect` is so far behind that the producer waits for it. */
+/** True if a consumer with `disconnect` is so far behind that the producer waits for it, or else overruns it. */
 export function holdsUp({ queue, isPaced }: LaggingConsumer): boolean {
   return queue.policy === "disconnect" && !isPaced && !hasSpace(firstHalf(queue));
 }

@@ -27,7 +27,6 @@ interface WaitingItem {
  */
 export class NewestQueue implements OutgoingQueue {
   readonly policy = "latest";
-  readonly hasRoom = true;
   /** Always: a newer item is better than any that waits. */
   readonly isStarving = true;
   readonly #lag: Lag;

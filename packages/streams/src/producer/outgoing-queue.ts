@@ -97,6 +97,7 @@ export interface OutgoingQueue extends QueueSpace {
   /** Sequence of the oldest waiting item; if the queue is empty, of the next item. */
   readonly position: number;
   readonly empty: boolean;
+  readonly isOverLimit: boolean;
   /** True if there is an item and credit for it. */
   readonly ready: boolean;
   /** Cost of the items that were sent and for which the consumer returned no credit. */
@@ -118,8 +119,6 @@ export interface OutgoingQueue extends QueueSpace {
 /** The parts of a {@link OutgoingQueue} that the lag policies look at. */
 export interface QueueSpace extends Space {
   readonly policy: LagPolicy;
-  readonly hasRoom: boolean;
-  readonly isOverLimit: boolean;
   /** True if the consumer has read nearly everything, as far as its credit shows. */
   readonly isStarving: boolean;
   /** Items and bytes of frames that are waiting. */

@@ -136,7 +136,6 @@ export interface PausedConsumersEvents<Stream> {
 
 /** The queue of a paused consumer: a position among the shared items. It ends with the first credit. */
 class PausedQueue implements OutgoingQueue {
-  readonly hasRoom = true;
   readonly isOverLimit = false;
   readonly isStarving = false;
   readonly empty = false;
