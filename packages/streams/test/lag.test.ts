@@ -183,6 +183,23 @@ describe("a consumer that does not read", () => {
       expect([...stuck.refusals.values()]).toEqual(["too-slow"]);
     }));
 
+  it("is disconnected also if each item fills the queue of the one that reads", () =>
+    inCluster(async (cluster) => {
+      const [n0, n1, n2] = await Promise.all([cluster.node(), cluster.node(), cluster.node()]);
+      const producer = n0.streams.produce(Bytes, { lag: { bytesMax: 100_000 } });
+      const reading = n1.streams.consume(Bytes, { windowBytes: 200_000 });
+      const stuck = n2.streams.consume(Bytes, { windowBytes: 200_000 });
+      await cluster.within(3_000, producer.when.subscribed({ atLeast: 2 }));
+      for (let round = 0; round < 20; round++) {
+        while (producer.trySend(numbered(0, 100_000)) === "sent") await cluster.sleep(20);
+        await cluster.sleep(2_000);
+        reading.tryReceive();
+        if (round < 3) stuck.tryReceive();
+        await cluster.sleep(30);
+      }
+      expect([reading.refusals.size, ...stuck.refusals.values()]).toEqual([0, "too-slow"]);
+    }));
+
   it("never delays a producer with drop-oldest, whatever it chose", () =>
     inCluster(async (cluster) => {
       const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
@@ -329,10 +346,25 @@ describe("a producer that closes before a consumer has read", () => {
       await cluster.within(100, consumer.when.unsubscribed());
       const { items, gaps } = consumer.stats;
       expect([items + gaps, items < 200]).toEqual([400, true]);
-      expect(lines).toMatchObject(
-        Array(warned).fill({ facts: { consumer: n1.peer, items: gaps } }),
-      );
+      expect(lines).toMatchObject(Array(warned).fill({ facts: { consumers: [n1.peer] } }));
     }),
+  );
+
+  it.each([
+    ["a member of a group", { group: "workers", windowBytes: 2_000 }, undefined],
+    ["items that are still on a slow link", {}, { bytesPerSecond: 20_000 }],
+  ])("warns also for %s", (_, options, network) =>
+    inCluster(async (cluster) => {
+      const { log, lines } = warnings();
+      const [n0, n1] = await Promise.all([cluster.nodeWith({ log }), cluster.node()]);
+      const producer = n0.streams.produce(Bytes);
+      const consumer = n1.streams.consume(Bytes, options);
+      await cluster.within(5_000, consumer.when.subscribed());
+      await flood(cluster, producer, 1_000);
+      await cluster.within(2_100, producer.close());
+      expect(consumer.stats.items).toBeLessThan(1_000);
+      expect(lines).toMatchObject([{ facts: { consumers: [n1.peer] } }]);
+    }, network),
   );
 
   it("loses nothing if it was flushed first", () =>

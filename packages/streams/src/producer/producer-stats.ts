@@ -57,16 +57,12 @@ export class ProducerStats {
     this.#emit("stream.too-slow", { consumer });
   }
 
-  /** Counts the items that wait for a consumer when the producer has closed; warns unless they may be dropped. */
-  countUnsent({ queue: { waiting, policy }, info }: OutgoingStream): void {
-    if (waiting.items === 0 || policy === "latest") return;
-    this.countLost(waiting.items);
-    if (policy === "drop-oldest") return;
+  /** Warns of consumers that had not confirmed the last item when the producer closed. */
+  warnOfUnfinished(consumers: readonly PeerId[]): void {
+    if (consumers.length === 0) return;
     const message =
-      "the producer has closed, and items that a slow consumer had not read are lost: await flush() first";
-    this.#context.log
-      .child(this.#stream)
-      .warn(message, { consumer: info.peer, items: waiting.items });
+      "the producer closed before all consumers had its last items, which may be lost: await flush() first, or increase closeDeadlineMs";
+    this.#context.log.child(this.#stream).warn(message, { consumers });
   }
 
   /** Says once that the producer waits for a consumer. */

@@ -126,8 +126,8 @@ export class Producer<Item> {
 
   /**
    * Stops producing: sends what is queued and waits until the consumers have received it, for at most
-   * two seconds (`closeDeadlineMs`). What is left then is a gap for its consumer; to wait as long as
-   * that takes, call {@link flush} first. Idempotent.
+   * two seconds (`closeDeadlineMs`). What is left then is lost, with a warning; to wait until
+   * nothing is queued, call {@link flush} first. Idempotent.
    */
   close(): Promise<void> {
     return this.#fanOut.close("done");

@@ -207,10 +207,17 @@ export class Subscribers {
 
   /** Ends all subscriptions now. */
   close(reason: "done" | "going-away"): void {
+    const { stats } = this.#producer;
+    const mayDrop = new Set<unknown>();
     for (const stream of this.direct) {
+      const { policy, waiting } = stream.queue;
       stream.sendLastGap();
-      this.#producer.stats.countUnsent(stream);
+      if (policy !== "latest") stats.countLost(waiting.items);
+      if (policy === "latest" || policy === "drop-oldest") mayDrop.add(stream);
     }
+    stats.warnOfUnfinished(
+      this.all.filter((stream) => !mayDrop.has(stream)).map(({ info }) => info.peer),
+    );
     for (const stream of this.all) stream.close(reason);
     this.#memory[Symbol.dispose]();
     this.#admission.close();
