@@ -1,0 +1,39 @@
+import { expect, test } from "vitest";
+import { checkOptions } from "./options.ts";
+
+const known = { allow: true, peers: true, secret: true, timeoutMs: true, maxConcurrent: true };
+const check = (options: unknown) => () => checkOptions("serve()", options, known);
+
+test("known options pass, and so do no options", () => {
+  expect(check({ allow: undefined, timeoutMs: 5 })).not.toThrow();
+  expect(check(undefined)).not.toThrow();
+});
+
+test.each([
+  ["admit", "allow"],
+  ["where", "peers"],
+  ["secrets", "secret"],
+  ["secert", "secret"],
+  ["peesr", "peers"],
+  ["timeout", "timeoutMs"],
+  ["timeoutMS", "timeoutMs"],
+  ["concurrency", "maxConcurrent"],
+])("the unknown option %s is refused, and %s is suggested", (given, meant) => {
+  expect(check({ [given]: true })).toThrow(
+    new TypeError(`serve() has no option "${given}": did you mean "${meant}"?`),
+  );
+});
+
+test("all options are listed if none is close", () => {
+  expect(check({ colour: "red" })).toThrow(
+    'serve() has no option "colour": its options are allow, peers, secret, timeoutMs, maxConcurrent',
+  );
+});
+
+test("a name that every object inherits is not an option", () => {
+  expect(check({ toString: true })).toThrow('no option "toString"');
+});
+
+test.each([null, 5, "fast", [], () => true])("%s is refused in place of options", (options) => {
+  expect(check(options)).toThrow("the options of serve() must be an object");
+});

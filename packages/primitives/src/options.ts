@@ -1,0 +1,111 @@
+import { checkType } from "./error.ts";
+
+/**
+ * The names of all options of a function. As a record, the list does not compile if an option is
+ * missing or misspelt.
+ */
+export type OptionNames<Options> = Readonly<
+  Record<Options extends unknown ? keyof Options : never, true>
+>;
+
+/**
+ * Words that people try for an option, because another function or another library uses them. The
+ * first meaning that the function has is suggested.
+ */
+const synonyms: readonly (readonly [words: readonly string[], meanings: readonly string[]])[] = [
+  [
+    ["admit", "allow", "accept", "serve", "authorize"],
+    ["allow", "admit"],
+  ],
+  [["from", "where", "producers", "servers", "nodes"], ["peers"]],
+  [["from", "offset", "since"], ["start"]],
+  [["value", "type", "validator"], ["schema"]],
+  [["earlier"], ["previous"]],
+  [["abortsignal", "abort"], ["signal"]],
+  [["logger"], ["log"]],
+  [["password", "token"], ["secret"]],
+  [["datadir", "directory", "folder", "path"], ["dir"]],
+  [["port", "host", "address"], ["listen"]],
+  [
+    ["concurrency", "maxconcurrent"],
+    ["concurrency", "maxConcurrent"],
+  ],
+];
+
+/**
+ * Refuses options that a function does not have. People run programs without a type checker, and a
+ * misspelt `allow` or `secret` must not leave a service open. `undefined` stands for no options.
+ *
+ * @param owner - The function or the nested option as users write it, such as `serve()` or `lag`.
+ * @throws `TypeError` if `options` is not an object or has an unknown name. The message suggests
+ * the option that was probably meant, or lists all of them.
+ * @example
+ * ```ts
+ * import { checkOptions, type OptionNames } from "@mosaik/primitives";
+ *
+ * interface GreetOptions {
+ *   readonly loud?: boolean;
+ * }
+ * const greetOptions: OptionNames<GreetOptions> = { loud: true };
+ *
+ * function greet(name: string, options?: GreetOptions): string {
+ *   checkOptions("greet()", options, greetOptions); // { lound } throws: did you mean "loud"?
+ *   return options?.loud ? `HELLO, ${name}!` : `Hello, ${name}.`;
+ * }
+ * console.log(greet("Ann", { loud: true }));
+ * ```
+ */
+export function checkOptions(owner: string, options: unknown, known: object): void {
+  if (options === undefined) return;
+  if (typeof options !== "object" || options === null || Array.isArray(options)) {
+    checkType(`the options of ${owner}`, "an object", options, false);
+  }
+  for (const name in options) {
+    if (Object.hasOwn(known, name)) continue;
+    throw new TypeError(`${owner} has no option "${name}": ${advice(name, Object.keys(known))}`);
+  }
+}
+
+function advice(name: string, known: readonly string[]): string {
+  const meant = closestName(name, known);
+  if (meant !== undefined) return `did you mean "${meant}"?`;
+  return known.length === 0 ? "it takes none" : `its options are ${known.join(", ")}`;
+}
+
+/** The known name that was probably meant: a synonym, the name with its unit, or a near spelling. */
+function closestName(name: string, known: readonly string[]): string | undefined {
+  const word = name.toLowerCase();
+  const meanings = synonyms.flatMap(([words, names]) => (words.includes(word) ? names : []));
+  const synonym = meanings.find((meaning) => known.includes(meaning));
+  if (synonym !== undefined) return synonym;
+
+  let closest: string | undefined;
+  let fewestEdits = Math.max(1, Math.floor(word.length / 3)) + 1;
+  for (const candidate of known) {
+    const other = candidate.toLowerCase();
+    const edits = other === `${word}ms` ? 0 : editDistance(word, other);
+    if (edits < fewestEdits) [closest, fewestEdits] = [candidate, edits];
+  }
+  return closest;
+}
+
+/** The optimal string alignment distance: insertions, deletions, substitutions and swaps of neighbours. */
+function editDistance(a: string, b: string): number {
+  let beforeLast: readonly number[] = [];
+  let last: readonly number[] = Array.from({ length: b.length + 1 }, (_, column) => column);
+  const at = (row: readonly number[], column: number): number => row[column] ?? Infinity;
+  for (let i = 1; i <= a.length; i++) {
+    const row = [i];
+    for (let j = 1; j <= b.length; j++) {
+      const isSwap = a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1];
+      row[j] = Math.min(
+        at(last, j) + 1,
+        at(row, j - 1) + 1,
+        at(last, j - 1) + (a[i - 1] === b[j - 1] ? 0 : 1),
+        isSwap ? at(beforeLast, j - 2) + 1 : Infinity,
+      );
+    }
+    [beforeLast, last] = [last, row];
+  }
+  return at(last, b.length);
+}
