@@ -81,6 +81,9 @@ importers:
       '@mosaik/inspector':
         specifier: workspace:*
         version: link:../inspector
+      '@mosaik/operations':
+        specifier: workspace:*
+        version: link:../../packages/operations
       '@mosaik/primitives':
         specifier: workspace:*
         version: link:../../packages/primitives
@@ -115,6 +118,9 @@ importers:
       '@mosaik/groups':
         specifier: workspace:*
         version: link:../../packages/groups
+      '@mosaik/operations':
+        specifier: workspace:*
+        version: link:../../packages/operations
       '@mosaik/primitives':
         specifier: workspace:*
         version: link:../../packages/primitives
@@ -314,6 +320,9 @@ importers:
       '@mosaik/groups':
         specifier: workspace:^
         version: link:../groups
+      '@mosaik/operations':
+        specifier: workspace:^
+        version: link:../operations
       '@mosaik/primitives':
         specifier: workspace:^
         version: link:../primitives
@@ -478,6 +487,9 @@ importers:
       '@mosaik/groups':
         specifier: workspace:^
         version: link:../groups
+      '@mosaik/operations':
+        specifier: workspace:^
+        version: link:../operations
       '@mosaik/primitives':
         specifier: workspace:^
         version: link:../primitives
@@ -503,6 +515,37 @@ importers:
       zod:
         specifier: 4.6.7
         version: 4.6.7
+
+  packages/operations:
+    dependencies:
+      '@mosaik/collections':
+        specifier: workspace:^
+        version: link:../collections
+      '@mosaik/discovery':
+        specifier: workspace:^
+        version: link:../discovery
+      '@mosaik/functions':
+        specifier: workspace:^
+        version: link:../functions
+      '@mosaik/groups':
+        specifier: workspace:^
+        version: link:../groups
+      '@mosaik/primitives':
+        specifier: workspace:^
+        version: link:../primitives
+      '@mosaik/store':
+        specifier: workspace:^
+        version: link:../store
+      '@mosaik/streams':
+        specifier: workspace:^
+        version: link:../streams
+      '@mosaik/transport':
+        specifier: workspace:^
+        version: link:../transport
+    devDependencies:
+      '@mosaik/testing':
+        specifier: workspace:^
+        version: link:../testing
 
   packages/primitives:
     dependencies:
@@ -769,6 +812,9 @@ importers:
       '@mosaik/inspector':
         specifier: workspace:*
         version: link:../../apps/inspector
+      '@mosaik/operations':
+        specifier: workspace:*
+        version: link:../../packages/operations
       '@mosaik/primitives':
         specifier: workspace:*
         version: link:../../packages/primitives
@@ -817,6 +863,9 @@ importers:
       '@mosaik/groups':
         specifier: workspace:*
         version: link:../../packages/groups
+      '@mosaik/operations':
+        specifier: workspace:*
+        version: link:../../packages/operations
       '@mosaik/primitives':
         specifier: workspace:*
         version: link:../../packages/primitives
@@ -880,6 +929,9 @@ importers:
       '@mosaik/cli':
         specifier: workspace:*
         version: link:../../packages/cli
+      '@mosaik/operations':
+        specifier: workspace:*
+        version: link:../../packages/operations
       '@mosaik/primitives':
         specifier: workspace:*
         version: link:../../packages/primitives

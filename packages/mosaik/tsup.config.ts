@@ -6,6 +6,7 @@ export default defineConfig({
     index: "src/index.ts",
     node: "src/node/index.ts",
     browser: "src/browser.ts",
+    operations: "src/operations.ts",
     tickets: "src/tickets.ts",
     tdx: "src/tdx.ts",
     zones: "src/zones.ts",

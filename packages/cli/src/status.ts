@@ -1,4 +1,4 @@
-import type { NetworkHealth } from "@mosaik/transport/diagnostics";
+import type { NetworkHealth } from "@mosaik/operations";
 import type { InspectFlags } from "./config/options.ts";
 import type { Environment } from "./environment.ts";
 import { Exit, exitCodes } from "./errors.ts";

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { request } from "node:http";
 import { type AddressInfo, createServer } from "node:net";
-import type { Problem } from "@mosaik/transport/diagnostics";
+import type { Problem } from "@mosaik/operations";
 import { createNode, defineStream, type Node } from "mosaik";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { parse } from "yaml";

@@ -34,6 +34,17 @@ export const arrows: Readonly<Record<string, readonly string[]>> = {
     "@mosaik/discovery",
     "@mosaik/streams",
   ],
+  "@mosaik/operations": [
+    "@mosaik/primitives",
+    "@mosaik/storage",
+    "@mosaik/transport",
+    "@mosaik/discovery",
+    "@mosaik/functions",
+    "@mosaik/streams",
+    "@mosaik/groups",
+    "@mosaik/collections",
+    "@mosaik/store",
+  ],
   mosaik: [
     "@mosaik/primitives",
     "@mosaik/storage",
@@ -45,6 +56,7 @@ export const arrows: Readonly<Record<string, readonly string[]>> = {
     "@mosaik/collections",
     "@mosaik/store",
     "@mosaik/zones",
+    "@mosaik/operations",
   ],
   "@mosaik/cli": [
     "@mosaik/primitives",
@@ -57,6 +69,7 @@ export const arrows: Readonly<Record<string, readonly string[]>> = {
     "@mosaik/collections",
     "@mosaik/store",
     "@mosaik/zones",
+    "@mosaik/operations",
     "mosaik",
   ],
 };

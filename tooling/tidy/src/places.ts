@@ -49,6 +49,8 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/groups/src/raft/": ["@mosaik/primitives"],
   "packages/groups/src/storage/records.ts": ["@mosaik/primitives"],
   "packages/groups/src/storage/recovery.ts": ["@mosaik/primitives"],
+  "packages/operations/src/connectivity.ts": [],
+  "packages/operations/src/health/": [],
   "packages/store/src/frames.ts": ["@mosaik/streams/advanced", "@mosaik/transport/advanced"],
   "packages/store/src/history/retained-blocks.ts": [],
   "packages/store/src/position.ts": [],
@@ -73,7 +75,6 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/transport/src/connections/liveness.ts": [],
   "packages/transport/src/diagnostics/access.ts": ["@mosaik/primitives"],
   "packages/transport/src/diagnostics/delta.ts": [],
-  "packages/transport/src/diagnostics/health/": [],
   "packages/transport/src/framing.ts": [],
   "packages/streams/src/consumer/subscribe-retry.ts": ["@mosaik/primitives"],
   "packages/streams/src/credit.ts": ["@mosaik/transport/advanced"],
@@ -85,7 +86,6 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/streams/src/producer/member-pace.ts": [],
   "packages/streams/src/producer/send-queue.ts": ["@mosaik/transport/advanced"],
   "packages/streams/src/producer/outgoing-queue.ts": [],
-  "packages/transport/src/diagnostics/connectivity.ts": [],
 };
 
 /** Adapters: code that touches Node, the browser, real time or randomness. Only adapters may. */

@@ -1,4 +1,4 @@
-import type { NetworkHealth } from "@mosaik/transport/diagnostics";
+import type { NetworkHealth } from "@mosaik/operations";
 import { type ClusterView, type LinkView, type NodeView, statusOf } from "../cluster-view.ts";
 import { flows, type Role, roles, type Summary } from "../contract.ts";
 import { expectedLinks, missingLinks, missingPeers } from "../story/expectations.ts";

@@ -1,4 +1,4 @@
-import type { NetworkHealth } from "@mosaik/transport/diagnostics";
+import type { NetworkHealth } from "@mosaik/operations";
 import type { ClusterView } from "../cluster-view.ts";
 import {
   type EventRow,

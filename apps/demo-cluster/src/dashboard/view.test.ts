@@ -1,5 +1,5 @@
 import { widthOf } from "@mosaik/cli/terminal";
-import { assessNetwork } from "@mosaik/transport/diagnostics";
+import { assessNetwork } from "@mosaik/operations";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { ClusterView } from "../cluster-view.ts";
 import { Statuses, Summaries, Telemetry } from "../contract.ts";

@@ -7,7 +7,7 @@ import {
   verdictLine,
   widthOf,
 } from "@mosaik/cli/terminal";
-import type { Problem } from "@mosaik/transport/diagnostics";
+import type { Problem } from "@mosaik/operations";
 import type { Summary } from "../contract.ts";
 import type { EventRow, FlowRow, Frame, GroupRow, LinkRow, NodeRow, NodeState } from "./frame.ts";
 

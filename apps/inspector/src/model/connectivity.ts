@@ -1,10 +1,9 @@
 import { DisappearedSection } from "@mosaik/discovery/diagnostics";
+import { type ConnectivityCause, explainDisconnect } from "@mosaik/operations";
 import { StreamsSection } from "@mosaik/streams/diagnostics";
 import {
   ConnectionsSection,
-  type ConnectivityCause,
   DialsSection,
-  explainDisconnect,
   NodeSection,
   ReachabilitySection,
   RefusalsSection,

@@ -1,5 +1,5 @@
 import { type GroupMembership, GroupsSection } from "@mosaik/groups";
-import { compareStates } from "@mosaik/transport/diagnostics";
+import { compareStates } from "@mosaik/operations";
 import { collectionsOf } from "./collections.ts";
 import { type Snapshot, sectionOf } from "./snapshot.ts";
 

@@ -1,16 +1,14 @@
 import { StoresSection } from "@mosaik/collections";
 import { DisappearedSection, discoveryMetrics } from "@mosaik/discovery/diagnostics";
 import { GroupsSection } from "@mosaik/groups";
+import { accessAfter, type NetworkState, type ObservedNode } from "@mosaik/operations";
 import { RetainedStreamsSection } from "@mosaik/store";
 import { StreamsSection } from "@mosaik/streams/diagnostics";
 import {
-  accessAfter,
   ConnectionsSection,
   DialsSection,
   MetricsSection,
-  type NetworkState,
   NodeSection,
-  type ObservedNode,
 } from "@mosaik/transport/diagnostics";
 import type { NodeEvent } from "./fact.ts";
 import { tagsOf } from "./identity.ts";

@@ -1,5 +1,6 @@
 import { DisappearedSection } from "@mosaik/discovery/diagnostics";
-import { type DisappearedNode, NodeSection } from "@mosaik/transport/diagnostics";
+import type { DisappearedNode } from "@mosaik/operations";
+import { NodeSection } from "@mosaik/transport/diagnostics";
 import { sanitize } from "./sanitize.ts";
 import { type Peer, type Snapshot, sectionOf } from "./snapshot.ts";
 

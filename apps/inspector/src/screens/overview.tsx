@@ -1,5 +1,5 @@
 import { DisappearedSection, DismissAction } from "@mosaik/discovery/diagnostics";
-import { formatMargin, type Problem } from "@mosaik/transport/diagnostics";
+import { formatMargin, type Problem } from "@mosaik/operations";
 import { groupEvents, isOwnEvent, isRoutine } from "../model/event-groups.ts";
 import { nameIn, peersOf } from "../model/identity.ts";
 import { sectionOf } from "../model/snapshot.ts";

@@ -1,6 +1,6 @@
 import { type GroupLogEntry, GroupLogSection, type GroupMembership } from "@mosaik/groups";
+import { formatMargin } from "@mosaik/operations";
 import type { PeerId } from "@mosaik/primitives";
-import { formatMargin } from "@mosaik/transport/diagnostics";
 import type { InspectFlags, ListFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";

@@ -1,13 +1,13 @@
 import { StoresSection } from "@mosaik/collections";
 import { type GroupMembership, GroupsSection } from "@mosaik/groups";
-import type { PeerId } from "@mosaik/primitives";
 import {
   assessNetwork,
-  type DiagnosticsClient,
   type GroupHealth,
   type NetworkHealth,
   type Problem,
-} from "@mosaik/transport/diagnostics";
+} from "@mosaik/operations";
+import type { PeerId } from "@mosaik/primitives";
+import type { DiagnosticsClient } from "@mosaik/transport/diagnostics";
 import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import type { NodeReport } from "../network/inspect.ts";

@@ -2,14 +2,11 @@ import { queuesMetrics, storesMetrics } from "@mosaik/collections";
 import { discoveryMetrics } from "@mosaik/discovery/diagnostics";
 import { functionMetrics } from "@mosaik/functions/diagnostics";
 import { groupsMetrics } from "@mosaik/groups";
+import type { NetworkHealth } from "@mosaik/operations";
 import type { Infer, Metric } from "@mosaik/primitives";
 import { historyMetrics } from "@mosaik/store";
 import { streamsMetrics } from "@mosaik/streams/diagnostics";
-import {
-  MetricsSection,
-  type NetworkHealth,
-  transportMetrics,
-} from "@mosaik/transport/diagnostics";
+import { MetricsSection, transportMetrics } from "@mosaik/transport/diagnostics";
 import type { CliNode } from "../network/join.ts";
 import { isForeign, type Listening, listen } from "../node/health.ts";
 

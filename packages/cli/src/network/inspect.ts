@@ -1,6 +1,7 @@
 import { type ReportedCollection, StoresSection } from "@mosaik/collections";
 import { CatalogSection, DisappearedSection } from "@mosaik/discovery/diagnostics";
 import { type GroupMembership, GroupsSection } from "@mosaik/groups";
+import { isObserver, type PeerReport } from "@mosaik/operations";
 import type { Clock, Infer, PeerId } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
 import { RetainedStreamsSection } from "@mosaik/store";
@@ -9,9 +10,7 @@ import {
   ConnectionsSection,
   type DiagnosticsClient,
   DialsSection,
-  isObserver,
   NodeSection,
-  type PeerReport,
   ReachabilitySection,
   RefusalsSection,
   RelaySection,

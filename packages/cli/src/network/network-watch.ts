@@ -1,14 +1,13 @@
-import { type Clock, isMosaikError, MosaikError, onAbort, type PeerId } from "@mosaik/primitives";
-import { systemClock } from "@mosaik/primitives/system";
 import {
   accessAfter,
   assessNetwork,
-  type DiagnosticsClient,
   type NetworkHealth,
-  NodeSection,
   type ObservedEvent,
   type ObservedNode,
-} from "@mosaik/transport/diagnostics";
+} from "@mosaik/operations";
+import { type Clock, isMosaikError, MosaikError, onAbort, type PeerId } from "@mosaik/primitives";
+import { systemClock } from "@mosaik/primitives/system";
+import { type DiagnosticsClient, NodeSection } from "@mosaik/transport/diagnostics";
 import { emptyReport, type NodeReport, readReport } from "./inspect.ts";
 import type { CliNode } from "./join.ts";
 

@@ -1,5 +1,6 @@
+import { explainDisconnect } from "@mosaik/operations";
 import { type PeerId, sanitizeText, streamId } from "@mosaik/primitives";
-import { ConnectionsSection, explainDisconnect, NodeSection } from "@mosaik/transport/diagnostics";
+import { ConnectionsSection, NodeSection } from "@mosaik/transport/diagnostics";
 import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import {

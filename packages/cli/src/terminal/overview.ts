@@ -3,7 +3,7 @@ import {
   type GroupHealth,
   type NetworkHealth,
   type Problem,
-} from "@mosaik/transport/diagnostics";
+} from "@mosaik/operations";
 import { cell, type Line, type Style, widthOf, wrap } from "./text.ts";
 
 /** The colours of the verdict. */

@@ -1,5 +1,5 @@
+import { type GroupHealth, type NetworkHealth, nameFrom } from "@mosaik/operations";
 import type { PeerId } from "@mosaik/primitives";
-import { type GroupHealth, type NetworkHealth, nameFrom } from "@mosaik/transport/diagnostics";
 import { type GroupView, toGroupViews } from "../groups/views.ts";
 import type { NodeReport } from "../network/inspect.ts";
 import { type StreamFacts, type StreamRow, streamRows } from "../streams/list.ts";

@@ -1,4 +1,4 @@
-import { assessNetwork } from "@mosaik/transport/diagnostics";
+import { assessNetwork } from "@mosaik/operations";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { paint, widthOf } from "../terminal/text.ts";

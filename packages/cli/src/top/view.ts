@@ -1,4 +1,4 @@
-import { formatMargin } from "@mosaik/transport/diagnostics";
+import { formatMargin } from "@mosaik/operations";
 import {
   type Column,
   formatBytes,

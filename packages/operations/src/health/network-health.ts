@@ -70,7 +70,7 @@ const pastMs = 3_600_000;
  * their start, ignore short interruptions such as elections, and stay for ten seconds after their end.
  * @example
  * ```ts
- * import { assessNetwork } from "@mosaik/transport/diagnostics";
+ * import { assessNetwork } from "@mosaik/operations";
  *
  * const gone = { tags: ["name=sensor-2"], offers: {}, at: 1_000 };
  * const seed = { peer: "ab", tags: ["seed"], offers: {}, access: "open", disappeared: { cd: gone } } as const;

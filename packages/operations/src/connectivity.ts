@@ -1,5 +1,4 @@
 import type { Infer } from "@mosaik/primitives";
-import { durationOf } from "./health/problem.ts";
 import type {
   ConnectionsSection,
   DialAttempt,
@@ -7,7 +6,8 @@ import type {
   NodeSection,
   ReachabilitySection,
   RefusalsSection,
-} from "./sections.ts";
+} from "@mosaik/transport/diagnostics";
+import { durationOf } from "./health/problem.ts";
 
 /** A reason why two nodes are not connected, or do not exchange items. */
 export interface ConnectivityCause {
@@ -111,7 +111,7 @@ interface StreamFormat {
  * @param stream - id of the stream that should flow between them. Default: any.
  * @example
  * ```ts
- * import { explainDisconnect } from "@mosaik/transport/diagnostics";
+ * import { explainDisconnect } from "@mosaik/operations";
  *
  * const at = { tags: [], seeds: [], addresses: [], services: [], packages: {}, runtime: "Node.js/24" };
  * const node = (peer: string, network: string) =>

@@ -1,5 +1,5 @@
+import type { EventFact } from "@mosaik/transport/diagnostics";
 import type { PeerReport, StreamsReport } from "../connectivity.ts";
-import type { EventFact } from "../diagnostics.ts";
 
 /** The state of a network at one time, as one of its nodes sees it. */
 export interface NetworkState {

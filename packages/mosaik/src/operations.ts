@@ -1,0 +1,1 @@
+export { assessNetwork, explainDisconnect } from "@mosaik/operations";
