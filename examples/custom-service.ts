@@ -1,6 +1,6 @@
 // A service of your own: a protocol, a factory, and it sits on the network under its name.
 import { defineMessage, type PeerId } from "@mosaik/primitives";
-import { createNode, defineProtocol, type Service, type ServiceFactory } from "@mosaik/transport";
+import { composeNode, defineProtocol, type Service, type ServiceFactory } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import * as v from "valibot";
 
@@ -45,7 +45,7 @@ const echo: ServiceFactory<Echo> = {
 };
 
 const start = () =>
-  createNode({
+  composeNode({
     network: "custom-service",
     transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),
     services: { echo },

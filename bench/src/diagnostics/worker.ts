@@ -4,7 +4,7 @@ import { CatalogSection } from "@mosaik/discovery/diagnostics";
 import { type PeerId, rawCodec } from "@mosaik/primitives";
 import { defineStream, type Producer, streams } from "@mosaik/streams";
 import { StreamSampleSection, StreamsSection } from "@mosaik/streams/diagnostics";
-import { createNode, diagnostics } from "@mosaik/transport";
+import { composeNode, diagnostics } from "@mosaik/transport";
 import {
   ConnectionsSection,
   type DiagnosticsClient,
@@ -41,7 +41,7 @@ let answered = 0;
 
 const answers: Answers<Calls> = {
   open: async ({ seeds, as, diagnostics: told }) => {
-    const node = await createNode({
+    const node = await composeNode({
       network: "bench",
       seeds,
       transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),
@@ -80,7 +80,7 @@ const answers: Answers<Calls> = {
   connect: async ({ address, peer, inspectors }) => {
     setPriority(19); // what is measured is what they cost the node, not the machine that they share
     for (let count = 0; count < inspectors; count++) {
-      const node = await createNode({
+      const node = await composeNode({
         ...options,
         seeds: [address],
         transport: libp2pTransport({ listen: [] }),

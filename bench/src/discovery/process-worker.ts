@@ -1,6 +1,6 @@
 import { type Catalog, type Discovery, discovery } from "@mosaik/discovery";
 import { condition } from "@mosaik/primitives";
-import { createNode } from "@mosaik/transport";
+import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import type { Answers } from "../processes/calls.ts";
 import { nowUs } from "../processes/clock.ts";
@@ -10,7 +10,7 @@ import type { Calls } from "./process-calls.ts";
 const opened = Promise.withResolvers<Discovery>();
 
 function start(network: string, seeds: readonly string[], catalog?: "full" | "partial") {
-  return createNode({
+  return composeNode({
     network,
     seeds,
     transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),

@@ -3,7 +3,7 @@ import { rawCodec } from "@mosaik/primitives";
 import { systemClock as clock } from "@mosaik/primitives/system";
 import { type Consumer, defineStream, type Producer, streams } from "@mosaik/streams";
 import { waitFor } from "@mosaik/testing";
-import { createNode } from "@mosaik/transport";
+import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import type { Answers } from "../processes/calls.ts";
 import { cpuUs } from "../processes/clock.ts";
@@ -30,7 +30,7 @@ const accounts: Readonly<Record<Fanout, Counted[]>> = { direct: [], tree: [] };
 type Counted = { -readonly [Name in keyof Account]: Account[Name] };
 
 function start(seeds: readonly string[]) {
-  return createNode({
+  return composeNode({
     network: "bench",
     seeds,
     connections,

@@ -2,7 +2,7 @@ import { discovery } from "@mosaik/discovery";
 import { InMemoryMeter, rawCodec } from "@mosaik/primitives";
 import { msgpackCodec } from "@mosaik/primitives/msgpack";
 import { type Consumer, defineStream, type Producer, streams } from "@mosaik/streams";
-import { createNode } from "@mosaik/transport";
+import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import type { Answers } from "../processes/calls.ts";
 import { cpuUs, nowUs } from "../processes/clock.ts";
@@ -19,7 +19,7 @@ const bulkItem = new Uint8Array(64 * 1024);
 
 const services = { discovery: discovery(), streams: streams() };
 const start = (seeds: readonly string[], meter: InMemoryMeter) =>
-  createNode({
+  composeNode({
     network: "bench",
     seeds,
     meter,

@@ -2,7 +2,7 @@ import { discovery } from "@mosaik/discovery";
 import { rawCodec } from "@mosaik/primitives";
 import { type Replays, replay } from "@mosaik/store";
 import { type Consumer, defineStream, type Producer, type Streams, streams } from "@mosaik/streams";
-import { createNode } from "@mosaik/transport";
+import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import type { Answers } from "../processes/calls.ts";
 import { serveCalls } from "../processes/serve.ts";
@@ -48,7 +48,7 @@ async function sendAll(to: Producer<Uint8Array>, items: number, bytes: number): 
 
 const answers: Answers<ReplayCalls> = {
   open: async ({ seeds }) => {
-    const network = await createNode({
+    const network = await composeNode({
       network: "bench",
       seeds,
       transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),

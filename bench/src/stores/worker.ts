@@ -4,7 +4,7 @@ import { defineMachine, groups, lanTimings, parseGroupKey } from "@mosaik/groups
 import { memoryStorage } from "@mosaik/groups/memory";
 import { type Codec, condition } from "@mosaik/primitives";
 import { msgpackCodec } from "@mosaik/primitives/msgpack";
-import { createNode } from "@mosaik/transport";
+import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { z } from "zod";
 import { keepPending } from "../keep-pending.ts";
@@ -52,7 +52,7 @@ function opened<Handle>(handle: Handle | undefined): Handle {
 }
 
 const startNode = (network: string, seeds: readonly string[] = []) =>
-  createNode({
+  composeNode({
     network,
     seeds,
     transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),

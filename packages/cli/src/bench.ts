@@ -5,7 +5,7 @@ import { memoryStorage } from "@mosaik/groups/memory";
 import { type Codec, rawCodec, superjsonCodec } from "@mosaik/primitives";
 import { msgpackCodec } from "@mosaik/primitives/msgpack";
 import { type Consumer, defineStream, type Producer } from "@mosaik/streams";
-import { createNode, diagnostics } from "@mosaik/transport";
+import { composeNode, diagnostics } from "@mosaik/transport";
 import type { JoinFlags } from "./config/options.ts";
 import type { Environment } from "./environment.ts";
 import {
@@ -266,7 +266,7 @@ export async function benchGroup(
 }
 
 function startMember(init: BaseInit): Promise<Member> {
-  return createNode({
+  return composeNode({
     ...init,
     services: { discovery: discovery(), diagnostics: diagnostics(), groups: groups() },
   });
@@ -311,7 +311,7 @@ export async function benchDiscovery(
 }
 
 function start(init: BaseInit): Promise<CliNode> {
-  return createNode({
+  return composeNode({
     ...init,
     services: { discovery: discovery(), diagnostics: diagnostics() },
   });

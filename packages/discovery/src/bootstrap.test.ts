@@ -1,6 +1,6 @@
 import { ed25519 } from "@mosaik/primitives/system";
 import { World } from "@mosaik/testing";
-import { createNode } from "@mosaik/transport";
+import { composeNode } from "@mosaik/transport";
 import type { Transport, TransportListener } from "@mosaik/transport/adapter";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import { expect, it } from "vitest";
@@ -16,7 +16,7 @@ it("dials a bounded number of nodes at once, however many the LAN claims to have
   let dialling = 0;
   const most = { dialling: 0, dialled: 0 };
   const node = await world.settle(
-    createNode({
+    composeNode({
       network: "lan",
       transport: async (context): Promise<Transport> => {
         const transport = await memory.transport()(context);

@@ -53,10 +53,10 @@ import { version } from "./version.ts";
  * ```ts
  * import { discovery } from "@mosaik/discovery";
  * import { systemClock, systemRandom } from "@mosaik/primitives/system";
- * import { createNode } from "@mosaik/transport";
+ * import { composeNode } from "@mosaik/transport";
  * import { createMemoryNetwork } from "@mosaik/transport/memory";
  *
- * await using node = await createNode({
+ * await using node = await composeNode({
  *   network: "example",
  *   tags: ["hub"],
  *   transport: createMemoryNetwork({ clock: systemClock, random: systemRandom }).transport(),

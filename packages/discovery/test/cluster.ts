@@ -7,8 +7,8 @@ import {
 } from "@mosaik/primitives";
 import { type VirtualClock, World, type WorldOptions } from "@mosaik/testing";
 import {
-  type CreateNodeOptions,
-  createNode,
+  type ComposeNodeOptions,
+  composeNode,
   type NodeWith,
   type ServiceFactory,
   type TransportFactory,
@@ -48,7 +48,7 @@ export interface NodeInit {
   readonly isHidden?: boolean;
   /** Further options of the node, about who may join and how many. */
   readonly node?: Pick<
-    CreateNodeOptions,
+    ComposeNodeOptions,
     "connections" | "secret" | "admit" | "tickets" | "authorities" | "revocations"
   >;
 }
@@ -105,7 +105,7 @@ export class Cluster {
       return Object.assign(made, { names: { isName, resolve } });
     };
     const network = await this.world.settle(
-      createNode({
+      composeNode({
         ...init.node,
         network: init.network ?? "test",
         secretKey: secretKeyOf(name),

@@ -1,7 +1,7 @@
 import { defineMessage } from "@mosaik/primitives";
 import { ed25519 } from "@mosaik/primitives/system";
 import {
-  createNode,
+  composeNode,
   defineProtocol,
   type Link,
   type LinkListener,
@@ -37,7 +37,7 @@ export async function startRogue(cluster: Cluster, victim: ClusterNode): Promise
     create: (context) => ({ context, close: async () => {} }),
   };
   const network = await world.settle(
-    createNode({
+    composeNode({
       network: "test",
       secretKey: new Uint8Array(32).fill(66),
       transport: cluster.memory.transport({ address: cluster.addressOf("rogue") }),

@@ -1,13 +1,13 @@
 import { digest, seededRandom } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
-import { createNode } from "@mosaik/transport";
+import { composeNode } from "@mosaik/transport";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import { expect, test } from "vitest";
 import { discovery } from "../src/service.ts";
 import { Cluster } from "./cluster.ts";
 
 const startNode = (options: Parameters<typeof discovery>[0] = {}) =>
-  createNode({
+  composeNode({
     network: "test",
     tags: ["hub"],
     transport: createMemoryNetwork({ clock: systemClock, random: seededRandom(1) }).transport(),
@@ -89,7 +89,7 @@ test("options that make no sense are refused", () => {
 
 test("a node with a bad tag does not start", async () => {
   await expect(
-    createNode({
+    composeNode({
       network: "test",
       tags: ["a\u202e"],
       transport: createMemoryNetwork({ clock: systemClock, random: seededRandom(1) }).transport(),

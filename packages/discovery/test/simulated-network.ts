@@ -2,8 +2,8 @@ import { type Discovery, discovery } from "@mosaik/discovery";
 import type { Logger, Meter, PeerId } from "@mosaik/primitives";
 import { type VirtualClock, World, waitFor } from "@mosaik/testing";
 import {
-  type CreateNodeOptions,
-  createNode,
+  type ComposeNodeOptions,
+  composeNode,
   type NodeHandle,
   type NodeWith,
   type Service,
@@ -65,7 +65,7 @@ export class SimulatedNetwork {
 
   /** Starts a node with these services. */
   async start<const Services extends ServiceFactories>(
-    services: CreateNodeOptions<Services>["services"],
+    services: ComposeNodeOptions<Services>["services"],
     { tags = [], secretKey, seededWith, seeds: given, skewMs = 0, meter, log }: NodeInit = {},
   ): Promise<SimulatedNode<Services>> {
     const known = seededWith === "all" ? this.#addresses.length : seededWith === "none" ? 0 : 1;
@@ -73,7 +73,7 @@ export class SimulatedNetwork {
     const number = this.#addresses.push(`/memory/${this.#addresses.length + 1}`);
     const random = this.world.random(`node ${number}`);
     const clock = this.world.clock({ skewMs });
-    const network = await createNode<Services>({
+    const network = await composeNode<Services>({
       network: "test",
       tags,
       seeds,

@@ -1,6 +1,6 @@
 import { discovery } from "@mosaik/discovery";
 import { World } from "@mosaik/testing";
-import { createNode, diagnostics } from "@mosaik/transport";
+import { composeNode, diagnostics } from "@mosaik/transport";
 import { MetricsSection } from "@mosaik/transport/diagnostics";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import { expect, test } from "vitest";
@@ -18,7 +18,7 @@ test("diagnostics show calls with their outcomes and open no links, and metrics 
     latencyMs: [1, 5],
   });
   const start = (number: number) =>
-    createNode({
+    composeNode({
       network: "test",
       seeds: number === 1 ? [] : ["/memory/1"],
       transport: memory.transport({ address: `/memory/${number}` }),

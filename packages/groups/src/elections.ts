@@ -94,7 +94,7 @@ export interface Schedules extends Service {
 }
 
 /**
- * Elections as a service of `createNode`.
+ * Elections as a service of `composeNode`.
  *
  * @example
  * ```ts
@@ -122,7 +122,7 @@ export function elections(): ServiceFactory<Elections, { groups: Groups }> {
 }
 
 /**
- * Schedules as a service of `createNode`.
+ * Schedules as a service of `composeNode`.
  *
  * @example
  * ```ts

@@ -36,7 +36,7 @@ export interface GroupsOptions {
 
 /**
  * Groups of nodes that share a key, elect a leader and replicate a state machine, for
- * `createNode`.
+ * `composeNode`.
  *
  * @example
  * ```ts

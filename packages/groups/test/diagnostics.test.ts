@@ -1,6 +1,6 @@
 import { discovery } from "@mosaik/discovery";
 import { World } from "@mosaik/testing";
-import { createNode, diagnostics } from "@mosaik/transport";
+import { composeNode, diagnostics } from "@mosaik/transport";
 import { MetricsSection } from "@mosaik/transport/diagnostics";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import { expect, test } from "vitest";
@@ -24,7 +24,7 @@ test("an inspector sees members, positions, log and events, and can make the lea
     latencyMs: [1, 3],
   });
   const start = (number: number) =>
-    createNode({
+    composeNode({
       network: "test",
       seeds: number === 1 ? [] : ["/memory/1"],
       transport: memory.transport({ address: `/memory/${number}` }),

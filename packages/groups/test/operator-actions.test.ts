@@ -1,7 +1,7 @@
 import { discovery } from "@mosaik/discovery";
 import { encodeUtf8, type PeerId } from "@mosaik/primitives";
 import { World } from "@mosaik/testing";
-import { createNode, diagnostics } from "@mosaik/transport";
+import { composeNode, diagnostics } from "@mosaik/transport";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import { expect, inject, test } from "vitest";
 import {
@@ -36,7 +36,7 @@ class InspectedNetwork {
       groups: groups(),
       diagnostics: diagnostics({ writeKey }),
     };
-    return createNode({
+    return composeNode({
       network: "test",
       seeds,
       transport: this.#memory.transport({ address: `/memory/${number}` }),

@@ -1,7 +1,7 @@
 import { discovery } from "@mosaik/discovery";
 import { concatBytes, decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
 import { World } from "@mosaik/testing";
-import { createNode, diagnostics } from "@mosaik/transport";
+import { composeNode, diagnostics } from "@mosaik/transport";
 import type { DiagnosticsClient } from "@mosaik/transport/diagnostics";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import { expect, test } from "vitest";
@@ -42,7 +42,7 @@ async function withGroup(
   const system = { clock: world.clock(), random: world.random("network") };
   const memory = createMemoryNetwork(system);
   const run = async (): Promise<void> => {
-    const node = await createNode({
+    const node = await composeNode({
       network: "test",
       transport: memory.transport({ address: "/memory/1" }),
       services: { discovery: discovery(), groups: groups(), diagnostics: diagnostics() },

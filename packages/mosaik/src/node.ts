@@ -1,11 +1,11 @@
 import { checkType } from "@mosaik/primitives";
 import {
   type CheckedServices,
-  type CreateNodeOptions,
+  type ComposeNodeOptions,
+  composeNode,
   type NodeHandle,
   type NodeWith,
   type ServiceFactories,
-  createNode as startNode,
 } from "@mosaik/transport";
 import { checkSecrets } from "@mosaik/transport/advanced";
 import { type Libp2pTransportOptions, libp2pTransport } from "@mosaik/transport/libp2p";
@@ -13,15 +13,15 @@ import { libp2pLog } from "@mosaik/transport/log";
 import type { AllServices, AllServicesOptions, DataFolder } from "./all-services.ts";
 
 /** Options of {@link createNode}. Everything but the network's name has a default. */
-export type NodeOptions = Omit<CreateNodeOptions, "services" | "transport" | "seeds"> &
-  Partial<Pick<CreateNodeOptions, "transport">> &
+export type NodeOptions = Omit<ComposeNodeOptions, "services" | "transport" | "seeds"> &
+  Partial<Pick<ComposeNodeOptions, "transport">> &
   AllServicesOptions &
   Pick<
     Libp2pTransportOptions,
     "listen" | "announce" | "origins" | "mdns" | "relay" | "viaRelays" | "webrtc"
   > & {
     /**
-     * The addresses of running nodes, as for `createNode` of `@mosaik/transport`. `"dht"`: none; in Node.js, nodes find
+     * The addresses of running nodes, as for `composeNode`. `"dht"`: none; in Node.js, nodes find
      * each other through the public DHT of BitTorrent, in records that only those with the secret can find and read. It
      * needs a generated `secret`, the package `bittorrent-dht`, and one node that others can dial. Default: none.
      */
@@ -43,7 +43,7 @@ export type Node = NodeHandle & AllServices;
 /**
  * Starts a node: over libp2p and with all services, unless `transport` or `services` say otherwise.
  *
- * @throws as `createNode` of `@mosaik/transport` does, and LockedError or IdentityError where `dir`
+ * @throws as `composeNode` does, and LockedError or IdentityError where `dir`
  * belongs to another running node, or to another node than `secretKey`; DirectoryError where it cannot
  * hold data.
  * @example
@@ -103,7 +103,7 @@ export async function createNode(
   const data = dir === undefined ? undefined : await openFolder(dir, secretKey);
   const log = options.log ?? libp2pLog();
   try {
-    const node = await startNode({
+    const node = await composeNode({
       ...others,
       ...(seeds !== undefined && seeds !== "dht" && { seeds }),
       log,

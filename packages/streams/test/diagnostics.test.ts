@@ -1,7 +1,7 @@
 import { discovery } from "@mosaik/discovery";
 import { CatalogEntrySection, CatalogSection } from "@mosaik/discovery/diagnostics";
 import { World } from "@mosaik/testing";
-import { createNode, diagnostics } from "@mosaik/transport";
+import { composeNode, diagnostics } from "@mosaik/transport";
 import { MetricsSection } from "@mosaik/transport/diagnostics";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import * as v from "valibot";
@@ -22,7 +22,7 @@ class Pair {
   });
 
   start(number: number) {
-    return createNode({
+    return composeNode({
       network: "test",
       seeds: number === 1 ? [] : ["/memory/1"],
       transport: this.#memory.transport({ address: `/memory/${number}` }),
@@ -161,7 +161,7 @@ test("diagnostics show the catalog, subscriptions, refusals with reasons, and ev
     latencyMs: [1, 5],
   });
   const start = (number: number, tag: string) =>
-    createNode({
+    composeNode({
       network: "test",
       tags: [tag],
       seeds: number === 1 ? [] : ["/memory/1"],

@@ -5,8 +5,8 @@ export { type DiagnosticsOptions, diagnostics } from "./diagnostics/service.ts";
 export { TransportError, type TransportErrorCode } from "./errors.ts";
 export { formatInvite, type Invite, isInvite, parseInvite } from "./invite.ts";
 export {
-  type CreateNodeOptions,
-  createNode,
+  type ComposeNodeOptions,
+  composeNode,
   type InviteOptions,
   type NodeHandle,
   type NodeWith,

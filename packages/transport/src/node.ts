@@ -40,8 +40,8 @@ import type {
 import type { TransportFactory } from "./transport.ts";
 import { version } from "./version.ts";
 
-/** Options of {@link createNode}. */
-export interface CreateNodeOptions<M = object> {
+/** Options of {@link composeNode}. */
+export interface ComposeNodeOptions<M = object> {
   /** The network's name, the same on all its nodes. */
   readonly network: string;
   /**
@@ -83,7 +83,7 @@ export interface CreateNodeOptions<M = object> {
   readonly secretKey?: Uint8Array;
   /**
    * A stored identity in place of `secretKey`, such as that of `openIdentity` in `@mosaik/storage/node`. The node
-   * closes it; close it yourself where `createNode` fails. Default: none.
+   * closes it; close it yourself where `composeNode` fails. Default: none.
    */
   readonly identity?: StoredIdentity;
   /** The transport: `libp2pTransport()`, or that of a memory network. */
@@ -92,7 +92,7 @@ export interface CreateNodeOptions<M = object> {
   readonly services: M & CheckedServices<M, keyof NodeHandle & string>;
   /**
    * Waits until the node has joined its network, and fails with the reason if that takes longer than this, in
-   * milliseconds. A node without seeds has joined at once. Default: `createNode` does not wait, and the node
+   * milliseconds. A node without seeds has joined at once. Default: `composeNode` does not wait, and the node
    * dials its seeds for ever.
    */
   readonly joinWithinMs?: number;
@@ -192,10 +192,10 @@ const reservedNames: readonly string[] = [
  * `NETWORK_DIFFERENT`; `TypeError` or `RangeError` where an option is not valid. What had started is closed.
  * @example
  * ```ts
- * import { createNode } from "@mosaik/transport";
+ * import { composeNode } from "@mosaik/transport";
  * import { libp2pTransport } from "@mosaik/transport/libp2p";
  *
- * await using node = await createNode({
+ * await using node = await composeNode({
  *   network: "example",
  *   transport: libp2pTransport({ listen: ["127.0.0.1:0"] }),
  *   services: {},
@@ -203,8 +203,8 @@ const reservedNames: readonly string[] = [
  * console.log(node.peer.length); // 64
  * ```
  */
-export async function createNode<const M extends ServiceFactories>(
-  init: CreateNodeOptions<M>,
+export async function composeNode<const M extends ServiceFactories>(
+  init: ComposeNodeOptions<M>,
 ): Promise<NodeWith<M>> {
   const fault = runtimeFault();
   if (fault !== undefined) throw new TransportError("NETWORK_OLD_RUNTIME", fault);
@@ -386,9 +386,9 @@ function watchIdentity(
   });
 }
 
-function checkOptions(init: CreateNodeOptions): void {
+function checkOptions(init: ComposeNodeOptions): void {
   checkType(
-    "the argument of createNode",
+    "the argument of composeNode",
     "an object such as { network }",
     init,
     Object(init) === init,

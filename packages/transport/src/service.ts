@@ -15,7 +15,7 @@ import type { CloseReason, Link, Protocol, ReasonTable } from "./protocol.ts";
 
 /** A running part of a node: streams, discovery, or one of your own. */
 export interface Service {
-  /** True once the service can work with other nodes. `createNode` with `joinWithinMs` waits for it. */
+  /** True once the service can work with other nodes. `composeNode` with `joinWithinMs` waits for it. */
   readonly ready?: Watch<boolean>;
   /** Closes the service and everything it started. Idempotent. */
   close(): Promise<void>;
@@ -48,9 +48,9 @@ export interface ServiceContext {
   readonly signal: AbortSignal;
   /** Seed addresses, invites resolved. */
   readonly seeds: readonly string[];
-  /** The tags given to `createNode`. */
+  /** The tags given to `composeNode`. */
   readonly tags: readonly string[];
-  /** The tickets given to `createNode`. */
+  /** The tickets given to `composeNode`. */
   readonly tickets: readonly string[];
   /** Shows tickets to the connected peers, now and later, in place of those before. */
   showTickets(tickets: readonly string[]): void;

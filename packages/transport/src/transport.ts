@@ -238,7 +238,7 @@ export interface TransportContext {
   readonly meter?: Meter;
 }
 
-/** A factory of transports, for `createNode({ transport })`. */
+/** A factory of transports, for `composeNode({ transport })`. */
 export type TransportFactory = (context: TransportContext) => Transport | Promise<Transport>;
 
 /** The path of a connection: direct, through a relay, or direct by WebRTC (with a relay for signalling). */

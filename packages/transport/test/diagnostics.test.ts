@@ -16,7 +16,7 @@ import {
 } from "../src/diagnostics/index.ts";
 import { DiagnosticsProtocol } from "../src/diagnostics/wire.ts";
 import {
-  createNode,
+  composeNode,
   type DiagnosticsOptions,
   diagnostics,
   type Service,
@@ -91,7 +91,7 @@ class Nodes {
 
   node(name: string, options: DiagnosticsOptions = {}, seeds: readonly string[] = []) {
     return this.world.settle(
-      createNode({
+      composeNode({
         network: "diagnostics",
         transport: this.memory.transport(),
         tags: [name],
@@ -385,7 +385,7 @@ describe("the entrance", () => {
       soon: (run) => void clock.after(diagnosticsLimits.credentialsTimeoutMs + 1_000, run),
     };
     const node = await world.settle(
-      createNode({
+      composeNode({
         network: "diagnostics",
         transport: memory.transport(),
         services: { diagnostics: diagnostics() },

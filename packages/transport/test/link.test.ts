@@ -4,7 +4,7 @@ import { World } from "@mosaik/testing";
 import { describe, expect, it } from "vitest";
 import { coalesceBytesMax, linkBacklogBytesMax } from "../src/config.ts";
 import { frame, frameHeaderBytes, frameKinds, frameLength } from "../src/framing.ts";
-import { type CloseReason, createNode } from "../src/index.ts";
+import { type CloseReason, composeNode } from "../src/index.ts";
 import { createMemoryNetwork, type MemoryNetwork } from "../src/memory/index.ts";
 import { type EchoLink, type EchoNode, EchoProtocol, echo } from "./net/echo.ts";
 
@@ -52,7 +52,7 @@ class Pair {
       ed25519,
     };
     return this.world.settle(
-      createNode({
+      composeNode({
         network: "echo",
         secretKey: new Uint8Array(32).fill(seed),
         transport: this.memory.transport(),

@@ -1,5 +1,5 @@
 import { systemClock as clock, systemRandom as random } from "@mosaik/primitives/system";
-import { createNode, diagnostics } from "@mosaik/transport";
+import { composeNode, diagnostics } from "@mosaik/transport";
 import { LogNamespacesAction, LogsSection } from "@mosaik/transport/diagnostics";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { libp2pLog } from "../src/libp2p/log.ts";
@@ -65,7 +65,7 @@ test("invalid namespaces are refused", () => {
 });
 
 test("an inspector that may write switches it, and every event is a line", async () => {
-  const node = await createNode({
+  const node = await composeNode({
     network: "logs",
     transport: createMemoryNetwork({ clock, random }).transport(),
     services: {

@@ -1,7 +1,7 @@
 import { World } from "@mosaik/testing";
 import { describe, expect, it } from "vitest";
 import { frame, frameKinds } from "../src/framing.ts";
-import { createNode, type LinkListener } from "../src/index.ts";
+import { composeNode, type LinkListener } from "../src/index.ts";
 import { createMemoryNetwork } from "../src/memory/index.ts";
 import { EchoProtocol, echo } from "./net/echo.ts";
 
@@ -29,7 +29,7 @@ describe("a link from a node to itself", () => {
     const world = new World({ seed: 1 });
     const clock = world.clock();
     const memory = createMemoryNetwork({ clock, random: world.random("network") });
-    const node = await createNode({
+    const node = await composeNode({
       network: "echo",
       transport: memory.transport(),
       services: { echo: echo() },

@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import type { Connection } from "../src/adapter.ts";
 import { linkBacklogBytesMax } from "../src/config.ts";
 import { frame, frameKinds } from "../src/framing.ts";
-import { type CloseReason, createNode, type TransportFactory } from "../src/index.ts";
+import { type CloseReason, composeNode, type TransportFactory } from "../src/index.ts";
 import { migrationProtocol, migrationTokenBytes } from "../src/link-migration.ts";
 import { createMemoryNetwork, type MemoryNetwork } from "../src/memory/index.ts";
 import { type EchoLink, type EchoNode, EchoProtocol, echo } from "./net/echo.ts";
@@ -45,7 +45,7 @@ class Pair {
     const { world } = this;
     const system = { clock: world.clock(), random: world.random(`node ${seed}`), ed25519 };
     return world.settle(
-      createNode({
+      composeNode({
         network: "echo",
         secretKey: new Uint8Array(32).fill(seed),
         transport: this.#transport,

@@ -2,13 +2,13 @@
 // do. Written like a user's program; the test copies it beside the installed packages and runs it.
 import { discovery } from "@mosaik/discovery";
 import { defineStream, streams } from "@mosaik/streams";
-import { createNode } from "@mosaik/transport";
+import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 
 const Reading = defineStream<{ id: string; temp: number; at: Date }>("sensor.reading");
 
 const start = (tags: readonly string[], seeds: readonly string[]) =>
-  createNode({
+  composeNode({
     network: "two-nodes",
     seeds,
     tags,

@@ -1,5 +1,5 @@
 import { type Discovery, discovery, type PeerEntry } from "@mosaik/discovery";
-import { createNode, diagnostics, type NodeHandle, parseInvite } from "@mosaik/transport";
+import { composeNode, diagnostics, type NodeHandle, parseInvite } from "@mosaik/transport";
 import {
   type DiagnosticsClient,
   type DiagnosticsService,
@@ -46,7 +46,7 @@ export async function openSession(
     throw new Error(mixedContent);
   }
   step(1);
-  const node = await createNode({
+  const node = await composeNode({
     network: invite.network,
     seeds: [text.trim()],
     tags: [inspectorTag],

@@ -1,13 +1,13 @@
 import { discovery } from "@mosaik/discovery";
 import { defineFunction, functions } from "@mosaik/functions";
-import { createNode } from "@mosaik/transport";
+import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { type CallSide, type Order, type Price, priceOf } from "../calls.ts";
 
 const Quote = defineFunction<Order, Price>("quote");
 
 const start = (seeds: readonly string[]) =>
-  createNode({
+  composeNode({
     network: "bench",
     seeds,
     transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),

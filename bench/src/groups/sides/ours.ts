@@ -11,14 +11,14 @@ import {
 import { memoryStorage } from "@mosaik/groups/memory";
 import { fileStorage } from "@mosaik/groups/node";
 import { type Codec, ok, rawCodec } from "@mosaik/primitives";
-import { createNode } from "@mosaik/transport";
+import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { type Client, membersCount, type Side, valueBytes } from "../side.ts";
 
 /** Our groups as a user has them: the public API over the libp2p transport, from within a member. */
 export const oursSide: Side = {
   async open({ addresses, directory, timings, key, secretKey, sharesPositions = false }) {
-    const network = await createNode({
+    const network = await composeNode({
       network: "bench",
       seeds: addresses,
       secretKey: new Uint8Array(Buffer.from(secretKey, "hex")),

@@ -3,7 +3,7 @@ import { discovery } from "@mosaik/discovery";
 import { groups, parseGroupKey } from "@mosaik/groups";
 import { fileStorage } from "@mosaik/groups/node";
 import { condition } from "@mosaik/primitives";
-import { createNode } from "@mosaik/transport";
+import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { z } from "zod";
 import type { JobSide, Place } from "../calls.ts";
@@ -17,7 +17,7 @@ const membersCount = 3;
 
 /** A queue of `@mosaik/collections` on three nodes, each of which syncs what it confirms. */
 export async function openOurs({ addresses, directory, key }: Place): Promise<JobSide> {
-  const node = await createNode({
+  const node = await composeNode({
     network: "bench",
     seeds: addresses,
     transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),

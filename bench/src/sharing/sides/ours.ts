@@ -1,7 +1,7 @@
 import { discovery } from "@mosaik/discovery";
 import { rawCodec } from "@mosaik/primitives";
 import { defineStream, type Producer, streams } from "@mosaik/streams";
-import { createNode } from "@mosaik/transport";
+import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import type { Place, SharingSide } from "../calls.ts";
 
@@ -12,7 +12,7 @@ const silenceMaxMs = 60_000;
 
 /** A consumer group of `@mosaik/streams`. */
 export async function openOurs({ addresses }: Place): Promise<SharingSide> {
-  const node = await createNode({
+  const node = await composeNode({
     network: "bench",
     seeds: addresses,
     transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),

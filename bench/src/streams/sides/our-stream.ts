@@ -1,6 +1,6 @@
 import { discovery } from "@mosaik/discovery";
 import { type Consumer, defineStream, type StreamDefinition, streams } from "@mosaik/streams";
-import { type CreateNodeOptions, type NodeWith, createNode as startNode } from "@mosaik/transport";
+import { type ComposeNodeOptions, composeNode, type NodeWith } from "@mosaik/transport";
 import type { Arrivals } from "../arrivals.ts";
 import type { Load } from "../load.ts";
 import type { Sender } from "../side.ts";
@@ -12,9 +12,9 @@ export type Node = NodeWith<typeof services>;
 
 /** Starts a node with streams. */
 export function createNode(
-  init: Pick<CreateNodeOptions, "seeds" | "transport" | "connections">,
+  init: Pick<ComposeNodeOptions, "seeds" | "transport" | "connections">,
 ): Promise<Node> {
-  return startNode({ network: "bench", ...init, services });
+  return composeNode({ network: "bench", ...init, services });
 }
 
 /** The stream of a load. */

@@ -9,7 +9,7 @@ import {
   itemsOf,
 } from "@mosaik/functions";
 import { isMosaikError } from "@mosaik/primitives";
-import { createNode, diagnostics } from "@mosaik/transport";
+import { composeNode, diagnostics } from "@mosaik/transport";
 import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
@@ -32,7 +32,7 @@ export type FunctionNode = CliNode & { readonly functions: Functions };
 
 /** Starts a node with functions. */
 export function startFunctionNode(init: BaseInit): Promise<FunctionNode> {
-  return createNode({
+  return composeNode({
     ...init,
     services: { discovery: discovery(), diagnostics: diagnostics(), functions: functions() },
   });

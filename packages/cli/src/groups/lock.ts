@@ -1,6 +1,6 @@
 import { discovery } from "@mosaik/discovery";
 import { type Elections, elections, groups, parseGroupKey } from "@mosaik/groups";
-import { createNode, diagnostics } from "@mosaik/transport";
+import { composeNode, diagnostics } from "@mosaik/transport";
 import type { JoinFlags } from "../config/options.ts";
 import { readSecret } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";
@@ -73,7 +73,7 @@ export async function lock(
 }
 
 function startLockNode(init: BaseInit): Promise<LockNode> {
-  return createNode({
+  return composeNode({
     ...init,
     services: {
       discovery: discovery(),

@@ -2,8 +2,8 @@ import { type Discovery, discovery } from "@mosaik/discovery";
 import type { Logger } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
 import {
-  type CreateNodeOptions,
-  createNode,
+  type ComposeNodeOptions,
+  composeNode,
   diagnostics,
   isInvite,
   type NodeHandle,
@@ -22,7 +22,7 @@ import { whenAborted } from "../output/repeat.ts";
 import { jsonLog } from "../terminal/stderr-log.ts";
 
 /** Options of a node without its services. */
-export type BaseInit = Omit<CreateNodeOptions<object>, "services"> & {
+export type BaseInit = Omit<ComposeNodeOptions<object>, "services"> & {
   readonly seeds: readonly string[];
 };
 
@@ -249,7 +249,7 @@ export async function findLocalKey(): Promise<string | undefined> {
 
 /** Starts a node for inspecting others, which offers nothing itself. */
 export function startCliNode(init: BaseInit): Promise<CliNode> {
-  return createNode({
+  return composeNode({
     ...init,
     services: { discovery: discovery(), diagnostics: diagnostics({ localKey: findLocalKey }) },
   });

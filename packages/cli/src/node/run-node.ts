@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import { discovery } from "@mosaik/discovery";
 import { jwtTickets } from "@mosaik/discovery/tickets";
 import { openIdentity } from "@mosaik/storage/node";
-import { createNode, diagnostics } from "@mosaik/transport";
+import { composeNode, diagnostics } from "@mosaik/transport";
 import type { Libp2pTransportOptions } from "@mosaik/transport/libp2p";
 import type { NodeFlags } from "../config/options.ts";
 import { readSecret } from "../config/secrets.ts";
@@ -104,7 +104,7 @@ async function startNode(
     }),
   };
   try {
-    return await createNode({
+    return await composeNode({
       ...init,
       ...(identity && { identity }),
       ...(options.admit !== undefined && {

@@ -2,7 +2,7 @@ import { discovery } from "@mosaik/discovery";
 import { type Codec, jsonCodec, rawCodec, superjsonCodec } from "@mosaik/primitives";
 import { msgpackCodec } from "@mosaik/primitives/msgpack";
 import { defineStream, type StreamDefinition, type Streams, streams } from "@mosaik/streams";
-import { createNode, diagnostics } from "@mosaik/transport";
+import { composeNode, diagnostics } from "@mosaik/transport";
 import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
@@ -14,7 +14,7 @@ export type StreamNode = CliNode & { readonly streams: Streams };
 
 /** Starts a node with streams. */
 export function startStreamNode(init: BaseInit): Promise<StreamNode> {
-  return createNode({
+  return composeNode({
     ...init,
     services: { discovery: discovery(), diagnostics: diagnostics(), streams: streams() },
   });

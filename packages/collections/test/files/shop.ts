@@ -6,7 +6,7 @@ import { groups, lanTimings } from "@mosaik/groups";
 import { fileStorage } from "@mosaik/groups/node";
 import { systemClock, systemRandom } from "@mosaik/primitives/system";
 import { waitFor } from "@mosaik/testing";
-import { createNode } from "@mosaik/transport";
+import { composeNode } from "@mosaik/transport";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import { z } from "zod";
 import { defineMap, type MapWriter, stores } from "../../src/index.ts";
@@ -82,7 +82,7 @@ export class Shop {
   async open(at: number): Promise<KeptWriter> {
     const seeds = Array.from({ length: this.#started }, (_, other) => `/memory/${other + 1}`);
     const address = `/memory/${++this.#started}`;
-    const node = await createNode({
+    const node = await composeNode({
       network: "test",
       seeds,
       secretKey: new Uint8Array(32).fill(at + 1),

@@ -5,7 +5,7 @@ import { GroupKey, GroupsSection, groups, lanTimings, RecoverAction } from "@mos
 import { memoryStorage } from "@mosaik/groups/memory";
 import { fileStorage } from "@mosaik/groups/node";
 import { systemClock } from "@mosaik/primitives/system";
-import { createNode, diagnostics } from "@mosaik/transport";
+import { composeNode, diagnostics } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { libp2pLog } from "@mosaik/transport/log";
 import type { Ask, Contents, Notice, ProcessInit } from "./messages.ts";
@@ -29,7 +29,7 @@ process.stderr.on("error", () => {}); // the log of this process is on the full 
 
 let { clockOffMs = 0 } = init;
 const writeKey = "d5fbebfa160b57bc27d9410939fecf08";
-const node = await createNode({
+const node = await composeNode({
   network: "operations",
   seeds: [...init.seeds],
   secret: init.secret,

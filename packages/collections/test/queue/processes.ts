@@ -1,6 +1,6 @@
 import { discovery } from "@mosaik/discovery";
 import { groups, lanTimings } from "@mosaik/groups";
-import { createNode, type NodeHandle } from "@mosaik/transport";
+import { composeNode, type NodeHandle } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { z } from "zod";
 import { defineQueue, type QueueWriter, stores } from "../../src/index.ts";
@@ -19,7 +19,7 @@ export async function open(
   seeds: readonly string[],
   preference: "normal" | "observer",
 ): Promise<{ readonly node: NodeHandle; readonly queue: QueueWriter<number, never> }> {
-  const node = await createNode({
+  const node = await composeNode({
     network: "processes",
     seeds,
     secretKey,

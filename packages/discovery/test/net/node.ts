@@ -1,4 +1,4 @@
-import { createNode } from "@mosaik/transport";
+import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { discovery } from "../../src/service.ts";
 
@@ -7,7 +7,7 @@ export function startNode(init: {
   readonly seeds?: readonly string[];
   readonly tags?: readonly string[];
 }) {
-  return createNode({
+  return composeNode({
     network: "discovery-net-test",
     ...init,
     transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),

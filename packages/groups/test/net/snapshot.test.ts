@@ -2,14 +2,14 @@ import { discovery } from "@mosaik/discovery";
 import { concatBytes, digest } from "@mosaik/primitives";
 import { systemClock as clock } from "@mosaik/primitives/system";
 import { waitFor } from "@mosaik/testing";
-import { createNode } from "@mosaik/transport";
+import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { expect, it } from "vitest";
 import { groups, lanTimings } from "../../src/index.ts";
 import { Member as AnyMember, snapshotEntries } from "../grower.ts";
 
 function start(seeds: readonly string[]) {
-  return createNode({
+  return composeNode({
     network: "groups-net-test",
     seeds: [...seeds],
     transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),

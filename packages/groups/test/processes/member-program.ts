@@ -1,7 +1,7 @@
 import { flushCompileCache } from "node:module";
 import { discovery } from "@mosaik/discovery";
 import { deriveKey } from "@mosaik/primitives";
-import { createNode } from "@mosaik/transport";
+import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { GroupKey, groups, lanTimings } from "../../src/index.ts";
 import { fileStorage } from "../../src/storage/node/file-storage.ts";
@@ -19,7 +19,7 @@ const say = (notice: Notice): void => void process.send?.(notice);
 process.on("disconnect", () => process.exit(0));
 
 const address = (port: number | undefined): string => `/ip4/127.0.0.1/tcp/${port}`;
-const network = await createNode({
+const network = await composeNode({
   network: "processes",
   seeds: ports.filter((_, at) => at !== number).map(address),
   secret,

@@ -4,7 +4,7 @@ import { systemClock, systemRandom } from "@mosaik/primitives/system";
 import { indexedDbBlocks } from "@mosaik/store/browser";
 import { defineStream, streams } from "@mosaik/streams";
 import { waitFor } from "@mosaik/testing";
-import { createNode } from "@mosaik/transport";
+import { composeNode } from "@mosaik/transport";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import { deleteDB, openDB } from "idb";
 import { beforeEach, describe, expect, it } from "vitest";
@@ -74,7 +74,7 @@ describe("the history of a stream in IndexedDB", () => {
   it("is restored after a reload of the page", async () => {
     const start = () => {
       const memory = createMemoryNetwork({ clock: systemClock, random: systemRandom });
-      return createNode({
+      return composeNode({
         network: "test",
         transport: memory.transport({ address: "/memory/1" }),
         services: { discovery: discovery(), streams: streams(), replay: replay() },

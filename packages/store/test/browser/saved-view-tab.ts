@@ -2,7 +2,7 @@ import { discovery } from "@mosaik/discovery";
 import { systemClock, systemRandom } from "@mosaik/primitives/system";
 import { indexedDbBlocks, indexedDbCheckpoints } from "@mosaik/store/browser";
 import { streams } from "@mosaik/streams";
-import { createNode } from "@mosaik/transport";
+import { composeNode } from "@mosaik/transport";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import { checkpointDelayMs } from "../../src/config.ts";
 import { type CheckpointStorage, replay, views } from "../../src/index.ts";
@@ -45,7 +45,7 @@ const { view, folded } = sums();
 
 async function open() {
   const memory = createMemoryNetwork({ clock, random: systemRandom });
-  const node = await createNode({
+  const node = await composeNode({
     network: "test",
     secretKey: new Uint8Array(32).fill(7),
     transport: memory.transport({ address: "/memory/1" }),

@@ -2,7 +2,7 @@ import { type Discovery, discovery } from "@mosaik/discovery";
 import type { Clock } from "@mosaik/primitives";
 import { type Streams, streams } from "@mosaik/streams";
 import { World, waitFor } from "@mosaik/testing";
-import { createNode, type NodeHandle } from "@mosaik/transport";
+import { composeNode, type NodeHandle } from "@mosaik/transport";
 import {
   createMemoryNetwork,
   type MemoryConditions,
@@ -43,7 +43,7 @@ export class Cluster {
   ): Promise<Node> {
     const number = ++this.#started;
     const random = this.world.random(`node ${number}`);
-    const node = await createNode({
+    const node = await composeNode({
       network: "test",
       seeds: number === 1 ? [] : [firstAddress],
       secretKey: init.secretKey ?? random.bytes(32),

@@ -7,7 +7,7 @@ import { systemClock } from "@mosaik/primitives/system";
 import { MemoryDisk } from "@mosaik/storage/memory";
 import { type Producer, streams } from "@mosaik/streams";
 import { waitFor } from "@mosaik/testing";
-import { createNode } from "@mosaik/transport";
+import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { describe, expect, it } from "vitest";
 import { blockFiles } from "../../src/history/block-files.ts";
@@ -141,7 +141,7 @@ describe("a history in files, over sockets", () => {
   it("is complete after a restart, and detects bytes that were changed in the meantime", async () => {
     const folder = await mkdtemp(join(tmpdir(), "mosaik-history-"));
     const start = (seeds: string[]) =>
-      createNode({
+      composeNode({
         network: "history",
         seeds,
         transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),

@@ -1,6 +1,6 @@
 import { discovery } from "@mosaik/discovery";
 import { rawCodec } from "@mosaik/primitives";
-import { createNode } from "@mosaik/transport";
+import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { defineStream, streams } from "../../src/index.ts";
 
@@ -9,7 +9,7 @@ export const Numbers = defineStream<Uint8Array>("numbers", { codec: rawCodec });
 
 /** Starts a node on this machine. */
 export function startNode(seeds: readonly string[]) {
-  return createNode({
+  return composeNode({
     network: "tree",
     seeds,
     transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),

@@ -3,7 +3,7 @@ import { ed25519 } from "@mosaik/primitives/system";
 import { World } from "@mosaik/testing";
 import { expect, it } from "vitest";
 import { holePunchingLimits, reachabilityLimits } from "../config.ts";
-import { createNode, type Service, type ServiceContext, type ServiceFactory } from "../index.ts";
+import { composeNode, type Service, type ServiceContext, type ServiceFactory } from "../index.ts";
 import { createMemoryNetwork } from "../memory/index.ts";
 import { HolePunching, PunchProtocol } from "./hole-punching.ts";
 import { Reachability, ReachProtocol } from "./reachability.ts";
@@ -30,7 +30,7 @@ async function pair() {
   const memory = createMemoryNetwork({ clock: world.clock(), random: world.random("network") });
   const start = (name: string) =>
     world.settle(
-      createNode({
+      composeNode({
         network: "third-parties",
         transport: memory.transport(),
         services: { holder },

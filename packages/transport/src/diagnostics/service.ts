@@ -47,11 +47,11 @@ export interface InspectPeerOptions {
  * @throws `RangeError` if a key was not generated.
  * @example
  * ```ts
- * import { createNode, diagnostics } from "@mosaik/transport";
+ * import { composeNode, diagnostics } from "@mosaik/transport";
  * import { NodeSection } from "@mosaik/transport/diagnostics";
  * import { libp2pTransport } from "@mosaik/transport/libp2p";
  *
- * const node = await createNode({
+ * const node = await composeNode({
  *   network: "example",
  *   tags: ["station"],
  *   transport: libp2pTransport({ listen: ["127.0.0.1:0"] }),
@@ -94,7 +94,7 @@ export class DiagnosticsService implements Service {
   ) {
     const { diagnostics: scope, clock } = context;
     if (!(scope instanceof DiagnosticsScope)) {
-      throw new TypeError("the diagnostics service takes the context that createNode gives it");
+      throw new TypeError("the diagnostics service takes the context that composeNode gives it");
     }
     this.#resources = {
       ...{ context, registry: scope.registry, queue: new RequestQueue(clock) },

@@ -15,7 +15,7 @@ export interface BrowserIdentityOptions {
 
 /** The identity of a page, until it is released or the page is closed. */
 export interface BrowserIdentity extends Disposable {
-  /** For `createNode({ secretKey })`. */
+  /** For `composeNode({ secretKey })`. */
   readonly secretKey: Uint8Array;
   /** True for the stored identity of the origin, which is the same after a reload. */
   readonly kept: boolean;
@@ -37,14 +37,14 @@ export interface BrowserIdentity extends Disposable {
  * @example
  * ```ts
  * // not run: needs a browser
- * import { createNode } from "@mosaik/transport";
+ * import { composeNode } from "@mosaik/transport";
  * import { libp2pTransport } from "@mosaik/transport/libp2p";
  * import { browserIdentity } from "@mosaik/transport/browser";
  *
  * using identity = await browserIdentity();
  * const { secretKey } = identity;
  * const transport = libp2pTransport();
- * await using node = await createNode({ network: "weather", secretKey, transport, services: {} });
+ * await using node = await composeNode({ network: "weather", secretKey, transport, services: {} });
  * console.log(node.peer, identity.kept); // the same after a reload
  * ```
  */

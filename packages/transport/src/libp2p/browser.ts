@@ -16,10 +16,10 @@ export type { Libp2pTransportOptions } from "./options.ts";
  * @example
  * ```ts
  * // not run: needs a browser, and a node that listens
- * import { createNode } from "@mosaik/transport";
+ * import { composeNode } from "@mosaik/transport";
  * import { libp2pTransport } from "@mosaik/transport/libp2p";
  *
- * await using node = await createNode({
+ * await using node = await composeNode({
  *   network: "weather",
  *   seeds: ["wss://seed.example"],
  *   transport: libp2pTransport(),

@@ -16,10 +16,10 @@ export type { Libp2pTransportOptions } from "./options.ts";
  * integer.
  * @example
  * ```ts
- * import { createNode } from "@mosaik/transport";
+ * import { composeNode } from "@mosaik/transport";
  * import { libp2pTransport } from "@mosaik/transport/libp2p";
  *
- * await using node = await createNode({
+ * await using node = await composeNode({
  *   network: "weather",
  *   transport: libp2pTransport({ listen: ["127.0.0.1:0"] }),
  *   services: {},

@@ -23,12 +23,12 @@ switched.isChosen = switched.namespaces.includes("mosaik");
  *
  * @example
  * ```ts
- * import { createNode } from "@mosaik/transport";
+ * import { composeNode } from "@mosaik/transport";
  * import { libp2pTransport } from "@mosaik/transport/libp2p";
  * import { libp2pLog } from "@mosaik/transport/log";
  *
  * const log = libp2pLog();
- * const node = await createNode({
+ * const node = await composeNode({
  *   network: "example",
  *   transport: libp2pTransport({ listen: ["127.0.0.1:0"] }),
  *   services: {},

@@ -44,13 +44,13 @@ type Components = {
  * @example
  * ```ts
  * import { prometheusMetrics } from "@libp2p/prometheus-metrics";
- * import { createNode } from "@mosaik/transport";
+ * import { composeNode } from "@mosaik/transport";
  * import { libp2pTransport } from "@mosaik/transport/libp2p";
  * import { libp2pMeter } from "@mosaik/transport/meter";
  * import { Registry } from "prom-client";
  *
  * const registry = new Registry();
- * const node = await createNode({
+ * const node = await composeNode({
  *   network: "example",
  *   transport: libp2pTransport({ listen: ["127.0.0.1:0"] }),
  *   services: {},

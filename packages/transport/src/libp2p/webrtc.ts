@@ -48,11 +48,11 @@ export interface WebRtcCertificate {
  * @example
  * ```ts
  * // not run: needs a browser, and a relay
- * import { createNode } from "@mosaik/transport";
+ * import { composeNode } from "@mosaik/transport";
  * import { libp2pTransport } from "@mosaik/transport/libp2p";
  * import { webrtc } from "@mosaik/transport/webrtc";
  *
- * await using node = await createNode({
+ * await using node = await composeNode({
  *   network: "weather",
  *   seeds: ["wss://relay.example"],
  *   transport: libp2pTransport({ webrtc: webrtc() }),

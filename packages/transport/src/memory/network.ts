@@ -6,7 +6,7 @@ import { AddressTable, isMemoryAddress, MemoryTransport } from "./transport.ts";
 /** A network within one process, with simulated faults. */
 export interface MemoryNetwork {
   /**
-   * The transport of a node, for `createNode`.
+   * The transport of a node, for `composeNode`.
    *
    * @param options.address - The address of the node, `/memory/<number>`; a restarted node may use its
    * former one. Default: a new one.
@@ -58,7 +58,7 @@ export interface MemoryNetwork {
  *   trace: world.trace,
  *   latencyMs: [1, 20],
  * });
- * const transport = network.transport(); // for createNode({ transport })
+ * const transport = network.transport(); // for composeNode({ transport })
  * ```
  */
 export function createMemoryNetwork(options: MemoryNetworkOptions): MemoryNetwork {

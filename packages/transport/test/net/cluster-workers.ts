@@ -1,7 +1,7 @@
 // Three workers of `node:cluster`, each with a node that listens on any free port. Prints their ports as JSON.
 import cluster from "node:cluster";
 import { once } from "node:events";
-import { createNode } from "../../src/index.ts";
+import { composeNode } from "../../src/index.ts";
 import { libp2pTransport } from "../../src/libp2p/index.ts";
 
 if (cluster.isPrimary) {
@@ -11,6 +11,6 @@ if (cluster.isPrimary) {
   for (const worker of workers) worker.kill();
 } else {
   const transport = libp2pTransport({ listen: ["127.0.0.1:0", "ws://127.0.0.1:0"] });
-  const { addresses } = await createNode({ network: "workers", transport, services: {} });
+  const { addresses } = await composeNode({ network: "workers", transport, services: {} });
   process.send?.(addresses.map((address) => address.split("/")[4]));
 }

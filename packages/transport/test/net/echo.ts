@@ -2,8 +2,8 @@ import { defineMessage } from "@mosaik/primitives";
 import * as v from "valibot";
 import {
   type CloseReason,
-  type CreateNodeOptions,
-  createNode,
+  type ComposeNodeOptions,
+  composeNode,
   defineProtocol,
   type Link,
   type NodeWith,
@@ -56,9 +56,9 @@ export function echo(): ServiceFactory<Echo> {
 export type EchoNode = NodeWith<{ echo: ServiceFactory<Echo> }>;
 
 export function createEchoNode(
-  init: Omit<CreateNodeOptions<{ echo: ServiceFactory<Echo> }>, "services" | "network"> & {
+  init: Omit<ComposeNodeOptions<{ echo: ServiceFactory<Echo> }>, "services" | "network"> & {
     readonly network?: string;
   },
 ): Promise<EchoNode> {
-  return createNode({ network: "echo", ...init, services: { echo: echo() } });
+  return composeNode({ network: "echo", ...init, services: { echo: echo() } });
 }

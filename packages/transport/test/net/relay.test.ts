@@ -9,7 +9,12 @@ import {
   MetricsSection,
   RelaySection,
 } from "../../src/diagnostics/index.ts";
-import { type CreateNodeOptions, createNode, diagnostics, type NodeWith } from "../../src/index.ts";
+import {
+  type ComposeNodeOptions,
+  composeNode,
+  diagnostics,
+  type NodeWith,
+} from "../../src/index.ts";
 import { type Libp2pTransportOptions, libp2pTransport } from "../../src/libp2p/index.ts";
 import { EchoProtocol, echo } from "./echo.ts";
 
@@ -24,9 +29,9 @@ afterEach(async () => {
 
 async function start(
   options: Libp2pTransportOptions,
-  more: Pick<CreateNodeOptions, "connections" | "log" | "secret"> = {},
+  more: Pick<ComposeNodeOptions, "connections" | "log" | "secret"> = {},
 ): Promise<RelayNode> {
-  const node = await createNode({
+  const node = await composeNode({
     network: "relayed",
     ...more,
     transport: libp2pTransport(options),

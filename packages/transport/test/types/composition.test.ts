@@ -1,6 +1,6 @@
 import { describe, expectTypeOf, it } from "vitest";
 import {
-  createNode,
+  composeNode,
   type NodeWith,
   type Service,
   type ServiceFactory,
@@ -20,27 +20,27 @@ declare const transport: TransportFactory;
 describe("the type of a network", () => {
   it("has its services by name", () => {
     expectTypeOf<NodeWith<{ c: typeof clockwork }>["c"]>().toEqualTypeOf<Clockwork>();
-    const compose = () => createNode({ network: "n", transport, services: { clockwork, bell } });
+    const compose = () => composeNode({ network: "n", transport, services: { clockwork, bell } });
     expectTypeOf<Awaited<ReturnType<typeof compose>>["bell"]>().toEqualTypeOf<Bell>();
   });
 
   it("says which service is missing", () => {
     // @ts-expect-error service 'bell' needs: clockwork
-    const missing = () => createNode({ network: "n", transport, services: { bell } });
+    const missing = () => composeNode({ network: "n", transport, services: { bell } });
     expectTypeOf(missing).toBeFunction();
   });
 
   it("refuses a service of the wrong type under a needed name", () => {
     const wrong = () =>
       // @ts-expect-error service 'bell' is given a service of the wrong type
-      createNode({ network: "n", transport, services: { bell, clockwork: bell } });
+      composeNode({ network: "n", transport, services: { bell, clockwork: bell } });
     expectTypeOf(wrong).toBeFunction();
   });
 
   it("refuses a name of the network itself", () => {
     const reserved = (services: { close: typeof clockwork }) =>
       // @ts-expect-error the name 'close' belongs to the network itself
-      createNode({ network: "n", transport, services });
+      composeNode({ network: "n", transport, services });
     expectTypeOf(reserved).toBeFunction();
   });
 

@@ -10,7 +10,7 @@ import {
 import { memoryStorage } from "@mosaik/groups/memory";
 import { decodeUtf8, encodeUtf8, type PeerId } from "@mosaik/primitives";
 import { systemClock, systemRandom } from "@mosaik/primitives/system";
-import { createNode, type NodeHandle } from "@mosaik/transport";
+import { composeNode, type NodeHandle } from "@mosaik/transport";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import { signal } from "@preact/signals";
 
@@ -162,7 +162,7 @@ export class PlaygroundCluster {
   async #run(slot: Slot): Promise<void> {
     await slot.closed;
     const place = this.#slots.indexOf(slot) + 1;
-    const node = await createNode({
+    const node = await composeNode({
       network: "playground",
       secretKey: slot.secretKey,
       tags: [slot.name],
