@@ -44,6 +44,6 @@ export default defineConfig({
       "apps/inspector/vitest.frames.config.ts",
     ],
     api: { host: "127.0.0.1" },
-    reporters: ["default", "./scripts/count-reporter.ts"],
+    reporters: ["minimal", "./scripts/count-reporter.ts"],
   },
 });

@@ -18,6 +18,6 @@ const packages = mergeConfig(
 export default defineConfig({
   test: {
     projects: [packages, "apps/*", "tooling/*"],
-    reporters: ["default", "./scripts/count-reporter.ts"],
+    reporters: ["minimal", "./scripts/count-reporter.ts"],
   },
 });

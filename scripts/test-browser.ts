@@ -3,7 +3,7 @@
 import { spawn } from "node:child_process";
 import { globSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { findChromium } from "./browser/chromium.ts";
+import { enableBrowserTests, findChromium } from "./browser/chromium.ts";
 import { browserTests, nodeTests, pageTests } from "./browser/tests.ts";
 import { processEnv } from "./processes/env.ts";
 
@@ -11,9 +11,7 @@ const root = join(import.meta.dirname, "..");
 
 if (findChromium() === undefined) {
   const files = globSync([...browserTests, ...pageTests], { cwd: root, exclude: nodeTests });
-  process.stdout.write(
-    "no Chromium: its tests are skipped. Install one (Debian: apt-get install chromium-headless-shell) or set CHROMIUM_PATH\n",
-  );
+  process.stdout.write(`${enableBrowserTests}\n`);
   process.stdout.write(`0 passed, 0 failed, ${files.length} skipped\n`);
 } else {
   const { PATH = "" } = process.env;

@@ -1,12 +1,17 @@
-// Checks everything: format, lint and types; then tests of real processes, and those in a browser. Both wait much:
-// beside them, whenever a processor is free, tests that only compute, most of them in virtual time. Stops after the
-// first row of steps if one fails. `--long` runs the long tests instead, which are left out otherwise. Other
-// arguments go to vitest, and leave the browser out. The last line is always `N passed, N failed, N skipped`, of
-// all steps.
+// Runs every check: first lint and types, then the tests. Tests of real processes and of browsers
+// mostly wait, so the tests that only compute run beside them at a lower priority.
+//
+//   node scripts/test.ts            everything except the long tests
+//   node scripts/test.ts --long     the long tests
+//   node scripts/test.ts FILTER…    the tests that match, without a browser; arguments go to vitest
+//
+// A step that passes prints one line, and a step that fails prints all of its output. The last line
+// is always `N passed, N failed, N skipped`.
 import { spawn } from "node:child_process";
 import { availableParallelism, setPriority } from "node:os";
 import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
+import { enableBrowserTests, findChromium } from "./browser/chromium.ts";
 import { longTests, ofProcesses } from "./test-kinds.ts";
 
 interface Step {
@@ -27,6 +32,8 @@ interface Outcome {
   readonly passed: boolean;
   /** The number that the step counted, if any. */
   readonly counts: Counts | undefined;
+  /** The lines that it wrote to stdout and stderr, without the line of counts. */
+  readonly output: readonly string[];
 }
 
 const root = join(import.meta.dirname, "..");
@@ -54,12 +61,14 @@ const patientPriority = 10;
 const others = [...ofProcesses, ofReleases].map((project) => `!${project}`);
 const computing: readonly Step[] = [
   tests("release tests", [ofReleases]),
-  { ...tests("tests", others, "vitest.computing.config.ts"), isPatient: true },
+  { ...tests("unit and simulation tests", others, "vitest.computing.config.ts"), isPatient: true },
 ];
-const waiting: readonly Step[] = [
-  tests("process tests", ofProcesses),
-  { name: "browser tests", command: "node", args: ["scripts/test-browser.ts"] },
-];
+const browserTests: Step = {
+  name: "browser tests",
+  command: "node",
+  args: ["scripts/test-browser.ts"],
+};
+const waiting: readonly Step[] = [tests("process tests", ofProcesses), browserTests];
 
 /** By default four checkers run, each with its own copy of the types: on two processors that is twice the work. */
 const typecheck: Step = {
@@ -68,7 +77,11 @@ const typecheck: Step = {
   args: ["-p", "tsconfig.json", "--checkers", String(Math.min(4, availableParallelism()))],
 };
 
-const lint: Step = { name: "lint", command: "biome", args: ["ci", `--colors=${colors}`, "."] };
+const lint: Step = {
+  name: "lint",
+  command: "biome",
+  args: ["ci", "--error-on-warnings", `--colors=${colors}`, "."],
+};
 const bundle: Step = {
   name: "bundle",
   command: "node",
@@ -77,18 +90,18 @@ const bundle: Step = {
 
 /** Rows of lanes: the lanes of one row run side by side, the steps of one lane one after the other. */
 function plan(): readonly (readonly (readonly Step[])[])[] {
-  const only = (files: readonly string[]): Step[][] => [
-    [{ name: "tests", command: "vitest", args: ["run", ...files] }],
+  const only = (name: string, files: readonly string[]): Step[][] => [
+    [{ name, command: "vitest", args: ["run", ...files] }],
   ];
-  if (filters[0] === "--long") return [[[bundle]], only(longTests)];
+  if (filters[0] === "--long") return [[[bundle]], only("long tests", longTests)];
   return [
     [[lint], [typecheck], [bundle]],
-    filters.length > 0 ? only(filters) : [waiting, computing],
+    filters.length > 0 ? only("tests", filters) : [waiting, computing],
   ];
 }
 
-/** Runs a step. Prints its output at once, or as a whole when it has ended. */
-function run({ command, args, isPatient }: Step, atOnce: boolean): Promise<Outcome> {
+/** Runs a step and collects its output. */
+function run({ command, args, isPatient }: Step): Promise<Outcome> {
   const { PATH } = process.env;
   const env = {
     ...process.env,
@@ -102,50 +115,55 @@ function run({ command, args, isPatient }: Step, atOnce: boolean): Promise<Outco
     cwd: root,
     env,
     shell,
-    stdio: ["ignore", "pipe", "inherit"],
+    stdio: ["ignore", "pipe", "pipe"],
   });
   if (isPatient && child.pid !== undefined) setPriority(child.pid, patientPriority);
   let counts: Counts | undefined;
-  const held: string[] = [];
+  const output: string[] = [];
+  createInterface(child.stderr).on("line", (line) => output.push(line));
   createInterface(child.stdout).on("line", (line) => {
     const [, passed, failed, skipped] =
       /^(\d+) passed, (\d+) failed, (\d+) skipped$/.exec(line) ?? [];
-    if (passed === undefined) {
-      if (atOnce) process.stdout.write(`${line}\n`);
-      else held.push(`${line}\n`);
-      return;
-    }
-    counts = { passed: Number(passed), failed: Number(failed), skipped: Number(skipped) };
+    if (passed === undefined) output.push(line);
+    else counts = { passed: Number(passed), failed: Number(failed), skipped: Number(skipped) };
   });
   return new Promise((resolve, reject) => {
     child.on("error", reject);
-    child.on("close", (code) => {
-      process.stdout.write(held.join(""));
-      resolve({ passed: code === 0, counts });
-    });
+    child.on("close", (code) => resolve({ passed: code === 0, counts, output }));
   });
 }
 
 const total = { passed: 0, failed: 0, skipped: 0 };
 
-/** Runs a step and says what came of it. */
-async function report(step: Step, place: number): Promise<void> {
+const print = (line: string): void => void process.stdout.write(`${line}\n`);
+
+const formatCounts = ({ passed, failed, skipped }: Counts): string =>
+  `${passed} passed, ${failed} failed, ${skipped} skipped`;
+
+/** Runs a step and prints its result. */
+async function report(step: Step): Promise<void> {
   const begin = performance.now();
-  const { passed, counts } = await run(step, place === 0);
-  const seconds = ((performance.now() - begin) / 1000).toFixed(1);
-  process.stdout.write(`${step.name} ${passed ? "passed" : "failed"} in ${seconds} s\n`);
+  const { passed, counts, output } = await run(step);
+  const seconds = ((performance.now() - begin) / 1000).toFixed(0);
+  if (!passed) print(output.join("\n"));
+  const verdict = passed ? "ok    " : "FAILED";
+  print(`${verdict} ${step.name} in ${seconds} s${counts ? ` (${formatCounts(counts)})` : ""}`);
+  if (step === browserTests && findChromium() === undefined) print(`       ${enableBrowserTests}`);
   total.passed += counts?.passed ?? 0;
-  total.failed += Math.max(passed ? 0 : 1, counts?.failed ?? 0); // also where the step counts nothing
+  // Lint and the type checker count nothing, but their failure must show in the total.
+  total.failed += Math.max(passed ? 0 : 1, counts?.failed ?? 0);
   total.skipped += counts?.skipped ?? 0;
   if (!passed) process.exitCode = 1;
 }
 
 for (const row of plan()) {
+  const names = row.flat().map((step) => step.name);
+  print(`Running: ${names.join(", ")}`);
   await Promise.all(
-    row.map(async (lane, place) => {
-      for (const step of lane) await report(step, place);
+    row.map(async (lane) => {
+      for (const step of lane) await report(step);
     }),
   );
   if (process.exitCode === 1) break;
 }
-process.stdout.write(`${total.passed} passed, ${total.failed} failed, ${total.skipped} skipped\n`);
+print(formatCounts(total));

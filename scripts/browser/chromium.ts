@@ -31,6 +31,10 @@ export function findChromium(): string | undefined {
   return [...installed, ...applications].find(isProgram);
 }
 
+/** What to tell a person who has no Chromium. */
+export const enableBrowserTests =
+  "To run the skipped browser tests, install Chromium (Debian: apt-get install chromium-headless-shell) or set CHROMIUM_PATH.";
+
 function isProgram(path: string): boolean {
   try {
     accessSync(path, constants.X_OK);
