@@ -27,6 +27,7 @@ async function useBundle(): Promise<void> {
   execFileSync(process.execPath, [join(import.meta.dirname, "processes", "bundle.ts"), folder]);
   process.env["MOSAIK_BUNDLED"] = join(folder, "entries.json");
   const { processEnv } = await import("./processes/env.ts");
+  // biome-ignore lint/suspicious/noUndeclaredEnvVars: turbo does not run this script
   const options = [process.env["NODE_OPTIONS"], processEnv["NODE_OPTIONS"]];
   process.env["NODE_OPTIONS"] = options.filter(Boolean).join(" ");
 }

@@ -1,15 +1,11 @@
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { readRepository } from "./src/repository.ts";
-import { advice, rules } from "./src/rules.ts";
+import { rules } from "./src/rules.ts";
 import { errorPage, inspectorPage } from "./src/user-texts.ts";
 import { formatViolation } from "./src/violation.ts";
 
 const repository = await readRepository(join(import.meta.dirname, "..", ".."));
-
-for (const rule of advice) {
-  for (const violation of rule(repository)) console.warn(`advice: ${formatViolation(violation)}`);
-}
 
 it("this repository is read: its packages, its sources and the rest", () => {
   const { files, modules, packages } = repository;

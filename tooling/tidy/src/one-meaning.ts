@@ -1,4 +1,3 @@
-import { ceilings } from "./ceilings.ts";
 import { exportedNames, lineOf, type Repository } from "./repository.ts";
 import type { Rule, Violation } from "./violation.ts";
 
@@ -6,7 +5,7 @@ import type { Rule, Violation } from "./violation.ts";
 const ofEachPackage = new Set(["version"]);
 
 /** Where each name is declared that more than one file of the packages exports, as `file:line`. */
-export function sharedNames({ modules }: Pick<Repository, "modules">): Map<string, string[]> {
+function sharedNames({ modules }: Pick<Repository, "modules">): Map<string, string[]> {
   const declared = new Map<string, Map<string, number>>();
   for (const { path, kind, ast } of modules.values()) {
     if (kind === "test" || kind === "outside") continue;
@@ -29,11 +28,10 @@ export function sharedNames({ modules }: Pick<Repository, "modules">): Map<strin
   );
 }
 
-/** An exported name is declared once in all packages; names that are not yet are listed. */
+/** An exported name is declared once in all packages. */
 export const oneMeaning: Rule = (repository) => {
   const found: Violation[] = [];
   for (const [name, [first = "", ...others]] of sharedNames(repository)) {
-    if ((ceilings.names[name] ?? 1) > others.length) continue;
     for (const place of others) {
       const [file = "", line] = place.split(":");
       const problem = `'${name}' is also exported by ${first}`;

@@ -1,5 +1,5 @@
 import type { CatalogEntry } from "@mosaik/discovery/diagnostics";
-import { type Delta, NodeSection, type Plain } from "@mosaik/transport/diagnostics";
+import type { Delta, Plain } from "@mosaik/transport/diagnostics";
 import * as v from "valibot";
 
 /** The state of the inspection of a peer. */
@@ -94,6 +94,3 @@ export const FactSchema: v.GenericSchema<unknown, Fact> = v.variant("kind", [
     facts: v.record(text, v.union([text, v.number(), v.boolean()])),
   }),
 ]);
-
-/** The section with the name and clock of a node, which is always followed. */
-const nodeSection: string = NodeSection.name;

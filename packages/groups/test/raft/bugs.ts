@@ -64,6 +64,7 @@ export const coreBugs = {
     patches: [
       {
         from: "role.granted.add(from);",
+        // biome-ignore lint/suspicious/noTemplateCurlyInString: this text is source code
         to: "role.granted.add(`${from} ${role.granted.size}` as MemberId);",
       },
       {
