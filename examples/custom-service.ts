@@ -4,10 +4,9 @@ import { composeNode, defineProtocol, type Service, type ServiceFactory } from "
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import * as v from "valibot";
 
-const EchoProtocol = defineProtocol({
-  name: "example/echo",
+const EchoProtocol = defineProtocol("example/echo", {
   version: 1,
-  message: defineMessage({ name: "example/echo", bytesMax: 1024, schema: v.string() }),
+  message: defineMessage("example/echo", { bytesMax: 1024, schema: v.string() }),
 });
 
 interface Echo extends Service {

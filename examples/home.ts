@@ -5,7 +5,7 @@ import { createInterface } from "node:readline";
 import { createNode, defineSet, stretchGroupKey } from "mosaik";
 import { z } from "zod";
 
-const ShoppingList = defineSet({ name: "shopping", durability: "fsync", value: z.string() });
+const ShoppingList = defineSet("shopping", { durability: "fsync", schema: z.string() });
 const [dir = "data", ...seeds] = process.argv.slice(2);
 // The first machine makes the secret of the network: copy the file to the others before they start.
 try {

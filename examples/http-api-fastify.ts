@@ -5,10 +5,9 @@ import { createNode, defineQueue, stretchGroupKey } from "mosaik";
 import { z } from "zod";
 
 const Order = z.object({ month: z.string() });
-const Reports = defineQueue({
-  name: "reports",
+const Reports = defineQueue("reports", {
   durability: "memory",
-  value: Order,
+  schema: Order,
   result: z.string(),
 });
 const [role = "api", ...seeds] = process.argv.slice(2);

@@ -3,10 +3,9 @@ import { setTimeout } from "node:timers/promises";
 import { createNode, defineQueue, stretchGroupKey } from "mosaik";
 import { z } from "zod";
 
-const Reports = defineQueue({
-  name: "reports",
+const Reports = defineQueue("reports", {
   durability: "memory",
-  value: z.object({ month: z.string() }),
+  schema: z.object({ month: z.string() }),
   result: z.string(),
 });
 const [role = "office", ...seeds] = process.argv.slice(2);

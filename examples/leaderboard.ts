@@ -2,11 +2,9 @@
 import { createNode, definePriorityQueue, lanTimings, stretchGroupKey } from "mosaik";
 import { z } from "zod";
 
-const Scores = definePriorityQueue({
-  name: "scores",
+const Scores = definePriorityQueue("scores", {
   durability: "memory",
-  key: z.string(),
-  value: z.object({ at: z.date() }),
+  schema: z.object({ at: z.date() }),
   capacity: 10, // the lowest score makes room
 });
 const [player, score, ...seeds] = process.argv.slice(2);

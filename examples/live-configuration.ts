@@ -3,10 +3,9 @@ import { createNode, defineCell, lanTimings, stretchGroupKey } from "mosaik";
 import { z } from "zod";
 
 const level = z.enum(["debug", "info", "error"]);
-const LogLevel = defineCell({
-  name: "log-level",
+const LogLevel = defineCell("log-level", {
   durability: "memory", // "fsync" and a `dir` of the node keep it over restarts of all nodes
-  value: level,
+  schema: level,
 });
 const [command = "service", ...seeds] = process.argv.slice(2);
 const node = await createNode({ network: "settings", seeds });

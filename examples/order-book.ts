@@ -6,8 +6,7 @@ const Order = z.object({ side: z.enum(["buy", "sell"]), amount: z.number(), pric
 type Order = z.infer<typeof Order>;
 
 // Every member applies the same orders in the same order, so all books are equal.
-const OrderBook = defineMachine({
-  name: "order-book",
+const OrderBook = defineMachine("order-book", {
   command: Order,
   create: () => {
     let waiting: Order[] = [];

@@ -11,11 +11,9 @@ const take = (used = none, nowMs: number) =>
     ? { ...used, requests: used.requests + 1 }
     : { sinceMs: nowMs, requests: 1 };
 
-const Used = defineMap({
-  name: "used",
+const Used = defineMap("used", {
   durability: "memory",
-  key: z.string(),
-  value: z.object({ sinceMs: z.number(), requests: z.number() }),
+  schema: z.object({ sinceMs: z.number(), requests: z.number() }),
   updates: { take },
 });
 const seeds = process.argv.slice(2);

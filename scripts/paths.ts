@@ -133,8 +133,7 @@ await measure("announce", "a new producer to the catalog of another node", async
   await seen;
 });
 
-const machine = defineMachine({
-  name: "sum",
+const machine = defineMachine("sum", {
   command: anything<number>(),
   create: () => {
     let sum = 0;
@@ -163,11 +162,10 @@ const leader = members.find(({ status }) => status.value.role === "leader");
 if (leader === undefined) throw new Error("the group has no leader");
 await measure("execute", "group.execute() at the leader of three members", () => leader.execute(1));
 
-const Prices = defineMap({
-  name: "prices",
+const Prices = defineMap("prices", {
   durability: "memory",
   key: anything<string>(),
-  value: anything<number>(),
+  schema: anything<number>(),
 });
 const storeKey = createGroupKey();
 const writer = await a.stores.writer(Prices, { ...common, key: storeKey });

@@ -11,11 +11,9 @@ import { Summary } from "./contract.ts";
 import { founders } from "./ledger.ts";
 
 /** The newest summary of each aggregator, by its name. Only aggregators write it. */
-export const Latest = defineMap({
-  name: "demo.latest",
+export const Latest = defineMap("demo.latest", {
   durability: "fsync",
-  key: z.string(),
-  value: Summary,
+  schema: Summary,
 });
 
 const shared = { founders, timings: lanTimings } as const;

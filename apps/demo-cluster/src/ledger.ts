@@ -36,8 +36,7 @@ export type LedgerState = z.infer<typeof LedgerState>;
 export type LedgerGroup = Group<Entry, number, "state", LedgerState>;
 
 /** The replicated state machine of the aggregators. */
-export const Ledger = defineMachine({
-  name: "demo.ledger",
+export const Ledger = defineMachine("demo.ledger", {
   command: Entry,
   create: () => {
     let state: LedgerState = { recorded: {}, entries: 0, readings: 0, repeated: 0 };

@@ -20,10 +20,9 @@ export const Span = z.object({ from: z.number(), to: z.number() });
 export type Span = z.infer<typeof Span>;
 
 /** Reports to write. The aggregators order them, the recorders write them. */
-export const Reports = defineQueue({
-  name: "demo.reports",
+export const Reports = defineQueue("demo.reports", {
   durability: "fsync",
-  value: Span,
+  schema: Span,
   result: Report,
 });
 

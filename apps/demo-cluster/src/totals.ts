@@ -8,8 +8,7 @@ export interface Total {
 }
 
 /** The number of readings in all summaries of each aggregator, with one entry per peer. */
-export const Totals = defineView({
-  name: "demo.totals",
+export const Totals = defineView("demo.totals", {
   from: Summaries,
   key: (_, { producer }) => producer,
   initial: (): Total => ({ windows: 0, readings: 0 }),

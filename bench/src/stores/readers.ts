@@ -7,11 +7,9 @@ import { SimulatedNetwork } from "../../../packages/discovery/test/simulated-net
 import type { Figures } from "../run-cases.ts";
 import { writersCount } from "./calls.ts";
 
-const Prices = defineMap({
-  name: "prices",
+const Prices = defineMap("prices", {
   durability: "memory",
-  key: z.string(),
-  value: z.number(),
+  schema: z.number(),
 });
 /** Writes, one after the other, whose processor time is measured. */
 const writesCount = 100;

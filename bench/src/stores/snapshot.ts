@@ -4,11 +4,9 @@ import { StoreState, StoreStateMachine } from "../../../packages/collections/src
 import { median } from "../statistics.ts";
 import type { Snapshot } from "./calls.ts";
 
-const Entries = defineMap({
-  name: "entries",
+const Entries = defineMap("entries", {
   durability: "memory",
-  key: z.string(),
-  value: z.number(),
+  schema: z.number(),
 });
 /** Entries of one change while the state is made. */
 const partEntries = 1_000;

@@ -13,16 +13,13 @@ import { serveCalls } from "../processes/serve.ts";
 import { type Calls, writersCount } from "./calls.ts";
 import { measureSnapshot } from "./snapshot.ts";
 
-const Entries = defineMap({
-  name: "bench",
+const Entries = defineMap("bench", {
   durability: "memory",
-  key: z.string(),
-  value: z.number(),
+  schema: z.number(),
 });
 
 /** The least that a map does: it keeps values by key. */
-const Plain = defineMachine({
-  name: "bench-plain",
+const Plain = defineMachine("bench-plain", {
   commandCodec: msgpackCodec as Codec<readonly [key: string, value: number]>,
   resultCodec: msgpackCodec as Codec<number>,
   create: () => {

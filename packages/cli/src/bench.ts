@@ -195,8 +195,7 @@ export type GroupBenchOptions = JoinFlags & {
 
 type Member = CliNode & { readonly groups: Groups };
 
-const Adder = defineMachine({
-  name: "mosaik/bench",
+const Adder = defineMachine("mosaik/bench", {
   create: () => {
     let total = 0;
     return {

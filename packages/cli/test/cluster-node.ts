@@ -23,11 +23,9 @@ const Quote = defineFunction("pricing.quote", {
   output: z.object({ cents: z.number() }),
   errors: { UnknownSku: z.object({ sku: z.string() }) },
 });
-const Prices = defineMap({
-  name: "prices",
+const Prices = defineMap("prices", {
   durability: "memory",
-  key: z.string(),
-  value: z.number(),
+  schema: z.number(),
 });
 
 const node = await createNode({

@@ -2,8 +2,7 @@ import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
 import { defineMachine } from "mosaik";
 
 /** The state machine of the test cluster: a sum. */
-export const Counter = defineMachine({
-  name: "counter",
+export const Counter = defineMachine("counter", {
   create: () => {
     let total = 0;
     return {

@@ -3,10 +3,9 @@ import { afterAll, beforeAll, test } from "vitest";
 import { z } from "zod";
 import { golden as goldenAt } from "./transcript.ts";
 
-const Mails = defineQueue<string, string>({
-  name: "mails",
+const Mails = defineQueue<string, string>("mails", {
   durability: "memory",
-  value: z.string(),
+  schema: z.string(),
   retry: { attempts: 1 },
 });
 

@@ -7,11 +7,9 @@ import { z } from "zod";
 import { emptyFolder, invoke } from "./invoke.ts";
 import { golden, type Site } from "./transcript.ts";
 
-const Prices = defineMap({
-  name: "prices",
+const Prices = defineMap("prices", {
   durability: "fsync",
-  key: z.string(),
-  value: z.number(),
+  schema: z.number(),
 });
 
 const writeKey = "4759594e1cd7d8c0ddded044e50ce393";

@@ -1,11 +1,13 @@
-import { type Codec, type Schema, superjsonCodec } from "@mosaik/primitives";
+import { type Codec, checkDefineArguments, type Schema, superjsonCodec } from "@mosaik/primitives";
 import {
   defineCollection,
   readBy,
   type StoreDefinition,
   type StoreInit,
+  sharedOptions,
   type ValuesInit,
   valueRules,
+  valuesOptions,
 } from "./definition.ts";
 import { RefusedChange } from "./errors.ts";
 import { emptyFingerprint, type Fingerprint, Fingerprinter } from "./fingerprint.ts";
@@ -92,16 +94,18 @@ export interface CellWriter<Value, Known extends Updates<Value> = Updates<Value>
  * import { defineCell } from "@mosaik/collections";
  * import { z } from "zod";
  *
- * const Motd = defineCell({ name: "motd", durability: "memory", value: z.string() });
+ * const Motd = defineCell("motd", { durability: "memory", schema: z.string() });
  * console.log(Motd.kind); // cell
  * ```
  */
 export function defineCell<Value, const Known extends Updates<Value> = Record<never, never>>(
-  init: ValuesInit<Value, Known>,
+  name: string,
+  options: ValuesInit<Value, Known>,
 ): StoreDefinition<CellReader<Value>, CellWriter<Value, Known>, CellWrites<Value, Known, "batch">> {
-  const { values, codecId, updateNames } = valueRules(init);
+  checkDefineArguments("defineCell", name, options, valuesOptions);
+  const { values, codecId, updateNames } = valueRules(options);
   const rules = { values, once: false };
-  return defineCollection("cell", init, [codecId, ...updateNames], {
+  return defineCollection("cell", name, options, [codecId, ...updateNames], {
     machine: (latest) => new CellMachine<Value>(readBy(rules, latest)),
     reader: (access) => new CellReaderHandle(access),
     batch: (store) => new CellOperations(new OperationEncoder(store, rules)),
@@ -294,20 +298,26 @@ export interface OnceWriter<Value> extends OnceReader<Value>, OnceWrites<Value, 
  * import { defineOnce } from "@mosaik/collections";
  * import { z } from "zod";
  *
- * const Genesis = defineOnce({ name: "genesis", durability: "fsync", value: z.string() });
+ * const Genesis = defineOnce("genesis", { durability: "fsync", schema: z.string() });
  * console.log(Genesis.kind); // once
  * ```
  */
 export function defineOnce<Value>(
-  init: StoreInit & {
-    readonly value: Schema<Value>;
+  name: string,
+  options: StoreInit & {
+    readonly schema: Schema<Value>;
     /** Codec for the value. Default: superjson. */
     readonly codec?: Codec<Value>;
   },
 ): StoreDefinition<OnceReader<Value>, OnceWriter<Value>, OnceWrites<Value, "batch">> {
-  const codec = init.codec ?? (superjsonCodec as Codec<Value>); // the schema checks the value
-  const rules = { values: new Values(codec, init.value), once: true };
-  return defineCollection("once", init, [codec.id], {
+  checkDefineArguments("defineOnce", name, options, {
+    schema: true,
+    ...sharedOptions,
+    codec: true,
+  });
+  const codec = options.codec ?? (superjsonCodec as Codec<Value>); // the schema checks the value
+  const rules = { values: new Values(codec, options.schema), once: true };
+  return defineCollection("once", name, options, [codec.id], {
     machine: (latest) => new CellMachine<Value>(readBy(rules, latest)),
     reader: (access) => new OnceReaderHandle(access),
     batch: (store) => new OnceOperations(new OperationEncoder(store, rules)),

@@ -3,10 +3,13 @@ import {
   type Codec,
   checkInteger,
   checkRepeatable,
+  checkSchemas,
   checkType,
+  type OptionNames,
   type Schema,
   superjsonCodec,
 } from "@mosaik/primitives";
+import * as v from "valibot";
 import { storeNameMax } from "./config.ts";
 import type { Content, Machine } from "./machine.ts";
 import { addWrites, type StoreAccess } from "./operations.ts";
@@ -15,8 +18,6 @@ import { type Updates, Values } from "./values.ts";
 
 /** Options that the definitions of all kinds of stores share. */
 export interface StoreInit {
-  /** The name, with 1 to 128 characters. */
-  readonly name: string;
   /**
    * Increase it with every change of an update, a capacity or another rule. **A new version without `previous`
    * is a store of its own, which starts empty.** Default: 1.
@@ -81,12 +82,13 @@ export interface StoreDefinition<Reader, Writer, Batch = unknown> extends StoreV
  */
 export function versionsOf(
   kind: string,
+  name: string,
   init: StoreInit,
   stores: readonly StorePart[],
   more: readonly string[],
 ): StoreVersions {
-  const { name, version = 1, durability, previous } = init;
-  const signature = signatureOf(kind, init, more);
+  const { version = 1, durability, previous } = init;
+  const signature = signatureOf(kind, name, init, more);
   const own = { version, stores };
   const allow = init.allow && { allow: init.allow };
   if (previous === undefined) {
@@ -119,9 +121,8 @@ export function readBy<Rules extends Content>(rules: Rules, latest: Content | un
   return { ...rules, ...(keys && { keys }), ...(values && { values }) };
 }
 
-function signatureOf(kind: string, init: StoreInit, more: readonly string[]): string {
-  const { name, version = 1, durability } = init;
-  checkType("the name of a store", "a string", name, typeof name === "string");
+function signatureOf(kind: string, name: string, init: StoreInit, more: readonly string[]): string {
+  const { version = 1, durability } = init;
   if (name.length === 0 || name.length > storeNameMax) {
     throw new RangeError(
       `the name of a store must have 1 to ${storeNameMax} characters, got ${name.length}`,
@@ -136,7 +137,8 @@ function signatureOf(kind: string, init: StoreInit, more: readonly string[]): st
 
 /** Options of collections with values of any type. */
 export interface ValuesInit<Value, Known extends Updates<Value>> extends StoreInit {
-  readonly value: Schema<Value>;
+  /** The schema of values, from any Standard Schema library. */
+  readonly schema: Schema<Value>;
   /** Codec for values. Default: superjson. */
   readonly codec?: Codec<Value>;
   /** Functions that `update` can call by name. */
@@ -146,14 +148,39 @@ export interface ValuesInit<Value, Known extends Updates<Value>> extends StoreIn
 /** Options of collections with keys and values. */
 export interface KeyedInit<Key, Value, Known extends Updates<Value>>
   extends ValuesInit<Value, Known> {
-  readonly key: Schema<Key>;
+  /** The schema of keys. Default: any string. */
+  readonly key?: Schema<Key>;
+}
+
+export const sharedOptions: OptionNames<StoreInit> = {
+  durability: true,
+  version: true,
+  previous: true,
+  allow: true,
+};
+
+export const valuesOptions: OptionNames<ValuesInit<never, never>> = {
+  schema: true,
+  ...sharedOptions,
+  codec: true,
+  updates: true,
+};
+
+export const keyedOptions: OptionNames<KeyedInit<never, never, never>> = {
+  ...valuesOptions,
+  key: true,
+};
+
+/** The schema of a collection's keys. */
+export function keysOf<Key>({ key }: { readonly key?: Schema<Key> }): Schema<Key> {
+  return key ?? (v.string() as Schema as Schema<Key>); // without `key`, `Key` defaults to `string`
 }
 
 /** The settings of a collection's machine, and the parts of its signature. */
 export function valueRules<Value, Known extends Updates<Value>>(init: ValuesInit<Value, Known>) {
   const codec = init.codec ?? (superjsonCodec as Codec<Value>); // the schema checks the values
   const updates = init.updates ?? {};
-  const values = new Values(codec, init.value, updates);
+  const values = new Values(codec, init.schema, updates);
   return { values, codecId: codec.id, updateNames: Object.keys(updates).sort() };
 }
 
@@ -165,18 +192,26 @@ export function valueRules<Value, Known extends Updates<Value>>(init: ValuesInit
  */
 export function defineCollection<Reader extends object, Writer, Batch extends object>(
   kind: string,
-  init: StoreInit & { readonly key?: Schema; readonly value?: Schema },
+  name: string,
+  init: StoreInit & { readonly key?: Schema; readonly schema: Schema },
   signature: readonly string[],
   make: Pick<StorePart, "machine"> &
     Pick<StoreDefinition<Reader, Writer, Batch>, "reader" | "batch">,
 ): StoreDefinition<Reader, Writer, Batch> {
-  const { name } = init;
   const { machine, reader, batch } = make;
+  const { schema } = init;
+  checkType(
+    `\`schema\` of "${name}"`,
+    "a schema, such as z.string()",
+    schema,
+    schema !== undefined,
+  );
+  checkSchemas(`"${name}"`, init, ["schema", "key"]);
   checkRepeatable(`the keys of "${name}"`, init.key);
-  checkRepeatable(`the values of "${name}"`, init.value);
+  checkRepeatable(`the values of "${name}"`, init.schema);
   const stores = [{ name, kind, machine, codec: signature[0] ?? "" }];
   return {
-    ...versionsOf(kind, init, stores, signature),
+    ...versionsOf(kind, name, init, stores, signature),
     stores,
     reader,
     writer: (access) => {

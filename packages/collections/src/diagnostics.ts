@@ -44,8 +44,7 @@ export type ReportedCollection = v.InferOutput<typeof collection>;
  * The open collections of a node. Their ids consist of the group and the number of the collection in it, and
  * are equal on all members.
  */
-export const StoresSection = defineSection({
-  name: "stores",
+export const StoresSection = defineSection("stores", {
   version: 1,
   value: v.record(text, collection),
 });
@@ -73,8 +72,7 @@ export type StoreItem = v.InferOutput<typeof item>;
  * those `after` a key or with a `prefix`, or the one with a `key`, whose value is then not shortened. Pass
  * `next` as `after` to get the next page. Subscribers are notified of changes.
  */
-export const StoreItemsSection = defineSection({
-  name: "stores.items",
+export const StoreItemsSection = defineSection("stores.items", {
   version: 1,
   isContent: true,
   value: v.object({
@@ -101,8 +99,7 @@ export const StoreItemsSection = defineSection({
  * without it, or with the size, the value is added at the end. Cells have no keys, sets have no values, and
  * queues need a `priority`.
  */
-export const EditStoreAction = defineAction({
-  name: "stores.edit",
+export const EditStoreAction = defineAction("stores.edit", {
   version: 1,
   input: v.object({
     store: text,
@@ -327,16 +324,14 @@ function shownValue(value: unknown, lengthMax: number): Pick<StoreItem, "value" 
 
 /** The metrics of stores. Labels consist of the store's name and the first digits of its group's id. */
 export const storesMetrics = {
-  items: defineMetric({
+  items: defineMetric("mosaik_store_items", {
     kind: "gauge",
-    name: "mosaik_store_items",
     help: "Items that this replica holds.",
     unit: "items",
     label: "store",
   }),
-  version: defineMetric({
+  version: defineMetric("mosaik_store_version", {
     kind: "gauge",
-    name: "mosaik_store_version",
     help: "Changes that this replica has applied.",
     unit: "changes",
     label: "store",

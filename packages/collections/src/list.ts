@@ -1,10 +1,11 @@
-import type { Schema } from "@mosaik/primitives";
+import { checkDefineArguments, type Schema } from "@mosaik/primitives";
 import {
   defineCollection,
   readBy,
   type StoreDefinition,
   type ValuesInit,
   valueRules,
+  valuesOptions,
 } from "./definition.ts";
 import { RefusedChange } from "./errors.ts";
 import { emptyFingerprint, type Fingerprint, Fingerprinter } from "./fingerprint.ts";
@@ -145,16 +146,18 @@ export interface ListWriter<Value, Known extends Updates<Value> = Updates<Value>
  * import { defineList } from "@mosaik/collections";
  * import { z } from "zod";
  *
- * const Steps = defineList({ name: "steps", durability: "fsync", value: z.string() });
+ * const Steps = defineList("steps", { durability: "fsync", schema: z.string() });
  * console.log(Steps.kind); // list
  * ```
  */
 export function defineList<Value, const Known extends Updates<Value> = Record<never, never>>(
-  init: ValuesInit<Value, Known>,
+  name: string,
+  options: ValuesInit<Value, Known>,
 ): StoreDefinition<ListReader<Value>, ListWriter<Value, Known>, ListWrites<Value, Known, "batch">> {
-  const { values, codecId, updateNames } = valueRules(init);
+  checkDefineArguments("defineList", name, options, valuesOptions);
+  const { values, codecId, updateNames } = valueRules(options);
   const rules = { values };
-  return defineCollection("list", init, [codecId, ...updateNames], {
+  return defineCollection("list", name, options, [codecId, ...updateNames], {
     machine: (latest) => new ListMachine<Value>(readBy(rules, latest)),
     reader: (access) => new ListReaderHandle(access),
     batch: (store) => new ListOperations(new OperationEncoder(store, rules)),

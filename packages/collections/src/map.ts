@@ -1,8 +1,10 @@
-import type { Schema } from "@mosaik/primitives";
+import { checkDefineArguments, type Schema } from "@mosaik/primitives";
 import { type KeyRange, SortedTree } from "@mosaik/primitives/sorted-tree";
 import {
   defineCollection,
   type KeyedInit,
+  keyedOptions,
+  keysOf,
   readBy,
   type StoreDefinition,
   valueRules,
@@ -140,30 +142,30 @@ export interface MapWriter<Key, Value, Known extends Updates<Value> = Updates<Va
  * import { defineMap } from "@mosaik/collections";
  * import { z } from "zod";
  *
- * const Prices = defineMap({
- *   name: "prices",
+ * const Prices = defineMap("prices", {
  *   durability: "memory",
- *   key: z.string(),
- *   value: z.number(),
+ *   schema: z.number(),
  *   updates: { raise: (price = 0, by: number) => price + by },
  * });
  * console.log(Prices.kind); // map
  * ```
  */
 export function defineMap<
-  Key extends StoreKey,
-  Value,
+  Key extends StoreKey = string,
+  Value = unknown,
   const Known extends Updates<Value> = Record<never, never>,
 >(
-  init: KeyedInit<Key, Value, Known>,
+  name: string,
+  options: KeyedInit<Key, Value, Known>,
 ): StoreDefinition<
   MapReader<Key, Value>,
   MapWriter<Key, Value, Known>,
   MapWrites<Key, Value, Known, "batch">
 > {
-  const { values, codecId, updateNames } = valueRules(init);
-  const rules = { keys: init.key, values };
-  return defineCollection("map", init, [codecId, ...updateNames], {
+  checkDefineArguments("defineMap", name, options, keyedOptions);
+  const { values, codecId, updateNames } = valueRules(options);
+  const rules = { keys: keysOf(options), values };
+  return defineCollection("map", name, options, [codecId, ...updateNames], {
     machine: (latest) => new MapMachine<Key, Value>(readBy(rules, latest)),
     reader: (access) => new MapReaderHandle(access),
     batch: (store) => new MapOperations(new OperationEncoder(store, rules)),

@@ -1,6 +1,9 @@
+import { checkDefineArguments } from "@mosaik/primitives";
 import {
   defineCollection,
   type KeyedInit,
+  keyedOptions,
+  keysOf,
   readBy,
   type StoreDefinition,
   valueRules,
@@ -154,22 +157,21 @@ export interface PriorityQueueWriter<Key, Value, Known extends Updates<Value> = 
  * import { definePriorityQueue } from "@mosaik/collections";
  * import { z } from "zod";
  *
- * const Jobs = definePriorityQueue({
- *   name: "jobs",
+ * const Jobs = definePriorityQueue("jobs", {
  *   durability: "fsync",
- *   key: z.string(),
- *   value: z.object({ url: z.string() }),
+ *   schema: z.object({ url: z.string() }),
  *   capacity: 10_000,
  * });
  * console.log(Jobs.kind); // priority-queue
  * ```
  */
 export function definePriorityQueue<
-  Key extends StoreKey,
-  Value,
+  Key extends StoreKey = string,
+  Value = unknown,
   const Known extends Updates<Value> = Record<never, never>,
 >(
-  init: KeyedInit<Key, Value, Known> & {
+  name: string,
+  options: KeyedInit<Key, Value, Known> & {
     /** Largest number of entries. If it is exceeded, the lowest entry is evicted. Default: no limit. */
     readonly capacity?: number;
   },
@@ -178,17 +180,24 @@ export function definePriorityQueue<
   PriorityQueueWriter<Key, Value, Known>,
   PriorityQueueWrites<Key, Value, Known, "batch">
 > {
-  const { capacity = Number.POSITIVE_INFINITY } = init;
+  checkDefineArguments("definePriorityQueue", name, options, { ...keyedOptions, capacity: true });
+  const { capacity = Number.POSITIVE_INFINITY } = options;
   if (capacity < 1 || !(Number.isInteger(capacity) || capacity === Number.POSITIVE_INFINITY)) {
     throw new RangeError(`the capacity must be an integer of at least 1, got ${capacity}`);
   }
-  const { values, codecId, updateNames } = valueRules(init);
-  const rules = { keys: init.key, values, capacity };
-  return defineCollection("priority-queue", init, [codecId, String(capacity), ...updateNames], {
-    machine: (latest) => new QueueMachine<Key, Value>(readBy(rules, latest)),
-    reader: (access) => new QueueReaderHandle(access),
-    batch: (store) => new QueueOperations(new OperationEncoder(store, rules), rules.values),
-  });
+  const { values, codecId, updateNames } = valueRules(options);
+  const rules = { keys: keysOf(options), values, capacity };
+  return defineCollection(
+    "priority-queue",
+    name,
+    options,
+    [codecId, String(capacity), ...updateNames],
+    {
+      machine: (latest) => new QueueMachine<Key, Value>(readBy(rules, latest)),
+      reader: (access) => new QueueReaderHandle(access),
+      batch: (store) => new QueueOperations(new OperationEncoder(store, rules), rules.values),
+    },
+  );
 }
 
 /** Creates the operations of a priority queue. */

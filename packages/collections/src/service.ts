@@ -185,8 +185,7 @@ function machineOf(
     previous: StoreMachineDefinition | undefined,
     { version, stores: parts }: StoreVersions["versions"][number],
   ): StoreMachineDefinition =>
-    defineMachine({
-      name: machineName(signature),
+    defineMachine(machineName(signature), {
       version: 1 + version - first, // the name contains the first one
       ...(previous && { previous }),
       ...(allow && { allow }),

@@ -1,6 +1,12 @@
-import type { Schema } from "@mosaik/primitives";
+import { checkDefineArguments, type Schema } from "@mosaik/primitives";
 import { type KeyRange, SortedTree } from "@mosaik/primitives/sorted-tree";
-import { defineCollection, readBy, type StoreDefinition, type StoreInit } from "./definition.ts";
+import {
+  defineCollection,
+  readBy,
+  type StoreDefinition,
+  type StoreInit,
+  sharedOptions,
+} from "./definition.ts";
 import { RefusedChange } from "./errors.ts";
 import {
   addFingerprints,
@@ -96,15 +102,17 @@ export interface SetWriter<Value> extends SetReader<Value>, SetWrites<Value, "no
  * import { defineSet } from "@mosaik/collections";
  * import { z } from "zod";
  *
- * const Banned = defineSet({ name: "banned", durability: "fsync", value: z.string() });
+ * const Banned = defineSet("banned", { durability: "fsync", schema: z.string() });
  * console.log(Banned.kind); // set
  * ```
  */
 export function defineSet<Value extends StoreKey>(
-  init: StoreInit & { readonly value: Schema<Value> },
+  name: string,
+  options: StoreInit & { readonly schema: Schema<Value> },
 ): StoreDefinition<SetReader<Value>, SetWriter<Value>, SetWrites<Value, "batch">> {
-  const { value: schema } = init;
-  return defineCollection("set", init, [], {
+  checkDefineArguments("defineSet", name, options, { schema: true, ...sharedOptions });
+  const { schema } = options;
+  return defineCollection("set", name, options, [], {
     machine: (latest) => new SetMachine<Value>(readBy({ keys: schema }, latest).keys),
     reader: (access) => new SetReaderHandle(access),
     batch: (store) => new SetOperations(new OperationEncoder(store, { keys: schema })),

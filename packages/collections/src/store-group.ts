@@ -1,5 +1,6 @@
+import { checkDefineArguments } from "@mosaik/primitives";
 import { sharedStoresMax } from "./config.ts";
-import { type StoreDefinition, type StoreInit, versionsOf } from "./definition.ts";
+import { type StoreDefinition, type StoreInit, sharedOptions, versionsOf } from "./definition.ts";
 import type { ResultsOf, StoreOperation } from "./operations.ts";
 import { executeOperations, type StoreAccess } from "./operations.ts";
 import type { WriteOptions } from "./store.ts";
@@ -65,33 +66,34 @@ export type BatchOf<Parts extends StoreDefinitions> = {
  * import { z } from "zod";
  *
  * const durability = "memory";
- * const Shop = defineStores({
- *   name: "shop",
+ * const Shop = defineStores("shop", {
  *   durability,
  *   stores: {
- *     stock: defineMap({ name: "stock", durability, key: z.string(), value: z.number() }),
- *     orders: defineList({ name: "orders", durability, value: z.string() }),
+ *     stock: defineMap("stock", { durability, schema: z.number() }),
+ *     orders: defineList("orders", { durability, schema: z.string() }),
  *   },
  * });
  * console.log(Shop.stores.length); // 2
  * ```
  */
 export function defineStores<const Parts extends StoreDefinitions>(
-  init: StoreInit & { readonly stores: Parts },
+  name: string,
+  options: StoreInit & { readonly stores: Parts },
 ): StoreDefinition<StoresReader<Parts>, StoresWriter<Parts>> {
-  const names = Object.keys(init.stores).sort();
-  const parts = names.map((name) => init.stores[name] as StoreDefinition<unknown, unknown>); // the name comes from the same object
+  checkDefineArguments("defineStores", name, options, { stores: true, ...sharedOptions });
+  const names = Object.keys(options.stores).sort();
+  const parts = names.map((name) => options.stores[name] as StoreDefinition<unknown, unknown>); // the name comes from the same object
   if (names.length === 0 || names.length > sharedStoresMax) {
     throw new RangeError(`a group must have 1 to ${sharedStoresMax} stores, got ${names.length}`);
   }
   for (const { name, durability, stores, versions } of parts) {
-    if (durability !== init.durability || stores.length !== 1) {
-      const expected = `expected a single store with the durability "${init.durability}"`;
-      throw new TypeError(`cannot add "${name}" to the group "${init.name}": ${expected}`);
+    if (durability !== options.durability || stores.length !== 1) {
+      const expected = `expected a single store with the durability "${options.durability}"`;
+      throw new TypeError(`cannot add "${name}" to the group "${name}": ${expected}`);
     }
-    if (versions.length > 1 && init.previous === undefined) {
+    if (versions.length > 1 && options.previous === undefined) {
       throw new TypeError(
-        `"${name}" has a previous version, and the group "${init.name}" has none: give the group a new version, and name its previous one`,
+        `"${name}" has a previous version, and the group "${name}" has none: give the group a new version, and name its previous one`,
       );
     }
   }
@@ -109,7 +111,7 @@ export function defineStores<const Parts extends StoreDefinitions>(
   // TypeScript cannot infer the types of properties that are created in a loop.
   const batchOf = named(names, (at) => parts[at]?.batch(at)) as BatchOf<Parts>;
   return {
-    ...versionsOf("stores", init, stores, signatures),
+    ...versionsOf("stores", name, options, stores, signatures),
     stores,
     reader: (access) =>
       ({ ...closing(access), stores: each(access, "reader") }) as StoresReader<Parts>,

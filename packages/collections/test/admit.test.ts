@@ -12,7 +12,8 @@ import {
 } from "../src/index.ts";
 import { inCluster, type Node, type Opening, testKey } from "./cluster.ts";
 
-const of = { name: "gated", durability: "memory", key: z.number(), value: z.number() } as const;
+const of = { durability: "memory", schema: z.number() } as const;
+const keyed = { ...of, key: z.number() };
 
 /** Tests that a node that knows the key and is not admitted reads nothing. */
 function gated<Reader extends Store<unknown, unknown>, Writer extends Store<unknown, unknown>>(
@@ -43,31 +44,31 @@ function gated<Reader extends Store<unknown, unknown>, Writer extends Store<unkn
 
 gated(
   "map",
-  defineMap(of),
+  defineMap("gated", keyed),
   (writer) => writer.set(1, 100),
   (reader) => [...reader],
 );
 gated(
   "list",
-  defineList(of),
+  defineList("gated", of),
   (writer) => writer.push(42),
   (reader) => [...reader],
 );
 gated(
   "set",
-  defineSet(of),
+  defineSet("gated", of),
   (writer) => writer.add(99),
   (reader) => [...reader],
 );
 gated(
   "cell",
-  defineCell(of),
+  defineCell("gated", of),
   (writer) => writer.set(7),
   (reader) => reader.value,
 );
 gated(
   "priority queue",
-  definePriorityQueue(of),
+  definePriorityQueue("gated", keyed),
   (writer) => writer.set(10, 1, 100),
   (reader) => [...reader],
 );
@@ -78,11 +79,11 @@ it("all members must admit a node", () =>
     const [first, second] = [nodes, nodes.slice(0, 2)].map((of) => new Set(of.map((n) => n.peer)));
     const admit = ({ peer }: PeerInfo): boolean =>
       first?.has(peer) === true && second?.has(peer) === true;
-    const writer = await cluster.writer(defineMap(of), { admit }, nodes[0]);
+    const writer = await cluster.writer(defineMap("gated", keyed), { admit }, nodes[0]);
     await cluster.online(writer);
     const [both, one] = [
-      await cluster.reader(defineMap(of), { admit }, nodes[1]),
-      await cluster.reader(defineMap(of), {}, nodes[2]),
+      await cluster.reader(defineMap("gated", keyed), { admit }, nodes[1]),
+      await cluster.reader(defineMap("gated", keyed), {}, nodes[2]),
     ];
     const { version } = await writer.set(1, 100);
     await cluster.reach(version, both);
@@ -92,8 +93,8 @@ it("all members must admit a node", () =>
 
 it("stores with equal names, versions and keys are the same store, regardless of admit()", () =>
   inCluster(async (cluster) => {
-    const open = async (options: Opening = {}, change: { name?: string; version?: number } = {}) =>
-      (await cluster.reader(defineMap({ ...of, ...change }), options)).group;
+    const open = async (options: Opening = {}, { name = "gated", version = 1 } = {}) =>
+      (await cluster.reader(defineMap(name, { ...keyed, version }), options)).group;
     const plain = await open();
     expect(await open({ admit: () => false })).toBe(plain);
     const others = [
@@ -113,11 +114,11 @@ it("a leader without admit() serves all nodes that know the key, until another m
     const [first, second, third, last] = nodes as [Node, Node, Node, Node];
     const invited = new Set([first, second, third].map(({ peer }) => peer));
     const admit = ({ peer }: PeerInfo): boolean => invited.has(peer);
-    const careless = await cluster.writer(defineMap(of), {}, first);
+    const careless = await cluster.writer(defineMap("gated", keyed), {}, first);
     await cluster.online(careless);
-    const writer = await cluster.writer(defineMap(of), { admit }, second);
-    const other = await cluster.writer(defineMap(of), { admit }, third);
-    const stranger = await cluster.reader(defineMap(of), {}, last);
+    const writer = await cluster.writer(defineMap("gated", keyed), { admit }, second);
+    const other = await cluster.writer(defineMap("gated", keyed), { admit }, third);
+    const stranger = await cluster.reader(defineMap("gated", keyed), {}, last);
     await cluster.online(writer, other, stranger);
     expect(isLeader(careless)).toBe(true);
     const voters = () => writer.status.value.members.filter(({ voting }) => voting);
@@ -139,10 +140,10 @@ it("a member without admit() does not give access to the others", () =>
     const nodes = [await cluster.node(), await cluster.node(), await cluster.node()] as const;
     const invited = new Set(nodes.slice(0, 2).map(({ peer }) => peer));
     const admit = ({ peer }: PeerInfo): boolean => invited.has(peer);
-    const writer = await cluster.writer(defineMap(of), { admit }, nodes[0]);
+    const writer = await cluster.writer(defineMap("gated", keyed), { admit }, nodes[0]);
     await cluster.online(writer);
-    const careless = await cluster.reader(defineMap(of), {}, nodes[1]);
-    const stranger = await cluster.reader(defineMap(of), {}, nodes[2]);
+    const careless = await cluster.reader(defineMap("gated", keyed), {}, nodes[1]);
+    const stranger = await cluster.reader(defineMap("gated", keyed), {}, nodes[2]);
     const { version } = await writer.set(1, 100);
     await cluster.reach(version, careless);
     await cluster.sleep(3_000);

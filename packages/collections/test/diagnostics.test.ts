@@ -22,20 +22,17 @@ import { testKey } from "./cluster.ts";
 
 const writeKey = "7b12b2ba9ffcccbfc9f2bba5c13d922e";
 const durability = "memory";
-const Shop = defineStores({
-  name: "shop",
+const Shop = defineStores("shop", {
   durability,
   stores: {
-    jobs: definePriorityQueue({ name: "jobs", durability, key: z.string(), value: z.string() }),
-    motd: defineCell({ name: "motd", durability, value: z.string() }),
-    stock: defineMap({
-      name: "stock",
+    jobs: definePriorityQueue("jobs", { durability, schema: z.string() }),
+    motd: defineCell("motd", { durability, schema: z.string() }),
+    stock: defineMap("stock", {
       durability,
-      key: z.string(),
-      value: z.object({ left: z.number(), until: z.date().optional() }),
+      schema: z.object({ left: z.number(), until: z.date().optional() }),
     }),
-    steps: defineList({ name: "steps", durability, value: z.string() }),
-    tags: defineSet({ name: "tags", durability, value: z.bigint() }),
+    steps: defineList("steps", { durability, schema: z.string() }),
+    tags: defineSet("tags", { durability, schema: z.bigint() }),
   },
 });
 

@@ -5,7 +5,7 @@ import { defineMap, type MapWriter, type StoreError } from "../src/index.ts";
 import { type Cluster, inCluster, type Node } from "./cluster.ts";
 import { range } from "./scenarios/play.ts";
 
-const Kept = defineMap({ name: "kept", durability: "fsync", key: z.number(), value: z.number() });
+const Kept = defineMap("kept", { durability: "fsync", key: z.number(), schema: z.number() });
 type Kept = MapWriter<number, number>;
 
 /** Three writers on disks, each on a node. */
@@ -114,7 +114,7 @@ it("no acknowledged write is lost while a store is open with another schema", ()
     const open = async (max: number, work: (kept: Kept) => Promise<void>): Promise<void> => {
       const node = await cluster.node({ secretKey });
       const value = z.number().max(max);
-      const definition = defineMap({ name: "kept", durability: "fsync", key: z.number(), value });
+      const definition = defineMap("kept", { durability: "fsync", key: z.number(), schema: value });
       const limits = { snapshotEntries: 16, snapshotTrailing: 4 };
       const options = { storage: memoryStorage({ disk }), founders: 1, limits };
       const kept = await cluster.writer(definition, options, node);

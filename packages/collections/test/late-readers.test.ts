@@ -215,7 +215,7 @@ function suite<Reader extends AnyStore, Writer extends AnyStore>(
 }
 
 suite("map", {
-  definition: defineMap({ name: "map", durability, key: z.number(), value: z.number() }),
+  definition: defineMap("map", { durability, key: z.number(), schema: z.number() }),
   add: (writer, item) => writer.set(item, item * 10),
   addMany: (writer, items) => writer.setMany(items.map((item) => [item, item * 10])),
   clear: (writer) => writer.clear(),
@@ -223,7 +223,7 @@ suite("map", {
 });
 
 suite("set", {
-  definition: defineSet({ name: "set", durability, value: z.number() }),
+  definition: defineSet("set", { durability, schema: z.number() }),
   add: (writer, item) => writer.add(item),
   addMany: (writer, items) => writer.addMany(items),
   clear: (writer) => writer.clear(),
@@ -231,7 +231,7 @@ suite("set", {
 });
 
 suite("list", {
-  definition: defineList({ name: "list", durability, value: z.number() }),
+  definition: defineList("list", { durability, schema: z.number() }),
   add: (writer, item) => writer.push(item * 10),
   addMany: (writer, items) => writer.pushMany(items.map((item) => item * 10)),
   clear: (writer) => writer.clear(),
@@ -239,11 +239,10 @@ suite("list", {
 });
 
 suite("priority queue", {
-  definition: definePriorityQueue({
-    name: "queue",
+  definition: definePriorityQueue("queue", {
     durability,
     key: z.number(),
-    value: z.number(),
+    schema: z.number(),
   }),
   add: (writer, item) => writer.set(item, item, item * 10),
   addMany: (writer, items) =>
@@ -255,7 +254,7 @@ suite("priority queue", {
   },
 });
 
-const Texts = defineMap({ name: "texts", durability, key: z.string(), value: z.string() });
+const Texts = defineMap("texts", { durability, schema: z.string() });
 
 it("a late reader gets strings of 10 KB", () =>
   inCluster(async (cluster) => {

@@ -9,14 +9,16 @@ const has =
   ({ tickets }: TicketHolder): boolean =>
     tickets.includes(right);
 const shared = {
-  name: "prices",
   durability: "memory",
   key: z.string(),
-  value: z.number(),
+  schema: z.number(),
 } as const;
-const Prices = defineMap({ ...shared, allow: { read: has("read"), write: has("write") } });
+const Prices = defineMap("prices", {
+  ...shared,
+  allow: { read: has("read"), write: has("write") },
+});
 /** The same store without its rules, as a node has it that does not keep to them. */
-const Unchecked = defineMap(shared);
+const Unchecked = defineMap("prices", shared);
 
 describe("a store whose definition says who may read and write", () => {
   it("lets nodes do what their tickets permit", () =>

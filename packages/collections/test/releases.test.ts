@@ -5,11 +5,14 @@ import { defineMap, defineSet, defineStores, type MapEvent } from "../src/index.
 import { inCluster } from "./cluster.ts";
 import { range } from "./scenarios/play.ts";
 
-const common = { name: "orders", durability: "memory", key: z.string() } as const;
-const Old = defineMap({ ...common, value: z.object({ state: z.enum(["new", "paid"]) }) });
-const New = defineMap({
+const common = { durability: "memory", key: z.string() } as const;
+const Old = defineMap("orders", {
   ...common,
-  value: z.object({
+  schema: z.object({ state: z.enum(["new", "paid"]) }),
+});
+const New = defineMap("orders", {
+  ...common,
+  schema: z.object({
     state: z.enum(["new", "paid", "refunded"]),
     email: z.string().default("none"),
   }),
@@ -91,7 +94,7 @@ it("keys are trimmed once, in writes and in reads, and a schema with a transform
   inCluster(async (cluster) => {
     const key = z.string().trim().toLowerCase();
     const value = z.string().trim();
-    const definition = defineMap({ name: "users", durability: "memory", key, value });
+    const definition = defineMap("users", { durability: "memory", key, schema: value });
     const users = await cluster.writer(definition);
     await cluster.online(users);
     await users.set(" ABC", " x ");
@@ -100,27 +103,29 @@ it("keys are trimmed once, in writes and in reads, and a schema with a transform
     expect((await users.remove("ABC")).applied).toBe(true);
 
     const mark = z.string().transform((text) => `${text}!`);
-    const options = { name: "notes", durability: "memory", key, value: mark } as const;
-    expect(() => defineMap(options)).toThrow(
+    const options = { durability: "memory", key, schema: mark } as const;
+    expect(() => defineMap("notes", options)).toThrow(
       /^the schema of the values of "notes" has a transform/,
     );
-    expect(() => defineMap({ ...options, key: mark, value })).toThrow(/the keys of "notes"/);
-    expect(() => defineSet({ ...options, value: mark })).toThrow(TypeError);
+    expect(() => defineMap("notes", { ...options, key: mark, schema: value })).toThrow(
+      /the keys of "notes"/,
+    );
+    expect(() => defineSet("notes", { durability: "memory", schema: mark })).toThrow(TypeError);
   }));
 
 it("a new version of the updates applies once all members have it, and the data stays", () =>
   inCluster(async (cluster) => {
-    const shared = { name: "visits", durability: "memory", key: z.string() } as const;
-    const First = defineMap({
+    const shared = { durability: "memory", key: z.string() } as const;
+    const First = defineMap("visits", {
       ...shared,
-      value: z.number(),
+      schema: z.number(),
       updates: { visit: (count = 0) => count + 1 },
     });
-    const Second = defineMap({
+    const Second = defineMap("visits", {
       ...shared,
       version: 2,
       previous: First,
-      value: z.number(),
+      schema: z.number(),
       updates: { visit: (count = 0) => count + 10, reset: () => 0 },
     });
     const options = () => ({ founders: 3, storage: memoryStorage() });
@@ -154,9 +159,11 @@ it("a new version of the updates applies once all members have it, and the data 
     expect([a, b, upgraded].map((each) => each.get("x"))).toEqual([10, 10, 10]);
     expect(new Set([a, b, upgraded].map(({ hash }) => hash)).size).toBe(1);
 
-    expect(() => defineMap({ ...shared, previous: First, value: z.number() })).toThrow(RangeError);
-    const other = { ...shared, name: "other", version: 2, previous: First, value: z.number() };
-    expect(() => defineMap(other)).toThrow(
+    expect(() => defineMap("visits", { ...shared, previous: First, schema: z.number() })).toThrow(
+      RangeError,
+    );
+    const other = { ...shared, version: 2, previous: First, schema: z.number() };
+    expect(() => defineMap("other", other)).toThrow(
       /the previous version of "other" must have the same name/,
     );
   }));
@@ -164,20 +171,16 @@ it("a new version of the updates applies once all members have it, and the data 
 it("a release that skipped a version never applies its own rules as those of the skipped one", () =>
   inCluster(async (cluster) => {
     const define = (version: number, previous?: typeof First) =>
-      defineMap({
-        name: "visits",
+      defineMap("visits", {
         durability: "memory",
         version,
         ...(previous && { previous }),
-        key: z.string(),
-        value: z.number(),
+        schema: z.number(),
         updates: { visit: () => version },
       });
-    const First = defineMap({
-      name: "visits",
+    const First = defineMap("visits", {
       durability: "memory",
-      key: z.string(),
-      value: z.number(),
+      schema: z.number(),
       updates: { visit: () => 1 },
     });
     const options = () => ({ founders: 2, storage: memoryStorage() });
@@ -192,19 +195,18 @@ it("a release that skipped a version never applies its own rules as those of the
 
 it("a group of stores without a previous version refuses a store that has one", () => {
   const shared = {
-    name: "visits",
     durability: "memory",
     key: z.string(),
-    value: z.number(),
+    schema: z.number(),
   } as const;
-  const First = defineMap(shared);
-  const Second = defineMap({ ...shared, version: 2, previous: First });
-  const group = { name: "site", durability: "memory" } as const;
-  const Before = defineStores({ ...group, stores: { visits: First } });
-  expect(() => defineStores({ ...group, stores: { visits: Second } })).toThrow(
+  const First = defineMap("visits", shared);
+  const Second = defineMap("visits", { ...shared, version: 2, previous: First });
+  const group = { durability: "memory" } as const;
+  const Before = defineStores("site", { ...group, stores: { visits: First } });
+  expect(() => defineStores("site", { ...group, stores: { visits: Second } })).toThrow(
     /"visits" has a previous version, and the group "site" has none/,
   );
-  const After = defineStores({
+  const After = defineStores("site", {
     ...group,
     version: 2,
     previous: Before,

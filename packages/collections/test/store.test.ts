@@ -5,11 +5,9 @@ import { defineList, defineMap, defineStores, type StoreChange } from "../src/in
 import { inCluster } from "./cluster.ts";
 
 const durability = "memory";
-const Counts = defineMap({
-  name: "counts",
+const Counts = defineMap("counts", {
   durability,
-  key: z.string(),
-  value: z.number(),
+  schema: z.number(),
   updates: { add: (count = 0, by: number) => count + by },
 });
 
@@ -43,10 +41,9 @@ it("simultaneous updates by several writers are all applied", () =>
     expect(writers.map((writer) => writer.get("n"))).toEqual([190, 190]);
   }));
 
-const Shop = defineStores({
-  name: "shop",
+const Shop = defineStores("shop", {
   durability,
-  stores: { counts: Counts, orders: defineList({ name: "orders", durability, value: z.string() }) },
+  stores: { counts: Counts, orders: defineList("orders", { durability, schema: z.string() }) },
 });
 
 it("a batch over two stores is atomic", () =>
@@ -110,11 +107,9 @@ it("errors contain an invalid value, and the storage must match the durability",
       data: { value: "one" },
     });
     const node = await cluster.node();
-    const Durable = defineMap({
-      name: "counts",
+    const Durable = defineMap("counts", {
       durability: "fsync",
-      key: z.string(),
-      value: z.number(),
+      schema: z.number(),
     });
     await expect(cluster.writer(Durable, { storage: memoryStorage() }, node)).rejects.toThrow(
       TypeError,
@@ -159,7 +154,7 @@ it("later changes do not affect a view", () =>
 
 it("a bulk change with an item that is too large writes nothing", () =>
   inCluster(async (cluster) => {
-    const Texts = defineMap({ name: "texts", durability, key: z.number(), value: z.string() });
+    const Texts = defineMap("texts", { durability, key: z.number(), schema: z.string() });
     const writer = await cluster.writer(Texts);
     await cluster.online(writer);
     const entries = Array.from({ length: 1_000 }, (_, at): [number, string] => [

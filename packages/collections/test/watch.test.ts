@@ -4,11 +4,10 @@ import { defineMap, type MapEvent, type MapView, type StoreChange } from "../src
 import { inCluster, type Opening } from "./cluster.ts";
 import { range } from "./scenarios/play.ts";
 
-const Counts = defineMap({
-  name: "counts",
+const Counts = defineMap("counts", {
   durability: "memory",
   key: z.number(),
-  value: z.number(),
+  schema: z.number(),
   updates: { add: (count = 0, by: number) => count + by },
 });
 const often: Opening = { limits: { snapshotEntries: 8, snapshotTrailing: 2 } };

@@ -29,8 +29,7 @@ export type CatalogEntry = v.InferOutput<typeof entry>;
  * bytes of a signed message, none where the peer is unknown. Pass it to `Discovery.addEntry`, or compare it
  * with that of another node.
  */
-export const CatalogEntrySection = defineSection({
-  name: "catalog.entry",
+export const CatalogEntrySection = defineSection("catalog.entry", {
   version: 1,
   value: v.object({
     signed: v.optional(v.custom<Uint8Array>((it) => it instanceof Uint8Array)),
@@ -45,8 +44,7 @@ export const CatalogEntrySection = defineSection({
  * peers, which do not fit into one answer above about a thousand; with one, a page of them by id, which
  * is shorter than `limit` where entries are large.
  */
-export const CatalogSection = defineSection({
-  name: "catalog",
+export const CatalogSection = defineSection("catalog", {
   version: 1,
   value: v.object({
     me: entry,
@@ -71,8 +69,7 @@ export const CatalogSection = defineSection({
  * The peers that disappeared without a leave message in the last hour and have not returned, as the
  * node last knew them: they crashed, froze or were cut off. At most 64.
  */
-export const DisappearedSection = defineSection({
-  name: "catalog.disappeared",
+export const DisappearedSection = defineSection("catalog.disappeared", {
   version: 1,
   value: v.record(
     text,
@@ -91,8 +88,7 @@ export const DisappearedSection = defineSection({
  * Declares that a peer which disappeared is gone for good, so that it is not a problem any more. One
  * node that remembers it is enough. If the peer returns and disappears again, that is news.
  */
-export const DismissAction = defineAction({
-  name: "catalog.dismiss",
+export const DismissAction = defineAction("catalog.dismiss", {
   version: 1,
   input: v.object({ peer: text }),
   /** False if the node does not remember the peer. */
@@ -101,65 +97,55 @@ export const DismissAction = defineAction({
 
 /** The metrics of `@mosaik/discovery`. */
 export const discoveryMetrics = {
-  peers: defineMetric({
+  peers: defineMetric("mosaik_discovery_peers", {
     kind: "gauge",
-    name: "mosaik_discovery_peers",
     help: "Other peers in the catalog.",
     unit: "peers",
   }),
-  clockOffset: defineMetric({
+  clockOffset: defineMetric("mosaik_clock_offset_seconds", {
     kind: "gauge",
-    name: "mosaik_clock_offset_seconds",
     help: "How far the node's clock is ahead of those of its connected peers (behind where negative): the median.",
     unit: "seconds",
   }),
-  neighbours: defineMetric({
+  neighbours: defineMetric("mosaik_discovery_neighbours", {
     kind: "gauge",
-    name: "mosaik_discovery_neighbours",
     help: "Peers that the node gossips with.",
     unit: "peers",
   }),
-  discovered: defineMetric({
+  discovered: defineMetric("mosaik_discovery_peers_discovered_total", {
     kind: "counter",
-    name: "mosaik_discovery_peers_discovered_total",
     help: "Peers that were added to the catalog.",
     unit: "peers",
   }),
-  departed: defineMetric({
+  departed: defineMetric("mosaik_discovery_peers_departed_total", {
     kind: "counter",
-    name: "mosaik_discovery_peers_departed_total",
     help: "Peers that were removed from the catalog, by reason.",
     unit: "peers",
     label: "reason",
   }),
-  refused: defineMetric({
+  refused: defineMetric("mosaik_discovery_entries_refused_total", {
     kind: "counter",
-    name: "mosaik_discovery_entries_refused_total",
     help: "Entries that were refused, by code.",
     unit: "entries",
     label: "code",
   }),
-  duplicates: defineMetric({
+  duplicates: defineMetric("mosaik_discovery_duplicates", {
     kind: "gauge",
-    name: "mosaik_discovery_duplicates",
     help: "1 while another node runs with the secret key of this one.",
     unit: "nodes",
   }),
-  announcements: defineMetric({
+  announcements: defineMetric("mosaik_discovery_announcements_total", {
     kind: "counter",
-    name: "mosaik_discovery_announcements_total",
     help: "Announcements of the node's own entry.",
     unit: "announcements",
   }),
-  gossipDropped: defineMetric({
+  gossipDropped: defineMetric("mosaik_discovery_gossip_dropped_total", {
     kind: "counter",
-    name: "mosaik_discovery_gossip_dropped_total",
     help: "Messages of neighbours that were dropped because they exceeded the rate limit.",
     unit: "messages",
   }),
-  syncs: defineMetric({
+  syncs: defineMetric("mosaik_discovery_syncs_total", {
     kind: "counter",
-    name: "mosaik_discovery_syncs_total",
     help: "Synchronisations of the catalog that the node started, by outcome.",
     unit: "syncs",
     label: "outcome",

@@ -37,12 +37,10 @@ const offersSchema = v.variant("kind", [
 type OffersMessage = Infer<typeof offersSchema>;
 
 /** Questions to a peer that has more offers than its entry. */
-export const OffersProtocol = defineProtocol({
-  name: "discovery/offers",
+export const OffersProtocol = defineProtocol("discovery/offers", {
   version: 1,
   runOnLimitedConnection: true,
-  message: defineMessage({
-    name: "discovery/offers",
+  message: defineMessage("discovery/offers", {
     bytesMax: offerQueryLimits.idsMax * 32 + 256,
     schema: offersSchema,
   }),

@@ -115,8 +115,7 @@ export type WireEntry = Infer<typeof entrySchema>;
  * The signed message of a peer: its entry, or its leave message (`gone`, with nothing else in it). The peer
  * itself is the signer. Sets are arrays in ascending order, so that an entry has exactly one encoding.
  */
-export const EntryMessage = defineMessage({
-  name: "mosaik/discovery/entry/1",
+export const EntryMessage = defineMessage("mosaik/discovery/entry/1", {
   bytesMax: entryLimits.bytesMax,
   schema: entrySchema,
 });
@@ -177,12 +176,10 @@ const gossipSchema = v.variant("kind", [
 export type GossipMessage = Infer<typeof gossipSchema>;
 
 /** The one link between two neighbours, for as long as they are. */
-export const GossipProtocol = defineProtocol({
-  name: "discovery/gossip",
+export const GossipProtocol = defineProtocol("discovery/gossip", {
   version: 1,
   runOnLimitedConnection: true,
-  message: defineMessage({
-    name: "discovery/gossip",
+  message: defineMessage("discovery/gossip", {
     bytesMax: gossipLimits.messageBytesMax,
     schema: gossipSchema,
   }),
@@ -232,12 +229,10 @@ const syncSchema = v.variant("kind", [
 export type SyncMessage = Infer<typeof syncSchema>;
 
 /** One exchange of what two catalogs differ in. */
-export const SyncProtocol = defineProtocol({
-  name: "discovery/sync",
+export const SyncProtocol = defineProtocol("discovery/sync", {
   version: 1,
   runOnLimitedConnection: true,
-  message: defineMessage({
-    name: "discovery/sync",
+  message: defineMessage("discovery/sync", {
     bytesMax: syncLimits.messageBytesMax,
     schema: syncSchema,
   }),
@@ -284,12 +279,10 @@ const watchSchema = v.variant("kind", [
 export type WatchMessage = Infer<typeof watchSchema>;
 
 /** The link of a node with a partial catalog to its source. */
-export const WatchProtocol = defineProtocol({
-  name: "discovery/watch",
+export const WatchProtocol = defineProtocol("discovery/watch", {
   version: 1,
   runOnLimitedConnection: true,
-  message: defineMessage({
-    name: "discovery/watch",
+  message: defineMessage("discovery/watch", {
     bytesMax: syncLimits.messageBytesMax,
     schema: watchSchema,
   }),

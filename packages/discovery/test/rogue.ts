@@ -66,8 +66,7 @@ export function listen<Value>(
 }
 
 /** The gossip protocol as one that checks nothing would speak it. */
-export const Unchecked = defineProtocol({
-  name: "discovery/gossip",
+export const Unchecked = defineProtocol("discovery/gossip", {
   version: 1,
-  message: defineMessage({ name: "anything", bytesMax: 1024 * 1024, schema: v.unknown() }),
+  message: defineMessage("anything", { bytesMax: 1024 * 1024, schema: v.unknown() }),
 });

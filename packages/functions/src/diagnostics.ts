@@ -49,8 +49,7 @@ export type ServedFunctionInfo = v.InferOutput<typeof served>;
 export type CalledFunctionInfo = v.InferOutput<typeof called>;
 
 /** The functions that a node serves, and those that it has called, by id. */
-export const FunctionsSection = defineSection({
-  name: "functions",
+export const FunctionsSection = defineSection("functions", {
   version: 1,
   value: v.object({ served: v.record(text, served), called: v.record(text, called) }),
 });
@@ -59,46 +58,40 @@ const seconds = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5
 
 /** Metrics of the functions service. */
 export const functionMetrics = {
-  served: defineMetric({
+  served: defineMetric("mosaik_function_served_seconds", {
     kind: "histogram",
-    name: "mosaik_function_served_seconds",
     help: "Calls that this node has run: their number and how long each took.",
     unit: "seconds",
     label: "function",
     buckets: seconds,
   }),
-  running: defineMetric({
+  running: defineMetric("mosaik_function_running", {
     kind: "gauge",
-    name: "mosaik_function_running",
     help: "Calls that run on this node now.",
     unit: "calls",
     label: "function",
   }),
-  failed: defineMetric({
+  failed: defineMetric("mosaik_function_failed_total", {
     kind: "counter",
-    name: "mosaik_function_failed_total",
     help: "Calls whose handler threw an error that the function does not declare.",
     unit: "calls",
     label: "function",
   }),
-  refused: defineMetric({
+  refused: defineMetric("mosaik_function_refused_total", {
     kind: "counter",
-    name: "mosaik_function_refused_total",
     help: "Calls that this node refused, by reason. They did not run here.",
     unit: "calls",
     label: "reason",
   }),
-  called: defineMetric({
+  called: defineMetric("mosaik_function_call_seconds", {
     kind: "histogram",
-    name: "mosaik_function_call_seconds",
     help: "Calls that this node has made: their number and the time until each was settled.",
     unit: "seconds",
     label: "function",
     buckets: seconds,
   }),
-  errors: defineMetric({
+  errors: defineMetric("mosaik_function_call_errors_total", {
     kind: "counter",
-    name: "mosaik_function_call_errors_total",
     help: "Calls of this node without an answer, by the code of the error.",
     unit: "calls",
     label: "code",

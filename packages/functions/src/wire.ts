@@ -35,11 +35,9 @@ const FunctionMessage = v.variant("kind", [Hello, Use, Leaving]);
 export type FunctionMessage = v.InferOutput<typeof FunctionMessage>;
 
 /** Protocol of all calls of one peer to another. The caller opens the link and keeps it open. */
-export const FunctionProtocol = defineProtocol({
-  name: "functions",
+export const FunctionProtocol = defineProtocol("functions", {
   version: 1,
-  message: defineMessage<FunctionMessage>({
-    name: "mosaik/functions",
+  message: defineMessage<FunctionMessage>("mosaik/functions", {
     bytesMax: 33 * 1024,
     schema: FunctionMessage,
   }),

@@ -1,4 +1,12 @@
-import { type Codec, checkInteger, digest, type Schema, superjsonCodec } from "@mosaik/primitives";
+import {
+  type Codec,
+  checkDefineArguments,
+  checkInteger,
+  digest,
+  type OptionNames,
+  type Schema,
+  superjsonCodec,
+} from "@mosaik/primitives";
 import { VersionedMachine, withVersionCommands } from "./machine-versions.ts";
 import {
   type GroupPolicy,
@@ -8,37 +16,8 @@ import {
   type StateMachine,
 } from "./state-machine.ts";
 
-/**
- * Declares a state machine. Creates nothing yet: all members import the declaration.
- *
- * @throws `RangeError` where the name is empty or longer than 128 characters, or the version is not
- * an integer from 0 to 65535 or not above the previous one; `TypeError` where the previous one has another
- * name or codec.
- * @example
- * ```ts
- * import { defineMachine } from "@mosaik/groups";
- * import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
- * import { z } from "zod";
- *
- * const Counter = defineMachine({
- *   name: "counter",
- *   command: z.object({ add: z.number() }),
- *   create: () => {
- *     let total = 0;
- *     return {
- *       apply: ({ add }) => (total += add),
- *       query: (_: "total") => total,
- *       snapshot: () => [encodeUtf8(String(total))],
- *       restore: (chunk) => void (total = Number(decodeUtf8(chunk))),
- *     };
- *   },
- * });
- * console.log(Counter.create().apply({ add: 2 }, { position: 1, term: 1 })); // 2
- * ```
- */
-export function defineMachine<Command, Result, Query, Answer>(init: {
-  /** The machine's name; part of the signature. */
-  readonly name: string;
+/** Options of {@link defineMachine}. */
+export interface MachineOptions<Command, Result, Query, Answer> {
   /**
    * Version of its behaviour: raise it with every change of what a command does. **A new version without
    * `previous` is another group, which starts empty.** Default: 1.
@@ -81,28 +60,74 @@ export function defineMachine<Command, Result, Query, Answer>(init: {
    */
   readonly sharesPositions?: boolean;
   readonly create: () => StateMachine<Command, Result, Query, Answer>;
-}): MachineDefinition<Command, Result, Query, Answer> {
-  const { name, version = 1 } = init;
+}
+
+const machineOptions: OptionNames<MachineOptions<never, never, never, never>> = {
+  create: true,
+  command: true,
+  version: true,
+  previous: true,
+  migrate: true,
+  commandCodec: true,
+  resultCodec: true,
+  sameResult: true,
+  allow: true,
+  sharesPositions: true,
+};
+
+/**
+ * Declares a state machine. Creates nothing yet: all members import the declaration.
+ *
+ * @throws `RangeError` where the name is empty or longer than 128 characters, or the version is not
+ * an integer from 0 to 65535 or not above the previous one; `TypeError` where the previous one has another
+ * name or codec.
+ * @example
+ * ```ts
+ * import { defineMachine } from "@mosaik/groups";
+ * import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
+ * import { z } from "zod";
+ *
+ * const Counter = defineMachine("counter", {
+ *   command: z.object({ add: z.number() }),
+ *   create: () => {
+ *     let total = 0;
+ *     return {
+ *       apply: ({ add }) => (total += add),
+ *       query: (_: "total") => total,
+ *       snapshot: () => [encodeUtf8(String(total))],
+ *       restore: (chunk) => void (total = Number(decodeUtf8(chunk))),
+ *     };
+ *   },
+ * });
+ * console.log(Counter.create().apply({ add: 2 }, { position: 1, term: 1 })); // 2
+ * ```
+ */
+export function defineMachine<Command, Result, Query, Answer>(
+  name: string,
+  options: MachineOptions<Command, Result, Query, Answer>,
+): MachineDefinition<Command, Result, Query, Answer> {
+  checkDefineArguments("defineMachine", name, options, machineOptions);
+  const { version = 1 } = options;
   if (name.length === 0 || name.length > 128) {
     throw new RangeError("a machine's name must have 1 to 128 characters");
   }
   checkInteger("the version of a machine", version, 0, 0xffff);
-  const codec = init.commandCodec ?? (superjsonCodec as Codec<Command>); // the schema checks the rest
-  const resultCodec = init.resultCodec ?? (superjsonCodec as Codec<Result>); // what apply returned
-  const { previous, migrate = (chunks) => chunks, create } = init;
+  const codec = options.commandCodec ?? (superjsonCodec as Codec<Command>); // the schema checks the rest
+  const resultCodec = options.resultCodec ?? (superjsonCodec as Codec<Result>); // what apply returned
+  const { previous, migrate = (chunks) => chunks, create } = options;
   const earlier = previous?.versions ?? [];
   checkPrevious(previous, { name, version, codecs: [codec.id, resultCodec.id] });
-  const versions = [...earlier, { version, schema: init.command, create, migrate }];
+  const versions = [...earlier, { version, schema: options.command, create, migrate }];
   return {
     name,
     signature:
       previous?.signature ??
       digest("mosaik/machine", name, String(version), codec.id, resultCodec.id),
-    command: { codec: withVersionCommands(codec), schema: init.command },
-    result: { codec: resultCodec, isSame: init.sameResult },
+    command: { codec: withVersionCommands(codec), schema: options.command },
+    result: { codec: resultCodec, isSame: options.sameResult },
     versions,
-    ...(init.allow && { allow: init.allow }),
-    ...(init.sharesPositions && { sharesPositions: true }),
+    ...(options.allow && { allow: options.allow }),
+    ...(options.sharesPositions && { sharesPositions: true }),
     create: () => new VersionedMachine(versions),
   };
 }
@@ -137,8 +162,7 @@ export const noMachine: MachineDefinition<never, never, never, never> = defineMa
   never,
   never,
   never
->({
-  name: "mosaik/none",
+>("mosaik/none", {
   create: () => ({
     apply: () => {
       throw new Rejection("this group takes no commands");

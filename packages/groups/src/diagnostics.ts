@@ -74,8 +74,7 @@ const membership = v.object({
 export type GroupMembership = v.InferOutput<typeof membership>;
 
 /** The groups that a node has joined, by id. */
-export const GroupsSection = defineSection({
-  name: "groups",
+export const GroupsSection = defineSection("groups", {
   version: 1,
   value: v.record(text, membership),
 });
@@ -97,8 +96,7 @@ export type GroupLogEntry = v.InferOutput<typeof entry>;
 /**
  * Log entries of a group from a position on, at most 64. Entries covered by a snapshot are gone.
  */
-export const GroupLogSection = defineSection({
-  name: "groups.log",
+export const GroupLogSection = defineSection("groups.log", {
   version: 1,
   isContent: true,
   value: v.object({ entries: v.array(entry), lastIndex: count }),
@@ -111,8 +109,7 @@ export const GroupLogSection = defineSection({
  * that name. A node holds two captures at most, each until it is read or idle for a minute. The
  * rate is limited to some megabytes per second.
  */
-export const GroupSnapshotSection = defineSection({
-  name: "groups.snapshot",
+export const GroupSnapshotSection = defineSection("groups.snapshot", {
   version: 1,
   isContent: true,
   query: v.object({ group: text, name: v.optional(text), chunk: count }),
@@ -134,8 +131,7 @@ export const GroupSnapshotSection = defineSection({
  * Asks the leader of a group to transfer leadership to a member, given by its id or peer id, or to
  * any able voter. Not guaranteed: {@link GroupsSection} shows the result.
  */
-export const StepDownAction = defineAction({
-  name: "groups.step-down",
+export const StepDownAction = defineAction("groups.step-down", {
   version: 1,
   input: v.object({ group: text, to: v.optional(text) }),
   output: v.object({ to: text }),
@@ -145,8 +141,7 @@ export const StepDownAction = defineAction({
  * Changes settings of a group, for all of its members: those that are given. Answers with all of them.
  * Any member can be asked.
  */
-export const ConfigureAction = defineAction({
-  name: "groups.configure",
+export const ConfigureAction = defineAction("groups.configure", {
   version: 1,
   input: v.object({ group: text, settings: v.partial(settings) }),
   output: settings,
@@ -156,8 +151,7 @@ export const ConfigureAction = defineAction({
  * Has a member give up its instance of a group for another one that it has met: the end of a split
  * brain. Its log is archived, not deleted.
  */
-export const JoinInstanceAction = defineAction({
-  name: "groups.join-instance",
+export const JoinInstanceAction = defineAction("groups.join-instance", {
   version: 1,
   input: v.object({ group: text, instance: text, position: count }),
   output: v.object({
@@ -177,8 +171,7 @@ export const JoinInstanceAction = defineAction({
  * Has a member continue its group alone after a permanent loss of most voters. Fails while the group
  * has a leader, or if another member in sight has more of the log.
  */
-export const RecoverAction = defineAction({
-  name: "groups.recover",
+export const RecoverAction = defineAction("groups.recover", {
   version: 1,
   input: v.object({ group: text }),
   output: v.object({ instance: text, position: count }),
@@ -188,8 +181,7 @@ export const RecoverAction = defineAction({
  * Replaces the state of a group by that of a snapshot file, sent chunk by chunk to one member, which
  * then continues the group alone in a new instance. A first chunk aborts an earlier upload.
  */
-export const RestoreAction = defineAction({
-  name: "groups.restore",
+export const RestoreAction = defineAction("groups.restore", {
   version: 1,
   input: v.object({
     group: text,

@@ -354,8 +354,7 @@ function isLeading({ role, conflicts }: GroupStatus): boolean {
  * the times that this node learns of.
  */
 const scheduleMachine = (seen: (doneMs: number) => void) =>
-  defineMachine({
-    name: "mosaik/schedule",
+  defineMachine("mosaik/schedule", {
     create: () => {
       let doneMs = 0;
       return {

@@ -17,8 +17,7 @@ function versionOf(
   previous?: PreviousMachine,
   migrate = (chunks: Iterable<Uint8Array>) => chunks,
 ) {
-  return defineMachine({
-    name: "number",
+  return defineMachine("number", {
     version,
     ...(previous && { previous }),
     migrate,

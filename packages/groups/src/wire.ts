@@ -41,12 +41,10 @@ export const groupVersion = 6;
 /**
  * The protocol between two members of a group: a handshake, then everything else on the same link.
  */
-export const GroupProtocol = defineProtocol({
-  name: "groups",
+export const GroupProtocol = defineProtocol("groups", {
   version: groupVersion,
   oldest: 5,
-  message: defineMessage<BondMessage>({
-    name: "mosaik/groups",
+  message: defineMessage<BondMessage>("mosaik/groups", {
     bytesMax: 16 * 1_024,
     schema: BondMessage,
   }),

@@ -23,8 +23,7 @@ const services = () => ({ discovery: discovery(), groups: groups() });
 export type Node = SimulatedNode<ReturnType<typeof services>>;
 
 /** The machine of most tests: a sum. */
-export const Counter = defineMachine({
-  name: "counter",
+export const Counter = defineMachine("counter", {
   command: z.union([z.object({ add: z.number() }), z.object({ fail: z.string() })]),
   create: () => {
     let total = 0;

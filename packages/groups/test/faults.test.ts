@@ -81,8 +81,7 @@ describe("a machine that is not deterministic", () => {
     inCluster(async (cluster) => {
       const nodes = await cluster.nodes(3);
       let made = 0;
-      const Drifting = defineMachine({
-        name: "drifting",
+      const Drifting = defineMachine("drifting", {
         create: () => {
           const isOff = ++made === 1;
           return {
@@ -228,8 +227,7 @@ describe("two instances of one group", () => {
     }));
 });
 
-const Registers = defineMachine({
-  name: "registers",
+const Registers = defineMachine("registers", {
   command: z.object({ kind: z.enum(["write", "swap"]), value: z.number(), expected: z.number() }),
   create: () => {
     let register = 0;

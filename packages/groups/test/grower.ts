@@ -22,8 +22,7 @@ function* firstOf(records: readonly Uint8Array[], count: number): Generator<Uint
 }
 
 /** A machine whose state grows by a number of records with each command. */
-const Grower = defineMachine({
-  name: "grower",
+const Grower = defineMachine("grower", {
   create: () => {
     const records: Uint8Array[] = [];
     return {

@@ -8,8 +8,7 @@ import { inCluster, type Node, testKey } from "./cluster.ts";
 const add = z.object({ add: z.number() });
 
 /** Adds numbers. */
-const First = defineMachine({
-  name: "sum",
+const First = defineMachine("sum", {
   command: add,
   create: () => {
     let total = 0;
@@ -29,8 +28,7 @@ const First = defineMachine({
 });
 
 /** Counts in cents, and multiplies too. */
-const Second = defineMachine({
-  name: "sum",
+const Second = defineMachine("sum", {
   version: 2,
   previous: First,
   *migrate(chunks) {
@@ -123,8 +121,8 @@ it("a member with too many commands in flight announces its version later", () =
 
 it("a version must follow its previous one, with the same name and codecs", () => {
   const { create } = First;
-  expect(() => defineMachine({ name: "sum", previous: First, create })).toThrow(RangeError);
-  expect(() => defineMachine({ name: "other", version: 2, previous: First, create })).toThrow(
+  expect(() => defineMachine("sum", { previous: First, create })).toThrow(RangeError);
+  expect(() => defineMachine("other", { version: 2, previous: First, create })).toThrow(
     /same name and codecs/,
   );
 });

@@ -74,7 +74,7 @@ describe("bonds", () => {
       });
       const version = { ...Counter, name: "counter", version: 2, create: Counter.create };
       const newer = await cluster.join(b, {
-        machine: defineMachine({ name: "counter", version: 2, create: version.create }),
+        machine: defineMachine("counter", { version: 2, create: version.create }),
       });
       expect(same.id).toBe(one.id);
       const ids = [one, otherKey, otherMachine, newer].map(({ id }) => id);

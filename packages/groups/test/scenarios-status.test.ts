@@ -143,8 +143,7 @@ describe("a member that cannot take snapshots", () => {
   it("raises an alarm until it succeeds again, and then truncates its log", () =>
     inCluster(async (cluster) => {
       let fails = true;
-      const Fragile = defineMachine({
-        name: "fragile",
+      const Fragile = defineMachine("fragile", {
         create: () => ({
           apply: (command: number) => command,
           query: (_: "nothing") => 0,

@@ -18,8 +18,7 @@ import { memoryStorage } from "../src/storage/memory/index.ts";
 import { Counter, testKey } from "./cluster.ts";
 
 /** Texts that fill several chunks. */
-const Notes = defineMachine({
-  name: "notes",
+const Notes = defineMachine("notes", {
   create: () => {
     const notes: string[] = [];
     return {

@@ -19,14 +19,11 @@ import { fileStorage } from "./node/index.ts";
 import { issueRevocation } from "./tickets.ts";
 
 const Price = defineStream<number>("price");
-const Prices = defineMap({
-  name: "prices",
+const Prices = defineMap("prices", {
   durability: "fsync",
-  key: z.string(),
-  value: z.number(),
+  schema: z.number(),
 });
-const Latest = defineView({
-  name: "latest",
+const Latest = defineView("latest", {
   from: Price,
   key: () => "price",
   initial: () => 0,

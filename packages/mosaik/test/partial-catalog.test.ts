@@ -18,11 +18,9 @@ import {
 
 const Ticks = defineStream<number>("ticks");
 const Double = defineFunction<number, number>("double");
-const Notes = defineMap({
-  name: "notes",
+const Notes = defineMap("notes", {
   durability: "memory",
-  key: z.string(),
-  value: z.string(),
+  schema: z.string(),
 });
 
 const services = (catalog: "full" | "partial") => ({

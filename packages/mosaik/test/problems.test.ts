@@ -106,7 +106,7 @@ test("a producer with another version of a stream is a problem of the consumer w
 test("a group whose members are not all there yet says for how many it waits", async () => {
   const { log, lines } = warningsOf();
   await using node = await createNode({ ...loopback, log });
-  const Names = defineMap({ name: "x", durability: "memory", key: z.string(), value: z.string() });
+  const Names = defineMap("x", { durability: "memory", schema: z.string() });
   await node.stores.writer(Names, { key: createGroupKey(), founders: 3 });
   await whenProblem(node, "group.offline");
   expect(lines).toEqual([expect.stringContaining("1 of 3 founders are present; start the other")]);
@@ -116,7 +116,7 @@ test("misuse is a sentence that says what is allowed", async () => {
   await using node = await createNode(loopback);
   // biome-ignore lint/suspicious/noExplicitAny: programs without type checks
   const [create, any] = [createNode as any, node as any];
-  const Names = defineMap({ name: "x", durability: "memory", key: z.string(), value: z.string() });
+  const Names = defineMap("x", { durability: "memory", schema: z.string() });
   const Double = defineFunction("double", { input: z.number(), output: z.number() });
   const mistakes: readonly (readonly [() => unknown, string])[] = [
     [

@@ -86,7 +86,7 @@ export {
   silentMeter,
   teeMeter,
 } from "./meter.ts";
-export { checkOptions, type OptionNames } from "./options.ts";
+export { checkDefineArguments, checkOptions, type OptionNames } from "./options.ts";
 export {
   type Clock,
   ClockSteps,

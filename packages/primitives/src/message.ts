@@ -4,6 +4,7 @@ import type { CodecErrorCode } from "./codec/codec.ts";
 import { fail, MosaikError, ok, type Result, type Schema, validate } from "./error.ts";
 import { decodeId, encodeId, type PeerId } from "./ids.ts";
 import type { Ed25519, Identity } from "./keys.ts";
+import { checkDefineArguments, type OptionNames } from "./options.ts";
 
 /** The error codes of messages whose bytes are refused. */
 export type MessageErrorCode =
@@ -28,6 +29,14 @@ export interface MessageDefinition<Value> {
   decode(bytes: Uint8Array): Result<Value, MosaikError<MessageErrorCode>>;
 }
 
+/** Options of {@link defineMessage}. */
+export interface MessageOptions<Value> {
+  readonly bytesMax: number;
+  readonly schema: Schema<Value>;
+}
+
+const messageOptions: OptionNames<MessageOptions<never>> = { schema: true, bytesMax: true };
+
 /**
  * Declares a type of message. A schema that transforms values must accept its own results. Let it ignore
  * unknown fields: then a later release can add an optional one, and earlier releases still read the message.
@@ -37,18 +46,18 @@ export interface MessageDefinition<Value> {
  * import { defineMessage } from "@mosaik/primitives";
  * import * as v from "valibot";
  *
- * const Ping = defineMessage({ name: "ping", bytesMax: 64, schema: v.object({ at: v.number() }) });
+ * const Ping = defineMessage("ping", { bytesMax: 64, schema: v.object({ at: v.number() }) });
  * console.log(Ping.decode(Ping.encode({ at: 1 }))); // { ok: true, value: { at: 1 } }
  * ```
  *
  * @throws `RangeError` where the name is empty or too long.
  */
-export function defineMessage<Value>(init: {
-  readonly name: string;
-  readonly bytesMax: number;
-  readonly schema: Schema<Value>;
-}): MessageDefinition<Value> {
-  const { name, bytesMax, schema } = init;
+export function defineMessage<Value>(
+  name: string,
+  options: MessageOptions<Value>,
+): MessageDefinition<Value> {
+  checkDefineArguments("defineMessage", name, options, messageOptions);
+  const { bytesMax, schema } = options;
   const nameBytes = encodeUtf8(name).byteLength;
   if (nameBytes < 1 || nameBytes > 255) {
     throw new RangeError(`the name of a message must have 1 to 255 bytes, got ${nameBytes}`);

@@ -1,22 +1,19 @@
 import { describe, expect, it } from "vitest";
 import { defineMetric, InMemoryMeter, silentMeter, teeMeter } from "./meter.ts";
 
-const items = defineMetric({
+const items = defineMetric("test_items_total", {
   kind: "counter",
-  name: "test_items_total",
   help: "Items.",
   unit: "items",
   label: "stream",
 });
-const backlog = defineMetric({
+const backlog = defineMetric("test_backlog_bytes", {
   kind: "gauge",
-  name: "test_backlog_bytes",
   help: "Backlog.",
   unit: "bytes",
 });
-const took = defineMetric({
+const took = defineMetric("test_took_seconds", {
   kind: "histogram",
-  name: "test_took_seconds",
   help: "Time.",
   unit: "seconds",
   buckets: [0.1, 1],
@@ -26,11 +23,11 @@ describe("a metric", () => {
   it("has a name that says what it is", () => {
     const gauge = { kind: "gauge", help: "x", unit: "things" } as const;
     for (const name of ["Things", "things", "a-b", "things_total", ""]) {
-      expect(() => defineMetric({ ...gauge, name })).toThrow(RangeError);
+      expect(() => defineMetric(name, gauge)).toThrow(RangeError);
     }
-    expect(() => defineMetric({ ...gauge, kind: "counter", name: "a_things" })).toThrow(RangeError);
-    expect(() => defineMetric({ ...gauge, name: "a_size", unit: "bytes" })).toThrow(RangeError);
-    expect(() => defineMetric({ ...gauge, kind: "histogram", name: "a_b" })).toThrow(RangeError);
+    expect(() => defineMetric("a_things", { ...gauge, kind: "counter" })).toThrow(RangeError);
+    expect(() => defineMetric("a_size", { ...gauge, unit: "bytes" })).toThrow(RangeError);
+    expect(() => defineMetric("a_b", { ...gauge, kind: "histogram" })).toThrow(RangeError);
   });
 });
 

@@ -1,3 +1,5 @@
+import { checkDefineArguments, type OptionNames } from "./options.ts";
+
 /** A number that only grows. */
 export interface Counter {
   /** Adds `by`, 1 unless given. */
@@ -52,6 +54,14 @@ export interface Meter {
   ): Histogram;
 }
 
+const metricOptions: OptionNames<Omit<Metric, "name">> = {
+  kind: true,
+  help: true,
+  unit: true,
+  label: true,
+  buckets: true,
+};
+
 /**
  * Declares a metric.
  *
@@ -60,17 +70,20 @@ export interface Meter {
  * ```ts
  * import { defineMetric } from "@mosaik/primitives";
  *
- * const hits = defineMetric({
+ * const hits = defineMetric("cache_hits_total", {
  *   kind: "counter",
- *   name: "cache_hits_total",
  *   help: "Look-ups that the cache answered.",
  *   unit: "lookups",
  * });
  * console.log(hits.name); // cache_hits_total
  * ```
  */
-export function defineMetric<const M extends Metric>(metric: M): M {
-  const { kind, name, unit, buckets = [] } = metric;
+export function defineMetric<const M extends Omit<Metric, "name">>(
+  name: string,
+  options: M,
+): M & { readonly name: string } {
+  checkDefineArguments("defineMetric", name, options, metricOptions);
+  const { kind, unit, buckets = [] } = options;
   if (!/^[a-z][a-z0-9]*(_[a-z0-9]+)+$/.test(name)) {
     throw new RangeError(`invalid metric name "${name}": expected snake case, such as hits_total`);
   }
@@ -83,7 +96,7 @@ export function defineMetric<const M extends Metric>(metric: M): M {
   if ((kind === "histogram") !== buckets.length > 0) {
     throw new RangeError(`"${name}": histograms, and only those, must have buckets`);
   }
-  return metric;
+  return { name, ...options };
 }
 
 /** A meter that discards everything. */

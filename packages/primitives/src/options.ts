@@ -66,6 +66,38 @@ export function checkOptions(owner: string, options: unknown, known: object): vo
   }
 }
 
+/**
+ * Checks the two arguments that every `defineX(name, options)` takes.
+ *
+ * @param factory - The name of the function, such as `defineMap`.
+ * @throws `TypeError` if the name is not a string, or if the options are not an object or have an
+ * unknown name. For `defineX({ name, … })`, the message shows the right call.
+ */
+export function checkDefineArguments(
+  factory: string,
+  name: unknown,
+  options: unknown,
+  known: object,
+): void {
+  if (typeof name === "object" && name !== null && "name" in name) {
+    const others = Object.keys(name).filter((option) => option !== "name");
+    const names = others.map((option) => closestName(option, Object.keys(known)) ?? option);
+    const call = `${factory}(${JSON.stringify(name.name)}, { ${names.join(", ")} })`;
+    throw new TypeError(`${factory}() takes the name as its first argument: write ${call}`);
+  }
+  checkType(`the name given to ${factory}()`, "a string", name, typeof name === "string");
+  const owner = `${factory}("${name}")`;
+  // A schema is easily passed in place of the options, and some schemas are functions.
+  if (options === undefined || "~standard" in Object(options)) {
+    const got = options === undefined ? "nothing" : "a schema";
+    const names = Object.keys(known).slice(0, 2).join(", ");
+    throw new TypeError(
+      `the options of ${owner} must be an object such as { ${names} }, got ${got}`,
+    );
+  }
+  checkOptions(owner, options, known);
+}
+
 function advice(name: string, known: readonly string[]): string {
   const meant = closestName(name, known);
   if (meant !== undefined) return `did you mean "${meant}"?`;

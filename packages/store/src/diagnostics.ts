@@ -22,8 +22,7 @@ const retained = v.object({
 export type RetainedStream = v.InferOutput<typeof retained>;
 
 /** The streams whose history a node retains, by stream id. */
-export const RetainedStreamsSection = defineSection({
-  name: "store.retained",
+export const RetainedStreamsSection = defineSection("store.retained", {
   version: 1,
   value: v.record(text, retained),
 });
@@ -47,17 +46,15 @@ const view = v.object({
 export type ReportedView = v.InferOutput<typeof view>;
 
 /** The views that a node folds or reads, by kind and id: `folded/ID` or `read/ID`. */
-export const ViewsSection = defineSection({
-  name: "store.views",
+export const ViewsSection = defineSection("store.views", {
   version: 1,
   value: v.record(text, view),
 });
 
 /** The metrics of histories and views. */
 export const historyMetrics = {
-  storageErrors: defineMetric({
+  storageErrors: defineMetric("mosaik_history_storage_errors_total", {
     kind: "counter",
-    name: "mosaik_history_storage_errors_total",
     help: "Failures of the storage of histories and views, by kind: corrupt (damaged files) or io.",
     unit: "errors",
     label: "failure",

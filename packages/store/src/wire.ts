@@ -109,12 +109,10 @@ export type ReplayMessage = v.InferOutput<typeof ReplayMessage>;
 export type OpenReplay = v.InferOutput<typeof OpenReplay>;
 
 /** The protocol between a reader and a node that retains a stream. The reader opens the link. */
-export const ReplayProtocol = defineProtocol({
-  name: "store/replay",
+export const ReplayProtocol = defineProtocol("store/replay", {
   version: 3,
   oldest: 2,
-  message: defineMessage<ReplayMessage>({
-    name: "mosaik/store/replay",
+  message: defineMessage<ReplayMessage>("mosaik/store/replay", {
     bytesMax: 36 * 1024,
     schema: ReplayMessage,
   }),
@@ -154,11 +152,9 @@ export type ViewMessage = v.InferOutput<typeof ViewMessage>;
 export type OpenView = v.InferOutput<typeof OpenView>;
 
 /** The protocol between a reader and a server of a view: first all entries, then changed ones. */
-export const ViewProtocol = defineProtocol({
-  name: "store/view",
+export const ViewProtocol = defineProtocol("store/view", {
   version: 2,
-  message: defineMessage<ViewMessage>({
-    name: "mosaik/store/view",
+  message: defineMessage<ViewMessage>("mosaik/store/view", {
     bytesMax: 36 * 1024,
     schema: ViewMessage,
   }),

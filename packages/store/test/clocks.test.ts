@@ -4,8 +4,7 @@ import { defineView } from "../src/index.ts";
 import { inCluster, type Node } from "./replay/cluster.ts";
 
 const Text = defineStream<string>("text");
-const Count = defineView({
-  name: "count",
+const Count = defineView("count", {
   from: Text,
   initial: () => 0,
   reduce: (count) => count + 1,

@@ -27,8 +27,7 @@ test("diagnostics report retained streams and views", () =>
   inNetwork(async (network, open) => {
     const [node, other] = [await open(), await open()];
     const Sale = defineStream("sale", { schema: z.number() });
-    const Sum = defineView({
-      name: "sum",
+    const Sum = defineView("sum", {
       from: Sale,
       initial: () => 0,
       reduce: (sum, sale) => sum + sale,

@@ -88,8 +88,7 @@ export type ProducedStream = v.InferOutput<typeof produced>;
 export type ConsumedStream = v.InferOutput<typeof consumed>;
 
 /** The producers of a node by stream id, and its consumers by a number that is unique on the node. */
-export const StreamsSection = defineSection({
-  name: "streams",
+export const StreamsSection = defineSection("streams", {
   version: 1,
   value: v.object({ produced: v.record(text, produced), consumed: v.record(text, consumed) }),
 });
@@ -117,8 +116,7 @@ export type SampledItem = v.InferOutput<typeof sampled>;
  * Samples of the newest items of a stream that the node produces or consumes, numbered in order.
  * Sampling starts with the first read and stops ten seconds after the last.
  */
-export const StreamSampleSection = defineSection({
-  name: "streams.sample",
+export const StreamSampleSection = defineSection("streams.sample", {
   version: 1,
   isContent: true,
   value: v.object({
@@ -134,8 +132,7 @@ export const StreamSampleSection = defineSection({
  * Action that sends an item of a stream which the node produces. The item is given as JSON, or encoded
  * with the stream's codec, and must match the stream's schema.
  */
-export const PublishAction = defineAction({
-  name: "streams.publish",
+export const PublishAction = defineAction("streams.publish", {
   version: 1,
   input: v.object({
     stream: text,
@@ -146,79 +143,68 @@ export const PublishAction = defineAction({
 
 /** Metrics of the streams service. */
 export const streamsMetrics = {
-  itemsProduced: defineMetric({
+  itemsProduced: defineMetric("mosaik_stream_items_produced_total", {
     kind: "counter",
-    name: "mosaik_stream_items_produced_total",
     help: "Items produced. An item counts once, whatever the number of consumers.",
     unit: "items",
     label: "stream",
   }),
-  bytesProduced: defineMetric({
+  bytesProduced: defineMetric("mosaik_stream_produced_bytes_total", {
     kind: "counter",
-    name: "mosaik_stream_produced_bytes_total",
     help: "Encoded bytes of the items produced while there was a consumer.",
     unit: "bytes",
     label: "stream",
   }),
-  itemsConsumed: defineMetric({
+  itemsConsumed: defineMetric("mosaik_stream_items_consumed_total", {
     kind: "counter",
-    name: "mosaik_stream_items_consumed_total",
     help: "Items received.",
     unit: "items",
     label: "stream",
   }),
-  bytesConsumed: defineMetric({
+  bytesConsumed: defineMetric("mosaik_stream_consumed_bytes_total", {
     kind: "counter",
-    name: "mosaik_stream_consumed_bytes_total",
     help: "Encoded bytes of the items received.",
     unit: "bytes",
     label: "stream",
   }),
-  itemsMissed: defineMetric({
+  itemsMissed: defineMetric("mosaik_stream_items_missed_total", {
     kind: "counter",
-    name: "mosaik_stream_items_missed_total",
     help: "Items known to be lost: dropped by the producer, or impossible to decode.",
     unit: "items",
     label: "stream",
   }),
-  consumers: defineMetric({
+  consumers: defineMetric("mosaik_stream_consumers", {
     kind: "gauge",
-    name: "mosaik_stream_consumers",
     help: "Consumers subscribed to this node.",
     unit: "subscriptions",
     label: "stream",
   }),
-  producers: defineMetric({
+  producers: defineMetric("mosaik_stream_producers", {
     kind: "gauge",
-    name: "mosaik_stream_producers",
     help: "Producers that this node is subscribed to.",
     unit: "subscriptions",
     label: "stream",
   }),
-  itemsReturned: defineMetric({
+  itemsReturned: defineMetric("mosaik_stream_items_returned_total", {
     kind: "counter",
-    name: "mosaik_stream_items_returned_total",
     help: "Items that a member of a consumer group did not acknowledge, and that went to others.",
     unit: "items",
     label: "stream",
   }),
-  itemsUnacknowledged: defineMetric({
+  itemsUnacknowledged: defineMetric("mosaik_stream_items_unacknowledged", {
     kind: "gauge",
-    name: "mosaik_stream_items_unacknowledged",
     help: "Items at members of consumer groups that they have not acknowledged.",
     unit: "items",
     label: "stream",
   }),
-  refusals: defineMetric({
+  refusals: defineMetric("mosaik_stream_refusals_total", {
     kind: "counter",
-    name: "mosaik_stream_refusals_total",
     help: "Refused consumers, by reason.",
     unit: "consumers",
     label: "reason",
   }),
-  tooSlow: defineMetric({
+  tooSlow: defineMetric("mosaik_stream_too_slow_total", {
     kind: "counter",
-    name: "mosaik_stream_too_slow_total",
     help: "Consumers disconnected because they fell too far behind.",
     unit: "consumers",
     label: "stream",

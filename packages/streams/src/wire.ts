@@ -210,12 +210,10 @@ const messageBytesMax = 64 * 1024;
  * Protocol of one subscription per link. The consumer opens the link and sends `subscribe`; the
  * producer answers `accepted`, or closes the link with the reason.
  */
-export const StreamProtocol = defineProtocol({
-  name: "streams",
+export const StreamProtocol = defineProtocol("streams", {
   version: 3,
   oldest: 2,
-  message: defineMessage<StreamMessage>({
-    name: "mosaik/streams",
+  message: defineMessage<StreamMessage>("mosaik/streams", {
     bytesMax: messageBytesMax,
     schema: StreamMessage,
   }),

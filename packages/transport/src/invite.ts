@@ -23,8 +23,7 @@ const prefix = "mosaik:";
 const keyLengthMax = 256;
 const keyText = v.pipe(v.string(), v.maxLength(keyLengthMax));
 
-const InviteMessage = defineMessage<Invite>({
-  name: "mosaik/invite",
+const InviteMessage = defineMessage<Invite>("mosaik/invite", {
   bytesMax: 4096,
   schema: v.object({
     network: v.pipe(v.string(), v.minLength(1), v.maxLength(256)),

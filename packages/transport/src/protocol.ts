@@ -1,8 +1,10 @@
 import {
+  checkDefineArguments,
   checkInteger,
   decodeUtf8,
   encodeUtf8,
   type MessageDefinition,
+  type OptionNames,
   type PeerId,
 } from "@mosaik/primitives";
 
@@ -59,30 +61,8 @@ export interface Protocol<Value, Reasons extends ReasonTable = ReasonTable> {
   readonly reasons: Reasons;
 }
 
-/**
- * Declares a protocol: length-framed messages of one schema, optionally beside frames of raw data.
- *
- * @throws `RangeError` where the name is not lower-case words, where `oldest` is later than `version`, or
- * the number of a reason is not from 100 to 65535.
- * @example
- * ```ts
- * import { defineMessage } from "@mosaik/primitives";
- * import { defineProtocol } from "@mosaik/transport";
- * import * as v from "valibot";
- *
- * const Echo = defineProtocol({
- *   name: "example/echo",
- *   version: 1,
- *   message: defineMessage({ name: "echo", bytesMax: 1024, schema: v.string() }),
- * });
- * console.log(Echo.id); // /mosaik/example/echo/1
- * ```
- */
-export function defineProtocol<
-  Value,
-  const Reasons extends ReasonTable = Record<never, number>,
->(init: {
-  readonly name: string;
+/** Options of {@link defineProtocol}. */
+export interface ProtocolOptions<Value, Reasons extends ReasonTable> {
   /**
    * The version. Raise it for a change that earlier releases cannot read, and keep `oldest` at the version
    * of the last release. An optional field needs no new version if the schema ignores unknown ones.
@@ -100,27 +80,60 @@ export function defineProtocol<
   readonly runOnLimitedConnection?: boolean;
   /** Default: none of its own. */
   readonly reasons?: Reasons;
-}): Protocol<Value, Reasons> {
-  if (!/^[a-z0-9-]+(\/[a-z0-9-]+)*$/.test(init.name)) {
+}
+
+const protocolOptions: OptionNames<ProtocolOptions<never, never>> = {
+  version: true,
+  message: true,
+  oldest: true,
+  dataBytesMax: true,
+  runOnLimitedConnection: true,
+  reasons: true,
+};
+
+/**
+ * Declares a protocol: length-framed messages of one schema, optionally beside frames of raw data.
+ *
+ * @throws `RangeError` where the name is not lower-case words, where `oldest` is later than `version`, or
+ * the number of a reason is not from 100 to 65535.
+ * @example
+ * ```ts
+ * import { defineMessage } from "@mosaik/primitives";
+ * import { defineProtocol } from "@mosaik/transport";
+ * import * as v from "valibot";
+ *
+ * const Echo = defineProtocol("example/echo", {
+ *   version: 1,
+ *   message: defineMessage("echo", { bytesMax: 1024, schema: v.string() }),
+ * });
+ * console.log(Echo.id); // /mosaik/example/echo/1
+ * ```
+ */
+export function defineProtocol<Value, const Reasons extends ReasonTable = Record<never, number>>(
+  name: string,
+  options: ProtocolOptions<Value, Reasons>,
+): Protocol<Value, Reasons> {
+  checkDefineArguments("defineProtocol", name, options, protocolOptions);
+  if (!/^[a-z0-9-]+(\/[a-z0-9-]+)*$/.test(name)) {
     throw new RangeError(
-      `invalid protocol name "${init.name}": expected lower-case words with slashes between them`,
+      `invalid protocol name "${name}": expected lower-case words with slashes between them`,
     );
   }
-  const reasons = init.reasons ?? ({} as Reasons); // the default of the type parameter
+  const reasons = options.reasons ?? ({} as Reasons); // the default of the type parameter
   for (const [name, code] of Object.entries(reasons)) {
     checkInteger(`the code of close reason "${name}"`, code, 100, 0xffff);
   }
-  const { version, oldest = version } = init;
+  const { version, oldest = version } = options;
   checkInteger("oldest", oldest, 0, version);
   const ids = Array.from({ length: version - oldest + 1 }, (_, ago) => version - ago).map(
-    (spoken) => `/mosaik/${init.name}/${spoken}`,
+    (spoken) => `/mosaik/${name}/${spoken}`,
   );
   return {
-    id: `/mosaik/${init.name}/${version}`,
+    id: `/mosaik/${name}/${version}`,
     ids,
-    message: init.message,
-    dataBytesMax: init.dataBytesMax ?? 0,
-    runOnLimitedConnection: init.runOnLimitedConnection ?? false,
+    message: options.message,
+    dataBytesMax: options.dataBytesMax ?? 0,
+    runOnLimitedConnection: options.runOnLimitedConnection ?? false,
     reasons,
   };
 }

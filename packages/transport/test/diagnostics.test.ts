@@ -26,24 +26,21 @@ import {
 import { createMemoryNetwork } from "../src/memory/index.ts";
 import { version } from "../src/version.ts";
 
-const Tally = defineSection({
-  name: "tally",
+const Tally = defineSection("tally", {
   version: 1,
   value: v.object({ total: v.number(), parts: v.record(v.string(), v.number()) }),
 });
-const Page = defineSection({
-  name: "page",
+const Page = defineSection("page", {
   version: 1,
   value: v.array(v.number()),
   query: v.object({ from: v.number() }),
 });
-const Content = defineSection({
-  name: "content",
+const Content = defineSection("content", {
   version: 1,
   value: v.string(),
   isContent: true,
 });
-const Add = defineAction({ name: "tally.add", version: 1, input: v.number(), output: v.number() });
+const Add = defineAction("tally.add", { version: 1, input: v.number(), output: v.number() });
 
 /** A service that tells a tally. */
 class TallyService implements Service {

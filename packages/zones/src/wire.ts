@@ -38,11 +38,9 @@ const ZoneMessage = v.variant("kind", [Join, Keys]);
 export type ZoneMessage = v.InferOutput<typeof ZoneMessage>;
 
 /** The protocol by which members of a zone get its keys. The link stays open for as long as they are members. */
-export const ZoneProtocol = defineProtocol({
-  name: "zones",
+export const ZoneProtocol = defineProtocol("zones", {
   version: 1,
-  message: defineMessage<ZoneMessage>({
-    name: "mosaik/zones",
+  message: defineMessage<ZoneMessage>("mosaik/zones", {
     bytesMax: 96 * 1024,
     schema: ZoneMessage,
   }),

@@ -48,14 +48,13 @@ export type Notice =
 const durability = "fsync";
 const value = z.string();
 const parts = {
-  map: defineMap({ name: "map", durability, key: value, value: z.number() }),
-  set: defineSet({ name: "set", durability, value }),
-  list: defineList({ name: "list", durability, value }),
-  queue: definePriorityQueue({ name: "queue", durability, key: value, value: z.number() }),
-  cell: defineCell({
-    name: "cell",
+  map: defineMap("map", { durability, key: value, schema: z.number() }),
+  set: defineSet("set", { durability, schema: value }),
+  list: defineList("list", { durability, schema: value }),
+  queue: definePriorityQueue("queue", { durability, key: value, schema: z.number() }),
+  cell: defineCell("cell", {
     durability,
-    value: z.record(z.string(), z.number()),
+    schema: z.record(z.string(), z.number()),
     updates: {
       raise: (last: Record<string, number> = {}, [writer, number]: [string, number]) => ({
         ...last,
@@ -64,10 +63,9 @@ const parts = {
     },
   }),
 };
-const All = defineStores({ name: "all", durability, stores: parts });
-const Alone = defineMap({ name: "alone", durability, key: value, value: z.number() });
-const Written = defineMachine({
-  name: "written",
+const All = defineStores("all", { durability, stores: parts });
+const Alone = defineMap("alone", { durability, key: value, schema: z.number() });
+const Written = defineMachine("written", {
   command: value,
   create: () => {
     const written = new Set<string>();
@@ -84,8 +82,7 @@ const Written = defineMachine({
 const Tick = defineStream("tick", {
   schema: z.object({ from: z.string(), number: z.number() }),
 });
-const Ticks = defineView({
-  name: "ticks",
+const Ticks = defineView("ticks", {
   from: Tick,
   key: ({ from }) => from,
   initial: () => 0,

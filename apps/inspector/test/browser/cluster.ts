@@ -21,25 +21,21 @@ const Readings = defineStream("readings", {
   schema: z.object({ n: z.number(), celsius: z.number() }),
 });
 const Summaries = defineStream("summaries", { schema: z.object({ mean: z.number() }) });
-const Latest = defineMap({
-  name: "latest",
+const Latest = defineMap("latest", {
   durability: "memory",
-  key: z.string(),
-  value: z.number(),
+  schema: z.number(),
 });
 const Forecast = defineFunction("weather.forecast", {
   input: z.number(),
   output: z.number(),
   errors: { TooFar: z.object({ days: z.number() }) },
 });
-const Chores = defineQueue<string, void>({
-  name: "chores",
+const Chores = defineQueue<string, void>("chores", {
   durability: "memory",
-  value: z.string(),
+  schema: z.string(),
   retry: { attempts: 1 },
 });
-const Ledger = defineMachine({
-  name: "ledger",
+const Ledger = defineMachine("ledger", {
   command: z.object({ add: z.number() }),
   create: () => {
     let total = 0;

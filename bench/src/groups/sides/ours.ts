@@ -109,8 +109,7 @@ const countCodec: Codec<number> = {
 };
 
 /** Values by key. A write answers how many there were; a query how many bytes a value has. */
-const Store: MachineDefinition<Uint8Array, number, number, number> = defineMachine({
-  name: "bench-store",
+const Store: MachineDefinition<Uint8Array, number, number, number> = defineMachine("bench-store", {
   commandCodec: rawCodec,
   resultCodec: countCodec,
   create: () => {

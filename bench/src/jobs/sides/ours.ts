@@ -8,10 +8,9 @@ import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { z } from "zod";
 import type { JobSide, Place } from "../calls.ts";
 
-const Mails = defineQueue({
-  name: "mails",
+const Mails = defineQueue("mails", {
   durability: "fsync",
-  value: z.object({ to: z.string(), number: z.number() }),
+  schema: z.object({ to: z.string(), number: z.number() }),
 });
 const membersCount = 3;
 

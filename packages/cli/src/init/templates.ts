@@ -255,8 +255,7 @@ const counter = `import { defineMachine } from "mosaik";
 import { z } from "zod";
 
 // Shared by all members: each applies the same commands in the same order.
-export const Counter = defineMachine({
-  name: "counter",
+export const Counter = defineMachine("counter", {
   command: z.object({ add: z.number() }),
   create: () => {
     let total = 0;
@@ -308,11 +307,9 @@ const prices = `import { defineMap } from "mosaik";
 import { z } from "zod";
 
 // Shared by all programs of the network.
-export const Prices = defineMap({
-  name: "prices",
+export const Prices = defineMap("prices", {
   durability: "memory", // "fsync" survives restarts, with dir: "data" for createNode
-  key: z.string(),
-  value: z.number(),
+  schema: z.number(),
 });
 `;
 

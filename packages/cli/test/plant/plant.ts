@@ -17,8 +17,7 @@ export const services = () => ({
 type Node = SimulatedNode<ReturnType<typeof services>>;
 
 export const Reading = defineStream<number>("telemetry");
-const Ledger = defineMachine({
-  name: "ledger",
+const Ledger = defineMachine("ledger", {
   create: () => {
     let sum = 0;
     return {

@@ -31,8 +31,7 @@ const queue = v.object({
 export type ReportedQueue = v.InferOutput<typeof queue>;
 
 /** The open job queues of a node, with the number of jobs by state. Their ids are those of `StoresSection`. */
-export const QueuesSection = defineSection({
-  name: "stores.queues",
+export const QueuesSection = defineSection("stores.queues", {
   version: 1,
   value: v.record(text, queue),
 });
@@ -54,8 +53,7 @@ const job = v.object({
 export type ReportedJob = v.InferOutput<typeof job>;
 
 /** Jobs of a queue in one state, in the order of `jobs()`: at most 256. */
-export const JobsSection = defineSection({
-  name: "stores.jobs",
+export const JobsSection = defineSection("stores.jobs", {
   version: 1,
   isContent: true,
   value: v.object({ jobs: v.array(job), count }),
@@ -72,8 +70,7 @@ export const JobsSection = defineSection({
  * Changes a queue or its jobs. `retry` and `remove` need the keys of jobs; `retry` without any sends up to 1,000
  * dead letters back. Returns the number of changed jobs, or 1 if the mode has changed.
  */
-export const ChangeQueueAction = defineAction({
-  name: "stores.queue",
+export const ChangeQueueAction = defineAction("stores.queue", {
   version: 1,
   input: v.object({
     queue: text,
@@ -179,9 +176,8 @@ function jobOf(stored: StoredJob): ReportedJob {
 }
 
 const gaugeOf = (state: string, help: string) =>
-  defineMetric({
+  defineMetric(`mosaik_queue_jobs_${state}`, {
     kind: "gauge",
-    name: `mosaik_queue_jobs_${state}`,
     help,
     unit: "jobs",
     label: "queue",

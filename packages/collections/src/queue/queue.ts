@@ -1,15 +1,23 @@
 import {
   abortable,
   type Codec,
+  checkDefineArguments,
   checkInteger,
   encodeHex,
+  type OptionNames,
   type Schema,
   superjsonCodec,
 } from "@mosaik/primitives";
 import { nextCronTime } from "@mosaik/primitives/cron";
 import * as v from "valibot";
 import { chunkBytesMax, chunkItemsMax, jobLimits } from "../config.ts";
-import { defineCollection, readBy, type StoreDefinition, type StoreInit } from "../definition.ts";
+import {
+  defineCollection,
+  readBy,
+  type StoreDefinition,
+  type StoreInit,
+  sharedOptions,
+} from "../definition.ts";
 import type { ChangeOutcome, EncodedChange, Machine } from "../machine.ts";
 import {
   countOutcome,
@@ -174,7 +182,8 @@ export interface QueueWriter<Value, Result>
 
 /** Options of {@link defineQueue}. Those below the line may differ between members and versions of a program. */
 export interface QueueInit<Value, Result> extends StoreInit {
-  readonly value: Schema<Value>;
+  /** The schema of jobs, from any Standard Schema library. */
+  readonly schema: Schema<Value>;
   /** Schema of what handlers return. Default: anything that the codec supports. */
   readonly result?: Schema<Result>;
   /** Codec for values and results. Default: superjson. */
@@ -187,6 +196,16 @@ export interface QueueInit<Value, Result> extends StoreInit {
   readonly retain?: Retention;
 }
 
+const queueOptions: OptionNames<QueueInit<never, never>> = {
+  schema: true,
+  ...sharedOptions,
+  result: true,
+  codec: true,
+  retry: true,
+  rate: true,
+  retain: true,
+};
+
 /**
  * Defines a job queue: jobs that nodes add, and that run on one worker at a time until one has completed them.
  * All members use the same name, version, durability and codec.
@@ -197,38 +216,39 @@ export interface QueueInit<Value, Result> extends StoreInit {
  * import { defineQueue } from "@mosaik/collections";
  * import { z } from "zod";
  *
- * const Mails = defineQueue({
- *   name: "mails",
+ * const Mails = defineQueue("mails", {
  *   durability: "fsync",
- *   value: z.object({ to: z.string() }),
+ *   schema: z.object({ to: z.string() }),
  *   retry: { attempts: 8 },
  * });
  * console.log(Mails.kind); // queue
  * ```
  */
 export function defineQueue<Value, Result = unknown>(
-  init: QueueInit<Value, Result>,
+  name: string,
+  options: QueueInit<Value, Result>,
 ): StoreDefinition<
   QueueReader<Value, Result>,
   QueueWriter<Value, Result>,
   QueueWrites<Value, "batch">
 > {
-  const codec = init.codec ?? superjsonCodec;
+  checkDefineArguments("defineQueue", name, options, queueOptions);
+  const codec = options.codec ?? superjsonCodec;
   const anything = v.any() as Schema<unknown>;
   const rules: QueueRules = {
     keys: v.string() as Schema<StoreKey>,
-    values: new Values(codec, init.value as Schema<unknown>), // only used with values of this type
-    results: new Values(codec, init.result ?? anything),
-    retry: { attempts: 5, backoffMs: 1_000, backoffMaxMs: 3_600_000, ...init.retry },
-    rate: init.rate,
-    retain: { jobs: 1_000, forMs: 86_400_000, ...init.retain },
+    values: new Values(codec, options.schema as Schema<unknown>), // only used with values of this type
+    results: new Values(codec, options.result ?? anything),
+    retry: { attempts: 5, backoffMs: 1_000, backoffMaxMs: 3_600_000, ...options.retry },
+    rate: options.rate,
+    retain: { jobs: 1_000, forMs: 86_400_000, ...options.retain },
   };
   checkRules(rules);
   const definition = defineCollection<
     QueueReader<Value, Result>,
     QueueWriter<Value, Result>,
     QueueWrites<Value, "batch">
-  >("queue", init, [codec.id], {
+  >("queue", name, options, [codec.id], {
     machine: (latest) => new JobMachine(readBy(rules, latest)),
     reader: (access) => new QueueHandle<Value, Result>(access, rules),
     batch: (store) => new QueueOperations<Value>(store, rules.values),

@@ -13,11 +13,10 @@ import { defineMap, type MapWriter, stores } from "../../src/index.ts";
 import { testKey } from "../cluster.ts";
 
 /** A store on real files. */
-const Kept = defineMap({
-  name: "kept",
+const Kept = defineMap("kept", {
   durability: "fsync",
   key: z.number(),
-  value: z.string(),
+  schema: z.string(),
 });
 
 /** A writer of the store. */

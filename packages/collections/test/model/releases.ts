@@ -62,13 +62,17 @@ function release(changes: readonly SchemaChange[]) {
   const value = userSchema(changes);
   const key = z.enum(changes.includes("new state") ? ["a", "b", "c"] : ["a", "b"]);
   const keys = key as unknown as Schema<string>;
-  const common = { name: "users", durability: "memory", value, updates } as const;
+  const common = { durability: "memory", schema: value, updates } as const;
   return {
-    map: defineMap<string, User, typeof updates>({ ...common, key: keys }),
-    list: defineList<User, typeof updates>(common),
-    cell: defineCell<User, typeof updates>(common),
-    queue: definePriorityQueue<string, User, typeof updates>({ ...common, key: keys, capacity: 2 }),
-    set: defineSet<string>({ name: "names", durability: "memory", value: keys }),
+    map: defineMap<string, User, typeof updates>("users", { ...common, key: keys }),
+    list: defineList<User, typeof updates>("users", common),
+    cell: defineCell<User, typeof updates>("users", common),
+    queue: definePriorityQueue<string, User, typeof updates>("users", {
+      ...common,
+      key: keys,
+      capacity: 2,
+    }),
+    set: defineSet<string>("names", { durability: "memory", schema: keys }),
   };
 }
 

@@ -36,20 +36,16 @@ export const updates = {
 };
 
 /** The numbers that each process wrote, on the disks of its writers. */
-export const Durable = defineMap({
-  name: "durable",
+export const Durable = defineMap("durable", {
   durability: "fsync",
-  key: z.string(),
-  value: ranges,
+  schema: ranges,
   updates,
 });
 
 /** The same in memory. */
-export const Volatile = defineMap({
-  name: "volatile",
+export const Volatile = defineMap("volatile", {
   durability: "memory",
-  key: z.string(),
-  value: ranges,
+  schema: ranges,
   updates,
 });
 

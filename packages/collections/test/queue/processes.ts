@@ -7,10 +7,9 @@ import { defineQueue, type QueueWriter, stores } from "../../src/index.ts";
 import { testKey } from "../cluster.ts";
 
 /** The queue of the processes. */
-export const Jobs = defineQueue<number, never>({
-  name: "jobs",
+export const Jobs = defineQueue<number, never>("jobs", {
   durability: "memory",
-  value: z.number(),
+  schema: z.number(),
 });
 
 /** Starts a node over TCP, and opens the queue. */

@@ -5,8 +5,8 @@ import { z } from "zod";
 import { defineQueue, type JobRun, type QueueWriter } from "../../src/index.ts";
 import { inCluster } from "../cluster.ts";
 
-const init = { name: "jobs", durability: "memory", value: z.number() } as const;
-const Jobs = defineQueue<number, number>(init);
+const init = { durability: "memory", schema: z.number() } as const;
+const Jobs = defineQueue<number, number>("jobs", init);
 
 it("a job runs once on one of the workers, and its result reaches the node that added it", () =>
   inCluster(async (cluster) => {
@@ -30,7 +30,7 @@ it("a job runs once on one of the workers, and its result reaches the node that 
 
 it("a handler that throws is retried with growing delays, until the job is a dead letter that can be sent back", () =>
   inCluster(async (cluster) => {
-    const Failing = defineQueue<number, string>({
+    const Failing = defineQueue<number, string>("jobs", {
       ...init,
       retry: { attempts: 3, backoffMs: 1_000 },
     });
@@ -120,7 +120,10 @@ it("a paused queue starts nothing, a draining one accepts nothing", () =>
 
 it("at most as many jobs start in a time as the rate allows", () =>
   inCluster(async (cluster) => {
-    const Limited = defineQueue<number, number>({ ...init, rate: { jobs: 3, perMs: 10_000 } });
+    const Limited = defineQueue<number, number>("jobs", {
+      ...init,
+      rate: { jobs: 3, perMs: 10_000 },
+    });
     const queue = await cluster.writer(Limited);
     await cluster.online(queue);
     const times: number[] = [];
@@ -134,7 +137,7 @@ it("at most as many jobs start in a time as the rate allows", () =>
 
 it("jobs start by priority, then in order; a key makes a job unique; completed ones are kept up to a number", () =>
   inCluster(async (cluster) => {
-    const Few = defineQueue<number, number>({ ...init, retain: { jobs: 2 } });
+    const Few = defineQueue<number, number>("jobs", { ...init, retain: { jobs: 2 } });
     const queue = await cluster.writer(Few);
     await cluster.online(queue);
     expect((await queue.add(1, { key: "one" })).applied).toBe(true);

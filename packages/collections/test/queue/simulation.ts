@@ -15,10 +15,9 @@ export interface SimulatedQueue {
   readonly pauses: number;
 }
 
-const Jobs = defineQueue<number, number>({
-  name: "jobs",
+const Jobs = defineQueue<number, number>("jobs", {
   durability: "fsync",
-  value: z.number(),
+  schema: z.number(),
   retry: { attempts: 50, backoffMs: 100, backoffMaxMs: 2_000 },
 });
 

@@ -12,8 +12,8 @@ import { inCluster } from "../cluster.ts";
 import { play, range, type Scenario } from "./play.ts";
 
 const durability = "memory";
-const Cell = defineCell({ name: "cell", durability, value: z.number() });
-const Once = defineOnce({ name: "once", durability, value: z.number() });
+const Cell = defineCell("cell", { durability, schema: z.number() });
+const Once = defineOnce("once", { durability, schema: z.number() });
 
 const content = (cell: CellReader<number> | OnceReader<number>): unknown => cell.value;
 const nothing = undefined;

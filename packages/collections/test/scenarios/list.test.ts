@@ -4,7 +4,7 @@ import { defineList, type ListReader, type ListWriter } from "../../src/index.ts
 import { play, range, refused, type Scenario } from "./play.ts";
 
 const durability = "memory";
-const Numbers = defineList({ name: "numbers", durability, value: z.number() });
+const Numbers = defineList("numbers", { durability, schema: z.number() });
 
 function content(list: ListReader<number>): unknown {
   const values = [...list];

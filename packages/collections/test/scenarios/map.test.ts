@@ -4,8 +4,8 @@ import { defineMap, type MapReader, type MapWriter } from "../../src/index.ts";
 import { play, range, type Scenario } from "./play.ts";
 
 const durability = "memory";
-const Numbers = defineMap({ name: "numbers", durability, key: z.number(), value: z.number() });
-const Texts = defineMap({ name: "texts", durability, key: z.string(), value: z.string() });
+const Numbers = defineMap("numbers", { durability, key: z.number(), schema: z.number() });
+const Texts = defineMap("texts", { durability, schema: z.string() });
 
 function content<K extends string | number, V>(map: MapReader<K, V>): unknown {
   const entries = [...map];

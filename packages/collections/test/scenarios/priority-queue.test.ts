@@ -7,8 +7,8 @@ import {
 } from "../../src/index.ts";
 import { play, range, type Scenario } from "./play.ts";
 
-const init = { name: "queue", durability: "memory", key: z.number(), value: z.number() } as const;
-const Queue = definePriorityQueue(init);
+const init = { durability: "memory", key: z.number(), schema: z.number() } as const;
+const Queue = definePriorityQueue("queue", init);
 
 /** Entries as arrays of priority, key and value. */
 function content(queue: PriorityQueueReader<number, number>): unknown {
@@ -259,5 +259,5 @@ const bounded: Record<string, readonly [capacity: number, Scenario<Writer>]> = {
 };
 
 it.each(Object.entries(bounded))("bounded priority queue: %s", (_name, [capacity, scenario]) => {
-  return play(definePriorityQueue({ ...init, capacity }), content, scenario);
+  return play(definePriorityQueue("queue", { ...init, capacity }), content, scenario);
 });

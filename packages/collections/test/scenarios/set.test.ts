@@ -4,8 +4,8 @@ import { defineSet, type SetReader, type SetWriter } from "../../src/index.ts";
 import { play, range, type Scenario } from "./play.ts";
 
 const durability = "memory";
-const Numbers = defineSet({ name: "numbers", durability, value: z.number() });
-const Texts = defineSet({ name: "texts", durability, value: z.string() });
+const Numbers = defineSet("numbers", { durability, schema: z.number() });
+const Texts = defineSet("texts", { durability, schema: z.string() });
 
 function content<V extends string | number>(set: SetReader<V>): unknown {
   const values = [...set];

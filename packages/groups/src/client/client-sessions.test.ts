@@ -5,8 +5,7 @@ import { defineMachine } from "../define-machine.ts";
 import { Replica } from "../member/replica.ts";
 import { type ClientSession, ClientSessions } from "./client-sessions.ts";
 
-const Texts = defineMachine({
-  name: "texts",
+const Texts = defineMachine("texts", {
   create: () => {
     let texts = "";
     return {

@@ -8,8 +8,7 @@ import type { Entry } from "../raft/log.ts";
 import { Rejection } from "../state-machine.ts";
 import { Replica } from "./replica.ts";
 
-const Register = defineMachine({
-  name: "register",
+const Register = defineMachine("register", {
   command: z.union([z.number(), z.string()]),
   create: () => {
     const values: (number | string)[] = [];
@@ -162,8 +161,7 @@ describe("a replica", () => {
   });
 
   it("refuses to take a snapshot that shows later changes", () => {
-    const Lazy = defineMachine({
-      name: "lazy",
+    const Lazy = defineMachine("lazy", {
       create: () => {
         const values: number[] = [];
         return {

@@ -291,9 +291,9 @@ function positionAt(position: number | undefined, lastIndex: number): FollowerPo
 }
 
 const gauge = (name: string, unit: string, help: string) =>
-  defineMetric({ kind: "gauge", name, unit, help, label: "group" });
+  defineMetric(name, { kind: "gauge", unit, help, label: "group" });
 const counter = (name: string, unit: string, help: string) =>
-  defineMetric({ kind: "counter", name, unit, help, label: "group" });
+  defineMetric(name, { kind: "counter", unit, help, label: "group" });
 
 /** Metrics of groups. */
 export const groupsMetrics = {
@@ -330,25 +330,22 @@ export const groupsMetrics = {
     "changes",
     "Changes of the leader, including its loss.",
   ),
-  commandTime: defineMetric({
+  commandTime: defineMetric("mosaik_group_command_seconds", {
     kind: "histogram",
-    name: "mosaik_group_command_seconds",
     help: "Time from a call of execute to its result.",
     unit: "seconds",
     label: "group",
     buckets: [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5],
   }),
-  logWriteTime: defineMetric({
+  logWriteTime: defineMetric("mosaik_group_log_write_seconds", {
     kind: "histogram",
-    name: "mosaik_group_log_write_seconds",
     help: "Time to write to the log of the group, including the sync of a log on disk.",
     unit: "seconds",
     label: "group",
     buckets: [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10],
   }),
-  storageErrors: defineMetric({
+  storageErrors: defineMetric("mosaik_group_storage_errors_total", {
     kind: "counter",
-    name: "mosaik_group_storage_errors_total",
     help: "Failures of the storage of groups, by kind, such as corrupt (damaged files), full or io.",
     unit: "errors",
     label: "failure",

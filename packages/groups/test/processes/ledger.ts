@@ -81,8 +81,7 @@ function cut(kind: number, words: readonly number[]): Uint8Array[] {
 }
 
 /** The machine that the members replicate. */
-export const Ledger = defineMachine({
-  name: "ledger",
+export const Ledger = defineMachine("ledger", {
   create: () => {
     const registers = new Registers();
     return {

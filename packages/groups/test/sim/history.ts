@@ -110,8 +110,7 @@ export class History {
 
   /** The state machine of the members. Its snapshots are padded with `ballastBytes`. */
   machine(ballastBytes: number): RegistersMachine {
-    return defineMachine({
-      name: "registers",
+    return defineMachine("registers", {
       commandCodec: { id: "command", encode: encodeCommand, decode: decodeCommand },
       resultCodec: { id: "bit", encode: (bit) => Uint8Array.of(bit), decode: decodeBit },
       create: () => {

@@ -12,8 +12,7 @@ const { MOSAIK_COMPLETE } = process.env;
 const stride = MOSAIK_COMPLETE ? 1 : 97;
 
 /** A machine that stores the numbers that it receives, in order. */
-const Numbers = defineMachine({
-  name: "numbers",
+const Numbers = defineMachine("numbers", {
   create: () => {
     const numbers: number[] = [];
     return {

@@ -17,18 +17,15 @@ export const Seen = defineStream("seen", {
   schema: z.object({ what: z.string(), at: z.number() }),
 });
 /** Notes that pages and processes share. */
-export const Notes = defineMap({
-  name: "notes",
+export const Notes = defineMap("notes", {
   durability: "memory",
-  key: z.string(),
-  value: z.string(),
+  schema: z.string(),
 });
 /** The word at which the leader of the group goes. */
 export const resign = "the leader goes";
 
 /** A sum that everybody may add to. */
-export const Sum = defineMachine({
-  name: "sum",
+export const Sum = defineMachine("sum", {
   command: z.object({ add: z.number() }),
   create: () => {
     let total = 0;

@@ -12,7 +12,7 @@ import {
 
 const Greetings = defineStream<string>("greetings");
 const Greet = defineFunction("greet", { input: z.string(), output: z.string() });
-const Server = defineOnce({ name: "server", durability: "memory", value: z.string() });
+const Server = defineOnce("server", { durability: "memory", schema: z.string() });
 
 const [role = "seed", ...seeds] = process.argv.slice(2);
 const secret = "d7a2ae7e412253728c0c5f8440269682";

@@ -40,8 +40,7 @@ const dated = {
 const typed = { bytes: Uint8Array.of(1, 2, 3), error: new Error("e", { cause: -0 }), n: [NaN] };
 const packable = { at: new Date(1.7e12 + 1), big: 5n, u: undefined, bytes: Uint8Array.of(1, 2) };
 
-const Ping = defineMessage({
-  name: "ping",
+const Ping = defineMessage("ping", {
   bytesMax: 128,
   schema: v.looseObject({ at: v.number(), peers: v.optional(v.array(v.string())) }),
 });

@@ -17,8 +17,7 @@ import type { CheckpointStorage } from "./checkpoint-storage.ts";
  * import { z } from "zod";
  *
  * const Click = defineStream("click", { schema: z.string() });
- * const Clicks = defineView({
- *   name: "clicks",
+ * const Clicks = defineView("clicks", {
  *   from: Click,
  *   key: (page) => page,
  *   initial: () => 0,

@@ -1,8 +1,10 @@
 import {
   type Codec,
+  checkDefineArguments,
   checkInteger,
   type Digest,
   digest,
+  type OptionNames,
   type PeerId,
   superjsonCodec,
 } from "@mosaik/primitives";
@@ -28,35 +30,8 @@ export interface ViewDefinition<Item, Value> {
   readonly codec: Codec<Value>;
 }
 
-/**
- * Defines a view: a fold of a stream into entries by key, which is the same on every node.
- *
- * Items of one producer are folded in order, items of different producers in the order of their arrival. So
- * all nodes get the same result only if `reduce` does not depend on the order of different producers' items,
- * as with counts, sums, maxima, or one key per producer. `reduce` must be deterministic, and must return a
- * new value instead of changing the old one.
- *
- * @throws `RangeError` if the name is empty or longer than 128 characters, or if the version is not an
- * integer from 0 to 65,535.
- * @example
- * ```ts
- * import { defineView } from "@mosaik/store";
- * import { defineStream } from "@mosaik/streams";
- * import { z } from "zod";
- *
- * const Reading = defineStream("reading", { schema: z.object({ id: z.string(), celsius: z.number() }) });
- * const Warmest = defineView({
- *   name: "warmest",
- *   from: Reading,
- *   key: ({ id }) => id,
- *   initial: () => Number.NEGATIVE_INFINITY,
- *   reduce: (warmest, { celsius }) => Math.max(warmest, celsius),
- * });
- * console.log(Warmest.version); // 1
- * ```
- */
-export function defineView<Item, Value>(init: {
-  readonly name: string;
+/** Options of {@link defineView}. */
+export interface ViewOptions<Item, Value> {
   readonly from: StreamDefinition<Item>;
   /**
    * The key of the entry to which an item belongs; `undefined` to ignore the item. Default: one entry for all
@@ -74,13 +49,54 @@ export function defineView<Item, Value>(init: {
   readonly version?: number;
   /** Codec for values that are sent to other nodes or saved. Default: superjson. */
   readonly codec?: Codec<Value>;
-}): ViewDefinition<Item, Value> {
-  const { name, from, key = () => "", initial, reduce, version = 1 } = init;
+}
+
+const viewOptions: OptionNames<ViewOptions<never, never>> = {
+  from: true,
+  key: true,
+  initial: true,
+  reduce: true,
+  version: true,
+  codec: true,
+};
+
+/**
+ * Defines a view: a fold of a stream into entries by key, which is the same on every node.
+ *
+ * Items of one producer are folded in order, items of different producers in the order of their arrival. So
+ * all nodes get the same result only if `reduce` does not depend on the order of different producers' items,
+ * as with counts, sums, maxima, or one key per producer. `reduce` must be deterministic, and must return a
+ * new value instead of changing the old one.
+ *
+ * @throws `RangeError` if the name is empty or longer than 128 characters, or if the version is not an
+ * integer from 0 to 65,535.
+ * @example
+ * ```ts
+ * import { defineView } from "@mosaik/store";
+ * import { defineStream } from "@mosaik/streams";
+ * import { z } from "zod";
+ *
+ * const Reading = defineStream("reading", { schema: z.object({ id: z.string(), celsius: z.number() }) });
+ * const Warmest = defineView("warmest", {
+ *   from: Reading,
+ *   key: ({ id }) => id,
+ *   initial: () => Number.NEGATIVE_INFINITY,
+ *   reduce: (warmest, { celsius }) => Math.max(warmest, celsius),
+ * });
+ * console.log(Warmest.version); // 1
+ * ```
+ */
+export function defineView<Item, Value>(
+  name: string,
+  options: ViewOptions<Item, Value>,
+): ViewDefinition<Item, Value> {
+  checkDefineArguments("defineView", name, options, viewOptions);
+  const { from, key = () => "", initial, reduce, version = 1 } = options;
   if (name.length === 0 || name.length > 128) {
     throw new RangeError(`the name of a view must have 1 to 128 characters, got ${name.length}`);
   }
   checkInteger("the version of a view", version, 0, 0xffff);
-  const codec = init.codec ?? (superjsonCodec as Codec<Value>); // the result of `reduce` must fit it
+  const codec = options.codec ?? (superjsonCodec as Codec<Value>); // the result of `reduce` must fit it
   const parts = [name, `${version}`, codec.id, from.id, `${from.version}`, from.codec.id];
   return { name, from, id: digest("mosaik/view", ...parts), version, key, initial, reduce, codec };
 }

@@ -90,8 +90,7 @@ it("a history that was stored in an earlier version is read in the present one",
       present.map(({ id, customer }) => ({ id, name: customer })),
     );
 
-    const Latest = defineView({
-      name: "latest",
+    const Latest = defineView("latest", {
       from: Order,
       initial: () => "",
       reduce: (all, { customer }) => all + customer,

@@ -14,8 +14,7 @@ interface Tally {
 }
 
 /** Counts the items of each run of each producer, and the wrong ones. */
-const Tallies = defineView<Uint8Array, Tally>({
-  name: "tallies",
+const Tallies = defineView<Uint8Array, Tally>("tallies", {
   from: Bytes,
   key: (_, { producer, incarnation }) => `${producer}/${incarnation}`,
   initial: () => ({ end: 0, count: 0, wrong: 0 }),

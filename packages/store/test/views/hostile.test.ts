@@ -15,8 +15,7 @@ import { RecordedLink } from "../recorded-link.ts";
 const Word = defineStream("word", { schema: z.string() });
 
 /** The words by their first characters. */
-const Words = defineView({
-  name: "words",
+const Words = defineView("words", {
   from: Word,
   key: (word) => word.slice(0, 100),
   initial: () => "",

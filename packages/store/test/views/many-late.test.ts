@@ -6,8 +6,7 @@ import { inCluster } from "../replay/cluster.ts";
 
 const Count = defineStream("count", { schema: z.number() });
 
-const Sums = defineView({
-  name: "sums",
+const Sums = defineView("sums", {
   from: Count,
   key: (n) => `${n % 100}`,
   initial: () => 0,

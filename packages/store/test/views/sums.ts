@@ -8,8 +8,7 @@ export const Count = defineStream("saved count", { schema: z.number() });
 /** A view with the sums of numbers in a thousand entries, and the items that were folded. */
 export function sums(version = 1) {
   const folded: number[] = [];
-  const view = defineView({
-    name: "saved sums",
+  const view = defineView("saved sums", {
     version,
     from: Count,
     key: (n) => `${n % 1_000}`.padEnd(200, "."),

@@ -10,8 +10,7 @@ import { type Cluster, inCluster } from "../replay/cluster.ts";
 const Sale = defineStream("sale", { schema: z.object({ city: z.string(), amount: z.number() }) });
 type Sale = { readonly city: string; readonly amount: number };
 
-const Turnover = defineView({
-  name: "turnover",
+const Turnover = defineView("turnover", {
   from: Sale,
   key: ({ city }) => city,
   initial: () => ({ total: 0, sales: 0 }),
@@ -96,8 +95,7 @@ describe("a view", () => {
       await sell(producer, 30);
       const old = a.views.fold(Turnover);
       await old.when.reaches(version());
-      const Counted = defineView({
-        name: "turnover",
+      const Counted = defineView("turnover", {
         version: 2,
         from: Sale,
         key: ({ city }) => city,
@@ -143,8 +141,7 @@ describe("a view", () => {
   it("without keys has a single value", () =>
     inCluster(async (cluster) => {
       const { a, producers, version } = await producersOf(cluster);
-      const Total = defineView({
-        name: "total",
+      const Total = defineView("total", {
         from: Sale,
         initial: () => 0,
         reduce: (total, { amount }) => (amount === 3 ? undefined : total + amount),
@@ -178,8 +175,7 @@ describe("a view", () => {
   it("ignores an item for which reduce() throws", () =>
     inCluster(async (cluster) => {
       const { a, producers, version } = await producersOf(cluster);
-      const Picky = defineView({
-        name: "picky",
+      const Picky = defineView("picky", {
         from: Sale,
         initial: () => 0,
         reduce: (count, { amount }) => {

@@ -51,13 +51,11 @@ export type ControlMessage =
     };
 
 /** The control protocol: one link for each connection, opened by the dialler, for admission and pings. */
-export const ControlProtocol = defineProtocol<ControlMessage>({
-  name: "control",
+export const ControlProtocol = defineProtocol<ControlMessage>("control", {
   version: 2,
   oldest: 1,
   runOnLimitedConnection: true,
-  message: defineMessage<ControlMessage>({
-    name: "mosaik/control",
+  message: defineMessage<ControlMessage>("mosaik/control", {
     bytesMax: controlBytesMax,
     schema: v.variant("kind", [
       v.object({ kind: v.literal("hello"), network: bytes32, nonce: bytes32 }),

@@ -17,12 +17,10 @@ type PunchMessage =
   | { readonly kind: "dial" };
 
 /** The protocol by which two nodes behind NATs agree on a moment to dial each other. */
-export const PunchProtocol = defineProtocol<PunchMessage>({
-  name: "punch",
+export const PunchProtocol = defineProtocol<PunchMessage>("punch", {
   version: 1,
   runOnLimitedConnection: true,
-  message: defineMessage<PunchMessage>({
-    name: "mosaik/punch",
+  message: defineMessage<PunchMessage>("mosaik/punch", {
     bytesMax: 4 * 1024,
     schema: v.variant("kind", [
       v.object({

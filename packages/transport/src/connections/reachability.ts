@@ -32,11 +32,9 @@ type ReachMessage =
   | { readonly kind: "exhausted"; readonly resumesInMs: number };
 
 /** The protocol by which a node learns whether others can dial it. */
-export const ReachProtocol = defineProtocol<ReachMessage>({
-  name: "reach",
+export const ReachProtocol = defineProtocol<ReachMessage>("reach", {
   version: 1,
-  message: defineMessage<ReachMessage>({
-    name: "mosaik/reach",
+  message: defineMessage<ReachMessage>("mosaik/reach", {
     bytesMax: 16 * 1024,
     schema: v.variant("kind", [
       v.object({ kind: v.literal("dial"), addresses: v.pipe(v.array(address), v.maxLength(16)) }),

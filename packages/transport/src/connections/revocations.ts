@@ -20,8 +20,7 @@ import { revocationsMax } from "../config.ts";
 const bytes32 = v.pipe(v.instance(Uint8Array), v.length(32));
 const time = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
-const RevocationMessage = defineMessage({
-  name: "mosaik/revocation/1",
+const RevocationMessage = defineMessage("mosaik/revocation/1", {
   bytesMax: 256,
   schema: v.object({
     network: bytes32,

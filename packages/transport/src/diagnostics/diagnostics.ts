@@ -1,4 +1,10 @@
-import { checkInteger, type LogFacts, type Schema } from "@mosaik/primitives";
+import {
+  checkDefineArguments,
+  checkInteger,
+  type LogFacts,
+  type OptionNames,
+  type Schema,
+} from "@mosaik/primitives";
 import * as v from "valibot";
 
 /** A fact of an event. */
@@ -97,6 +103,19 @@ export interface Action<Input, Output> {
   readonly output: Schema<Output>;
 }
 
+const sectionOptions: OptionNames<Omit<Section<unknown>, "name">> = {
+  version: true,
+  value: true,
+  query: true,
+  isContent: true,
+};
+
+const actionOptions: OptionNames<Omit<Action<unknown, unknown>, "name">> = {
+  version: true,
+  input: true,
+  output: true,
+};
+
 /**
  * Declares a section, for the nodes that have it and the clients that read it.
  *
@@ -107,28 +126,34 @@ export interface Action<Input, Output> {
  * import { defineSection } from "@mosaik/transport/diagnostics";
  * import * as v from "valibot";
  *
- * const Cache = defineSection({ name: "cache", version: 1, value: v.object({ entries: v.number() }) });
+ * const Cache = defineSection("cache", { version: 1, value: v.object({ entries: v.number() }) });
  * console.log(Cache.name); // cache
  * ```
  */
-export function defineSection<Value>(init: {
-  readonly name: string;
-  readonly version: number;
-  readonly value: Schema<Value>;
-  readonly isContent?: boolean;
-}): Section<Value>;
-export function defineSection<Value, Query>(init: {
-  readonly name: string;
-  readonly version: number;
-  readonly value: Schema<Value>;
-  readonly query: Schema<Query>;
-  readonly isContent?: boolean;
-}): Section<Value, Query>;
 export function defineSection<Value>(
-  init: Omit<Section<Value, unknown>, "query"> & { readonly query?: Schema },
+  name: string,
+  options: {
+    readonly version: number;
+    readonly value: Schema<Value>;
+    readonly isContent?: boolean;
+  },
+): Section<Value>;
+export function defineSection<Value, Query>(
+  name: string,
+  options: {
+    readonly version: number;
+    readonly value: Schema<Value>;
+    readonly query: Schema<Query>;
+    readonly isContent?: boolean;
+  },
+): Section<Value, Query>;
+export function defineSection<Value>(
+  name: string,
+  options: Omit<Section<Value, unknown>, "name" | "query"> & { readonly query?: Schema },
 ): Section<Value, unknown> {
-  checkName(init.name, init.version);
-  return { query: v.undefined(), ...init };
+  checkDefineArguments("defineSection", name, options, sectionOptions);
+  checkName(name, options.version);
+  return { name, query: v.undefined(), ...options };
 }
 
 /**
@@ -136,9 +161,13 @@ export function defineSection<Value>(
  *
  * @throws as {@link defineSection}.
  */
-export function defineAction<Input, Output>(init: Action<Input, Output>): Action<Input, Output> {
-  checkName(init.name, init.version);
-  return init;
+export function defineAction<Input, Output>(
+  name: string,
+  options: Omit<Action<Input, Output>, "name">,
+): Action<Input, Output> {
+  checkDefineArguments("defineAction", name, options, actionOptions);
+  checkName(name, options.version);
+  return { name, ...options };
 }
 
 function checkName(name: string, version: number): void {

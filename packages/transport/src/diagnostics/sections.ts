@@ -5,8 +5,7 @@ const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const text = v.pipe(v.string(), v.maxLength(512));
 
 /** The identity of a node: network, peer, services, versions. */
-export const NodeSection = defineSection({
-  name: "node",
+export const NodeSection = defineSection("node", {
   version: 1,
   value: v.object({
     /** The network's name. */
@@ -39,8 +38,7 @@ const traffic = {
 };
 
 /** The admitted connections of a node, by peer. */
-export const ConnectionsSection = defineSection({
-  name: "connections",
+export const ConnectionsSection = defineSection("connections", {
   version: 1,
   value: v.record(
     text,
@@ -76,8 +74,7 @@ const attempt = v.object({
 });
 
 /** The newest attempts to connect, by peer id or address; the newest is last. */
-export const DialsSection = defineSection({
-  name: "dials",
+export const DialsSection = defineSection("dials", {
   version: 1,
   value: v.record(text, v.array(attempt)),
 });
@@ -86,8 +83,7 @@ export const DialsSection = defineSection({
 export type DialAttempt = v.InferOutput<typeof attempt>;
 
 /** Inbound connections that were not admitted; the newest is last. */
-export const RefusalsSection = defineSection({
-  name: "refusals",
+export const RefusalsSection = defineSection("refusals", {
   version: 1,
   value: v.array(
     v.object({ at: v.number(), peer: text, address: text, reason: text, text: v.optional(text) }),
@@ -95,23 +91,20 @@ export const RefusalsSection = defineSection({
 });
 
 /** The enabled parts of the node's log. Only where the log can be switched. */
-export const LogsSection = defineSection({
-  name: "logs",
+export const LogsSection = defineSection("logs", {
   version: 1,
   value: v.object({ namespaces: text }),
 });
 
 /** Enables parts of the log: names separated by commas, with `*` for any text, and `-` to exclude. */
-export const LogNamespacesAction = defineAction({
-  name: "logs.switch",
+export const LogNamespacesAction = defineAction("logs.switch", {
   version: 1,
   input: v.object({ namespaces: text }),
   output: v.object({ namespaces: text }),
 });
 
 /** True reachability of a node, by the word of the peers that it asked to dial it. */
-export const ReachabilitySection = defineSection({
-  name: "reachability",
+export const ReachabilitySection = defineSection("reachability", {
   version: 1,
   value: v.object({
     /** `hidden`: at least one peer cannot dial it, as behind a NAT. `unknown`: no peer of another machine was asked. */
@@ -125,8 +118,7 @@ export const ReachabilitySection = defineSection({
 });
 
 /** The work of a node as a relay. Only where the node is one. */
-export const RelaySection = defineSection({
-  name: "relay",
+export const RelaySection = defineSection("relay", {
   version: 1,
   value: v.object({
     /** The number of peers with a reservation. */
@@ -140,8 +132,7 @@ export const RelaySection = defineSection({
 });
 
 /** The metrics of a node, by name. */
-export const MetricsSection = defineSection({
-  name: "metrics",
+export const MetricsSection = defineSection("metrics", {
   version: 1,
   value: v.record(
     text,

@@ -82,12 +82,10 @@ export type DiagnosticsMessage = v.InferOutput<typeof schema>;
 const reasons = { refused: 100 } as const;
 
 /** The diagnostics protocol: the client opens the link. */
-export const DiagnosticsProtocol = defineProtocol({
-  name: "diagnostics",
+export const DiagnosticsProtocol = defineProtocol("diagnostics", {
   version: 1,
   runOnLimitedConnection: true,
-  message: defineMessage<DiagnosticsMessage>({
-    name: "mosaik/diagnostics",
+  message: defineMessage<DiagnosticsMessage>("mosaik/diagnostics", {
     bytesMax: diagnosticsLimits.messageBytesMax,
     schema,
   }),

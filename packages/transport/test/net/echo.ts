@@ -12,10 +12,9 @@ import {
   type ServiceFactory,
 } from "../../src/index.ts";
 
-export const EchoProtocol = defineProtocol({
-  name: "test/echo",
+export const EchoProtocol = defineProtocol("test/echo", {
   version: 1,
-  message: defineMessage({ name: "test/echo", bytesMax: 1024, schema: v.string() }),
+  message: defineMessage("test/echo", { bytesMax: 1024, schema: v.string() }),
   dataBytesMax: 64 * 1024,
   reasons: { tired: 100 },
 });

@@ -15,8 +15,7 @@ import { createMemoryNetwork } from "@mosaik/transport/memory";
 import { signal } from "@preact/signals";
 
 /** A state machine that counts. */
-const Counter = defineMachine<number, number, "count", number>({
-  name: "counter",
+const Counter = defineMachine<number, number, "count", number>("counter", {
   create: () => {
     let count = 0;
     return {
