@@ -5,7 +5,7 @@ import { applyUpdate, Doc } from "yjs";
 
 const Edits = defineStream("edits", { codec: rawCodec });
 const node = await createNode({ network: "notes", seeds: process.argv.slice(2) });
-await node.replay.retain(Edits); // so that those who join later get all edits, from any node
+await node.history.retain(Edits); // so that those who join later get all edits, from any node
 const edits = node.streams.produce(Edits);
 
 const notes = new Doc();
@@ -20,5 +20,5 @@ console.log(`others join with: node notes.mts ${node.invite()}`);
 createInterface({ input: process.stdin })
   .on("line", (line) => lines.push([line]))
   .on("close", () => node.close());
-for await (const edit of node.replay.consume(Edits, { from: "start" }))
+for await (const edit of node.history.consume(Edits, { start: "first" }))
   applyUpdate(notes, edit, node);

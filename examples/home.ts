@@ -13,7 +13,7 @@ try {
 } catch {} // it is there
 const secret = readFileSync("secret", "utf8").trim();
 const node = await createNode({ network: "home", secret, dir, seeds, mdns: true });
-const list = await node.stores.writer(ShoppingList, {
+const list = await node.collections.writer(ShoppingList, {
   key: stretchGroupKey(secret, node.name),
   founders: 3, // begins with three machines, and needs two
 });

@@ -13,7 +13,7 @@ const Reports = defineQueue("reports", {
 });
 const [role = "api", ...seeds] = process.argv.slice(2);
 const node = await createNode({ network: "reports-api", tags: [role], seeds });
-const reports = await node.stores.writer(Reports, {
+const reports = await node.collections.writer(Reports, {
   key: stretchGroupKey("a passphrase of your own", node.name),
   preference: role === "worker" ? "observer" : "normal",
 });

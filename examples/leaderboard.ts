@@ -9,7 +9,7 @@ const Scores = definePriorityQueue("scores", {
 });
 const [player, score, ...seeds] = process.argv.slice(2);
 const node = await createNode({ network: "game", seeds });
-const scores = await node.stores.writer(Scores, {
+const scores = await node.collections.writer(Scores, {
   key: stretchGroupKey("a passphrase of your own", node.name),
   preference: player === undefined ? "normal" : "observer",
   timings: lanTimings,

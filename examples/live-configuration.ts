@@ -9,7 +9,7 @@ const LogLevel = defineCell("log-level", {
 });
 const [command = "service", ...seeds] = process.argv.slice(2);
 const node = await createNode({ network: "settings", seeds });
-const logLevel = await node.stores.writer(LogLevel, {
+const logLevel = await node.collections.writer(LogLevel, {
   key: stretchGroupKey("a passphrase of your own", node.name),
   preference: command === "service" ? "normal" : "observer",
   timings: lanTimings,

@@ -19,7 +19,7 @@ const Used = defineMap("used", {
 const seeds = process.argv.slice(2);
 const node = await createNode({ network: "limiter", seeds });
 const key = stretchGroupKey("a passphrase of your own", node.name);
-const used = await node.stores.writer(Used, { key, timings: lanTimings });
+const used = await node.collections.writer(Used, { key, timings: lanTimings });
 await used.when.online();
 
 async function isAllowed(client: string): Promise<boolean> {

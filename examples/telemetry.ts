@@ -10,7 +10,7 @@ const [role = "sensor", ...seeds] = process.argv.slice(2);
 const node = await createNode({ network: "telemetry", seeds });
 
 if (role === "sensor") {
-  await node.replay.retain(Reading, { items: 100_000, ageMs: 86_400_000 });
+  await node.history.retain(Reading, { items: 100_000, ageMs: 86_400_000 });
   const readings = node.streams.produce(Reading);
   await readings.when.subscribed(); // by the history
   for (let hour = 0; ; hour++) {
@@ -20,6 +20,6 @@ if (role === "sensor") {
   }
 } else {
   // All of the last day, then what is measured from now on.
-  for await (const { celsius, at } of node.replay.consume(Reading, { from: "start" }))
+  for await (const { celsius, at } of node.history.consume(Reading, { start: "first" }))
     console.log(`${at.toISOString()} ${"*".repeat(celsius)} ${celsius.toFixed(1)}`);
 }

@@ -9,7 +9,7 @@ const run = promisify(execFile);
 const root = join(import.meta.dirname, "..");
 // inside the package, so that what the templates need resolves; git ignores the folder
 const generated = join(import.meta.dirname, "generated");
-const names: readonly Template[] = ["stream", "group", "store", "browser", ...tutorialNames];
+const names: readonly Template[] = ["stream", "group", "collection", "browser", ...tutorialNames];
 
 beforeAll(() => {
   rmSync(generated, { recursive: true, force: true });

@@ -6,6 +6,7 @@ import { Session } from "node:inspector/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import {
+  collections,
   createGroupKey,
   createNode,
   defineMachine,
@@ -16,7 +17,6 @@ import {
   lanTimings,
   memoryStorage,
   type Schema,
-  stores,
   streams,
 } from "../packages/mosaik/src/index.ts";
 import { systemClock, systemRandom } from "../packages/primitives/src/system/node.ts";
@@ -104,7 +104,12 @@ async function start() {
     network: "paths",
     seeds: [...seeds],
     transport: network.transport(),
-    services: { discovery: discovery(), streams: streams(), groups: groups(), stores: stores() },
+    services: {
+      discovery: discovery(),
+      streams: streams(),
+      groups: groups(),
+      collections: collections(),
+    },
   });
   seeds.push(...node.addresses);
   return node;
@@ -167,13 +172,13 @@ const Prices = defineMap("prices", {
   key: anything<string>(),
   schema: anything<number>(),
 });
-const storeKey = createGroupKey();
-const writer = await a.stores.writer(Prices, { ...common, key: storeKey });
+const collectionKey = createGroupKey();
+const writer = await a.collections.writer(Prices, { ...common, key: collectionKey });
 await writer.when.online();
-const reader = await b.stores.reader(Prices, {
+const reader = await b.collections.reader(Prices, {
   ...common,
   storage: memoryStorage(),
-  key: storeKey,
+  key: collectionKey,
 });
 await reader.when.online();
 const changes = reader.watch()[Symbol.asyncIterator]();

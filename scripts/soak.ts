@@ -5,7 +5,7 @@ import { join } from "node:path";
 const runs: Readonly<Record<string, string>> = {
   groups: "../packages/groups/test/processes/main.ts",
   operations: "../packages/collections/test/operations/main.ts",
-  stores: "../packages/collections/test/model/main.ts",
+  collections: "../packages/collections/test/model/main.ts",
 };
 
 const [what = "groups"] = process.argv.slice(2);

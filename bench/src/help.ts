@@ -1,7 +1,7 @@
 /** The output of `pnpm bench help`. */
 export const help = `Side-by-side benchmarks: ours, the ceilings and the peers, in one run.
 
-  pnpm bench streams|sharing|limits|functions|actors|jobs|groups|stores|journal|diagnostics|discovery|browser|weight [--json] [--quick] [--case NAME]... [--side NAME]... [--profile FOLDER] [--page]
+  pnpm bench streams|sharing|limits|functions|actors|jobs|groups|collections|journal|diagnostics|discovery|browser|weight [--json] [--quick] [--case NAME]... [--side NAME]... [--profile FOLDER] [--page]
   pnpm bench list
   pnpm bench help
 
@@ -47,7 +47,7 @@ groups    Three members on loopback, each a process, replicate values of 64 byte
           etcd    peer: etcd with its data on the same disk, called by a process beside a member;
                   left out with a line on stderr where no etcd is on the PATH
           tls     ceiling of writes: a fixed leader, node:tls and a file, without Raft or state
-stores    A map of three writers on loopback, each a process: writes, reads, snapshots of up to a
+collections    A map of three writers on loopback, each a process: writes, reads, snapshots of up to a
           million entries, what a reader that joins costs the writers, and up to 500 readers that
           join at once. Ours alone.
 journal   Entries that the file storage of groups makes durable a second, one or a hundred at a time,

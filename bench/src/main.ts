@@ -2,6 +2,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { benchCases as actorCases } from "./actors/bench.ts";
 import { benchBrowser, benchCases as browserCases } from "./browser/bench.ts";
+import { benchCases as collectionCases } from "./collections/bench.ts";
 import { benchCases as diagnosticsCases } from "./diagnostics/bench.ts";
 import { benchCases as discoveryCases } from "./discovery/bench.ts";
 import { figuresReport } from "./figures-report.ts";
@@ -17,7 +18,6 @@ import type { BenchOptions } from "./options.ts";
 import { writePage } from "./page.ts";
 import { runCases } from "./run-cases.ts";
 import { benchCases as sharingCases } from "./sharing/bench.ts";
-import { benchCases as storeCases } from "./stores/bench.ts";
 import { benchStreams } from "./streams/bench.ts";
 import { benchCases as streamCases } from "./streams/cases.ts";
 import * as streamsReport from "./streams/report.ts";
@@ -76,7 +76,7 @@ async function run(
       for (const { name } of actorCases) console.log(`actors ${name}`);
       for (const { name } of jobCases) console.log(`jobs ${name}`);
       for (const { name } of groupCases) console.log(`groups ${name}`);
-      for (const { name } of storeCases) console.log(`stores ${name}`);
+      for (const { name } of collectionCases) console.log(`collections ${name}`);
       for (const { name } of journalCases) console.log(`journal ${name}`);
       for (const { name } of diagnosticsCases) console.log(`diagnostics ${name}`);
       for (const { name } of discoveryCases) console.log(`discovery ${name}`);
@@ -97,8 +97,10 @@ async function run(
       return exitCode(await runCases(jobCases, options, print(figuresReport("jobs"))));
     case "groups":
       return exitCode(await benchGroups(options, print(groupsReport)));
-    case "stores":
-      return exitCode(await runCases(storeCases, options, print(figuresReport("stores"))));
+    case "collections":
+      return exitCode(
+        await runCases(collectionCases, options, print(figuresReport("collections"))),
+      );
     case "journal":
       return exitCode(await runCases(journalCases, options, print(figuresReport("journal"))));
     case "diagnostics":

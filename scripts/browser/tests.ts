@@ -14,7 +14,7 @@ const ofBrowsers = [
   "packages/functions/test/calls.test.ts",
   "packages/zones/test/zones.test.ts",
   "packages/groups/test/basics.test.ts",
-  "packages/collections/test/{durability,store}.test.ts",
+  "packages/collections/test/{durability,collection}.test.ts",
   "packages/store/test/replay/replay.test.ts",
 ];
 

@@ -19,11 +19,17 @@ export const Latest = defineMap("demo.latest", {
 const shared = { founders, timings: lanTimings } as const;
 
 /** Opens it to write. */
-export function writeLatest({ stores }: Node, key: GroupKey): Promise<MapWriter<string, Summary>> {
-  return stores.writer(Latest, { ...shared, key });
+export function writeLatest(
+  { collections }: Node,
+  key: GroupKey,
+): Promise<MapWriter<string, Summary>> {
+  return collections.writer(Latest, { ...shared, key });
 }
 
 /** Opens it to read. */
-export function readLatest({ stores }: Node, key: GroupKey): Promise<MapReader<string, Summary>> {
-  return stores.reader(Latest, { ...shared, key });
+export function readLatest(
+  { collections }: Node,
+  key: GroupKey,
+): Promise<MapReader<string, Summary>> {
+  return collections.reader(Latest, { ...shared, key });
 }

@@ -1,9 +1,9 @@
 import type {
   Catalog,
+  CollectionStatus,
   Consumer,
   MapReader,
   Node,
-  StoreStatus,
   SubscriptionInfo,
   View,
 } from "mosaik";
@@ -198,7 +198,7 @@ export class Reporter {
   }
 }
 
-function shareOf({ version, size, hash }: StoreStatus): NonNullable<Status["latest"]> {
+function shareOf({ version, size, hash }: CollectionStatus): NonNullable<Status["latest"]> {
   return { version, size, hash };
 }
 

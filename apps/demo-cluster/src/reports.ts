@@ -30,14 +30,17 @@ const shared = { founders, timings: lanTimings } as const;
 
 /** Opens the queue to order reports, or as an observer to write them. */
 export function openReports(
-  { stores }: Node,
+  { collections }: Node,
   key: GroupKey,
   preference: "normal" | "observer",
 ): Promise<QueueWriter<Span, Report>> {
-  return stores.writer(Reports, { ...shared, key, preference });
+  return collections.writer(Reports, { ...shared, key, preference });
 }
 
 /** Opens the queue to read it. */
-export function readReports({ stores }: Node, key: GroupKey): Promise<QueueReader<Span, Report>> {
-  return stores.reader(Reports, { ...shared, key });
+export function readReports(
+  { collections }: Node,
+  key: GroupKey,
+): Promise<QueueReader<Span, Report>> {
+  return collections.reader(Reports, { ...shared, key });
 }

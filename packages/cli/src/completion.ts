@@ -19,8 +19,8 @@ const namesByArea: Readonly<Record<string, string>> = {
   groups: "groups",
   metrics: "peers",
   peers: "peers",
-  queue: "stores",
-  store: "stores",
+  queue: "collections",
+  collections: "collections",
   streams: "streams",
 };
 

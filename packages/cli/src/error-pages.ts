@@ -394,11 +394,11 @@ const pages: Readonly<Record<KnownCode, ErrorPage>> = {
   },
   STORE_NOT_CONFIGURED: {
     meaning:
-      "The settings of the store's group were not changed in time: it has no leader, or a member is away or has an earlier release.",
+      "The settings of the collection's group were not changed in time: it has no leader, or a member is away or has an earlier release.",
     hint: "start and upgrade the members that the message names, then retry",
   },
   STORE_NOT_ALLOWED: {
-    meaning: "The rules of the store do not let this node read or write it.",
+    meaning: "The rules of the collection do not let this node read or write it.",
     hint: "give the node the ticket that `allow` asks for",
   },
   STORE_NO_QUORUM: {
@@ -450,7 +450,7 @@ const pages: Readonly<Record<KnownCode, ErrorPage>> = {
     hint: "start the missing writers first: mosaik groups status GROUP",
   },
   STORE_CLOSED: {
-    meaning: "The store is closed.",
+    meaning: "The collection is closed.",
     hint: "open it again",
   },
   STORE_JOB_FAILED: {

@@ -1,10 +1,10 @@
+import { readCollectionViews } from "./collections/show.ts";
 import type { InspectFlags, namedThings } from "./config/options.ts";
 import type { Environment } from "./environment.ts";
 import { readGroupViews } from "./groups/views.ts";
 import { withNode } from "./network/join.ts";
 import { peerLabel } from "./output/peer-label.ts";
 import { Printer } from "./output/printer.ts";
-import { readStoreViews } from "./stores/show.ts";
 import { readStreams } from "./streams/list.ts";
 
 /** Prints the names of all things of a kind, one per line, for completion. */
@@ -25,8 +25,8 @@ export async function printNames(
         const { produced, consumed } = await readStreams(environment, options, session);
         return [...produced, ...consumed].map(({ name }) => name);
       },
-      stores: async () =>
-        (await readStoreViews(environment, options, session)).map(({ name }) => name),
+      collections: async () =>
+        (await readCollectionViews(environment, options, session)).map(({ name }) => name),
     };
     // shells split at spaces, and peers choose these names
     const names = (await named[kind]()).filter((name) => /^[\w.:/-]+…?$/.test(name));

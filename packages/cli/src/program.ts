@@ -5,6 +5,7 @@ import {
   Help,
 } from "@commander-js/extra-typings";
 import { benchCommand } from "./commands/bench.ts";
+import { collectionsCommand } from "./commands/collections.ts";
 import {
   debugCommand,
   doctorCommand,
@@ -30,7 +31,6 @@ import {
   namesCommand,
   versionCommand,
 } from "./commands/setup.ts";
-import { storeCommand } from "./commands/store.ts";
 import { streamsCommand } from "./commands/streams.ts";
 import { optionGroups, withSubcommands } from "./config/options.ts";
 import { fillFromSources } from "./config/sources.ts";
@@ -56,7 +56,7 @@ export function createProgram(environment: Environment): AnyCommand {
     streamsCommand,
     functionsCommand,
     groupsCommand,
-    storeCommand,
+    collectionsCommand,
     queueCommand,
     benchCommand,
     statusCommand,

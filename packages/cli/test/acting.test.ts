@@ -84,9 +84,9 @@ describe("continuous commands", () => {
     expect(await sub("missing.mjs")).toMatchObject({ exitCode: 1, out: "" });
   });
 
-  test("store watch prints current items and changes", async () => {
-    const watching = interrupted(["store", "watch", "prices", "--prefix", "ki"], 1);
-    const put = ["store", "put", "prices", "kiwi", "9", ...writing, ...cluster.join];
+  test("collections watch prints current items and changes", async () => {
+    const watching = interrupted(["collections", "watch", "prices", "--prefix", "ki"], 1);
+    const put = ["collections", "put", "prices", "kiwi", "9", ...writing, ...cluster.join];
     expect((await invoke(put, { env: key })).exitCode).toBe(0);
     const { exitCode, out } = await watching;
     expect(exitCode).toBe(130);
@@ -94,17 +94,19 @@ describe("continuous commands", () => {
     expect(written).toMatchObject({ change: "put", key: "kiwi", value: 9, by: expect.any(String) });
   });
 
-  test("store watch says which node removed an item", async () => {
+  test("collections watch says which node removed an item", async () => {
     const edit = async (...edited: readonly string[]): Promise<void> => {
       const { exitCode } = await invoke([...edited, ...writing, ...cluster.join], { env: key });
       expect(exitCode).toBe(0);
     };
-    await edit("store", "put", "prices", "lime", "3");
+    await edit("collections", "put", "prices", "lime", "3");
     const seen = Promise.withResolvers<void>();
     const onOut = () => seen.resolve();
-    const watching = interrupted(["store", "watch", "prices", "--prefix", "li"], 2, { onOut });
+    const watching = interrupted(["collections", "watch", "prices", "--prefix", "li"], 2, {
+      onOut,
+    });
     await seen.promise;
-    await edit("store", "del", "prices", "lime", "--yes");
+    await edit("collections", "del", "prices", "lime", "--yes");
     const [put, removed] = (await watching).out
       .trim()
       .split("\n")
@@ -113,12 +115,12 @@ describe("continuous commands", () => {
     expect(removed).toMatchObject({ change: "remove", key: "lime", by: expect.any(String) });
   });
 
-  test("store watch runs a command for each item and change, one after the other", async () => {
+  test("collections watch runs a command for each item and change, one after the other", async () => {
     const file = join(mkdtempSync(join(tmpdir(), "mosaik-watch-")), "changes");
     const script = `require("fs").appendFileSync(${JSON.stringify(file)}, [process.env.MOSAIK_CHANGE, process.env.MOSAIK_KEY, process.env.MOSAIK_VALUE].join(" ") + "\\n"); process.exit(3)`;
     const written = () => (existsSync(file) ? readFileSync(file, "utf8") : "");
     const stop = new AbortController();
-    const args = ["store", "watch", "prices", "--prefix", "fi", ...cluster.join];
+    const args = ["collections", "watch", "prices", "--prefix", "fi", ...cluster.join];
     const watching = invoke([...args, "--", process.execPath, "-e", script], {
       signal: stop.signal,
     });
@@ -126,15 +128,15 @@ describe("continuous commands", () => {
       expect((await invoke([...edited, ...writing, ...cluster.join], { env: key })).exitCode).toBe(
         0,
       );
-    await edit("store", "put", "prices", "fig", "7");
+    await edit("collections", "put", "prices", "fig", "7");
     await vi.waitUntil(() => written() === 'put "fig" 7\n', 20_000);
-    await edit("store", "del", "prices", "fig", "--yes");
+    await edit("collections", "del", "prices", "fig", "--yes");
     await vi.waitUntil(() => written() === 'put "fig" 7\nremove "fig" \n', 20_000);
     stop.abort(new Interrupted("SIGINT", 130));
     const { exitCode, out, err } = await watching;
     expect({ exitCode, out }).toEqual({ exitCode: 130, out: "" });
     expect(err).toContain("exited with 3");
-    const much = await invoke(["store", "watch", "prices", "a", "b", ...cluster.join]);
+    const much = await invoke(["collections", "watch", "prices", "a", "b", ...cluster.join]);
     expect(much).toMatchObject({ exitCode: 2, out: "" });
   });
 });

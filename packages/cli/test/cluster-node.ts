@@ -48,7 +48,7 @@ const joined = {
   timings: { ...groupTimings, electionMinMs: 60_000, electionMaxMs: 90_000 },
 } as const;
 const group = await node.groups.join({ ...joined, machine: Counter });
-const prices = await node.stores.writer(Prices, joined);
+const prices = await node.collections.writer(Prices, joined);
 const isProducer = name === "member-1";
 const filter = name === "member-3" ? { filter: { celsius: { $gt: 20 } } } : {};
 const readings = isProducer ? node.streams.produce(Reading) : node.streams.consume(Reading, filter);

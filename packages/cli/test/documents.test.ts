@@ -20,7 +20,7 @@ test("the commands and options in all documents exist", () => {
   );
   expect(commands.length).toBeGreaterThan(50);
   expect(commands.filter(({ command }) => unknownIn(command) !== undefined)).toEqual([]);
-  expect(unknownIn('groups status "store prices" --none')).toBe("--none");
+  expect(unknownIn('groups status "collection prices" --none')).toBe("--none");
   expect(unknownIn("groups none")).toBe("none");
 });
 

@@ -98,30 +98,36 @@ describe("peers", () => {
   });
 });
 
-describe("store", () => {
-  test("ls", () => golden("store-ls", ["store", "ls"], ["store", "ls", "--timeout", "1ms"]));
-  test("info", () => golden("store-info", ["store", "info", "prices"], ["store", "info", "none"]));
+describe("collections", () => {
+  test("ls", () =>
+    golden("collection-ls", ["collections", "ls"], ["collections", "ls", "--timeout", "1ms"]));
+  test("info", () =>
+    golden("collection-info", ["collections", "info", "prices"], ["collections", "info", "none"]));
   test("get", () =>
-    golden("store-get", ["store", "get", "prices", "apple"], ["store", "get", "prices", "none"]));
+    golden(
+      "collection-get",
+      ["collections", "get", "prices", "apple"],
+      ["collections", "get", "prices", "none"],
+    ));
   test("keys", () =>
     golden(
-      "store-keys",
-      ["store", "keys", "prices"],
-      ["store", "keys", "prices", "--prefix", "p"],
-      ["store", "keys", "none"],
+      "collection-keys",
+      ["collections", "keys", "prices"],
+      ["collections", "keys", "prices", "--prefix", "p"],
+      ["collections", "keys", "none"],
     ));
   test("watch", () =>
     golden(
-      "store-watch",
-      { args: ["store", "watch", "prices", "--prefix", "pe"], ...lines(1) },
-      ["store", "watch", "none"],
-      ["store", "watch", "prices", "apple", "pear"],
+      "collection-watch",
+      { args: ["collections", "watch", "prices", "--prefix", "pe"], ...lines(1) },
+      ["collections", "watch", "none"],
+      ["collections", "watch", "prices", "apple", "pear"],
     ));
   test("put and del", () => {
-    const put = ["store", "put", "prices", "plum"];
-    const del = ["store", "del", "prices", "plum"];
+    const put = ["collections", "put", "prices", "plum"];
+    const del = ["collections", "del", "prices", "plum"];
     return golden(
-      "store-put-del",
+      "collection-put-del",
       [...put, "5", ...writing],
       [...put, "5"],
       [...put, "none", ...writing],
@@ -133,15 +139,19 @@ describe("store", () => {
     );
   });
   test("export", () =>
-    golden("store-export", ["store", "export", "prices"], ["store", "export", "none"]));
+    golden(
+      "collection-export",
+      ["collections", "export", "prices"],
+      ["collections", "export", "none"],
+    ));
   test("import of what was exported", async () => {
-    const { out } = await invoke(["store", "export", "prices", ...cluster.join]);
-    const args = ["store", "import", "prices", ...writing];
+    const { out } = await invoke(["collections", "export", "prices", ...cluster.join]);
+    const args = ["collections", "import", "prices", ...writing];
     await golden(
-      "store-import",
+      "collection-import",
       { args, input: out },
       { args, input: "rubbish" },
-      { args: ["store", "import", "prices"], input: out },
+      { args: ["collections", "import", "prices"], input: out },
     );
   });
 });
@@ -260,7 +270,7 @@ describe("diagnostics", () => {
       ["names", "peers"],
       ["names", "groups"],
       ["names", "streams"],
-      ["names", "stores"],
+      ["names", "collections"],
       ["names", "rubbish"],
     ));
   test("debug bundle", () =>

@@ -168,7 +168,7 @@ describe("help", () => {
 
   test("lists the commands", async () => {
     const help = await output(["--help"]);
-    for (const name of ["init", "node", "peers", "streams", "groups", "store", "inspect"]) {
+    for (const name of ["init", "node", "peers", "streams", "groups", "collections", "inspect"]) {
       expect(help).toMatch(new RegExp(`^ {2}${name}\\b`, "m"));
     }
     expect(await output(["peers", "ls", "--help"])).toMatchSnapshot();

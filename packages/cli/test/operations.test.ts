@@ -15,7 +15,7 @@ afterAll(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test("a store survives the loss of two of three disks, as the handbook says", async () => {
+test("a collection survives the loss of two of three disks, as the handbook says", async () => {
   const page = readFileSync(new URL("three-machines.md", handbook), "utf8");
   const [, code = ""] = /^ *```ts\n(.*?)^ *```/ms.exec(page) ?? [];
   mkdirSync(join(folder, "keys"));
@@ -59,7 +59,7 @@ test("a store survives the loss of two of three disks, as the handbook says", as
   };
 
   const [, ...lost] = await Promise.all(["one", "two", "three"].map(start));
-  await mosaik("store", "put", "prices", "nail", "3", ...write);
+  await mosaik("collections", "put", "prices", "nail", "3", ...write);
   for (const child of lost) child.kill("SIGKILL");
   for (const disk of ["two", "three"]) rmSync(join(folder, disk), { recursive: true });
 
@@ -68,9 +68,9 @@ test("a store survives the loss of two of three disks, as the handbook says", as
     return out.includes("cannot commit");
   };
   await vi.waitUntil(hasLostQuorum, { timeout: 60_000, interval: 500 });
-  await mosaik("groups", "recover", "store prices", ...write);
+  await mosaik("groups", "recover", "collection prices", ...write);
   await Promise.all(["four", "five"].map(start));
-  expect(await mosaik("store", "export", "prices", ...read)).toBe(
+  expect(await mosaik("collections", "export", "prices", ...read)).toBe(
     '{"v":1,"key":"nail","value":3}\n',
   );
 });

@@ -28,7 +28,10 @@ beforeAll(async () => {
     listen: ["127.0.0.1:0"],
     diagnostics: { writeKey: "87d6aa4ff919cf108a73684c7fafb231" },
   });
-  const mails = await node.stores.writer(Mails, { key: createGroupKey(), timings: lanTimings });
+  const mails = await node.collections.writer(Mails, {
+    key: createGroupKey(),
+    timings: lanTimings,
+  });
   await mails.when.online();
   mails.work((to) => {
     if (isBroken && to !== "ann") throw `no such mailbox: ${to}`; // without a stack, which has paths

@@ -79,5 +79,5 @@ test("a member of a group is ready while another member may be stopped", async (
   expect(await probe(first, "/readyz")).toEqual(ready);
   await second.close();
   await vi.waitUntil(() => !group.status.value.settled, 10_000);
-  expect(await probe(first, "/readyz")).toEqual([503, "a group or store is not settled\n"]);
+  expect(await probe(first, "/readyz")).toEqual([503, "a group or collection is not settled\n"]);
 });

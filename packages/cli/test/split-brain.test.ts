@@ -19,24 +19,24 @@ test("doctor explains a split brain, and groups keep ends it", async () => {
   mkdirSync(folder);
   const key = createGroupKey();
   await using closing = new AsyncDisposableStack();
-  /** Two nodes that know only each other, with a store of their own. */
+  /** Two nodes that know only each other, with a collection of their own. */
   const start = async (name: string) => {
     const options = { network: "shop", listen: ["127.0.0.1:0"], diagnostics: { writeKey } };
     const first = closing.use(await createNode(options));
     const second = closing.use(await createNode({ ...options, seeds: first.addresses }));
-    const stores = await Promise.all(
+    const collections = await Promise.all(
       [first, second].map((node, at) => {
         const storage = fileStorage(join(folder, `${name}-${at + 1}`));
-        return node.stores.writer(Prices, { key, storage, founders: 2, timings: lanTimings });
+        return node.collections.writer(Prices, { key, storage, founders: 2, timings: lanTimings });
       }),
     );
-    await Promise.all(stores.map(({ when }) => when.settled()));
-    return { nodes: [first, second], stores };
+    await Promise.all(collections.map(({ when }) => when.settled()));
+    return { nodes: [first, second], collections };
   };
   const [north, south] = [await start("north"), await start("south")];
-  const all = [...north.stores, ...south.stores];
-  await north.stores[0]?.set("apple", 3);
-  await south.stores[0]?.setMany([
+  const all = [...north.collections, ...south.collections];
+  await north.collections[0]?.set("apple", 3);
+  await south.collections[0]?.setMany([
     ["apple", 4],
     ["pear", 5],
   ]);
@@ -44,7 +44,9 @@ test("doctor explains a split brain, and groups keep ends it", async () => {
   if (met) south.nodes[0]?.discovery.addEntry(met.discovery.signedEntry);
   const isSplit = () => all.every(({ status }) => status.value.conflicts.length === 1);
   await vi.waitUntil(isSplit, { timeout: 20_000 });
-  const instances = [south, north].map(({ stores }) => stores[0]?.status.value.conflicts[0] ?? "");
+  const instances = [south, north].map(
+    ({ collections }) => collections[0]?.status.value.conflicts[0] ?? "",
+  );
 
   const [kept = "", other = ""] = instances;
   const site: Site = {
@@ -68,7 +70,7 @@ test("doctor explains a split brain, and groups keep ends it", async () => {
   expect(found.remedy).toContain("mosaik groups keep");
 
   const file = join(folder, "south.ndjson");
-  const keep = ["groups", "keep", "store prices"];
+  const keep = ["groups", "keep", "collection prices"];
   const save = ["--save", file, "--yes"];
   const env = { SHOP_KEY: writeKey };
   const writing = ["--write-key-env", "SHOP_KEY"];
@@ -86,7 +88,9 @@ test("doctor explains a split brain, and groups keep ends it", async () => {
   }
 
   await Promise.all(all.map(({ when }) => when.settled()));
-  for (const store of all) expect([...store]).toEqual([["apple", 3]]);
-  await south.stores[1]?.set("pear", 6);
-  await vi.waitUntil(() => all.every((store) => store.get("pear") === 6), { timeout: 10_000 });
+  for (const collection of all) expect([...collection]).toEqual([["apple", 3]]);
+  await south.collections[1]?.set("pear", 6);
+  await vi.waitUntil(() => all.every((collection) => collection.get("pear") === 6), {
+    timeout: 10_000,
+  });
 });

@@ -7,7 +7,7 @@ import { invoke } from "./invoke.ts";
 
 // inside the repository, so that packages resolve; git ignores the folder
 const generated = join(import.meta.dirname, "generated");
-const names = ["stream", "group", "store", "browser"] as const;
+const names = ["stream", "group", "collection", "browser"] as const;
 
 rmSync(generated, { recursive: true, force: true });
 mkdirSync(generated, { recursive: true });
@@ -62,10 +62,10 @@ test("group: three processes elect a leader and count", async () => {
   expect(totals.sort()).toEqual([1, 2, 3]);
 });
 
-test("store: a reader sees the changes of a writer", async () => {
-  void line("store", ["shop.ts"], /never/).catch(() => {});
+test("collection: a reader sees the changes of a writer", async () => {
+  void line("collection", ["shop.ts"], /never/).catch(() => {});
   const [, key = "", invite = ""] = await lineOfLast(/shop.ts (\S+) (\S+)/);
-  expect(await line("store", ["shop.ts", key, invite], /nail/)).toHaveLength(1);
+  expect(await line("collection", ["shop.ts", key, invite], /nail/)).toHaveLength(1);
 });
 
 test("browser: the server starts and prints its URL", async () => {

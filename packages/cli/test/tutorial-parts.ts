@@ -12,8 +12,8 @@ type TestText = readonly [title: string, from: string, lines: string];
 
 const jobs = `
   const key = createGroupKey();
-  const office = await one.stores.writer(Reports, { key });
-  const worker = await other.stores.writer(Reports, { key, preference: "observer" });
+  const office = await one.collections.writer(Reports, { key });
+  const worker = await other.collections.writer(Reports, { key, preference: "observer" });
   worker.work(async ({ month }) => \`the report for \${month}\`);
   await office.when.online();
   const job = await office.add({ month: "May" });
@@ -32,11 +32,11 @@ const texts: Readonly<Record<string, TestText>> = {
     "who joins later gets all edits",
     "",
     `
-  await one.replay.retain(Edits);
+  await one.history.retain(Edits);
   const edits = one.streams.produce(Edits);
   await edits.when.subscribed(); // by the history
   await edits.send(Uint8Array.of(1));
-  for await (const edit of other.replay.consume(Edits, { from: "start" })) {
+  for await (const edit of other.history.consume(Edits, { start: "first" })) {
     assert.deepEqual([...edit], [1]);
     break;
   }`,
@@ -47,7 +47,7 @@ const texts: Readonly<Record<string, TestText>> = {
     `
   const [key, disk] = [createGroupKey(), new MemoryDisk()];
   const storage = memoryStorage({ disk });
-  const open = () => one.stores.writer(ShoppingList, { key, storage, founders: 1 });
+  const open = () => one.collections.writer(ShoppingList, { key, storage, founders: 1 });
   const before = await open();
   await before.when.online();
   await before.add("milk");
@@ -63,7 +63,7 @@ const texts: Readonly<Record<string, TestText>> = {
     "the best score is the first",
     "createGroupKey",
     `
-  const scores = await one.stores.writer(Scores, { key: createGroupKey() });
+  const scores = await one.collections.writer(Scores, { key: createGroupKey() });
   await scores.when.online();
   for (const [player, score] of [["ann", 120], ["bob", 150]] as const)
     await scores.set(score, player, { at: new Date(0) });
@@ -75,8 +75,8 @@ const texts: Readonly<Record<string, TestText>> = {
     "createGroupKey",
     `
   const key = createGroupKey();
-  const service = await one.stores.writer(LogLevel, { key });
-  const command = await other.stores.writer(LogLevel, { key, preference: "observer" });
+  const service = await one.collections.writer(LogLevel, { key });
+  const command = await other.collections.writer(LogLevel, { key, preference: "observer" });
   await service.when.online();
   const changes = service.watch();
   await command.set("debug");
@@ -123,7 +123,7 @@ const texts: Readonly<Record<string, TestText>> = {
     "the sixth request within a minute is counted as the sixth",
     "createGroupKey",
     `
-  const used = await one.stores.writer(Used, { key: createGroupKey() });
+  const used = await one.collections.writer(Used, { key: createGroupKey() });
   await used.when.online();
   for (let request = 1; request <= 6; request++) await used.update("ann", "take", 1_000);
   assert.equal(used.get("ann")?.requests, 6);`,
@@ -132,11 +132,11 @@ const texts: Readonly<Record<string, TestText>> = {
     "a chart that starts later gets the history",
     "",
     `
-  await one.replay.retain(Reading);
+  await one.history.retain(Reading);
   const readings = one.streams.produce(Reading);
   await readings.when.subscribed(); // by the history
   await readings.send({ celsius: 21.5, at: new Date(0) });
-  for await (const { celsius } of other.replay.consume(Reading, { from: "start" })) {
+  for await (const { celsius } of other.history.consume(Reading, { start: "first" })) {
     assert.equal(celsius, 21.5);
     break;
   }`,

@@ -1,9 +1,11 @@
 import { type Codec, checkDefineArguments, type Schema, superjsonCodec } from "@mosaik/primitives";
+import type { Collection, WaitOptions, WriteOptions, WriteOutcome } from "./collection.ts";
+import { CollectionHandle } from "./collection-handle.ts";
 import {
-  defineCollection,
+  type CollectionDefinition,
+  type CollectionOptions,
+  createDefinition,
   readBy,
-  type StoreDefinition,
-  type StoreInit,
   sharedOptions,
   type ValuesInit,
   valueRules,
@@ -21,15 +23,13 @@ import type {
   SavedItem,
 } from "./machine.ts";
 import {
+  type CollectionOperation,
   OperationEncoder,
   type ResultsOf,
-  type StoreOperation,
   type WriteArguments,
   type WriteReturn,
   type WriteVariant,
 } from "./operations.ts";
-import type { Store, WaitOptions, WriteOptions, WriteOutcome } from "./store.ts";
-import { StoreHandle } from "./store-handle.ts";
 import {
   addReadable,
   isSame,
@@ -66,7 +66,7 @@ export interface CellWrites<Value, Known extends Updates<Value>, Mode extends Wr
 
 /** A cell that can be read. */
 export interface CellReader<Value>
-  extends Store<CellView<Value>, CellEvent<Value>>,
+  extends Collection<CellView<Value>, CellEvent<Value>>,
     CellView<Value> {}
 
 /** A cell that can be read and written. */
@@ -78,7 +78,7 @@ export interface CellWriter<Value, Known extends Updates<Value> = Updates<Value>
    *
    * @throws as every write
    */
-  batch<const Operations extends readonly StoreOperation<unknown>[]>(
+  batch<const Operations extends readonly CollectionOperation<unknown>[]>(
     build: (to: CellWrites<Value, Known, "batch">) => Operations,
     options?: WriteOptions,
   ): Promise<ResultsOf<Operations>>;
@@ -101,14 +101,18 @@ export interface CellWriter<Value, Known extends Updates<Value> = Updates<Value>
 export function defineCell<Value, const Known extends Updates<Value> = Record<never, never>>(
   name: string,
   options: ValuesInit<Value, Known>,
-): StoreDefinition<CellReader<Value>, CellWriter<Value, Known>, CellWrites<Value, Known, "batch">> {
+): CollectionDefinition<
+  CellReader<Value>,
+  CellWriter<Value, Known>,
+  CellWrites<Value, Known, "batch">
+> {
   checkDefineArguments("defineCell", name, options, valuesOptions);
   const { values, codecId, updateNames } = valueRules(options);
   const rules = { values, once: false };
-  return defineCollection("cell", name, options, [codecId, ...updateNames], {
+  return createDefinition("cell", name, options, [codecId, ...updateNames], {
     machine: (latest) => new CellMachine<Value>(readBy(rules, latest)),
     reader: (access) => new CellReaderHandle(access),
-    batch: (store) => new CellOperations(new OperationEncoder(store, rules)),
+    batch: (collection) => new CellOperations(new OperationEncoder(collection, rules)),
   });
 }
 
@@ -122,32 +126,32 @@ export class CellOperations<Value, Known extends Updates<Value>>
     this.#to = to;
   }
 
-  set(value: Value): StoreOperation<WriteOutcome<Value>> {
+  set(value: Value): CollectionOperation<WriteOutcome<Value>> {
     return this.#to.value("set", value, () => [this.#to.encodeValue(value)]);
   }
 
   compareAndSet(
     expected: Value | undefined,
     next: Value | undefined,
-  ): StoreOperation<WriteOutcome<Value>> {
+  ): CollectionOperation<WriteOutcome<Value>> {
     const values = [expected, next];
     return this.#to.value("swap", next, () =>
       values.map((value) => this.#to.encodeOptional(value)),
     );
   }
 
-  update(name: string, argument: unknown): StoreOperation<WriteOutcome<Value>> {
+  update(name: string, argument: unknown): CollectionOperation<WriteOutcome<Value>> {
     return this.#to.value("update", argument, () => [name, this.#to.argument(argument)]);
   }
 
-  clear(): StoreOperation<WriteOutcome<Value>> {
+  clear(): CollectionOperation<WriteOutcome<Value>> {
     return this.#to.value("clear", undefined, () => []);
   }
 }
 
 /** The handle of a cell's reader. */
 export class CellReaderHandle<Value>
-  extends StoreHandle<CellMachine<Value>, CellView<Value>, CellEvent<Value>>
+  extends CollectionHandle<CellMachine<Value>, CellView<Value>, CellEvent<Value>>
   implements CellReader<Value>
 {
   get value(): Value | undefined {
@@ -217,7 +221,7 @@ export class CellMachine<Value> implements Machine<CellEvent<Stored<Value>>> {
     const previous = this.#stored?.bytes;
     switch (name) {
       case "set": {
-        const next = values.store(parts[0]);
+        const next = values.collection(parts[0]);
         return once && previous ? { applied: false, previous } : this.#put(next, events);
       }
       case "swap": {
@@ -255,7 +259,7 @@ export class CellMachine<Value> implements Machine<CellEvent<Stored<Value>>> {
   }
 
   load([bytes]: SavedItem): void {
-    this.#stored = this.#rules.values.store(bytes);
+    this.#stored = this.#rules.values.collection(bytes);
   }
 
   #put(value: Stored<Value> | undefined, events: CellEvent<Stored<Value>>[]): ChangeOutcome {
@@ -275,12 +279,12 @@ export interface OnceWrites<Value, Mode extends WriteVariant> {
 
 /** A write-once value that can be read. */
 export interface OnceReader<Value>
-  extends Store<CellView<Value>, CellEvent<Value>>,
+  extends Collection<CellView<Value>, CellEvent<Value>>,
     CellView<Value> {
   /**
    * Waits until there is a value.
    *
-   * @throws the reason of `signal` if it aborts; MosaikError with `CONDITION_CLOSED` if the store is closed.
+   * @throws the reason of `signal` if it aborts; MosaikError with `CONDITION_CLOSED` if the collection is closed.
    */
   settled(options?: WaitOptions): Promise<Value>;
 }
@@ -304,12 +308,12 @@ export interface OnceWriter<Value> extends OnceReader<Value>, OnceWrites<Value, 
  */
 export function defineOnce<Value>(
   name: string,
-  options: StoreInit & {
+  options: CollectionOptions & {
     readonly schema: Schema<Value>;
     /** Codec for the value. Default: superjson. */
     readonly codec?: Codec<Value>;
   },
-): StoreDefinition<OnceReader<Value>, OnceWriter<Value>, OnceWrites<Value, "batch">> {
+): CollectionDefinition<OnceReader<Value>, OnceWriter<Value>, OnceWrites<Value, "batch">> {
   checkDefineArguments("defineOnce", name, options, {
     schema: true,
     ...sharedOptions,
@@ -317,10 +321,10 @@ export function defineOnce<Value>(
   });
   const codec = options.codec ?? (superjsonCodec as Codec<Value>); // the schema checks the value
   const rules = { values: new Values(codec, options.schema), once: true };
-  return defineCollection("once", name, options, [codec.id], {
+  return createDefinition("once", name, options, [codec.id], {
     machine: (latest) => new CellMachine<Value>(readBy(rules, latest)),
     reader: (access) => new OnceReaderHandle(access),
-    batch: (store) => new OnceOperations(new OperationEncoder(store, rules)),
+    batch: (collection) => new OnceOperations(new OperationEncoder(collection, rules)),
   });
 }
 
@@ -332,14 +336,14 @@ export class OnceOperations<Value> implements OnceWrites<Value, "batch"> {
     this.#to = to;
   }
 
-  set(value: Value): StoreOperation<WriteOutcome<Value>> {
+  set(value: Value): CollectionOperation<WriteOutcome<Value>> {
     return this.#to.value("set", value, () => [this.#to.encodeValue(value)]);
   }
 }
 
 /** The handle of a write-once value's reader. */
 export class OnceReaderHandle<Value>
-  extends StoreHandle<CellMachine<Value>, CellView<Value>, CellEvent<Value>>
+  extends CollectionHandle<CellMachine<Value>, CellView<Value>, CellEvent<Value>>
   implements OnceReader<Value>
 {
   get value(): Value | undefined {

@@ -1,7 +1,7 @@
-/** Longest name of a store, in characters. */
-export const storeNameMax = 128;
-/** Largest number of stores in one group. */
-export const sharedStoresMax = 64;
+/** Longest name of a collection, in characters. */
+export const collectionNameMax = 128;
+/** Largest number of collections in one group. */
+export const sharedCollectionsMax = 64;
 
 /**
  * Largest size of one command of `setMany` and similar methods, in bytes of the values. Longer changes are

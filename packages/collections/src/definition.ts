@@ -10,35 +10,35 @@ import {
   superjsonCodec,
 } from "@mosaik/primitives";
 import * as v from "valibot";
-import { storeNameMax } from "./config.ts";
+import type { Durability } from "./collection.ts";
+import { collectionNameMax } from "./config.ts";
 import type { Content, Machine } from "./machine.ts";
-import { addWrites, type StoreAccess } from "./operations.ts";
-import type { Durability } from "./store.ts";
+import { addWrites, type CollectionAccess } from "./operations.ts";
 import { type Updates, Values } from "./values.ts";
 
-/** Options that the definitions of all kinds of stores share. */
-export interface StoreInit {
+/** Options that the definitions of all kinds of collections share. */
+export interface CollectionOptions {
   /**
    * Increase it with every change of an update, a capacity or another rule. **A new version without `previous`
-   * is a store of its own, which starts empty.** Default: 1.
+   * is a collection of its own, which starts empty.** Default: 1.
    */
   readonly version?: number;
   /**
    * The definition of the previous version, with the same name, kind, durability and codec. Nodes of both
-   * releases share the store. The previous rules apply until all members have the new ones, and then all
-   * switch at the same version of the store.
+   * releases share the collection. The previous rules apply until all members have the new ones, and then all
+   * switch at the same version of the collection.
    */
-  readonly previous?: StoreVersions;
+  readonly previous?: CollectionVersions;
   readonly durability: Durability;
   /**
-   * Rules for the peers that may read and write the store, such as `jwtTickets()`, beside knowing its key. Each writer
-   * checks the others. In `defineStores`, that of the group counts. Default: all who know the key.
+   * Rules for the peers that may read and write the collection, such as `jwtTickets()`, beside knowing its key. Each writer
+   * checks the others. In `defineCollections`, that of the group counts. Default: all who know the key.
    */
   readonly allow?: GroupPolicy;
 }
 
-/** One store of a definition. */
-export interface StorePart {
+/** One collection of a definition. */
+export interface CollectionPart {
   readonly name: string;
   readonly kind: string;
   /** The id of the codec of its values. */
@@ -48,7 +48,7 @@ export interface StorePart {
 }
 
 /** The versions of a definition. */
-export interface StoreVersions {
+export interface CollectionVersions {
   readonly name: string;
   readonly kind: string;
   readonly durability: Durability;
@@ -56,24 +56,27 @@ export interface StoreVersions {
   readonly signature: string;
   /** Rules for the peers that may read and write, beside knowing the key. Default: all who know it. */
   readonly allow?: GroupPolicy;
-  /** The stores of each version, the first one first. */
-  readonly versions: readonly { readonly version: number; readonly stores: readonly StorePart[] }[];
+  /** The collections of each version, the first one first. */
+  readonly versions: readonly {
+    readonly version: number;
+    readonly collections: readonly CollectionPart[];
+  }[];
 }
 
 /**
- * The definition of a store, created by `defineMap` and similar functions. All members of the store must use
+ * The definition of a collection, created by `defineMap` and similar functions. All members of the collection must use
  * the same name, version, kind, durability, codec and names of updates: nodes with other definitions do not
  * find each other.
  */
-export interface StoreDefinition<Reader, Writer, Batch = unknown> extends StoreVersions {
-  /** The stores of the definition: one, or those of `defineStores`. */
-  readonly stores: readonly StorePart[];
+export interface CollectionDefinition<Reader, Writer, Batch = unknown> extends CollectionVersions {
+  /** The collections of the definition: one, or those of `defineCollections`. */
+  readonly collections: readonly CollectionPart[];
   /** Creates a reader's handle. */
-  readonly reader: (access: StoreAccess) => Reader;
+  readonly reader: (access: CollectionAccess) => Reader;
   /** Creates a writer's handle. */
-  readonly writer: (access: StoreAccess) => Writer;
+  readonly writer: (access: CollectionAccess) => Writer;
   /** Creates the object with which a batch is built. */
-  readonly batch: (store: number) => Batch;
+  readonly batch: (collection: number) => Batch;
 }
 
 /**
@@ -83,26 +86,26 @@ export interface StoreDefinition<Reader, Writer, Batch = unknown> extends StoreV
 export function versionsOf(
   kind: string,
   name: string,
-  init: StoreInit,
-  stores: readonly StorePart[],
+  init: CollectionOptions,
+  collections: readonly CollectionPart[],
   more: readonly string[],
-): StoreVersions {
+): CollectionVersions {
   const { version = 1, durability, previous } = init;
   const signature = signatureOf(kind, name, init, more);
-  const own = { version, stores };
+  const own = { version, collections };
   const allow = init.allow && { allow: init.allow };
   if (previous === undefined) {
     return { name, kind, durability, signature, ...allow, versions: [own] };
   }
   const before = previous.versions.at(-1);
-  const shape = (parts: readonly StorePart[] = []): string =>
+  const shape = (parts: readonly CollectionPart[] = []): string =>
     JSON.stringify(parts.map((part) => [part.name, part.kind, part.codec]));
   if (
     JSON.stringify([previous.name, previous.kind, previous.durability]) !==
       JSON.stringify([name, kind, durability]) ||
-    shape(before?.stores) !== shape(stores)
+    shape(before?.collections) !== shape(collections)
   ) {
-    const same = "the same name, kind, durability, codec and stores";
+    const same = "the same name, kind, durability, codec and collections";
     throw new TypeError(`the previous version of "${name}" must have ${same}`);
   }
   if (version <= (before?.version ?? 0)) {
@@ -121,14 +124,19 @@ export function readBy<Rules extends Content>(rules: Rules, latest: Content | un
   return { ...rules, ...(keys && { keys }), ...(values && { values }) };
 }
 
-function signatureOf(kind: string, name: string, init: StoreInit, more: readonly string[]): string {
+function signatureOf(
+  kind: string,
+  name: string,
+  init: CollectionOptions,
+  more: readonly string[],
+): string {
   const { version = 1, durability } = init;
-  if (name.length === 0 || name.length > storeNameMax) {
+  if (name.length === 0 || name.length > collectionNameMax) {
     throw new RangeError(
-      `the name of a store must have 1 to ${storeNameMax} characters, got ${name.length}`,
+      `the name of a collection must have 1 to ${collectionNameMax} characters, got ${name.length}`,
     );
   }
-  checkInteger("the version of a store", version, 0, 0xffff);
+  checkInteger("the version of a collection", version, 0, 0xffff);
   if (durability !== "fsync" && durability !== "memory") {
     throw new TypeError(`unknown durability "${durability}": expected "fsync" or "memory"`);
   }
@@ -136,7 +144,7 @@ function signatureOf(kind: string, name: string, init: StoreInit, more: readonly
 }
 
 /** Options of collections with values of any type. */
-export interface ValuesInit<Value, Known extends Updates<Value>> extends StoreInit {
+export interface ValuesInit<Value, Known extends Updates<Value>> extends CollectionOptions {
   /** The schema of values, from any Standard Schema library. */
   readonly schema: Schema<Value>;
   /** Codec for values. Default: superjson. */
@@ -152,7 +160,7 @@ export interface KeyedInit<Key, Value, Known extends Updates<Value>>
   readonly key?: Schema<Key>;
 }
 
-export const sharedOptions: OptionNames<StoreInit> = {
+export const sharedOptions: OptionNames<CollectionOptions> = {
   durability: true,
   version: true,
   previous: true,
@@ -190,14 +198,14 @@ export function valueRules<Value, Known extends Updates<Value>>(init: ValuesInit
  *
  * @throws `TypeError` if a schema has a transform, see `checkRepeatable`.
  */
-export function defineCollection<Reader extends object, Writer, Batch extends object>(
+export function createDefinition<Reader extends object, Writer, Batch extends object>(
   kind: string,
   name: string,
-  init: StoreInit & { readonly key?: Schema; readonly schema: Schema },
+  init: CollectionOptions & { readonly key?: Schema; readonly schema: Schema },
   signature: readonly string[],
-  make: Pick<StorePart, "machine"> &
-    Pick<StoreDefinition<Reader, Writer, Batch>, "reader" | "batch">,
-): StoreDefinition<Reader, Writer, Batch> {
+  make: Pick<CollectionPart, "machine"> &
+    Pick<CollectionDefinition<Reader, Writer, Batch>, "reader" | "batch">,
+): CollectionDefinition<Reader, Writer, Batch> {
   const { machine, reader, batch } = make;
   const { schema } = init;
   checkType(
@@ -209,14 +217,14 @@ export function defineCollection<Reader extends object, Writer, Batch extends ob
   checkSchemas(`"${name}"`, init, ["schema", "key"]);
   checkRepeatable(`the keys of "${name}"`, init.key);
   checkRepeatable(`the values of "${name}"`, init.schema);
-  const stores = [{ name, kind, machine, codec: signature[0] ?? "" }];
+  const collections = [{ name, kind, machine, codec: signature[0] ?? "" }];
   return {
-    ...versionsOf(kind, name, init, stores, signature),
-    stores,
+    ...versionsOf(kind, name, init, collections, signature),
+    collections,
     reader,
     writer: (access) => {
       const handle = reader(access);
-      addWrites(handle, access, batch(access.store));
+      addWrites(handle, access, batch(access.collection));
       return handle as unknown as Writer; // it has the methods of `Batch` now, which a writer has too
     },
     batch,

@@ -3,18 +3,23 @@ import { defineMetric, type Infer } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { defineAction, defineSection } from "@mosaik/transport/diagnostics";
 import * as v from "valibot";
+import { collectionStatus } from "./collection-handle.ts";
 import { browseLimits } from "./config.ts";
-import type { StorePart } from "./definition.ts";
+import type { CollectionPart } from "./definition.ts";
 import type { BrowsedItem, EncodedChange, Machine } from "./machine.ts";
-import { encoding, executeOperations, type StoreAccess, StoreOperation } from "./operations.ts";
-import { storeStatus } from "./store-handle.ts";
 import {
+  type CollectionAccess,
+  CollectionOperation,
+  encoding,
+  executeOperations,
+} from "./operations.ts";
+import {
+  type CollectionKey,
   compareKeys,
   formatKey,
   formatValue,
   parseKey,
   parseValue,
-  type StoreKey,
 } from "./values.ts";
 
 const text = v.pipe(v.string(), v.maxLength(512));
@@ -37,14 +42,14 @@ const collection = v.object({
   lag: count,
 });
 
-/** A collection as {@link StoresSection} reports it. */
+/** A collection as {@link CollectionsSection} reports it. */
 export type ReportedCollection = v.InferOutput<typeof collection>;
 
 /**
  * The open collections of a node. Their ids consist of the group and the number of the collection in it, and
  * are equal on all members.
  */
-export const StoresSection = defineSection("stores", {
+export const CollectionsSection = defineSection("collections", {
   version: 1,
   value: v.record(text, collection),
 });
@@ -64,15 +69,15 @@ const item = v.object({
   by: v.optional(text),
 });
 
-/** An item of a collection as {@link StoreItemsSection} reports it. */
-export type StoreItem = v.InferOutput<typeof item>;
+/** An item of a collection as {@link CollectionItemsSection} reports it. */
+export type CollectionItem = v.InferOutput<typeof item>;
 
 /**
  * Items of a collection in order of their keys: at most 256, with at most 256 KiB of text. Optionally only
  * those `after` a key or with a `prefix`, or the one with a `key`, whose value is then not shortened. Pass
  * `next` as `after` to get the next page. Subscribers are notified of changes.
  */
-export const StoreItemsSection = defineSection("stores.items", {
+export const CollectionItemsSection = defineSection("collections.items", {
   version: 1,
   isContent: true,
   value: v.object({
@@ -84,8 +89,8 @@ export const StoreItemsSection = defineSection("stores.items", {
     removedBy: v.optional(text),
   }),
   query: v.object({
-    /** An id of {@link StoresSection}. */
-    store: text,
+    /** An id of {@link CollectionsSection}. */
+    collection: text,
     prefix: v.optional(keyText),
     after: v.optional(keyText),
     key: v.optional(keyText),
@@ -99,12 +104,12 @@ export const StoreItemsSection = defineSection("stores.items", {
  * without it, or with the size, the value is added at the end. Cells have no keys, sets have no values, and
  * queues need a `priority`.
  */
-export const EditStoreAction = defineAction("stores.edit", {
+export const EditCollectionAction = defineAction("collections.edit", {
   version: 1,
   input: v.object({
-    store: text,
+    collection: text,
     kind: v.picklist(["put", "remove"]),
-    /** A key of {@link StoreItemsSection}. Text that is not valid JSON is used as a string. */
+    /** A key of {@link CollectionItemsSection}. Text that is not valid JSON is used as a string. */
     key: v.optional(keyText),
     value: v.optional(valueText),
     priority: v.optional(v.number()),
@@ -117,36 +122,36 @@ export const EditStoreAction = defineAction("stores.edit", {
   }),
 });
 
-/** The open stores of a group. */
-export interface OpenStores {
-  readonly access: StoreAccess;
-  readonly parts: readonly StorePart[];
+/** The open collections of a group. */
+export interface OpenCollections {
+  readonly access: CollectionAccess;
+  readonly parts: readonly CollectionPart[];
 }
 
-interface OpenStore {
-  readonly access: StoreAccess;
-  readonly part: StorePart;
+interface OpenCollection {
+  readonly access: CollectionAccess;
+  readonly part: CollectionPart;
 }
 
-type Edited = Infer<typeof EditStoreAction.output>;
+type Edited = Infer<typeof EditCollectionAction.output>;
 
 /** Adds the sections and the action for a node's collections to its diagnostics. */
-export function describeStores(
+export function describeCollections(
   { diagnostics }: ServiceContext,
-  open: ReadonlySet<OpenStores>,
+  open: ReadonlySet<OpenCollections>,
 ): void {
-  const find = (id: string): OpenStore => {
+  const find = (id: string): OpenCollection => {
     const found = allOf(open).get(id);
     if (found === undefined)
-      throw new RangeError(`this node has no open store with the id "${id}"`);
+      throw new RangeError(`this node has no open collection with the id "${id}"`);
     return found;
   };
-  diagnostics.addSection(StoresSection, () =>
+  diagnostics.addSection(CollectionsSection, () =>
     Object.fromEntries([...allOf(open)].map(([id, found]) => [id, reportOf(found)])),
   );
-  diagnostics.addSection(StoreItemsSection, ({ store, ...query }) => {
-    const { access } = find(store);
-    const { version, size } = storeStatus(access);
+  diagnostics.addSection(CollectionItemsSection, ({ collection, ...query }) => {
+    const { access } = find(collection);
+    const { version, size } = collectionStatus(access);
     const page = browseItems(machineOf(access), query);
     const gone = page.items.length === 0 ? query.key : undefined;
     const keys = page.items.map(({ key = "" }) => key);
@@ -158,32 +163,34 @@ export function describeStores(
     const removedBy = gone === undefined ? undefined : writers.get(gone);
     return { ...page, items, version, size, ...(removedBy !== undefined && { removedBy }) };
   });
-  diagnostics.addAction(EditStoreAction, (input) => edit(find(input.store).access, input));
+  diagnostics.addAction(EditCollectionAction, (input) =>
+    edit(find(input.collection).access, input),
+  );
 }
 
-function allOf(open: ReadonlySet<OpenStores>): Map<string, OpenStore> {
-  const all = new Map<string, OpenStore>();
+function allOf(open: ReadonlySet<OpenCollections>): Map<string, OpenCollection> {
+  const all = new Map<string, OpenCollection>();
   for (const { access, parts } of open) {
-    for (const [store, part] of parts.entries()) {
-      all.set(`${access.group.id}/${store}`, { part, access: { ...access, store } });
+    for (const [collection, part] of parts.entries()) {
+      all.set(`${access.group.id}/${collection}`, { part, access: { ...access, collection } });
     }
   }
   return all;
 }
 
-function reportOf({ access, part: { name, kind } }: OpenStore): ReportedCollection {
-  const { reason, members, ...status } = storeStatus(access);
+function reportOf({ access, part: { name, kind } }: OpenCollection): ReportedCollection {
+  const { reason, members, ...status } = collectionStatus(access);
   const group = access.group.id;
   const whole = { name, kind, group, members: members.length, ...status };
   return reason === undefined ? whole : { ...whole, reason };
 }
 
 async function edit(
-  access: StoreAccess,
-  { kind, key, value, priority }: Infer<typeof EditStoreAction.input>,
+  access: CollectionAccess,
+  { kind, key, value, priority }: Infer<typeof EditCollectionAction.input>,
 ): Promise<Edited> {
   if (access.isReader)
-    throw new RangeError("this node can only read the store; edit it on a writer");
+    throw new RangeError("this node can only read the collection; edit it on a writer");
   const machine = machineOf(access);
   const { values } = machine.content;
   if (kind === "put" && (value === undefined) === (values !== undefined)) {
@@ -196,25 +203,25 @@ async function edit(
     const found = key === undefined ? undefined : keyFromText(machine, key);
     return machine.edit({ kind, key: found, value: bytes, priority });
   });
-  const read: StoreOperation<Edited>["read"] = ({ applied, previous }, version) => {
+  const read: CollectionOperation<Edited>["read"] = ({ applied, previous }, version) => {
     const before = previous && values ? formatValue(values.show(previous)) : undefined;
     const cut = before?.slice(0, browseLimits.textMax);
     return { applied, version, ...(cut !== undefined && { previous: cut }) };
   };
   const [edited] = await executeOperations(access, [
-    new StoreOperation(access.store, change, value, read),
+    new CollectionOperation(access.collection, change, value, read),
   ]);
   return edited;
 }
 
 /** The nodes that changed some keys last, as far as the latest changes say. */
-function writersOf(access: StoreAccess, keys: readonly string[]): Map<string, string> {
-  const { storeState, store } = access;
+function writersOf(access: CollectionAccess, keys: readonly string[]): Map<string, string> {
+  const { collectionState, collection } = access;
   const { values } = machineOf(access).content;
   const missing = new Set(keys);
   const writers = new Map<string, string>();
   let left = browseLimits.changesMax;
-  for (const { session, events } of storeState.changes.newest(store)) {
+  for (const { session, events } of collectionState.changes.newest(collection)) {
     if (missing.size === 0 || left <= 0) break;
     left -= events.length;
     for (const event of events) {
@@ -227,16 +234,16 @@ function writersOf(access: StoreAccess, keys: readonly string[]): Map<string, st
 
 /** The key that a change is about, as items have it; empty for a cell. */
 function changedKey(event: unknown, isSet: boolean): string {
-  const { key, value } = event as { readonly key?: StoreKey; readonly value?: StoreKey }; // as its machine makes them
+  const { key, value } = event as { readonly key?: CollectionKey; readonly value?: CollectionKey }; // as its machine makes them
   const changed = isSet ? value : key;
   return changed === undefined ? "" : formatKey(changed);
 }
 
-function machineOf({ storeState, store }: StoreAccess): Machine<unknown> {
-  return storeState.machines[store] as Machine<unknown>; // there is one machine per store of the definition
+function machineOf({ collectionState, collection }: CollectionAccess): Machine<unknown> {
+  return collectionState.machines[collection] as Machine<unknown>; // there is one machine per collection of the definition
 }
 
-/** The query of {@link StoreItemsSection}. */
+/** The query of {@link CollectionItemsSection}. */
 export interface Browse {
   readonly prefix?: string | undefined;
   readonly after?: string | undefined;
@@ -246,7 +253,7 @@ export interface Browse {
 
 /** A page of items. */
 export interface ItemPage {
-  readonly items: StoreItem[];
+  readonly items: CollectionItem[];
   readonly next?: string;
 }
 
@@ -259,7 +266,7 @@ export function browseItems(machine: Machine<unknown>, query: Browse): ItemPage 
   if (query.key !== undefined) return { items: itemOf(machine, keyFromText(machine, query.key)) };
   const { prefix, limit = browseLimits.itemsDefault } = query;
   const after = query.after === undefined ? undefined : keyFromText(machine, query.after);
-  const items: StoreItem[] = [];
+  const items: CollectionItem[] = [];
   let left: number = browseLimits.textMax;
   for (const shown of machine.browse(laterOf(after, prefix))) {
     if (shown.key !== undefined && after !== undefined && compareKeys(shown.key, after) <= 0)
@@ -281,7 +288,7 @@ export function browseItems(machine: Machine<unknown>, query: Browse): ItemPage 
  *
  * @throws RangeError if the collection has no such keys.
  */
-export function keyFromText({ content: { keys } }: Machine<unknown>, text: string): StoreKey {
+export function keyFromText({ content: { keys } }: Machine<unknown>, text: string): CollectionKey {
   if (keys === undefined) throw new RangeError("the items of this collection have no keys");
   const key = parseKey(text, keys);
   if (key === undefined)
@@ -289,7 +296,7 @@ export function keyFromText({ content: { keys } }: Machine<unknown>, text: strin
   return key;
 }
 
-function itemOf(machine: Machine<unknown>, key: StoreKey): StoreItem[] {
+function itemOf(machine: Machine<unknown>, key: CollectionKey): CollectionItem[] {
   for (const shown of machine.browse(key)) {
     const isIt = shown.key !== undefined && compareKeys(shown.key, key) === 0;
     return isIt ? [textOf(shown, browseLimits.textMax)] : [];
@@ -297,16 +304,19 @@ function itemOf(machine: Machine<unknown>, key: StoreKey): StoreItem[] {
   return [];
 }
 
-function laterOf(after: StoreKey | undefined, prefix: string | undefined): StoreKey | undefined {
+function laterOf(
+  after: CollectionKey | undefined,
+  prefix: string | undefined,
+): CollectionKey | undefined {
   if (after === undefined || prefix === undefined) return after ?? prefix;
   return compareKeys(after, prefix) < 0 ? prefix : after;
 }
 
-function hasPrefix(key: StoreKey | undefined, prefix: string | undefined): boolean {
+function hasPrefix(key: CollectionKey | undefined, prefix: string | undefined): boolean {
   return prefix === undefined || (typeof key === "string" && key.startsWith(prefix));
 }
 
-function textOf({ key, value, priority }: BrowsedItem, valueMax: number): StoreItem {
+function textOf({ key, value, priority }: BrowsedItem, valueMax: number): CollectionItem {
   return {
     ...(key !== undefined && { key: formatKey(key) }),
     ...(value !== undefined && shownValue(value, valueMax)),
@@ -314,7 +324,7 @@ function textOf({ key, value, priority }: BrowsedItem, valueMax: number): StoreI
   };
 }
 
-function shownValue(value: unknown, lengthMax: number): Pick<StoreItem, "value" | "shown"> {
+function shownValue(value: unknown, lengthMax: number): Pick<CollectionItem, "value" | "shown"> {
   const text = formatValue(value);
   if (text === undefined) return { shown: "opaque" };
   return text.length <= lengthMax
@@ -322,18 +332,18 @@ function shownValue(value: unknown, lengthMax: number): Pick<StoreItem, "value" 
     : { value: text.slice(0, lengthMax), shown: "cut" };
 }
 
-/** The metrics of stores. Labels consist of the store's name and the first digits of its group's id. */
-export const storesMetrics = {
-  items: defineMetric("mosaik_store_items", {
+/** The metrics of collections. Labels consist of the collection's name and the first digits of its group's id. */
+export const collectionsMetrics = {
+  items: defineMetric("mosaik_collection_items", {
     kind: "gauge",
     help: "Items that this replica holds.",
     unit: "items",
-    label: "store",
+    label: "collection",
   }),
-  version: defineMetric("mosaik_store_version", {
+  version: defineMetric("mosaik_collection_version", {
     kind: "gauge",
     help: "Changes that this replica has applied.",
     unit: "changes",
-    label: "store",
+    label: "collection",
   }),
 } as const;

@@ -1,4 +1,4 @@
-import type { StoreKey } from "./values.ts";
+import type { CollectionKey } from "./values.ts";
 
 /** A 64-bit fingerprint as two 32-bit words. */
 export type Fingerprint = readonly [a: number, b: number];
@@ -51,7 +51,7 @@ export class Fingerprinter {
   }
 
   /** Adds a key: its type and content. */
-  key(key: StoreKey): this {
+  key(key: CollectionKey): this {
     switch (typeof key) {
       case "string":
         return this.#text(key);

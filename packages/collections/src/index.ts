@@ -11,14 +11,40 @@ export {
   type OnceWriter,
   type OnceWrites,
 } from "./cell.ts";
-export type { KeyedInit, StoreDefinition, StoreInit, ValuesInit } from "./definition.ts";
+export type {
+  BulkOutcome,
+  Collection,
+  CollectionChange,
+  CollectionConditions,
+  CollectionReadOptions,
+  CollectionStatus,
+  Durability,
+  ReadResult,
+  WaitOptions,
+  WatchOptions,
+  WriteOptions,
+  WriteOutcome,
+} from "./collection.ts";
 export {
-  EditStoreAction,
+  type BatchOf,
+  type CollectionDefinitions,
+  type CollectionsReader,
+  type CollectionsWriter,
+  defineCollections,
+} from "./collection-group.ts";
+export type {
+  CollectionDefinition,
+  CollectionOptions,
+  KeyedInit,
+  ValuesInit,
+} from "./definition.ts";
+export {
+  type CollectionItem,
+  CollectionItemsSection,
+  CollectionsSection,
+  collectionsMetrics,
+  EditCollectionAction,
   type ReportedCollection,
-  type StoreItem,
-  StoreItemsSection,
-  StoresSection,
-  storesMetrics,
 } from "./diagnostics.ts";
 export { StoreError, type StoreErrorCode } from "./errors.ts";
 export {
@@ -38,8 +64,8 @@ export {
   type MapWrites,
 } from "./map.ts";
 export type {
+  CollectionOperation,
   ResultsOf,
-  StoreOperation,
   WriteArguments,
   WriteReturn,
   WriteVariant,
@@ -81,7 +107,7 @@ export type {
   JobWorker,
   WorkOptions,
 } from "./queue/worker.ts";
-export { type OpenOptions, type Stores, stores } from "./service.ts";
+export { type Collections, collections, type OpenOptions } from "./service.ts";
 export {
   defineSet,
   type SetEvent,
@@ -90,25 +116,4 @@ export {
   type SetWriter,
   type SetWrites,
 } from "./set.ts";
-export type {
-  BulkOutcome,
-  Durability,
-  ReadResult,
-  Store,
-  StoreChange,
-  StoreConditions,
-  StoreReadOptions,
-  StoreStatus,
-  WaitOptions,
-  WatchOptions,
-  WriteOptions,
-  WriteOutcome,
-} from "./store.ts";
-export {
-  type BatchOf,
-  defineStores,
-  type StoreDefinitions,
-  type StoresReader,
-  type StoresWriter,
-} from "./store-group.ts";
-export type { StoreKey, UpdateArgument, Updates } from "./values.ts";
+export type { CollectionKey, UpdateArgument, Updates } from "./values.ts";

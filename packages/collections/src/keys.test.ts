@@ -2,17 +2,17 @@ import fc from "fast-check";
 import * as v from "valibot";
 import { expect, test } from "vitest";
 import {
+  type CollectionKey,
   formatKey,
   formatValue,
   normalKey,
   parseKey,
   parseValue,
-  type StoreKey,
 } from "./values.ts";
 
-const anything = v.custom<StoreKey>(() => true);
+const anything = v.custom<CollectionKey>(() => true);
 
-const keys = fc.letrec<{ key: StoreKey }>((tie) => ({
+const keys = fc.letrec<{ key: CollectionKey }>((tie) => ({
   key: fc.oneof(
     { depthSize: "small" },
     fc.string({ unit: "binary" }),

@@ -1,8 +1,10 @@
 import { checkDefineArguments, type Schema } from "@mosaik/primitives";
+import type { BulkOutcome, Collection, WriteOptions, WriteOutcome } from "./collection.ts";
+import { CollectionHandle } from "./collection-handle.ts";
 import {
-  defineCollection,
+  type CollectionDefinition,
+  createDefinition,
   readBy,
-  type StoreDefinition,
   type ValuesInit,
   valueRules,
   valuesOptions,
@@ -20,24 +22,22 @@ import {
   type SavedItem,
 } from "./machine.ts";
 import {
+  type CollectionOperation,
   OperationEncoder,
   type ResultsOf,
-  type StoreOperation,
   type WriteArguments,
   type WriteReturn,
   type WriteVariant,
 } from "./operations.ts";
 import { type FingerprintedItem, Sequence } from "./sequence.ts";
-import type { BulkOutcome, Store, WriteOptions, WriteOutcome } from "./store.ts";
-import { StoreHandle } from "./store-handle.ts";
 import {
   addReadable,
+  type CollectionKey,
   decodeIndex,
   decodeList,
   isSame,
   reading,
   type Stored,
-  type StoreKey,
   type UpdateArgument,
   type Updates,
   type Values,
@@ -117,7 +117,7 @@ export interface ListWrites<Value, Known extends Updates<Value>, Mode extends Wr
 
 /** A list that can be read. */
 export interface ListReader<Value>
-  extends Store<ListView<Value>, ListEvent<Value>>,
+  extends Collection<ListView<Value>, ListEvent<Value>>,
     ListView<Value> {}
 
 /** A list that can be read and written. */
@@ -129,7 +129,7 @@ export interface ListWriter<Value, Known extends Updates<Value> = Updates<Value>
    *
    * @throws as every write; `STORE_CHANGE_TOO_LARGE` from 512 KiB on.
    */
-  batch<const Operations extends readonly StoreOperation<unknown>[]>(
+  batch<const Operations extends readonly CollectionOperation<unknown>[]>(
     build: (to: ListWrites<Value, Known, "batch">) => Operations,
     options?: WriteOptions,
   ): Promise<ResultsOf<Operations>>;
@@ -153,14 +153,18 @@ export interface ListWriter<Value, Known extends Updates<Value> = Updates<Value>
 export function defineList<Value, const Known extends Updates<Value> = Record<never, never>>(
   name: string,
   options: ValuesInit<Value, Known>,
-): StoreDefinition<ListReader<Value>, ListWriter<Value, Known>, ListWrites<Value, Known, "batch">> {
+): CollectionDefinition<
+  ListReader<Value>,
+  ListWriter<Value, Known>,
+  ListWrites<Value, Known, "batch">
+> {
   checkDefineArguments("defineList", name, options, valuesOptions);
   const { values, codecId, updateNames } = valueRules(options);
   const rules = { values };
-  return defineCollection("list", name, options, [codecId, ...updateNames], {
+  return createDefinition("list", name, options, [codecId, ...updateNames], {
     machine: (latest) => new ListMachine<Value>(readBy(rules, latest)),
     reader: (access) => new ListReaderHandle(access),
-    batch: (store) => new ListOperations(new OperationEncoder(store, rules)),
+    batch: (collection) => new ListOperations(new OperationEncoder(collection, rules)),
   });
 }
 
@@ -174,30 +178,34 @@ export class ListOperations<Value, Known extends Updates<Value>>
     this.#to = to;
   }
 
-  push(value: Value): StoreOperation<WriteOutcome<never>> {
+  push(value: Value): CollectionOperation<WriteOutcome<never>> {
     return this.#to.plain("push", value, () => [[this.#to.encodeValue(value)]]);
   }
 
-  pushMany(values: Iterable<Value>): StoreOperation<BulkOutcome> {
+  pushMany(values: Iterable<Value>): CollectionOperation<BulkOutcome> {
     const value = [...values];
     const parts = (): unknown[] => [value.map((each) => this.#to.encodeValue(each))];
     const read = (_: unknown, version: number): BulkOutcome => ({ count: value.length, version });
     return this.#to.make("push", value, parts, read);
   }
 
-  unshift(value: Value): StoreOperation<WriteOutcome<never>> {
+  unshift(value: Value): CollectionOperation<WriteOutcome<never>> {
     return this.#to.plain("unshift", value, () => [[this.#to.encodeValue(value)]]);
   }
 
-  insert(index: number, value: Value): StoreOperation<WriteOutcome<never>> {
+  insert(index: number, value: Value): CollectionOperation<WriteOutcome<never>> {
     return this.#to.plain("insert", value, () => [index, [this.#to.encodeValue(value)]]);
   }
 
-  set(index: number, value: Value): StoreOperation<WriteOutcome<Value>> {
+  set(index: number, value: Value): CollectionOperation<WriteOutcome<Value>> {
     return this.#to.value("set", value, () => [index, this.#to.encodeValue(value)]);
   }
 
-  compareAndSet(index: number, expected: Value, next: Value): StoreOperation<WriteOutcome<Value>> {
+  compareAndSet(
+    index: number,
+    expected: Value,
+    next: Value,
+  ): CollectionOperation<WriteOutcome<Value>> {
     const parts = (): unknown[] => [
       index,
       this.#to.encodeValue(expected),
@@ -206,38 +214,38 @@ export class ListOperations<Value, Known extends Updates<Value>>
     return this.#to.value("swap-value", next, parts);
   }
 
-  update(index: number, name: string, argument: unknown): StoreOperation<WriteOutcome<Value>> {
+  update(index: number, name: string, argument: unknown): CollectionOperation<WriteOutcome<Value>> {
     return this.#to.value("update", argument, () => [index, name, this.#to.argument(argument)]);
   }
 
-  swap(one: number, other: number): StoreOperation<WriteOutcome<never>> {
+  swap(one: number, other: number): CollectionOperation<WriteOutcome<never>> {
     return this.#to.plain("swap", undefined, () => [one, other]);
   }
 
-  remove(index: number): StoreOperation<WriteOutcome<Value>> {
+  remove(index: number): CollectionOperation<WriteOutcome<Value>> {
     return this.#to.value("remove", undefined, () => [index, 1]);
   }
 
-  pop(): StoreOperation<WriteOutcome<Value>> {
+  pop(): CollectionOperation<WriteOutcome<Value>> {
     return this.#to.value("pop", undefined, () => []);
   }
 
-  shift(): StoreOperation<WriteOutcome<Value>> {
+  shift(): CollectionOperation<WriteOutcome<Value>> {
     return this.#to.value("shift", undefined, () => []);
   }
 
-  truncate(length: number): StoreOperation<BulkOutcome> {
+  truncate(length: number): CollectionOperation<BulkOutcome> {
     return this.#to.counted("truncate", undefined, () => [length]);
   }
 
-  clear(): StoreOperation<WriteOutcome<never>> {
+  clear(): CollectionOperation<WriteOutcome<never>> {
     return this.#to.plain("clear", undefined, () => []);
   }
 }
 
 /** The handle of a list's reader. */
 export class ListReaderHandle<Value>
-  extends StoreHandle<ListMachine<Value>, ListView<Value>, ListEvent<Value>>
+  extends CollectionHandle<ListMachine<Value>, ListView<Value>, ListEvent<Value>>
   implements ListReader<Value>
 {
   get size(): number {
@@ -324,7 +332,7 @@ export class ListMachine<Value> implements Machine<ListEvent<Stored<Value>>> {
     return { keys: indices, values: this.#rules.values };
   }
 
-  *browse(from?: StoreKey): Generator<BrowsedItem> {
+  *browse(from?: CollectionKey): Generator<BrowsedItem> {
     let key = typeof from === "number" ? from : 0;
     for (const stored of this.#items.slice(key)) {
       yield { key: key++, value: this.#rules.values.show(stored.bytes) };
@@ -354,11 +362,11 @@ export class ListMachine<Value> implements Machine<ListEvent<Stored<Value>>> {
       case "insert":
         return this.#insert(decodeIndex(parts[0], this.size), parts[1], events);
       case "set":
-        return this.#set(decodeIndex(parts[0], lastIndex), values.store(parts[1]), events);
+        return this.#set(decodeIndex(parts[0], lastIndex), values.collection(parts[1]), events);
       case "swap-value": {
         const index = decodeIndex(parts[0], lastIndex);
-        const wanted = values.store(parts[1]);
-        const next = values.store(parts[2]);
+        const wanted = values.collection(parts[1]);
+        const next = values.collection(parts[2]);
         const previous = this.#items.get(index)?.bytes;
         if (!isSame(previous, wanted.bytes)) return { applied: false, previous };
         return this.#set(index, next, events);
@@ -429,11 +437,11 @@ export class ListMachine<Value> implements Machine<ListEvent<Stored<Value>>> {
   }
 
   load([bytes]: SavedItem): void {
-    this.#items.insert(this.size, [withFingerprint(this.#rules.values.store(bytes))]);
+    this.#items.insert(this.size, [withFingerprint(this.#rules.values.collection(bytes))]);
   }
 
   #insert(index: number, part: unknown, events: ListEvent<Stored<Value>>[]): ChangeOutcome {
-    const values = decodeList(part).map((bytes) => this.#rules.values.store(bytes));
+    const values = decodeList(part).map((bytes) => this.#rules.values.collection(bytes));
     if (values.length === 0) return notApplied;
     this.#items.insert(index, values.map(withFingerprint));
     events.push({ kind: "inserted", index, values });

@@ -1,6 +1,6 @@
 import type { Schema } from "@mosaik/primitives";
 import type { Fingerprint } from "./fingerprint.ts";
-import type { StoreKey, Values } from "./values.ts";
+import type { CollectionKey, Values } from "./values.ts";
 
 /**
  * An encoded change of a collection: its name and arguments. Values are encoded with the codec of the
@@ -24,14 +24,14 @@ export const notApplied: ChangeOutcome = { applied: false };
 /** The schemas of a collection's items. */
 export interface Content {
   /** Schema of the keys, which are indices in a list. Missing if the items have no keys. */
-  readonly keys?: Schema<StoreKey>;
+  readonly keys?: Schema<CollectionKey>;
   /** Schema and codec of the values. Missing if the items are keys only. */
   readonly values?: Values<unknown>;
 }
 
 /** An item in diagnostics. Its properties depend on the kind of collection. */
 export interface BrowsedItem {
-  readonly key?: StoreKey;
+  readonly key?: CollectionKey;
   readonly value?: unknown;
   readonly priority?: number;
 }
@@ -39,7 +39,7 @@ export interface BrowsedItem {
 /** A change of an item through diagnostics. `value` is encoded. */
 export interface ItemEdit {
   readonly kind: "put" | "remove";
-  readonly key: StoreKey | undefined;
+  readonly key: CollectionKey | undefined;
   readonly value: Uint8Array | undefined;
   readonly priority: number | undefined;
 }
@@ -83,7 +83,7 @@ export interface Machine<Event> {
   /** The schemas of the items. */
   readonly content: Content;
   /** The current items in order of their keys, starting with a key. */
-  browse(from?: StoreKey): Iterable<BrowsedItem>;
+  browse(from?: CollectionKey): Iterable<BrowsedItem>;
   /**
    * The change that corresponds to an edit.
    *
@@ -95,9 +95,9 @@ export interface Machine<Event> {
 /** An item of a saved state. It contains only types that MessagePack supports. */
 export type SavedItem = readonly unknown[];
 
-/** The machines and versions of all stores of a group. */
-export interface StoreMachines {
+/** The machines and versions of all collections of a group. */
+export interface CollectionMachines {
   readonly machines: readonly Machine<unknown>[];
-  /** The log position of the last change of each store; 0 if there is none. */
+  /** The log position of the last change of each collection; 0 if there is none. */
   readonly versions: readonly number[];
 }

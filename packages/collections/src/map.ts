@@ -1,12 +1,14 @@
 import { checkDefineArguments, type Schema } from "@mosaik/primitives";
 import { type KeyRange, SortedTree } from "@mosaik/primitives/sorted-tree";
+import type { BulkOutcome, Collection, WriteOptions, WriteOutcome } from "./collection.ts";
+import { CollectionHandle } from "./collection-handle.ts";
 import {
-  defineCollection,
+  type CollectionDefinition,
+  createDefinition,
   type KeyedInit,
   keyedOptions,
   keysOf,
   readBy,
-  type StoreDefinition,
   valueRules,
 } from "./definition.ts";
 import { RefusedChange } from "./errors.ts";
@@ -28,17 +30,16 @@ import {
   type SavedItem,
 } from "./machine.ts";
 import {
+  type CollectionOperation,
   OperationEncoder,
   type ResultsOf,
-  type StoreOperation,
   type WriteArguments,
   type WriteReturn,
   type WriteVariant,
 } from "./operations.ts";
-import type { BulkOutcome, Store, WriteOptions, WriteOutcome } from "./store.ts";
-import { StoreHandle } from "./store-handle.ts";
 import {
   addReadable,
+  type CollectionKey,
   compareKeys,
   decodeKey,
   decodeList,
@@ -46,7 +47,6 @@ import {
   reading,
   readKey,
   type Stored,
-  type StoreKey,
   type UpdateArgument,
   type Updates,
   type Values,
@@ -114,7 +114,7 @@ export interface MapWrites<Key, Value, Known extends Updates<Value>, Mode extend
 
 /** A map that can be read. */
 export interface MapReader<Key, Value>
-  extends Store<MapView<Key, Value>, MapEvent<Key, Value>>,
+  extends Collection<MapView<Key, Value>, MapEvent<Key, Value>>,
     MapView<Key, Value> {}
 
 /** A map that can be read and written. */
@@ -126,7 +126,7 @@ export interface MapWriter<Key, Value, Known extends Updates<Value> = Updates<Va
    *
    * @throws as every write; `STORE_CHANGE_TOO_LARGE` from 512 KiB on.
    */
-  batch<const Operations extends readonly StoreOperation<unknown>[]>(
+  batch<const Operations extends readonly CollectionOperation<unknown>[]>(
     build: (to: MapWrites<Key, Value, Known, "batch">) => Operations,
     options?: WriteOptions,
   ): Promise<ResultsOf<Operations>>;
@@ -151,13 +151,13 @@ export interface MapWriter<Key, Value, Known extends Updates<Value> = Updates<Va
  * ```
  */
 export function defineMap<
-  Key extends StoreKey = string,
+  Key extends CollectionKey = string,
   Value = unknown,
   const Known extends Updates<Value> = Record<never, never>,
 >(
   name: string,
   options: KeyedInit<Key, Value, Known>,
-): StoreDefinition<
+): CollectionDefinition<
   MapReader<Key, Value>,
   MapWriter<Key, Value, Known>,
   MapWrites<Key, Value, Known, "batch">
@@ -165,15 +165,15 @@ export function defineMap<
   checkDefineArguments("defineMap", name, options, keyedOptions);
   const { values, codecId, updateNames } = valueRules(options);
   const rules = { keys: keysOf(options), values };
-  return defineCollection("map", name, options, [codecId, ...updateNames], {
+  return createDefinition("map", name, options, [codecId, ...updateNames], {
     machine: (latest) => new MapMachine<Key, Value>(readBy(rules, latest)),
     reader: (access) => new MapReaderHandle(access),
-    batch: (store) => new MapOperations(new OperationEncoder(store, rules)),
+    batch: (collection) => new MapOperations(new OperationEncoder(collection, rules)),
   });
 }
 
 /** Creates the operations of a map. */
-export class MapOperations<Key extends StoreKey, Value, Known extends Updates<Value>>
+export class MapOperations<Key extends CollectionKey, Value, Known extends Updates<Value>>
   implements MapWrites<Key, Value, Known, "batch">
 {
   readonly #to: OperationEncoder<Key, Value>;
@@ -182,11 +182,11 @@ export class MapOperations<Key extends StoreKey, Value, Known extends Updates<Va
     this.#to = to;
   }
 
-  set(key: Key, value: Value): StoreOperation<WriteOutcome<Value>> {
+  set(key: Key, value: Value): CollectionOperation<WriteOutcome<Value>> {
     return this.#to.value("set", value, () => [this.#to.key(key), this.#to.encodeValue(value)]);
   }
 
-  setIfAbsent(key: Key, value: Value): StoreOperation<WriteOutcome<Value>> {
+  setIfAbsent(key: Key, value: Value): CollectionOperation<WriteOutcome<Value>> {
     return this.#to.value("add", value, () => [this.#to.key(key), this.#to.encodeValue(value)]);
   }
 
@@ -194,7 +194,7 @@ export class MapOperations<Key extends StoreKey, Value, Known extends Updates<Va
     key: Key,
     expected: Value | undefined,
     next: Value | undefined,
-  ): StoreOperation<WriteOutcome<Value>> {
+  ): CollectionOperation<WriteOutcome<Value>> {
     const values = [expected, next];
     return this.#to.value("swap", next, () => [
       this.#to.key(key),
@@ -202,34 +202,34 @@ export class MapOperations<Key extends StoreKey, Value, Known extends Updates<Va
     ]);
   }
 
-  update(key: Key, name: string, argument: unknown): StoreOperation<WriteOutcome<Value>> {
+  update(key: Key, name: string, argument: unknown): CollectionOperation<WriteOutcome<Value>> {
     const parts = (): unknown[] => [this.#to.key(key), name, this.#to.argument(argument)];
     return this.#to.value("update", argument, parts);
   }
 
-  remove(key: Key): StoreOperation<WriteOutcome<Value>> {
+  remove(key: Key): CollectionOperation<WriteOutcome<Value>> {
     return this.#to.value("remove", key, () => [this.#to.key(key)]);
   }
 
-  setMany(entries: Iterable<readonly [Key, Value]>): StoreOperation<BulkOutcome> {
+  setMany(entries: Iterable<readonly [Key, Value]>): CollectionOperation<BulkOutcome> {
     return this.#to.many("set-many", entries, ([key, value]) => [
       this.#to.key(key),
       this.#to.encodeValue(value),
     ]);
   }
 
-  removeMany(keys: Iterable<Key>): StoreOperation<BulkOutcome> {
+  removeMany(keys: Iterable<Key>): CollectionOperation<BulkOutcome> {
     return this.#to.many("remove-many", keys, (key) => this.#to.key(key));
   }
 
-  clear(): StoreOperation<WriteOutcome<never>> {
+  clear(): CollectionOperation<WriteOutcome<never>> {
     return this.#to.plain("clear", undefined, () => []);
   }
 }
 
 /** The handle of a map's reader. */
-export class MapReaderHandle<Key extends StoreKey, Value>
-  extends StoreHandle<MapMachine<Key, Value>, MapView<Key, Value>, MapEvent<Key, Value>>
+export class MapReaderHandle<Key extends CollectionKey, Value>
+  extends CollectionHandle<MapMachine<Key, Value>, MapView<Key, Value>, MapEvent<Key, Value>>
   implements MapReader<Key, Value>
 {
   get size(): number {
@@ -281,7 +281,7 @@ export interface MapRules<Key, Value> {
 type Events<Key, Value> = MapEvent<Key, Stored<Value>>[];
 
 /** The state of a map, sorted by key. */
-export class MapMachine<Key extends StoreKey, Value>
+export class MapMachine<Key extends CollectionKey, Value>
   implements Machine<MapEvent<Key, Stored<Value>>>
 {
   readonly #rules: MapRules<Key, Value>;
@@ -341,7 +341,7 @@ export class MapMachine<Key extends StoreKey, Value>
     return this.#rules;
   }
 
-  *browse(from?: StoreKey): Generator<BrowsedItem> {
+  *browse(from?: CollectionKey): Generator<BrowsedItem> {
     const range = from === undefined ? {} : { from: from as Key }; // only compared with other keys
     for (const [key, stored] of this.#tree.entries(range)) {
       yield { key, value: this.#rules.values.show(stored.bytes) };
@@ -362,10 +362,10 @@ export class MapMachine<Key extends StoreKey, Value>
     const { values } = this.#rules;
     switch (change[0]) {
       case "set":
-        return this.#put(decodeKey(change[1]), values.store(change[2]), events);
+        return this.#put(decodeKey(change[1]), values.collection(change[2]), events);
       case "add": {
         const key = decodeKey<Key>(change[1]);
-        const value = values.store(change[2]);
+        const value = values.collection(change[2]);
         const previous = this.#tree.get(key)?.bytes;
         return previous ? { applied: false, previous } : this.#put(key, value, events);
       }
@@ -381,7 +381,7 @@ export class MapMachine<Key extends StoreKey, Value>
       case "set-many": {
         const entries = decodeList(change[1]).map((entry) => {
           const [key, value] = decodeList(entry);
-          return [decodeKey<Key>(key), values.store(value)] as const;
+          return [decodeKey<Key>(key), values.collection(value)] as const;
         });
         for (const [key, value] of entries) this.#put(key, value, events);
         return { applied: entries.length > 0, more: [entries.length] };
@@ -425,7 +425,7 @@ export class MapMachine<Key extends StoreKey, Value>
 
   load([part, saved]: SavedItem): void {
     const key = decodeKey<Key>(part);
-    const stored = this.#rules.values.store(saved);
+    const stored = this.#rules.values.collection(saved);
     if (!this.#tree.add(key, stored)) throw new RefusedChange("a key occurs twice");
     this.#fingerprint = addFingerprints(this.#fingerprint, fingerprintOf(key, stored));
   }
@@ -467,6 +467,6 @@ export class MapMachine<Key extends StoreKey, Value>
   }
 }
 
-function fingerprintOf(key: StoreKey, { content }: Stored<unknown>): Fingerprint {
+function fingerprintOf(key: CollectionKey, { content }: Stored<unknown>): Fingerprint {
   return new Fingerprinter().key(key).bytes(content).finish();
 }

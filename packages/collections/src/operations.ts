@@ -2,15 +2,21 @@ import type { Catalog } from "@mosaik/discovery";
 import type { Group } from "@mosaik/groups";
 import { invariant, isMosaikError, type Schema, type Watch } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
+import type {
+  BulkOutcome,
+  Durability,
+  WaitOptions,
+  WriteOptions,
+  WriteOutcome,
+} from "./collection.ts";
 import { chunkBytesMax, chunkItemsMax, chunksInFlightMax } from "./config.ts";
 import { StoreError, type StoreErrorCode } from "./errors.ts";
 import type { ChangeOutcome, EncodedChange } from "./machine.ts";
-import type { StoreCommand, StoreResult, StoreState } from "./state.ts";
-import type { BulkOutcome, Durability, WaitOptions, WriteOptions, WriteOutcome } from "./store.ts";
+import type { CollectionCommand, CollectionResult, CollectionState } from "./state.ts";
 import {
   approximateBytes,
+  type CollectionKey,
   encodeArgument,
-  type StoreKey,
   type Values,
   validateKey,
 } from "./values.ts";
@@ -21,17 +27,17 @@ export type WriteVariant = "now" | "batch";
 /** The result of a write method: a promise of the outcome, or an operation for a batch. */
 export type WriteReturn<Mode extends WriteVariant, Result> = Mode extends "now"
   ? Promise<Result>
-  : StoreOperation<Result>;
+  : CollectionOperation<Result>;
 
 /** The last arguments of a write method. A batch has these options only once. */
 export type WriteArguments<Mode extends WriteVariant> = Mode extends "now"
   ? [options?: WriteOptions]
   : [];
 
-/** A change of a store that a `batch` executes. */
-export class StoreOperation<Result> {
-  /** Number of the store in its group. */
-  readonly store: number;
+/** A change of a collection that a `batch` executes. */
+export class CollectionOperation<Result> {
+  /** Number of the collection in its group. */
+  readonly collection: number;
   /** The encoded change. */
   readonly change: EncodedChange;
   /** The value that is written, for errors. */
@@ -39,16 +45,16 @@ export class StoreOperation<Result> {
   /** Decodes the result. */
   readonly read: (outcome: ChangeOutcome, version: number) => Result;
   /** Returns the change with what only the node that executes it knows, such as the time. */
-  readonly complete: ((access: StoreAccess) => EncodedChange) | undefined;
+  readonly complete: ((access: CollectionAccess) => EncodedChange) | undefined;
 
   constructor(
-    store: number,
+    collection: number,
     change: EncodedChange,
     value: unknown,
     read: (outcome: ChangeOutcome, version: number) => Result,
-    complete?: (access: StoreAccess) => EncodedChange,
+    complete?: (access: CollectionAccess) => EncodedChange,
   ) {
-    this.store = store;
+    this.collection = collection;
     this.change = change;
     this.value = value;
     this.read = read;
@@ -57,8 +63,8 @@ export class StoreOperation<Result> {
 }
 
 /** The results of a list of operations. */
-export type ResultsOf<Operations extends readonly StoreOperation<unknown>[]> = {
-  -readonly [At in keyof Operations]: Operations[At] extends StoreOperation<infer Result>
+export type ResultsOf<Operations extends readonly CollectionOperation<unknown>[]> = {
+  -readonly [At in keyof Operations]: Operations[At] extends CollectionOperation<infer Result>
     ? Result
     : never;
 };
@@ -113,24 +119,24 @@ export function encoding<Encoded>(value: unknown, encode: () => Encoded): Encode
   try {
     return encode();
   } catch (cause) {
-    const message = "a key or value does not match the schema or codec of the store";
+    const message = "a key or value does not match the schema or codec of the collection";
     throw new StoreError("STORE_VALUE_INVALID", message, { cause, data: { value } });
   }
 }
 
 /** The schemas of a collection. Sets have no values, and lists have no keys. */
-export interface OperationRules<Key extends StoreKey, Value> {
+export interface OperationRules<Key extends CollectionKey, Value> {
   readonly keys?: Schema<Key>;
   readonly values?: Values<Value>;
 }
 
-/** Creates the operations of one store: validates and encodes their arguments. */
-export class OperationEncoder<Key extends StoreKey, Value> {
-  readonly #store: number;
+/** Creates the operations of one collection: validates and encodes their arguments. */
+export class OperationEncoder<Key extends CollectionKey, Value> {
+  readonly #collection: number;
   readonly #rules: OperationRules<Key, Value>;
 
-  constructor(store: number, rules: OperationRules<Key, Value>) {
-    this.#store = store;
+  constructor(collection: number, rules: OperationRules<Key, Value>) {
+    this.#collection = collection;
     this.#rules = rules;
   }
 
@@ -145,7 +151,7 @@ export class OperationEncoder<Key extends StoreKey, Value> {
     name: string,
     value: unknown,
     parts: () => readonly unknown[],
-  ): StoreOperation<WriteOutcome<Value>> {
+  ): CollectionOperation<WriteOutcome<Value>> {
     return this.make(name, value, parts, valueOutcome(this.#values));
   }
 
@@ -154,7 +160,7 @@ export class OperationEncoder<Key extends StoreKey, Value> {
     name: string,
     value: unknown,
     parts: () => readonly unknown[],
-  ): StoreOperation<WriteOutcome<never>> {
+  ): CollectionOperation<WriteOutcome<never>> {
     return this.make(name, value, parts, plainOutcome);
   }
 
@@ -163,7 +169,7 @@ export class OperationEncoder<Key extends StoreKey, Value> {
     name: string,
     value: unknown,
     parts: () => readonly unknown[],
-  ): StoreOperation<BulkOutcome> {
+  ): CollectionOperation<BulkOutcome> {
     return this.make(name, value, parts, countOutcome);
   }
 
@@ -172,7 +178,7 @@ export class OperationEncoder<Key extends StoreKey, Value> {
     name: string,
     items: Iterable<Item>,
     encode: (item: Item) => unknown,
-  ): StoreOperation<BulkOutcome> {
+  ): CollectionOperation<BulkOutcome> {
     const value = [...items];
     return this.counted(name, value, () => [value.map(encode)]);
   }
@@ -186,10 +192,10 @@ export class OperationEncoder<Key extends StoreKey, Value> {
     name: string,
     value: unknown,
     parts: () => readonly unknown[],
-    read: StoreOperation<Result>["read"],
-  ): StoreOperation<Result> {
-    return new StoreOperation(
-      this.#store,
+    read: CollectionOperation<Result>["read"],
+  ): CollectionOperation<Result> {
+    return new CollectionOperation(
+      this.#collection,
       encoding(value, () => [name, ...parts()]),
       value,
       read,
@@ -219,18 +225,18 @@ export class OperationEncoder<Key extends StoreKey, Value> {
   }
 }
 
-/** The group of one or several stores. */
-export type StoreGroup = Group<StoreCommand, StoreResult, "state", StoreState>;
+/** The group of one or several collections. */
+export type CollectionGroup = Group<CollectionCommand, CollectionResult, "state", CollectionState>;
 
-/** Access to a store through its group. */
-export interface StoreAccess {
+/** Access to a collection through its group. */
+export interface CollectionAccess {
   readonly name: string;
   readonly durability: Durability;
   readonly isReader: boolean;
-  readonly group: StoreGroup;
-  readonly storeState: StoreState;
-  /** Number of the store in its group. */
-  readonly store: number;
+  readonly group: CollectionGroup;
+  readonly collectionState: CollectionState;
+  /** Number of the collection in its group. */
+  readonly collection: number;
   readonly context: ServiceContext;
   readonly catalog: Watch<Catalog>;
   /** A random id of the node's process: the epoch in the catalog changes while it runs. */
@@ -244,13 +250,13 @@ export interface StoreAccess {
 }
 
 function commandOf(
-  access: StoreAccess,
-  operations: readonly StoreOperation<unknown>[],
-): StoreCommand {
-  return operations.map(({ store, change, complete }) => {
+  access: CollectionAccess,
+  operations: readonly CollectionOperation<unknown>[],
+): CollectionCommand {
+  return operations.map(({ collection, change, complete }) => {
     const completed = complete?.(access) ?? change;
-    const machine = access.storeState.machines[store];
-    return [store, ...(machine?.prepare?.(completed) ?? completed)] as const;
+    const machine = access.collectionState.machines[collection];
+    return [collection, ...(machine?.prepare?.(completed) ?? completed)] as const;
   });
 }
 
@@ -260,9 +266,9 @@ function commandOf(
  * @throws StoreError; `RangeError` if there are none; the reason of the signal if it aborts.
  */
 export async function executeOperations<
-  const Operations extends readonly StoreOperation<unknown>[],
+  const Operations extends readonly CollectionOperation<unknown>[],
 >(
-  access: StoreAccess,
+  access: CollectionAccess,
   operations: Operations,
   options: WaitOptions = {},
 ): Promise<ResultsOf<Operations>> {
@@ -283,14 +289,14 @@ export async function executeOperations<
   }
 }
 
-type MakeOperation = (...parts: readonly unknown[]) => StoreOperation<unknown>;
+type MakeOperation = (...parts: readonly unknown[]) => CollectionOperation<unknown>;
 
 /**
  * Adds the write methods of a collection to a reader's handle: `batch`, and one for each method of
  * `operations`, which executes its operation at once and takes {@link WriteOptions} as another argument. Those
  * with names that end in `Many` may send several commands.
  */
-export function addWrites(handle: object, access: StoreAccess, operations: object): void {
+export function addWrites(handle: object, access: CollectionAccess, operations: object): void {
   const add = (name: string, value: unknown): void =>
     void Object.defineProperty(handle, name, { value, configurable: true });
   for (const name of Object.getOwnPropertyNames(Object.getPrototypeOf(operations))) {
@@ -298,7 +304,7 @@ export function addWrites(handle: object, access: StoreAccess, operations: objec
     const make: MakeOperation = Reflect.get(operations, name).bind(operations);
     const optionsAt = make.length; // the argument after those of `make`
     if (name.endsWith("Many")) {
-      const makePart = make as (part: unknown[]) => StoreOperation<BulkOutcome>; // it takes a list of items
+      const makePart = make as (part: unknown[]) => CollectionOperation<BulkOutcome>; // it takes a list of items
       add(name, async (...given: readonly unknown[]) => {
         const options = given[optionsAt] as WriteOptions | undefined;
         return executeChunked(access, given[0] as Iterable<unknown>, makePart, options);
@@ -313,8 +319,10 @@ export function addWrites(handle: object, access: StoreAccess, operations: objec
   }
   add(
     "batch",
-    async (build: (to: object) => readonly StoreOperation<unknown>[], options?: WriteOptions) =>
-      executeOperations(access, build(operations), options),
+    async (
+      build: (to: object) => readonly CollectionOperation<unknown>[],
+      options?: WriteOptions,
+    ) => executeOperations(access, build(operations), options),
   );
 }
 
@@ -323,15 +331,18 @@ export function addWrites(handle: object, access: StoreAccess, operations: objec
  * one fails, later ones may still be applied; if an item is not valid or too large, none is sent.
  */
 export async function executeChunked<Item>(
-  access: StoreAccess,
+  access: CollectionAccess,
   items: Iterable<Item>,
-  make: (part: Item[]) => StoreOperation<BulkOutcome>,
+  make: (part: Item[]) => CollectionOperation<BulkOutcome>,
   options: WaitOptions = {},
 ): Promise<BulkOutcome> {
   const parts = [...partsOf(items, make)];
   for (const part of parts) checkSize(access, part);
   const inFlight: Promise<readonly [BulkOutcome]>[] = [];
-  let total: BulkOutcome = { count: 0, version: access.storeState.versions[access.store] ?? 0 };
+  let total: BulkOutcome = {
+    count: 0,
+    version: access.collectionState.versions[access.collection] ?? 0,
+  };
   const settle = async (pending: Promise<readonly [BulkOutcome]> | undefined): Promise<void> => {
     const [{ count, version }] = (await pending) ?? [total];
     total = { count: total.count + count, version: Math.max(total.version, version) };
@@ -352,7 +363,7 @@ export async function executeChunked<Item>(
 }
 
 /** Throws for an item that is too large for a command: parts of several items are much smaller. */
-function checkSize(access: StoreAccess, part: StoreOperation<BulkOutcome>): void {
+function checkSize(access: CollectionAccess, part: CollectionOperation<BulkOutcome>): void {
   if (approximateBytes(part.change) <= chunkBytesMax) return;
   try {
     access.group.check(commandOf(access, [part]));
@@ -364,8 +375,8 @@ function checkSize(access: StoreAccess, part: StoreOperation<BulkOutcome>): void
 /** Creates operations that do not exceed the limits, unless a single item does. */
 function* partsOf<Item>(
   items: Iterable<Item>,
-  make: (part: Item[]) => StoreOperation<BulkOutcome>,
-): Generator<StoreOperation<BulkOutcome>> {
+  make: (part: Item[]) => CollectionOperation<BulkOutcome>,
+): Generator<CollectionOperation<BulkOutcome>> {
   let part: Item[] = [];
   for (const item of items) {
     part.push(item);
@@ -378,8 +389,8 @@ function* partsOf<Item>(
 
 function* halved<Item>(
   items: Item[],
-  make: (part: Item[]) => StoreOperation<BulkOutcome>,
-): Generator<StoreOperation<BulkOutcome>> {
+  make: (part: Item[]) => CollectionOperation<BulkOutcome>,
+): Generator<CollectionOperation<BulkOutcome>> {
   const operation = make(items);
   if (items.length === 1 || approximateBytes(operation.change) <= chunkBytesMax) yield operation;
   else {
@@ -389,7 +400,7 @@ function* halved<Item>(
   }
 }
 
-/** Converts errors of a group to those of a store. Returns other errors unchanged. */
+/** Converts errors of a group to those of a collection. Returns other errors unchanged. */
 export function storeError(error: unknown, signal?: AbortSignal, value?: unknown): unknown {
   if (signal?.aborted && error === signal.reason) return error;
   if (!isMosaikError(error) || error instanceof StoreError) return error;

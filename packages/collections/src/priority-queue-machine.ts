@@ -20,6 +20,7 @@ import {
 } from "./machine.ts";
 import {
   addReadable,
+  type CollectionKey,
   compareKeys,
   decodeKey,
   decodeList,
@@ -27,7 +28,6 @@ import {
   reading,
   readKey,
   type Stored,
-  type StoreKey,
   type Values,
   writtenKey,
 } from "./values.ts";
@@ -61,7 +61,7 @@ type Events<Key, Value> = QueueEvent<Key, Stored<Value>>[];
 type StoredEntry<Key, Value> = QueueEntry<Key, Stored<Value>>;
 
 /** The state of a priority queue, sorted by priority and then by key. */
-export class QueueMachine<Key extends StoreKey, Value>
+export class QueueMachine<Key extends CollectionKey, Value>
   implements Machine<QueueEvent<Key, Stored<Value>>>
 {
   readonly #rules: QueueRules<Key, Value>;
@@ -114,7 +114,7 @@ export class QueueMachine<Key extends StoreKey, Value>
     return this.#rules;
   }
 
-  *browse(from?: StoreKey): Generator<BrowsedItem> {
+  *browse(from?: CollectionKey): Generator<BrowsedItem> {
     const range = from === undefined ? {} : { from: from as Key }; // only compared with other keys
     for (const { priority, key, value } of this.#byKey.values(range)) {
       yield { priority, key, value: this.#rules.values.show(value.bytes) };
@@ -150,7 +150,7 @@ export class QueueMachine<Key extends StoreKey, Value>
       case "set-priority":
         return this.#change(parts[0], { priority: decodePriority(parts[1]) }, events);
       case "set-value":
-        return this.#change(parts[0], { value: values.store(parts[1]) }, events);
+        return this.#change(parts[0], { value: values.collection(parts[1]) }, events);
       case "swap":
         return this.#compareAndSet(parts, events);
       case "update": {
@@ -235,7 +235,7 @@ export class QueueMachine<Key extends StoreKey, Value>
     return {
       priority: decodePriority(priority),
       key: decodeKey(key),
-      value: this.#rules.values.store(value),
+      value: this.#rules.values.collection(value),
     };
   }
 
@@ -254,7 +254,7 @@ export class QueueMachine<Key extends StoreKey, Value>
   ): ChangeOutcome {
     const { values } = this.#rules;
     const key = decodeKey<Key>(part);
-    const expected = values.store(wanted);
+    const expected = values.collection(wanted);
     const value = values.storeOptional(next);
     const before = this.#byKey.get(key);
     const previous = before?.value.bytes;
@@ -318,7 +318,7 @@ function fingerprintOf({
   priority,
   key,
   value,
-}: QueueEntry<StoreKey, Stored<unknown>>): Fingerprint {
+}: QueueEntry<CollectionKey, Stored<unknown>>): Fingerprint {
   return new Fingerprinter().number(priority).key(key).bytes(value.bytes).finish();
 }
 
@@ -341,7 +341,7 @@ export interface Ranked<Key> {
 }
 
 /** Compares by priority, then by key. */
-export function compareRanks(a: Ranked<StoreKey>, b: Ranked<StoreKey>): number {
+export function compareRanks(a: Ranked<CollectionKey>, b: Ranked<CollectionKey>): number {
   return a.priority - b.priority || compareKeys(a.key, b.key);
 }
 

@@ -1,17 +1,19 @@
 import { checkDefineArguments } from "@mosaik/primitives";
+import type { BulkOutcome, Collection, WriteOptions, WriteOutcome } from "./collection.ts";
+import { CollectionHandle } from "./collection-handle.ts";
 import {
-  defineCollection,
+  type CollectionDefinition,
+  createDefinition,
   type KeyedInit,
   keyedOptions,
   keysOf,
   readBy,
-  type StoreDefinition,
   valueRules,
 } from "./definition.ts";
 import {
+  type CollectionOperation,
   OperationEncoder,
   type ResultsOf,
-  type StoreOperation,
   type WriteArguments,
   type WriteReturn,
   type WriteVariant,
@@ -22,11 +24,9 @@ import {
   type QueueEvent,
   QueueMachine,
 } from "./priority-queue-machine.ts";
-import type { BulkOutcome, Store, WriteOptions, WriteOutcome } from "./store.ts";
-import { StoreHandle } from "./store-handle.ts";
 import {
   addReadable,
-  type StoreKey,
+  type CollectionKey,
   type UpdateArgument,
   type Updates,
   type Values,
@@ -128,7 +128,7 @@ export interface PriorityQueueWrites<
 
 /** A priority queue that can be read. */
 export interface PriorityQueueReader<Key, Value>
-  extends Store<PriorityQueueView<Key, Value>, QueueEvent<Key, Value>>,
+  extends Collection<PriorityQueueView<Key, Value>, QueueEvent<Key, Value>>,
     PriorityQueueView<Key, Value> {}
 
 /** A priority queue that can be read and written. */
@@ -140,7 +140,7 @@ export interface PriorityQueueWriter<Key, Value, Known extends Updates<Value> = 
    *
    * @throws as every write; `STORE_CHANGE_TOO_LARGE` from 512 KiB on.
    */
-  batch<const Operations extends readonly StoreOperation<unknown>[]>(
+  batch<const Operations extends readonly CollectionOperation<unknown>[]>(
     build: (to: PriorityQueueWrites<Key, Value, Known, "batch">) => Operations,
     options?: WriteOptions,
   ): Promise<ResultsOf<Operations>>;
@@ -166,7 +166,7 @@ export interface PriorityQueueWriter<Key, Value, Known extends Updates<Value> = 
  * ```
  */
 export function definePriorityQueue<
-  Key extends StoreKey = string,
+  Key extends CollectionKey = string,
   Value = unknown,
   const Known extends Updates<Value> = Record<never, never>,
 >(
@@ -175,7 +175,7 @@ export function definePriorityQueue<
     /** Largest number of entries. If it is exceeded, the lowest entry is evicted. Default: no limit. */
     readonly capacity?: number;
   },
-): StoreDefinition<
+): CollectionDefinition<
   PriorityQueueReader<Key, Value>,
   PriorityQueueWriter<Key, Value, Known>,
   PriorityQueueWrites<Key, Value, Known, "batch">
@@ -187,7 +187,7 @@ export function definePriorityQueue<
   }
   const { values, codecId, updateNames } = valueRules(options);
   const rules = { keys: keysOf(options), values, capacity };
-  return defineCollection(
+  return createDefinition(
     "priority-queue",
     name,
     options,
@@ -195,13 +195,14 @@ export function definePriorityQueue<
     {
       machine: (latest) => new QueueMachine<Key, Value>(readBy(rules, latest)),
       reader: (access) => new QueueReaderHandle(access),
-      batch: (store) => new QueueOperations(new OperationEncoder(store, rules), rules.values),
+      batch: (collection) =>
+        new QueueOperations(new OperationEncoder(collection, rules), rules.values),
     },
   );
 }
 
 /** Creates the operations of a priority queue. */
-export class QueueOperations<Key extends StoreKey, Value, Known extends Updates<Value>>
+export class QueueOperations<Key extends CollectionKey, Value, Known extends Updates<Value>>
   implements PriorityQueueWrites<Key, Value, Known, "batch">
 {
   readonly #to: OperationEncoder<Key, Value>;
@@ -212,23 +213,23 @@ export class QueueOperations<Key extends StoreKey, Value, Known extends Updates<
     this.#values = values;
   }
 
-  set(priority: number, key: Key, value: Value): StoreOperation<WriteOutcome<Value>> {
+  set(priority: number, key: Key, value: Value): CollectionOperation<WriteOutcome<Value>> {
     return this.#to.value("set", value, () => this.#entry({ priority, key, value }));
   }
 
-  setIfAbsent(priority: number, key: Key, value: Value): StoreOperation<WriteOutcome<Value>> {
+  setIfAbsent(priority: number, key: Key, value: Value): CollectionOperation<WriteOutcome<Value>> {
     return this.#to.value("add", value, () => this.#entry({ priority, key, value }));
   }
 
-  setMany(entries: Iterable<QueueEntry<Key, Value>>): StoreOperation<BulkOutcome> {
+  setMany(entries: Iterable<QueueEntry<Key, Value>>): CollectionOperation<BulkOutcome> {
     return this.#to.many("set-many", entries, (entry) => this.#entry(entry));
   }
 
-  setPriority(key: Key, priority: number): StoreOperation<WriteOutcome<Value>> {
+  setPriority(key: Key, priority: number): CollectionOperation<WriteOutcome<Value>> {
     return this.#to.value("set-priority", priority, () => [this.#to.key(key), finite(priority)]);
   }
 
-  setValue(key: Key, value: Value): StoreOperation<WriteOutcome<Value>> {
+  setValue(key: Key, value: Value): CollectionOperation<WriteOutcome<Value>> {
     return this.#to.value("set-value", value, () => [
       this.#to.key(key),
       this.#to.encodeValue(value),
@@ -239,7 +240,7 @@ export class QueueOperations<Key extends StoreKey, Value, Known extends Updates<
     key: Key,
     expected: Value,
     next: Value | undefined,
-  ): StoreOperation<WriteOutcome<Value>> {
+  ): CollectionOperation<WriteOutcome<Value>> {
     return this.#to.value("swap", next, () => [
       this.#to.key(key),
       this.#to.encodeValue(expected),
@@ -247,35 +248,35 @@ export class QueueOperations<Key extends StoreKey, Value, Known extends Updates<
     ]);
   }
 
-  update(key: Key, name: string, argument: unknown): StoreOperation<WriteOutcome<Value>> {
+  update(key: Key, name: string, argument: unknown): CollectionOperation<WriteOutcome<Value>> {
     const parts = (): unknown[] => [this.#to.key(key), name, this.#to.argument(argument)];
     return this.#to.value("update", argument, parts);
   }
 
-  remove(key: Key): StoreOperation<WriteOutcome<Value>> {
+  remove(key: Key): CollectionOperation<WriteOutcome<Value>> {
     return this.#to.value("remove", key, () => [this.#to.key(key)]);
   }
 
-  popMin(): StoreOperation<WriteOutcome<QueueEntry<Key, Value>>> {
+  popMin(): CollectionOperation<WriteOutcome<QueueEntry<Key, Value>>> {
     return this.#pop("min");
   }
 
-  popMax(): StoreOperation<WriteOutcome<QueueEntry<Key, Value>>> {
+  popMax(): CollectionOperation<WriteOutcome<QueueEntry<Key, Value>>> {
     return this.#pop("max");
   }
 
-  removeMany(keys: Iterable<Key>): StoreOperation<BulkOutcome> {
+  removeMany(keys: Iterable<Key>): CollectionOperation<BulkOutcome> {
     return this.#to.many("remove-many", keys, (key) => this.#to.key(key));
   }
 
-  removeRange({ from, below, above, to }: PriorityRange): StoreOperation<BulkOutcome> {
+  removeRange({ from, below, above, to }: PriorityRange): CollectionOperation<BulkOutcome> {
     const bounds = [from, below, above, to];
     return this.#to.counted("remove-range", undefined, () =>
       bounds.map((bound) => (bound === undefined ? undefined : finite(bound))),
     );
   }
 
-  clear(): StoreOperation<WriteOutcome<never>> {
+  clear(): CollectionOperation<WriteOutcome<never>> {
     return this.#to.plain("clear", undefined, () => []);
   }
 
@@ -283,7 +284,7 @@ export class QueueOperations<Key extends StoreKey, Value, Known extends Updates<
     return [finite(priority), this.#to.key(key), this.#to.encodeValue(value)];
   }
 
-  #pop(end: "min" | "max"): StoreOperation<WriteOutcome<QueueEntry<Key, Value>>> {
+  #pop(end: "min" | "max"): CollectionOperation<WriteOutcome<QueueEntry<Key, Value>>> {
     return this.#to.make(
       "pop",
       undefined,
@@ -306,8 +307,8 @@ function finite(priority: number): number {
 }
 
 /** The handle of a priority queue's reader. */
-export class QueueReaderHandle<Key extends StoreKey, Value>
-  extends StoreHandle<
+export class QueueReaderHandle<Key extends CollectionKey, Value>
+  extends CollectionHandle<
     QueueMachine<Key, Value>,
     PriorityQueueView<Key, Value>,
     QueueEvent<Key, Value>

@@ -13,41 +13,44 @@ import {
 import { memoryStorage } from "@mosaik/groups/memory";
 import { checkDefinition, checkType, digest, encodeHex } from "@mosaik/primitives";
 import type { Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
-import type { StoreDefinition, StoreVersions } from "./definition.ts";
-import { describeStores, type OpenStores, storesMetrics } from "./diagnostics.ts";
+import type { CollectionDefinition, CollectionVersions } from "./definition.ts";
+import { collectionsMetrics, describeCollections, type OpenCollections } from "./diagnostics.ts";
 import { StoreError } from "./errors.ts";
-import { type StoreAccess, storeError } from "./operations.ts";
+import { type CollectionAccess, storeError } from "./operations.ts";
 import {
+  type CollectionCommand,
+  type CollectionResult,
+  CollectionState,
+  CollectionStateMachine,
   commandCodec,
   resultCodec,
-  type StoreCommand,
-  type StoreResult,
-  StoreState,
-  StoreStateMachine,
 } from "./state.ts";
 
 /**
- * Creates the stores service for the `services` of a node: replicated collections over groups.
+ * Creates the collections service for the `services` of a node: replicated collections over groups.
  * @example
  * ```ts
- * import { stores } from "@mosaik/collections";
+ * import { collections } from "@mosaik/collections";
  *
- * console.log(stores().dependencies); // [ 'discovery', 'groups' ]
+ * console.log(collections().dependencies); // [ 'discovery', 'groups' ]
  * ```
  */
-export function stores(): ServiceFactory<Stores, { discovery: Discovery; groups: Groups }> {
+export function collections(): ServiceFactory<
+  Collections,
+  { discovery: Discovery; groups: Groups }
+> {
   return {
     dependencies: ["discovery", "groups"],
-    create: (context, { discovery, groups }) => new StoresService(context, discovery, groups),
+    create: (context, { discovery, groups }) => new CollectionsService(context, discovery, groups),
   };
 }
 
-class StoresService implements Stores {
+class CollectionsService implements Collections {
   readonly #context: ServiceContext;
   readonly #discovery: Discovery;
   readonly #groups: Groups;
-  readonly #open = new Set<OpenStores>();
-  /** Storage of stores in memory that are given none. */
+  readonly #open = new Set<OpenCollections>();
+  /** Storage of collections in memory that are given none. */
   readonly #memory = memoryStorage();
   readonly #process: string;
   #closing: Promise<void> | undefined;
@@ -57,11 +60,11 @@ class StoresService implements Stores {
     this.#discovery = discovery;
     this.#groups = groups;
     this.#process = encodeHex(context.random.bytes(6));
-    describeStores(context, this.#open);
+    describeCollections(context, this.#open);
   }
 
   async writer<Reader, Writer>(
-    definition: StoreDefinition<Reader, Writer>,
+    definition: CollectionDefinition<Reader, Writer>,
     options: OpenOptions & { readonly preference?: "normal" | "reluctant" | "observer" },
   ): Promise<Writer> {
     checkOpening(definition, options);
@@ -86,7 +89,7 @@ class StoresService implements Stores {
   }
 
   async reader<Reader, Writer>(
-    definition: StoreDefinition<Reader, Writer>,
+    definition: CollectionDefinition<Reader, Writer>,
     options: OpenOptions,
   ): Promise<Reader> {
     checkOpening(definition, options);
@@ -101,24 +104,24 @@ class StoresService implements Stores {
   }
 
   #storageOf(
-    { durability }: StoreDefinition<unknown, unknown>,
+    { durability }: CollectionDefinition<unknown, unknown>,
     { storage }: OpenOptions,
   ): LogStorage {
     return storage ?? (durability === "memory" ? this.#memory : this.#groups.storage);
   }
 
   async #join(
-    definition: StoreDefinition<unknown, unknown>,
+    definition: CollectionDefinition<unknown, unknown>,
     options: OpenOptions,
     preference: Preference | undefined,
     isReader: boolean,
-  ): Promise<StoreAccess> {
+  ): Promise<CollectionAccess> {
     if (this.#closing !== undefined) {
-      throw new StoreError("STORE_CLOSED", "the stores service is closed");
+      throw new StoreError("STORE_CLOSED", "the collections service is closed");
     }
-    const { name, durability, stores: parts } = definition;
+    const { name, durability, collections: parts } = definition;
     const { key, founders, minVoters, timings, limits, admit, prefer } = options;
-    const machine = machineOf(definition, new StoreState());
+    const machine = machineOf(definition, new CollectionState());
     try {
       const group = await this.#groups.join({
         ...given({ founders, minVoters, timings, limits, admit, prefer, preference }),
@@ -127,7 +130,7 @@ class StoresService implements Stores {
         machine,
       });
       // If this node already is a member of the group, its state machine uses an earlier state object.
-      const { value: storeState } = await group.query("state");
+      const { value: collectionState } = await group.query("state");
       const node = {
         context: this.#context,
         catalog: this.#discovery.catalog,
@@ -139,7 +142,7 @@ class StoresService implements Stores {
         if (beforeClose.size > 0) await Promise.all([...beforeClose].map((each) => each()));
         await group.close();
       };
-      const handle = { group, storeState, store: 0, beforeWrite, beforeClose, close };
+      const handle = { group, collectionState, collection: 0, beforeWrite, beforeClose, close };
       const access = { name, durability, isReader, ...handle, ...node };
       const open = { access, parts };
       this.#open.add(open);
@@ -160,31 +163,31 @@ function checkOpening(definition: unknown, options: unknown): void {
 }
 
 /** A function that updates the metrics of a group's collections. */
-function meterOf({ meter }: ServiceContext, { access, parts }: OpenStores): () => void {
+function meterOf({ meter }: ServiceContext, { access, parts }: OpenCollections): () => void {
   const gauges = parts.map(({ name }) => {
     const label = `${name} ${access.group.id.slice(0, 8)}`;
-    const { items, version } = storesMetrics;
+    const { items, version } = collectionsMetrics;
     return { items: meter.gauge(items, label), version: meter.gauge(version, label) };
   });
   return () => {
-    for (const [store, { items, version }] of gauges.entries()) {
-      items.set(access.storeState.machines[store]?.size ?? 0);
-      version.set(access.storeState.versions[store] ?? 0);
+    for (const [collection, { items, version }] of gauges.entries()) {
+      items.set(access.collectionState.machines[collection]?.size ?? 0);
+      version.set(access.collectionState.versions[collection] ?? 0);
     }
   };
 }
 
 /** The state machine of a definition, with all its versions. */
 function machineOf(
-  { signature, stores, versions, allow }: StoreDefinition<unknown, unknown>,
-  storeState: StoreState,
-): StoreMachineDefinition {
-  const latest = stores.map((part) => part.machine().content);
+  { signature, collections, versions, allow }: CollectionDefinition<unknown, unknown>,
+  collectionState: CollectionState,
+): CollectionMachineDefinition {
+  const latest = collections.map((part) => part.machine().content);
   const first = versions[0]?.version ?? 0;
   const define = (
-    previous: StoreMachineDefinition | undefined,
-    { version, stores: parts }: StoreVersions["versions"][number],
-  ): StoreMachineDefinition =>
+    previous: CollectionMachineDefinition | undefined,
+    { version, collections: parts }: CollectionVersions["versions"][number],
+  ): CollectionMachineDefinition =>
     defineMachine(machineName(signature), {
       version: 1 + version - first, // the name contains the first one
       ...(previous && { previous }),
@@ -195,19 +198,24 @@ function machineOf(
       sameResult: ({ outcomes: one }, { outcomes: other }) =>
         one.every(({ applied }, at) => applied === other[at]?.applied),
       create: () =>
-        new StoreStateMachine(
-          storeState,
+        new CollectionStateMachine(
+          collectionState,
           parts.map((part, at) => part.machine(latest[at])),
         ),
     });
-  return versions.reduce(define, undefined) as StoreMachineDefinition; // there is a version
+  return versions.reduce(define, undefined) as CollectionMachineDefinition; // there is a version
 }
 
-type StoreMachineDefinition = MachineDefinition<StoreCommand, StoreResult, "state", StoreState>;
+type CollectionMachineDefinition = MachineDefinition<
+  CollectionCommand,
+  CollectionResult,
+  "state",
+  CollectionState
+>;
 
 /** The name of a signature's state machine: a hash, because names have a maximum length. */
 function machineName(signature: string): string {
-  return `mosaik/store/${digest("mosaik/store", signature)}`;
+  return `mosaik/collection/${digest("mosaik/collection", signature)}`;
 }
 
 /** The options that are defined. All others get their defaults. */
@@ -218,11 +226,11 @@ function given<Options extends object>(options: Options): Present<Options> {
 
 type Present<Options> = { [Name in keyof Options]?: Exclude<Options[Name], undefined> };
 
-/** The stores service of a node. */
-export interface Stores extends Service {
+/** The collections service of a node. */
+export interface Collections extends Service {
   /**
-   * Opens a store for reading and writing. The node joins the group of the store, or creates it if there is
-   * none. Opening a store again returns another handle. Resolves when the storage is open; use `when.online`
+   * Opens a collection for reading and writing. The node joins the group of the collection, or creates it if there is
+   * none. Opening a collection again returns another handle. Resolves when the storage is open; use `when.online`
    * to wait for a leader.
    *
    * @throws StoreError with `STORE_CLOSED`, `STORE_OPENED_OTHERWISE` or `STORE_STORAGE_FAILED`; `TypeError`
@@ -230,7 +238,7 @@ export interface Stores extends Service {
    * range.
    */
   writer<Reader, Writer>(
-    definition: StoreDefinition<Reader, Writer>,
+    definition: CollectionDefinition<Reader, Writer>,
     options: OpenOptions & {
       /**
        * `reluctant`: becomes leader only if no other writer can. `observer`: writes but never votes, for
@@ -240,32 +248,32 @@ export interface Stores extends Service {
     },
   ): Promise<Writer>;
   /**
-   * Opens a store for reading. The node has the complete state, kept up to date, and never votes.
+   * Opens a collection for reading. The node has the complete state, kept up to date, and never votes.
    *
    * @throws as `writer`, except that the storage can have any durability.
    */
   reader<Reader, Writer>(
-    definition: StoreDefinition<Reader, Writer>,
+    definition: CollectionDefinition<Reader, Writer>,
     options: OpenOptions,
   ): Promise<Reader>;
 }
 
-/** Options of `stores.writer()` and `stores.reader()`. */
+/** Options of `collections.writer()` and `collections.reader()`. */
 export interface OpenOptions {
   /**
-   * The key of the group, which all members share and other nodes must not know. Several stores can have the
+   * The key of the group, which all members share and other nodes must not know. Several collections can have the
    * same key.
    */
   readonly key: GroupKey | readonly GroupKey[];
   /**
-   * Storage for the log and snapshots of this member: `fileStorage` of `@mosaik/groups/node` for stores with
+   * Storage for the log and snapshots of this member: `fileStorage` of `@mosaik/groups/node` for collections with
    * the durability `fsync`, `memoryStorage` of `@mosaik/groups/memory` for others. Default: the `dir` of the
    * node for `fsync`, memory for others.
    */
   readonly storage?: LogStorage;
   /**
-   * The number of writers, or the writers, that must be present to create the store. Required for writers of
-   * stores with the durability `fsync`; default for others: 1. See `JoinOptions` of `@mosaik/groups`.
+   * The number of writers, or the writers, that must be present to create the collection. Required for writers of
+   * collections with the durability `fsync`; default for others: 1. See `JoinOptions` of `@mosaik/groups`.
    */
   readonly founders?: JoinOptions<never, never, never, never>["founders"];
   /**

@@ -1,10 +1,12 @@
 import { checkDefineArguments, type Schema } from "@mosaik/primitives";
 import { type KeyRange, SortedTree } from "@mosaik/primitives/sorted-tree";
+import type { BulkOutcome, Collection, WriteOptions, WriteOutcome } from "./collection.ts";
+import { CollectionHandle } from "./collection-handle.ts";
 import {
-  defineCollection,
+  type CollectionDefinition,
+  type CollectionOptions,
+  createDefinition,
   readBy,
-  type StoreDefinition,
-  type StoreInit,
   sharedOptions,
 } from "./definition.ts";
 import { RefusedChange } from "./errors.ts";
@@ -25,23 +27,21 @@ import type {
   SavedItem,
 } from "./machine.ts";
 import {
+  type CollectionOperation,
   OperationEncoder,
   type ResultsOf,
-  type StoreOperation,
   type WriteArguments,
   type WriteReturn,
   type WriteVariant,
 } from "./operations.ts";
-import type { BulkOutcome, Store, WriteOptions, WriteOutcome } from "./store.ts";
-import { StoreHandle } from "./store-handle.ts";
 import {
   addReadable,
+  type CollectionKey,
   compareKeys,
   decodeKey,
   decodeList,
   reading,
   readKey,
-  type StoreKey,
   writtenKey,
 } from "./values.ts";
 
@@ -77,7 +77,9 @@ export interface SetWrites<Value, Mode extends WriteVariant> {
 }
 
 /** A set that can be read. */
-export interface SetReader<Value> extends Store<SetView<Value>, SetEvent<Value>>, SetView<Value> {}
+export interface SetReader<Value>
+  extends Collection<SetView<Value>, SetEvent<Value>>,
+    SetView<Value> {}
 
 /** A set that can be read and written. */
 export interface SetWriter<Value> extends SetReader<Value>, SetWrites<Value, "now"> {
@@ -86,7 +88,7 @@ export interface SetWriter<Value> extends SetReader<Value>, SetWrites<Value, "no
    *
    * @throws as every write; `STORE_CHANGE_TOO_LARGE` from 512 KiB on.
    */
-  batch<const Operations extends readonly StoreOperation<unknown>[]>(
+  batch<const Operations extends readonly CollectionOperation<unknown>[]>(
     build: (to: SetWrites<Value, "batch">) => Operations,
     options?: WriteOptions,
   ): Promise<ResultsOf<Operations>>;
@@ -106,51 +108,51 @@ export interface SetWriter<Value> extends SetReader<Value>, SetWrites<Value, "no
  * console.log(Banned.kind); // set
  * ```
  */
-export function defineSet<Value extends StoreKey>(
+export function defineSet<Value extends CollectionKey>(
   name: string,
-  options: StoreInit & { readonly schema: Schema<Value> },
-): StoreDefinition<SetReader<Value>, SetWriter<Value>, SetWrites<Value, "batch">> {
+  options: CollectionOptions & { readonly schema: Schema<Value> },
+): CollectionDefinition<SetReader<Value>, SetWriter<Value>, SetWrites<Value, "batch">> {
   checkDefineArguments("defineSet", name, options, { schema: true, ...sharedOptions });
   const { schema } = options;
-  return defineCollection("set", name, options, [], {
+  return createDefinition("set", name, options, [], {
     machine: (latest) => new SetMachine<Value>(readBy({ keys: schema }, latest).keys),
     reader: (access) => new SetReaderHandle(access),
-    batch: (store) => new SetOperations(new OperationEncoder(store, { keys: schema })),
+    batch: (collection) => new SetOperations(new OperationEncoder(collection, { keys: schema })),
   });
 }
 
 /** Creates the operations of a set. */
-export class SetOperations<Value extends StoreKey> implements SetWrites<Value, "batch"> {
+export class SetOperations<Value extends CollectionKey> implements SetWrites<Value, "batch"> {
   readonly #to: OperationEncoder<Value, never>;
 
   constructor(to: OperationEncoder<Value, never>) {
     this.#to = to;
   }
 
-  add(value: Value): StoreOperation<WriteOutcome<never>> {
+  add(value: Value): CollectionOperation<WriteOutcome<never>> {
     return this.#to.plain("add", value, () => [this.#to.key(value)]);
   }
 
-  remove(value: Value): StoreOperation<WriteOutcome<never>> {
+  remove(value: Value): CollectionOperation<WriteOutcome<never>> {
     return this.#to.plain("remove", value, () => [this.#to.key(value)]);
   }
 
-  addMany(values: Iterable<Value>): StoreOperation<BulkOutcome> {
+  addMany(values: Iterable<Value>): CollectionOperation<BulkOutcome> {
     return this.#to.many("add-many", values, (value) => this.#to.key(value));
   }
 
-  removeMany(values: Iterable<Value>): StoreOperation<BulkOutcome> {
+  removeMany(values: Iterable<Value>): CollectionOperation<BulkOutcome> {
     return this.#to.many("remove-many", values, (value) => this.#to.key(value));
   }
 
-  clear(): StoreOperation<WriteOutcome<never>> {
+  clear(): CollectionOperation<WriteOutcome<never>> {
     return this.#to.plain("clear", undefined, () => []);
   }
 }
 
 /** The handle of a set's reader. */
-export class SetReaderHandle<Value extends StoreKey>
-  extends StoreHandle<SetMachine<Value>, SetView<Value>, SetEvent<Value>>
+export class SetReaderHandle<Value extends CollectionKey>
+  extends CollectionHandle<SetMachine<Value>, SetView<Value>, SetEvent<Value>>
   implements SetReader<Value>
 {
   get size(): number {
@@ -177,7 +179,7 @@ export type SetEvent<Value> =
   | { readonly kind: "cleared" };
 
 /** The state of a set, sorted. */
-export class SetMachine<Value extends StoreKey> implements Machine<SetEvent<Value>> {
+export class SetMachine<Value extends CollectionKey> implements Machine<SetEvent<Value>> {
   readonly #schema: Schema<Value>;
   readonly #tree: SortedTree<Value, undefined>;
   #fingerprint: Fingerprint;
@@ -216,7 +218,7 @@ export class SetMachine<Value extends StoreKey> implements Machine<SetEvent<Valu
     return { keys: this.#schema };
   }
 
-  *browse(from?: StoreKey): Generator<BrowsedItem> {
+  *browse(from?: CollectionKey): Generator<BrowsedItem> {
     const range = from === undefined ? {} : { from: from as Value }; // only compared with other keys
     for (const key of this.#tree.keys(range)) yield { key };
   }
@@ -287,6 +289,6 @@ export class SetMachine<Value extends StoreKey> implements Machine<SetEvent<Valu
   }
 }
 
-function fingerprintOf(value: StoreKey): Fingerprint {
+function fingerprintOf(value: CollectionKey): Fingerprint {
   return new Fingerprinter().key(value).finish();
 }

@@ -3,55 +3,55 @@ import { msgpackCodec } from "@mosaik/primitives/msgpack";
 import { snapshotChunkBytes } from "./config.ts";
 import { RefusedChange } from "./errors.ts";
 import { formatFingerprint } from "./fingerprint.ts";
-import type { Machine, SavedItem, StoreMachines } from "./machine.ts";
+import type { CollectionMachines, Machine, SavedItem } from "./machine.ts";
 import { approximateBytes } from "./values.ts";
 
 const format = 1;
 
 /**
- * Encodes a captured state as chunks: a header with the version and size of each store, the items, and a
+ * Encodes a captured state as chunks: a header with the version and size of each collection, the items, and a
  * hash. Equal states have equal chunks.
  */
-export function* snapshotChunks({ machines, versions }: StoreMachines): Generator<Uint8Array> {
+export function* snapshotChunks({ machines, versions }: CollectionMachines): Generator<Uint8Array> {
   const sizes = machines.map(({ size }, at) => [versions[at] ?? 0, size]);
   yield msgpackCodec.encode([format, sizes]);
-  for (const [store, machine] of machines.entries()) {
+  for (const [collection, machine] of machines.entries()) {
     let items: SavedItem[] = [];
     let bytes = 0;
     for (const item of machine.save()) {
       items.push(item);
       bytes += approximateBytes(item);
       if (bytes < snapshotChunkBytes) continue;
-      yield msgpackCodec.encode([store, items]);
+      yield msgpackCodec.encode([collection, items]);
       items = [];
       bytes = 0;
     }
-    if (items.length > 0) yield msgpackCodec.encode([store, items]);
+    if (items.length > 0) yield msgpackCodec.encode([collection, items]);
   }
   yield msgpackCodec.encode(["end", [sealOf(sizes, machines)]]);
 }
 
-/** A hash of the versions, sizes and contents of all stores. */
+/** A hash of the versions, sizes and contents of all collections. */
 function sealOf(
   sizes: readonly (readonly (number | undefined)[])[],
   machines: readonly Machine<unknown>[],
 ): string {
   const fingerprints = machines.map(({ fingerprint }) => formatFingerprint(fingerprint));
-  return digest("mosaik/store-snapshot", JSON.stringify([sizes, fingerprints]));
+  return digest("mosaik/collection-snapshot", JSON.stringify([sizes, fingerprints]));
 }
 
 /** Reads chunks into empty machines. */
 export class SnapshotReader {
-  readonly #into: Pick<StoreMachines, "machines">;
+  readonly #into: Pick<CollectionMachines, "machines">;
   #head: readonly (readonly [version: number, size: number])[] | undefined;
   #ended = false;
 
-  constructor(into: Pick<StoreMachines, "machines">) {
+  constructor(into: Pick<CollectionMachines, "machines">) {
     this.#into = into;
   }
 
   /**
-   * Reads the next chunk. Returns the versions of the stores when the snapshot is complete.
+   * Reads the next chunk. Returns the versions of the collections when the snapshot is complete.
    */
   take(chunk: Uint8Array): readonly number[] | "more" | "corrupt" {
     const decoded = msgpackCodec.decode(chunk);

@@ -14,17 +14,17 @@ import { msgpackCodec } from "@mosaik/primitives/msgpack";
 import { watchChangesMax } from "./config.ts";
 import { RefusedChange, StoreError } from "./errors.ts";
 import { formatFingerprint } from "./fingerprint.ts";
-import type { ChangeOutcome, EncodedChange, Machine, StoreMachines } from "./machine.ts";
+import type { ChangeOutcome, CollectionMachines, EncodedChange, Machine } from "./machine.ts";
 import { SnapshotReader, snapshotChunks } from "./snapshot.ts";
 
-/** The shared state of a group's stores on one member. Its state machine writes it, the handles read it. */
-export class StoreState implements StoreMachines {
+/** The shared state of a group's collections on one member. Its state machine writes it, the handles read it. */
+export class CollectionState implements CollectionMachines {
   readonly changes: ChangeLog = new ChangeLog(watchChangesMax);
   /** Number of times that log positions started again. Versions of different epochs cannot be compared. */
   epoch = 0;
   /** Changes after every change of the state. */
   readonly changed: WatchSource<number> = new WatchSource(0);
-  #current: StoreMachines | undefined;
+  #current: CollectionMachines | undefined;
 
   get machines(): readonly Machine<unknown>[] {
     return this.#existing.machines;
@@ -35,12 +35,12 @@ export class StoreState implements StoreMachines {
   }
 
   /** Sets the first state. Ignored if there is one: a machine that is being restored is set later. */
-  start(state: StoreMachines): void {
+  start(state: CollectionMachines): void {
     this.#current ??= state;
   }
 
   /** Replaces the state by that of a snapshot or, with `startsOver`, of another instance of the group. */
-  replace(state: StoreMachines, startsOver: boolean): void {
+  replace(state: CollectionMachines, startsOver: boolean): void {
     this.#current = state;
     if (startsOver) this.epoch++;
     this.changes.reset(Math.max(0, ...state.versions));
@@ -52,67 +52,67 @@ export class StoreState implements StoreMachines {
     this.changed.set(this.changed.value + 1);
   }
 
-  get #existing(): StoreMachines {
+  get #existing(): CollectionMachines {
     if (this.#current === undefined) throw new TypeError("the group has no state machine yet");
     return this.#current;
   }
 }
 
-/** The state machine of a group: the machines of all its stores, in the order of the definition. */
-export class StoreStateMachine
-  implements StateMachine<StoreCommand, StoreResult, "state", StoreState>
+/** The state machine of a group: the machines of all its collections, in the order of the definition. */
+export class CollectionStateMachine
+  implements StateMachine<CollectionCommand, CollectionResult, "state", CollectionState>
 {
   readonly machines: Machine<unknown>[];
   readonly versions: number[];
-  readonly #storeState: StoreState;
+  readonly #collectionState: CollectionState;
   readonly #reader: SnapshotReader;
 
-  constructor(storeState: StoreState, machines: Machine<unknown>[]) {
-    this.#storeState = storeState;
+  constructor(collectionState: CollectionState, machines: Machine<unknown>[]) {
+    this.#collectionState = collectionState;
     this.machines = machines;
     this.versions = machines.map(() => 0);
     this.#reader = new SnapshotReader(this);
-    storeState.start(this);
+    collectionState.start(this);
   }
 
-  apply(command: StoreCommand, context: ApplyContext): StoreResult {
+  apply(command: CollectionCommand, context: ApplyContext): CollectionResult {
     const [only] = command;
     if (command.length > 1 || only === undefined) return this.#applyAll(command, context);
     const { position, session } = context;
-    const [store] = only;
+    const [collection] = only;
     const events: unknown[] = [];
     try {
-      const outcome = this.#machine(store).apply(changeOf(only), events);
-      this.#record({ store, version: position, events, session });
+      const outcome = this.#machine(collection).apply(changeOf(only), events);
+      this.#record({ collection, version: position, events, session });
       return { version: position, outcomes: [outcome] };
     } catch (error) {
       throw error instanceof RefusedChange ? new Rejection(error.message) : error;
     }
   }
 
-  #applyAll(command: StoreCommand, { position, session }: ApplyContext): StoreResult {
+  #applyAll(command: CollectionCommand, { position, session }: ApplyContext): CollectionResult {
     const before = this.#captureFor(command);
     const events = new Map<number, unknown[]>();
     try {
       const outcomes = command.map((part): ChangeOutcome => {
-        const [store] = part;
-        const machine = this.#machine(store);
-        const storeEvents = events.get(store) ?? [];
-        events.set(store, storeEvents);
-        return machine.apply(changeOf(part), storeEvents);
+        const [collection] = part;
+        const machine = this.#machine(collection);
+        const collectionEvents = events.get(collection) ?? [];
+        events.set(collection, collectionEvents);
+        return machine.apply(changeOf(part), collectionEvents);
       });
-      for (const [store, storeEvents] of events) {
-        this.#record({ store, version: position, events: storeEvents, session });
+      for (const [collection, collectionEvents] of events) {
+        this.#record({ collection, version: position, events: collectionEvents, session });
       }
       return { version: position, outcomes };
     } catch (error) {
-      for (const [store, machine] of before) this.machines[store] = machine;
+      for (const [collection, machine] of before) this.machines[collection] = machine;
       throw error instanceof RefusedChange ? new Rejection(error.message) : error;
     }
   }
 
-  query(): StoreState {
-    return this.#storeState;
+  query(): CollectionState {
+    return this.#collectionState;
   }
 
   snapshot(): Iterable<Uint8Array> {
@@ -131,48 +131,50 @@ export class StoreStateMachine
   }
 
   begins(startsOver: boolean): void {
-    this.#storeState.replace(this, startsOver);
+    this.#collectionState.replace(this, startsOver);
   }
 
   settled(): void {
-    this.#storeState.notify();
+    this.#collectionState.notify();
   }
 
   fingerprint(): Uint8Array {
-    const stores = this.machines.map(({ fingerprint, size }) => [
+    const collections = this.machines.map(({ fingerprint, size }) => [
       formatFingerprint(fingerprint),
       size,
     ]);
-    return encodeId(digest("mosaik/store-state", msgpackCodec.encode([stores, this.versions])));
+    return encodeId(
+      digest("mosaik/collection-state", msgpackCodec.encode([collections, this.versions])),
+    );
   }
 
   /** @throws RefusedChange */
-  #machine(store: number): Machine<unknown> {
-    const machine = this.machines[store];
-    if (machine === undefined) throw new RefusedChange(`the group has no store ${store}`);
+  #machine(collection: number): Machine<unknown> {
+    const machine = this.machines[collection];
+    if (machine === undefined) throw new RefusedChange(`the group has no collection ${collection}`);
     return machine;
   }
 
   /** Copies of the machines that a command changes, to undo it if a part is refused. */
-  #captureFor(command: StoreCommand): Map<number, Machine<unknown>> {
+  #captureFor(command: CollectionCommand): Map<number, Machine<unknown>> {
     const captured = new Map<number, Machine<unknown>>();
-    for (const [store] of command) {
-      const machine = this.machines[store];
-      if (machine && !captured.has(store)) captured.set(store, machine.capture());
+    for (const [collection] of command) {
+      const machine = this.machines[collection];
+      if (machine && !captured.has(collection)) captured.set(collection, machine.capture());
     }
     return captured;
   }
 
   #record(change: ChangeEvent): void {
     if (change.events.length === 0) return;
-    this.versions[change.store] = change.version;
-    this.#storeState.changes.add(change);
+    this.versions[change.collection] = change.version;
+    this.#collectionState.changes.add(change);
   }
 }
 
-/** The events of one store at one version. */
+/** The events of one collection at one version. */
 export interface ChangeEvent {
-  readonly store: number;
+  readonly collection: number;
   readonly version: number;
   readonly events: unknown[];
   /** The client session of the writer. */
@@ -180,7 +182,7 @@ export interface ChangeEvent {
 }
 
 /**
- * The latest changes of all stores of a group, for watchers. The oldest changes are dropped at a limit.
+ * The latest changes of all collections of a group, for watchers. The oldest changes are dropped at a limit.
  *
  * 1. Changes are in the order of their versions.
  * 2. Every change with a version above `floor` is in the log.
@@ -207,16 +209,16 @@ export class ChangeLog {
     return this.#floor;
   }
 
-  /** Adds a change, to that of the same store and version if there is one: watchers see each version once. */
+  /** Adds a change, to that of the same collection and version if there is one: watchers see each version once. */
   add(entry: ChangeEvent): void {
-    const { store, version, events, session } = entry;
+    const { collection, version, events, session } = entry;
     this.#changes += events.length;
     for (let at = this.#entries.length - 1; this.#entries[at]?.version === version; at--) {
       const same = this.#entries[at];
-      if (same?.store === store) return void same.events.push(...events);
+      if (same?.collection === collection) return void same.events.push(...events);
     }
     // A copy: an array that has grown keeps room for 16 more.
-    this.#entries.push({ store, version, events: events.slice(), session });
+    this.#entries.push({ collection, version, events: events.slice(), session });
     if (this.#changes > 2 * this.#changesMax) this.#trim();
   }
 
@@ -233,11 +235,11 @@ export class ChangeLog {
     return number < this.#first ? "dropped" : this.#entries[number - this.#first];
   }
 
-  /** The changes of a store, the newest first. */
-  *newest(store: number): Generator<ChangeEvent> {
+  /** The changes of a collection, the newest first. */
+  *newest(collection: number): Generator<ChangeEvent> {
     for (let at = this.#entries.length - 1; at >= 0; at--) {
       const entry = this.#entries[at];
-      if (entry?.store === store) yield entry;
+      if (entry?.collection === collection) yield entry;
     }
   }
 
@@ -267,24 +269,27 @@ export class ChangeLog {
   }
 }
 
-/** Changes that are applied atomically, each with the number of its store. */
-export type StoreCommand = readonly (readonly [store: number, ...change: EncodedChange])[];
+/** Changes that are applied atomically, each with the number of its collection. */
+export type CollectionCommand = readonly (readonly [
+  collection: number,
+  ...change: EncodedChange,
+])[];
 
-function changeOf(part: StoreCommand[number]): EncodedChange {
-  return part.slice(1) as unknown as EncodedChange; // all but the number of the store
+function changeOf(part: CollectionCommand[number]): EncodedChange {
+  return part.slice(1) as unknown as EncodedChange; // all but the number of the collection
 }
 
 /** The result of a command. */
-export interface StoreResult {
-  /** The log position of the command, which is the new version of the changed stores. */
+export interface CollectionResult {
+  /** The log position of the command, which is the new version of the changed collections. */
   readonly version: number;
   /** One result per change. */
   readonly outcomes: readonly ChangeOutcome[];
 }
 
 /** Codec for commands in the log. */
-export const commandCodec: Codec<StoreCommand> = {
-  id: "mosaik-store-command/1",
+export const commandCodec: Codec<CollectionCommand> = {
+  id: "mosaik-collection-command/1",
   encode: (command) => msgpackCodec.encode(command),
   decode(bytes) {
     const decoded = msgpackCodec.decode(bytes);
@@ -294,8 +299,8 @@ export const commandCodec: Codec<StoreCommand> = {
 };
 
 /** Codec for results, which members store to recognize repeated commands. */
-export const resultCodec: Codec<StoreResult> = {
-  id: "mosaik-store-result/1",
+export const resultCodec: Codec<CollectionResult> = {
+  id: "mosaik-collection-result/1",
   encode: ({ version, outcomes }) =>
     msgpackCodec.encode([
       version,
@@ -319,7 +324,7 @@ function outcomeOf(value: unknown): ChangeOutcome {
   };
 }
 
-function isCommand(value: unknown): value is StoreCommand {
+function isCommand(value: unknown): value is CollectionCommand {
   if (!Array.isArray(value) || value.length === 0) return false;
   return value.every(
     (each) => Array.isArray(each) && Number.isSafeInteger(each[0]) && typeof each[1] === "string",
@@ -327,5 +332,5 @@ function isCommand(value: unknown): value is StoreCommand {
 }
 
 function malformed(what: string): Result<never, MosaikError<CodecErrorCode>> {
-  return fail(new MosaikError("CODEC_MALFORMED", `${what} of a store is malformed`));
+  return fail(new MosaikError("CODEC_MALFORMED", `${what} of a collection is malformed`));
 }

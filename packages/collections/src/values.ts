@@ -88,7 +88,7 @@ export class Values<Value> {
    *
    * @throws RefusedChange if there are none.
    */
-  store(bytes: unknown): Stored<Value> {
+  collection(bytes: unknown): Stored<Value> {
     if (!(bytes instanceof Uint8Array)) throw new RefusedChange("a value is missing");
     return new Stored(bytes);
   }
@@ -99,7 +99,7 @@ export class Values<Value> {
    * @throws RefusedChange
    */
   storeOptional(bytes: unknown): Stored<Value> | undefined {
-    return bytes === undefined || bytes === null ? undefined : this.store(bytes);
+    return bytes === undefined || bytes === null ? undefined : this.collection(bytes);
   }
 
   /**
@@ -126,7 +126,7 @@ export class Values<Value> {
    *
    * @throws StoreError with `STORE_VALUE_UNREADABLE`
    */
-  read(stored: Stored<Value>, key?: StoreKey): Value {
+  read(stored: Stored<Value>, key?: CollectionKey): Value {
     stored.value ??= freezeDeep(this.decode(stored.bytes, key));
     return stored.value;
   }
@@ -136,7 +136,7 @@ export class Values<Value> {
    *
    * @throws StoreError with `STORE_VALUE_UNREADABLE`
    */
-  decode(bytes: Uint8Array, key?: StoreKey): Value {
+  decode(bytes: Uint8Array, key?: CollectionKey): Value {
     const decoded = this.#codec.decode(bytes);
     const validated = decoded.ok ? validate(this.#schema, decoded.value) : decoded;
     if (validated.ok) return validated.value;
@@ -176,8 +176,8 @@ export class Values<Value> {
  *
  * @throws RefusedChange
  */
-export function decodeKey<Key extends StoreKey>(part: unknown): Key {
-  if (!isStoreKey(part)) throw new RefusedChange("a key is missing");
+export function decodeKey<Key extends CollectionKey>(part: unknown): Key {
+  if (!isCollectionKey(part)) throw new RefusedChange("a key is missing");
   return normalKey(part) as Key; // writers have validated it
 }
 
@@ -186,7 +186,7 @@ export function decodeKey<Key extends StoreKey>(part: unknown): Key {
  *
  * @throws StoreError with `STORE_VALUE_UNREADABLE`
  */
-export function readKey<Key extends StoreKey>(key: Key, schema: Schema<Key>): Key {
+export function readKey<Key extends CollectionKey>(key: Key, schema: Schema<Key>): Key {
   const validated = validate(schema, key);
   if (validated.ok) return key;
   throw unreadable("key", key, validated.error);
@@ -196,15 +196,19 @@ export function readKey<Key extends StoreKey>(key: Key, schema: Schema<Key>): Ke
  * The key under which a write with this key stores its value: the schema may trim it, for example. Returns a
  * key that is not valid unchanged, since no value has it.
  */
-export function writtenKey<Key extends StoreKey>(key: Key, schema: Schema<Key>): Key {
+export function writtenKey<Key extends CollectionKey>(key: Key, schema: Schema<Key>): Key {
   const validated = validate(schema, key);
-  return validated.ok && isStoreKey(validated.value) ? normalKey(validated.value) : key;
+  return validated.ok && isCollectionKey(validated.value) ? normalKey(validated.value) : key;
 }
 
-function unreadable(what: "key" | "value", key: StoreKey | undefined, cause: Error): StoreError {
+function unreadable(
+  what: "key" | "value",
+  key: CollectionKey | undefined,
+  cause: Error,
+): StoreError {
   const where =
     key === undefined ? "" : what === "key" ? ` ${formatKey(key)}` : ` of ${formatKey(key)}`;
-  const message = `the schema of this node cannot read the ${what}${where}: ${cause.message}; another release wrote it, and the store still has it`;
+  const message = `the schema of this node cannot read the ${what}${where}: ${cause.message}; another release wrote it, and the collection still has it`;
   const data = key === undefined ? {} : { key };
   return new StoreError("STORE_VALUE_UNREADABLE", message, { cause, data });
 }
@@ -285,10 +289,10 @@ export function isSame(one: Uint8Array | undefined, other: Uint8Array | undefine
  *
  * @throws an error that says what is wrong.
  */
-export function validateKey<Key extends StoreKey>(key: Key, schema: Schema<Key>): Key {
+export function validateKey<Key extends CollectionKey>(key: Key, schema: Schema<Key>): Key {
   const validated = validate(schema, key);
   if (!validated.ok) throw validated.error;
-  if (isStoreKey(validated.value)) return normalKey(validated.value);
+  if (isCollectionKey(validated.value)) return normalKey(validated.value);
   throw new TypeError(
     "a key must be a string, a number, a bigint with 64 bits, a boolean or a list of these",
   );
@@ -376,14 +380,17 @@ export function approximateBytes(part: unknown): number {
  * boolean, or a list of these. Keys are equal if their types and contents are: `1` and `1n` are different
  * keys, `0` and `-0` are the same.
  */
-export type StoreKey = string | number | bigint | boolean | readonly StoreKey[];
+export type CollectionKey = string | number | bigint | boolean | readonly CollectionKey[];
 
 const depthMax = 16;
 const bigintMin = -(2n ** 63n);
 const bigintMax = 2n ** 64n - 1n;
 
 /** True if a value is a valid key. */
-export function isStoreKey(value: unknown, depthLeft: number = depthMax): value is StoreKey {
+export function isCollectionKey(
+  value: unknown,
+  depthLeft: number = depthMax,
+): value is CollectionKey {
   switch (typeof value) {
     case "string":
     case "boolean":
@@ -394,22 +401,22 @@ export function isStoreKey(value: unknown, depthLeft: number = depthMax): value 
       return value >= bigintMin && value <= bigintMax;
     default:
       if (!Array.isArray(value) || depthLeft === 0) return false;
-      return value.every((part) => isStoreKey(part, depthLeft - 1));
+      return value.every((part) => isCollectionKey(part, depthLeft - 1));
   }
 }
 
 /** Normalizes a key: replaces `-0` and freezes lists. */
-export function normalKey<Key extends StoreKey>(key: Key): Key {
+export function normalKey<Key extends CollectionKey>(key: Key): Key {
   if (key === 0) return 0 as Key; // 0 equals -0, so it has the same type
   if (!Array.isArray(key)) return key;
-  return Object.freeze(key.map(normalKey)) as StoreKey as Key; // the elements keep their types
+  return Object.freeze(key.map(normalKey)) as CollectionKey as Key; // the elements keep their types
 }
 
 /**
  * Compares keys: booleans, then numbers, bigints, strings by their UTF-16 code units, and lists by their
  * first difference, then by length.
  */
-export function compareKeys(a: StoreKey, b: StoreKey): number {
+export function compareKeys(a: CollectionKey, b: CollectionKey): number {
   if (typeof a === "string" && typeof b === "string") return a < b ? -1 : a > b ? 1 : 0;
   if (typeof a === "number" && typeof b === "number") return a < b ? -1 : a > b ? 1 : 0;
   const rank = rankOf(a) - rankOf(b);
@@ -418,7 +425,7 @@ export function compareKeys(a: StoreKey, b: StoreKey): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-function compareLists(a: readonly StoreKey[], b: readonly StoreKey[]): number {
+function compareLists(a: readonly CollectionKey[], b: readonly CollectionKey[]): number {
   const shared = Math.min(a.length, b.length);
   for (let at = 0; at < shared; at++) {
     const order = compareKeys(a[at] ?? false, b[at] ?? false);
@@ -429,12 +436,12 @@ function compareLists(a: readonly StoreKey[], b: readonly StoreKey[]): number {
 
 const ranks = { boolean: 0, number: 1, bigint: 2, string: 3, object: 4 } as const;
 
-function rankOf(key: StoreKey): number {
+function rankOf(key: CollectionKey): number {
   return ranks[typeof key as keyof typeof ranks]; // a key has one of these types
 }
 
 /** Formats a key as JSON; a bigint as its digits and `n`. */
-export function formatKey(key: StoreKey): string {
+export function formatKey(key: CollectionKey): string {
   if (typeof key === "bigint") return `${key}n`;
   if (typeof key === "object") return `[${key.map(formatKey).join(",")}]`;
   return Number.isFinite(key) || typeof key !== "number" ? JSON.stringify(key) : String(key);
@@ -444,11 +451,11 @@ export function formatKey(key: StoreKey): string {
  * Parses a key as {@link formatKey} writes it, or takes the text itself as a string, whichever matches the
  * schema first; `undefined` if neither does.
  */
-export function parseKey(text: string, schema: Schema<StoreKey>): StoreKey | undefined {
+export function parseKey(text: string, schema: Schema<CollectionKey>): CollectionKey | undefined {
   for (const candidate of [keyFromJson(text), text]) {
     if (candidate === undefined) continue;
     const validated = validate(schema, candidate);
-    if (validated.ok && isStoreKey(validated.value)) return normalKey(validated.value);
+    if (validated.ok && isCollectionKey(validated.value)) return normalKey(validated.value);
   }
   return undefined;
 }
@@ -488,7 +495,7 @@ function isEnvelope(value: unknown): boolean {
   return Object.keys(value).every((name) => name === "json" || name === "meta");
 }
 
-function keyFromJson(text: string): StoreKey | undefined {
+function keyFromJson(text: string): CollectionKey | undefined {
   try {
     // Numbers without a JSON form are wrapped in an object.
     const marked = text.replace(/"(?:[^"\\]|\\.)*"|-?(?:\d+n|Infinity)/g, (part) =>
@@ -500,12 +507,13 @@ function keyFromJson(text: string): StoreKey | undefined {
   }
 }
 
-function keyIn(value: unknown): StoreKey | undefined {
+function keyIn(value: unknown): CollectionKey | undefined {
   if (Array.isArray(value)) {
     const parts = value.map(keyIn);
     return parts.every((part) => part !== undefined) ? parts : undefined;
   }
-  if (typeof value !== "object" || value === null) return isStoreKey(value) ? value : undefined;
+  if (typeof value !== "object" || value === null)
+    return isCollectionKey(value) ? value : undefined;
   const number = "number" in value ? String(value.number) : "";
   return number.endsWith("n") ? BigInt(number.slice(0, -1)) : Number(number);
 }

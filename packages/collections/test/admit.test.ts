@@ -2,13 +2,13 @@ import type { PeerInfo } from "@mosaik/discovery";
 import { expect, it } from "vitest";
 import { z } from "zod";
 import {
+  type Collection,
+  type CollectionDefinition,
   defineCell,
   defineList,
   defineMap,
   definePriorityQueue,
   defineSet,
-  type Store,
-  type StoreDefinition,
 } from "../src/index.ts";
 import { inCluster, type Node, type Opening, testKey } from "./cluster.ts";
 
@@ -16,9 +16,12 @@ const of = { durability: "memory", schema: z.number() } as const;
 const keyed = { ...of, key: z.number() };
 
 /** Tests that a node that knows the key and is not admitted reads nothing. */
-function gated<Reader extends Store<unknown, unknown>, Writer extends Store<unknown, unknown>>(
+function gated<
+  Reader extends Collection<unknown, unknown>,
+  Writer extends Collection<unknown, unknown>,
+>(
   kind: string,
-  definition: StoreDefinition<Reader, Writer>,
+  definition: CollectionDefinition<Reader, Writer>,
   write: (writer: Writer) => Promise<{ readonly version: number }>,
   content: (reader: Reader) => unknown,
 ): void {
@@ -91,7 +94,7 @@ it("all members must admit a node", () =>
     expect([[...both], [...one]]).toEqual([[[1, 100]], []]);
   }));
 
-it("stores with equal names, versions and keys are the same store, regardless of admit()", () =>
+it("collections with equal names, versions and keys are the same collection, regardless of admit()", () =>
   inCluster(async (cluster) => {
     const open = async (options: Opening = {}, { name = "gated", version = 1 } = {}) =>
       (await cluster.reader(defineMap(name, { ...keyed, version }), options)).group;
@@ -105,7 +108,7 @@ it("stores with equal names, versions and keys are the same store, regardless of
     expect(new Set([plain, ...others]).size).toBe(4);
   }));
 
-const isLeader = ({ status }: Pick<Store<unknown, unknown>, "status">): boolean =>
+const isLeader = ({ status }: Pick<Collection<unknown, unknown>, "status">): boolean =>
   status.value.role === "leader";
 
 it("a leader without admit() serves all nodes that know the key, until another member becomes leader", () =>

@@ -8,14 +8,19 @@ import {
   type SimulatedNode,
   type SimulationInit,
 } from "../../discovery/test/simulated-network.ts";
-import { type OpenOptions, type Store, type StoreDefinition, stores } from "../src/index.ts";
+import {
+  type Collection,
+  type CollectionDefinition,
+  collections,
+  type OpenOptions,
+} from "../src/index.ts";
 
-const services = () => ({ discovery: discovery(), groups: groups(), stores: stores() });
+const services = () => ({ discovery: discovery(), groups: groups(), collections: collections() });
 
 /** A node of a simulated network. */
 export type Node = SimulatedNode<ReturnType<typeof services>>;
 
-/** Default options of stores in tests. */
+/** Default options of collections in tests. */
 export type Opening = Partial<OpenOptions>;
 
 /** A group key that repeats one byte. */
@@ -23,7 +28,7 @@ export function testKey(byte = 1): GroupKey {
   return GroupKey.of(new Uint8Array(16).fill(byte));
 }
 
-/** A simulated network of nodes with stores. */
+/** A simulated network of nodes with collections. */
 export class Cluster extends SimulatedNetwork {
   readonly #keys = new Map<PeerId, Uint8Array>();
 
@@ -42,36 +47,36 @@ export class Cluster extends SimulatedNetwork {
     return key;
   }
 
-  /** Opens a store for writing, by default on a new node. */
+  /** Opens a collection for writing, by default on a new node. */
   async writer<Reader, Writer>(
-    definition: StoreDefinition<Reader, Writer>,
+    definition: CollectionDefinition<Reader, Writer>,
     options: Opening = {},
     node?: Node,
   ): Promise<Writer> {
-    return (node ?? (await this.node())).stores.writer(definition, {
+    return (node ?? (await this.node())).collections.writer(definition, {
       preference: "normal", // also in a page, which observes by default
       ...opening(options),
     });
   }
 
-  /** Opens a store for reading, by default on a new node. */
+  /** Opens a collection for reading, by default on a new node. */
   async reader<Reader, Writer>(
-    definition: StoreDefinition<Reader, Writer>,
+    definition: CollectionDefinition<Reader, Writer>,
     options: Opening = {},
     node?: Node,
   ): Promise<Reader> {
-    return (node ?? (await this.node())).stores.reader(definition, opening(options));
+    return (node ?? (await this.node())).collections.reader(definition, opening(options));
   }
 
-  /** Waits until stores are online. */
-  async online(...all: readonly Pick<Store<unknown, unknown>, "status">[]): Promise<void> {
+  /** Waits until collections are online. */
+  async online(...all: readonly Pick<Collection<unknown, unknown>, "status">[]): Promise<void> {
     await this.until(() => all.every(({ status }) => status.value.online), 20_000);
   }
 
-  /** Waits until stores have a version. */
+  /** Waits until collections have a version. */
   async reach(
     version: number,
-    ...all: readonly Pick<Store<unknown, unknown>, "when">[]
+    ...all: readonly Pick<Collection<unknown, unknown>, "when">[]
   ): Promise<void> {
     await this.within(60_000, Promise.all(all.map(({ when }) => when.reaches(version))));
   }

@@ -7,24 +7,24 @@ import { expect, test } from "vitest";
 import { z } from "zod";
 import { SimulatedNetwork } from "../../discovery/test/simulated-network.ts";
 import {
+  CollectionItemsSection,
+  CollectionsSection,
+  collections,
   defineCell,
+  defineCollections,
   defineList,
   defineMap,
   definePriorityQueue,
   defineSet,
-  defineStores,
-  EditStoreAction,
-  StoreItemsSection,
-  StoresSection,
-  stores,
+  EditCollectionAction,
 } from "../src/index.ts";
 import { testKey } from "./cluster.ts";
 
 const writeKey = "7b12b2ba9ffcccbfc9f2bba5c13d922e";
 const durability = "memory";
-const Shop = defineStores("shop", {
+const Shop = defineCollections("shop", {
   durability,
-  stores: {
+  collections: {
     jobs: definePriorityQueue("jobs", { durability, schema: z.string() }),
     motd: defineCell("motd", { durability, schema: z.string() }),
     stock: defineMap("stock", {
@@ -40,7 +40,7 @@ async function start(network: SimulatedNetwork) {
   return network.start({
     discovery: discovery(),
     groups: groups(),
-    stores: stores(),
+    collections: collections(),
     diagnostics: diagnostics({ writeKey }),
   });
 }
@@ -54,9 +54,9 @@ function inNetwork(
   return network.run(() => run(network, () => start(network)));
 }
 
-/** The ids of the stores of a node, by their names. */
+/** The ids of the collections of a node, by their names. */
 async function idsOf(inspection: DiagnosticsClient): Promise<(name: string) => string> {
-  const told = await inspection.read(StoresSection);
+  const told = await inspection.read(CollectionsSection);
   const ids = new Map(Object.entries(told).map(([id, { name }]) => [name, id]));
   return (name) => ids.get(name) ?? "";
 }
@@ -65,19 +65,19 @@ test("metrics show the size and version of open collections", () =>
   inNetwork(async (network, open) => {
     const [node, other] = [await open(), await open()];
     const { stock, steps } = (
-      await node.stores.writer(Shop, { ...opening(), preference: "normal" })
-    ).stores;
+      await node.collections.writer(Shop, { ...opening(), preference: "normal" })
+    ).collections;
     await network.within(20_000, stock.when.online());
-    const reader = (await other.stores.reader(Shop, opening())).stores.steps;
+    const reader = (await other.collections.reader(Shop, opening())).collections.steps;
     await stock.setMany([1, 2, 3].map((left) => [`nail ${left}`, { left }]));
     await stock.remove("nail 2");
     await steps.push("a");
     await network.within(20_000, reader.when.reaches(steps.version));
     for (const { peer } of [node, other]) {
       const inspection = await node.diagnostics.inspect(peer);
-      const { mosaik_store_items: items, mosaik_store_version: version } =
+      const { mosaik_collection_items: items, mosaik_collection_version: version } =
         await inspection.read(MetricsSection);
-      const group = Object.values(await inspection.read(StoresSection))[0]?.group.slice(0, 8);
+      const group = Object.values(await inspection.read(CollectionsSection))[0]?.group.slice(0, 8);
       expect(items?.numbers).toMatchObject({ [`stock ${group}`]: 2, [`steps ${group}`]: 1 });
       expect(version?.numbers).toMatchObject({ [`stock ${group}`]: stock.version });
     }
@@ -86,21 +86,21 @@ test("metrics show the size and version of open collections", () =>
 test("diagnostics list, browse and edit the collections of another node", () =>
   inNetwork(async (network, open) => {
     const [node, other] = [await open(), await open()];
-    const shop = await node.stores.writer(Shop, { ...opening(), preference: "normal" });
-    const { stock, steps } = shop.stores;
+    const shop = await node.collections.writer(Shop, { ...opening(), preference: "normal" });
+    const { stock, steps } = shop.collections;
     await network.within(20_000, stock.when.online());
     await stock.setMany(
       Array.from({ length: 300 }, (_, n) => [`nail ${String(n).padStart(3, "0")}`, { left: n }]),
     );
     await stock.set("bolt", { left: 1, until: new Date(5) });
     await steps.pushMany(["a", "b"]);
-    const reader = await other.stores.reader(Shop, opening());
-    await network.within(20_000, reader.stores.steps.when.reaches(steps.version));
+    const reader = await other.collections.reader(Shop, opening());
+    await network.within(20_000, reader.collections.steps.when.reaches(steps.version));
 
     const grant = { grant: "write", key: writeKey } as const;
     const inspection = await other.diagnostics.inspect(node.peer, grant);
     const ids = await idsOf(inspection);
-    const all = await inspection.read(StoresSection);
+    const all = await inspection.read(CollectionsSection);
     expect(Object.values(all).map(({ name, kind }) => [name, kind])).toEqual([
       ["jobs", "priority-queue"],
       ["motd", "cell"],
@@ -119,9 +119,9 @@ test("diagnostics list, browse and edit the collections of another node", () =>
       lag: 0,
     });
 
-    const store = ids("stock");
+    const collection = ids("stock");
     const page = (query: object) =>
-      inspection.read(StoreItemsSection, { query: { store, ...query } });
+      inspection.read(CollectionItemsSection, { query: { collection, ...query } });
     const first = await page({ prefix: "nail", limit: 200 });
     const by = node.peer.slice(0, 16);
     expect(first.items[0]).toEqual({ key: '"nail 000"', value: '{"left":0}', by });
@@ -140,7 +140,7 @@ test("diagnostics list, browse and edit the collections of another node", () =>
     await expect(page({ limit: 257 })).rejects.toMatchObject({ code: "DIAGNOSTICS_MALFORMED" });
 
     const edit = (name: string, input: object) =>
-      inspection.act(EditStoreAction, { store: ids(name), kind: "put", ...input });
+      inspection.act(EditCollectionAction, { collection: ids(name), kind: "put", ...input });
     expect(await edit("stock", { key: "bolt", value: '{"left":9}' })).toMatchObject({
       applied: true,
       previous: expect.stringContaining('"left":1'),
@@ -155,13 +155,15 @@ test("diagnostics list, browse and edit the collections of another node", () =>
     await edit("jobs", { key: "j", value: '"do it"', priority: 3 });
     expect(stock.get("bolt")).toEqual({ left: 9 });
     expect(stock.has("nail 000")).toBe(false);
-    const gone = await page({ store: ids("stock"), key: '"nail 000"' });
+    const gone = await page({ collection: ids("stock"), key: '"nail 000"' });
     expect(gone).toMatchObject({ items: [], removedBy: expect.stringMatching(/^[0-9a-f]{16}$/) });
     expect([...steps]).toEqual(["A", "b", "c"]);
-    expect([...shop.stores.tags]).toEqual([7n]);
-    expect(shop.stores.motd.value).toBe("hello");
+    expect([...shop.collections.tags]).toEqual([7n]);
+    expect(shop.collections.motd.value).toBe("hello");
     const shown = async (name: string) =>
-      (await page({ store: ids(name) })).items.map(({ by: _, ...item }) => Object.values(item));
+      (await page({ collection: ids(name) })).items.map(({ by: _, ...item }) =>
+        Object.values(item),
+      );
     expect(await shown("jobs")).toEqual([['"j"', '"do it"', 3]]);
     expect(await shown("steps")).toEqual([
       ["0", '"A"'],
@@ -183,27 +185,35 @@ test("diagnostics list, browse and edit the collections of another node", () =>
       await expect(edit(name, wrong)).rejects.toMatchObject({ code: "DIAGNOSTICS_FAILED" });
     }
     const own = await other.diagnostics.inspect(other.peer, grant);
-    expect((await own.read(StoresSection))[store]).toMatchObject({ role: "reader", size: 300 });
+    expect((await own.read(CollectionsSection))[collection]).toMatchObject({
+      role: "reader",
+      size: 300,
+    });
     await expect(
-      own.act(EditStoreAction, { store, kind: "remove", key: "bolt" }),
+      own.act(EditCollectionAction, { collection, kind: "remove", key: "bolt" }),
     ).rejects.toMatchObject({ code: "DIAGNOSTICS_FAILED" });
     await expect(
-      (await other.diagnostics.inspect(node.peer)).act(EditStoreAction, { store, kind: "remove" }),
+      (await other.diagnostics.inspect(node.peer)).act(EditCollectionAction, {
+        collection,
+        kind: "remove",
+      }),
     ).rejects.toMatchObject({ code: "DIAGNOSTICS_REFUSED" });
   }));
 
 test("subscribers of items are notified when they change", () =>
   inNetwork(async (network, open) => {
     const node = await open();
-    const { stores: parts } = await node.stores.writer(Shop, {
+    const { collections: parts } = await node.collections.writer(Shop, {
       ...opening(),
       preference: "normal",
     });
     await network.within(20_000, parts.stock.when.online());
     const inspection = await node.diagnostics.inspect(node.peer);
-    const store = (await idsOf(inspection))("stock");
+    const collection = (await idsOf(inspection))("stock");
     const counts: number[] = [];
-    for await (const { size } of inspection.follow(StoreItemsSection, { query: { store } })) {
+    for await (const { size } of inspection.follow(CollectionItemsSection, {
+      query: { collection },
+    })) {
       counts.push(size);
       if (size === 2) break;
       await parts.stock.set(`key ${size}`, { left: 1 });

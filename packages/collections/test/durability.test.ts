@@ -106,11 +106,11 @@ it("a full disk stops its member with a clear error, and no acknowledged write i
     for (const each of others) expect([each.get(1), each.get(3)]).toEqual([10, 30]);
   }));
 
-it("no acknowledged write is lost while a store is open with another schema", () =>
+it("no acknowledged write is lost while a collection is open with another schema", () =>
   inCluster(async (cluster) => {
     const disk = new MemoryDisk();
     const secretKey = new Uint8Array(32).fill(7);
-    /** Opens the store on the disk with values up to `max`, and closes it after `work`. */
+    /** Opens the collection on the disk with values up to `max`, and closes it after `work`. */
     const open = async (max: number, work: (kept: Kept) => Promise<void>): Promise<void> => {
       const node = await cluster.node({ secretKey });
       const value = z.number().max(max);

@@ -1,39 +1,39 @@
 import { describe, expect, inject, it } from "vitest";
 import { z } from "zod";
 import {
+  type Collection,
+  type CollectionDefinition,
   defineList,
   defineMap,
   definePriorityQueue,
   defineSet,
-  type Store,
-  type StoreDefinition,
 } from "../src/index.ts";
 import { inCluster } from "./cluster.ts";
 import { often, range } from "./scenarios/play.ts";
 
-type AnyStore = Store<unknown, unknown> & { readonly size: number };
+type AnyCollection = Collection<unknown, unknown> & { readonly size: number };
 type WriteReturn = Promise<{ readonly version: number }>;
 
 /** Functions of a kind for this suite. Items are numbered, and each number has one correct item. */
-interface Kind<Reader extends AnyStore, Writer extends AnyStore> {
-  readonly definition: StoreDefinition<Reader, Writer>;
+interface Kind<Reader extends AnyCollection, Writer extends AnyCollection> {
+  readonly definition: CollectionDefinition<Reader, Writer>;
   add(writer: Writer, item: number): WriteReturn;
   addMany(writer: Writer, items: readonly number[]): WriteReturn;
   clear(writer: Writer): WriteReturn;
-  has(store: Reader | Writer, item: number): boolean;
+  has(collection: Reader | Writer, item: number): boolean;
 }
 
 const durability = "memory";
 /** Items that take several chunks of a snapshot. */
 const many = inject("casesMax") > 2 ? 100_000 : 20_000;
 
-function suite<Reader extends AnyStore, Writer extends AnyStore>(
+function suite<Reader extends AnyCollection, Writer extends AnyCollection>(
   name: string,
   kind: Kind<Reader, Writer>,
 ): void {
-  const holds = (store: Reader | Writer, items: readonly number[]): void => {
-    expect(store.size).toBe(items.length);
-    expect(items.filter((item) => !kind.has(store, item))).toEqual([]);
+  const holds = (collection: Reader | Writer, items: readonly number[]): void => {
+    expect(collection.size).toBe(items.length);
+    expect(items.filter((item) => !kind.has(collection, item))).toEqual([]);
   };
 
   describe(name, () => {
@@ -128,7 +128,7 @@ function suite<Reader extends AnyStore, Writer extends AnyStore>(
         expect(first.hash).toBe(late.hash);
       }));
 
-    it("a reader of an empty store is empty", () =>
+    it("a reader of an empty collection is empty", () =>
       inCluster(async (cluster) => {
         const writer = await cluster.writer(kind.definition);
         const reader = await cluster.reader(kind.definition);
@@ -219,7 +219,7 @@ suite("map", {
   add: (writer, item) => writer.set(item, item * 10),
   addMany: (writer, items) => writer.setMany(items.map((item) => [item, item * 10])),
   clear: (writer) => writer.clear(),
-  has: (store, item) => store.get(item) === item * 10,
+  has: (collection, item) => collection.get(item) === item * 10,
 });
 
 suite("set", {
@@ -227,7 +227,7 @@ suite("set", {
   add: (writer, item) => writer.add(item),
   addMany: (writer, items) => writer.addMany(items),
   clear: (writer) => writer.clear(),
-  has: (store, item) => store.has(item),
+  has: (collection, item) => collection.has(item),
 });
 
 suite("list", {
@@ -235,7 +235,7 @@ suite("list", {
   add: (writer, item) => writer.push(item * 10),
   addMany: (writer, items) => writer.pushMany(items.map((item) => item * 10)),
   clear: (writer) => writer.clear(),
-  has: (store, item) => store.at(item) === item * 10,
+  has: (collection, item) => collection.at(item) === item * 10,
 });
 
 suite("priority queue", {
@@ -248,8 +248,8 @@ suite("priority queue", {
   addMany: (writer, items) =>
     writer.setMany(items.map((item) => ({ priority: item, key: item, value: item * 10 }))),
   clear: (writer) => writer.clear(),
-  has: (store, item) => {
-    const entry = store.get(item);
+  has: (collection, item) => {
+    const entry = collection.get(item);
     return entry?.priority === item && entry.value === item * 10;
   },
 });

@@ -17,10 +17,10 @@ const Prices = defineMap("prices", {
   ...shared,
   allow: { read: has("read"), write: has("write") },
 });
-/** The same store without its rules, as a node has it that does not keep to them. */
+/** The same collection without its rules, as a node has it that does not keep to them. */
 const Unchecked = defineMap("prices", shared);
 
-describe("a store whose definition says who may read and write", () => {
+describe("a collection whose definition says who may read and write", () => {
   it("lets nodes do what their tickets permit", () =>
     inCluster(async (cluster) => {
       const withRights = async (...rights: readonly string[]): Promise<Node> => {
@@ -58,7 +58,7 @@ describe("a store whose definition says who may read and write", () => {
       reader.discovery.addTicket("read");
       const silent = await cluster.reader(Unchecked, {}, await cluster.node());
       const observing = { key: testKey(), preference: "observer" } as const;
-      const cheating = await reader.stores.writer(Unchecked, observing);
+      const cheating = await reader.collections.writer(Unchecked, observing);
       await cluster.online(cheating);
       cheating.set("nail", 1).catch(() => {}); // without an answer
       await cluster.sleep(10_000);

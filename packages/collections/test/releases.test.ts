@@ -1,7 +1,7 @@
 import { memoryStorage } from "@mosaik/groups/memory";
 import { expect, it } from "vitest";
 import { z } from "zod";
-import { defineMap, defineSet, defineStores, type MapEvent } from "../src/index.ts";
+import { defineCollections, defineMap, defineSet, type MapEvent } from "../src/index.ts";
 import { inCluster } from "./cluster.ts";
 import { range } from "./scenarios/play.ts";
 
@@ -193,7 +193,7 @@ it("a release that skipped a version never applies its own rules as those of the
     expect(third.status.value.reason).toMatch(/switched to version 2 .* knows 1, 3/);
   }));
 
-it("a group of stores without a previous version refuses a store that has one", () => {
+it("a group of collections without a previous version refuses a collection that has one", () => {
   const shared = {
     durability: "memory",
     key: z.string(),
@@ -202,15 +202,15 @@ it("a group of stores without a previous version refuses a store that has one", 
   const First = defineMap("visits", shared);
   const Second = defineMap("visits", { ...shared, version: 2, previous: First });
   const group = { durability: "memory" } as const;
-  const Before = defineStores("site", { ...group, stores: { visits: First } });
-  expect(() => defineStores("site", { ...group, stores: { visits: Second } })).toThrow(
+  const Before = defineCollections("site", { ...group, collections: { visits: First } });
+  expect(() => defineCollections("site", { ...group, collections: { visits: Second } })).toThrow(
     /"visits" has a previous version, and the group "site" has none/,
   );
-  const After = defineStores("site", {
+  const After = defineCollections("site", {
     ...group,
     version: 2,
     previous: Before,
-    stores: { visits: Second },
+    collections: { visits: Second },
   });
   expect(After.signature).toBe(Before.signature);
 });

@@ -3,20 +3,24 @@ import fc from "fast-check";
 import { expect, it } from "vitest";
 import { formatFingerprint } from "../src/fingerprint.ts";
 import type { MapMachine } from "../src/map.ts";
-import { StoreState, StoreStateMachine } from "../src/state.ts";
+import { CollectionState, CollectionStateMachine } from "../src/state.ts";
 import type { Item } from "./model/kind.ts";
 import { mapKind } from "./model/map-model.ts";
 import { range } from "./scenarios/play.ts";
 
 type State = MapMachine<string | number, Item>;
 
-function fresh(): { storeState: StoreState; machine: StoreStateMachine; map: () => State } {
-  const storeState = new StoreState();
-  const machine = new StoreStateMachine(storeState, [mapKind.machine()]);
-  return { storeState, machine, map: () => storeState.machines[0] as State };
+function fresh(): {
+  collectionState: CollectionState;
+  machine: CollectionStateMachine;
+  map: () => State;
+} {
+  const collectionState = new CollectionState();
+  const machine = new CollectionStateMachine(collectionState, [mapKind.machine()]);
+  return { collectionState, machine, map: () => collectionState.machines[0] as State };
 }
 
-function set(machine: StoreStateMachine, position: number, key: number, value: number): void {
+function set(machine: CollectionStateMachine, position: number, key: number, value: number): void {
   machine.apply([[0, "set", key, superjsonCodec.encode(value)]], { position, term: 1 });
 }
 
@@ -35,11 +39,11 @@ it("equal states have equal chunks, regardless of their history, also after a re
   expect(chunks.length).toBeGreaterThan(3);
   expect([...winding.machine.snapshot()]).toEqual(chunks);
   const restored = fresh();
-  const target = new StoreStateMachine(restored.storeState, [mapKind.machine()]);
+  const target = new CollectionStateMachine(restored.collectionState, [mapKind.machine()]);
   for (const chunk of chunks) target.restore(chunk.slice());
   target.begins(false);
   expect([...target.snapshot()]).toEqual(chunks);
-  expect(restored.storeState.versions).toEqual([5_000]);
+  expect(restored.collectionState.versions).toEqual([5_000]);
   expect(formatFingerprint(restored.map().fingerprint)).toBe(
     formatFingerprint(straight.map().fingerprint),
   );
@@ -76,8 +80,8 @@ it("changed, missing and repeated chunks are detected", () => {
         const index = byte % chunk.length;
         chunk[index] = (chunk[index] ?? 0) ^ mask;
       } else bad.splice(at, how === "drop" ? 1 : 0, ...(how === "drop" ? [] : [chunk]));
-      const { storeState, map } = fresh();
-      const target = new StoreStateMachine(storeState, [mapKind.machine()]);
+      const { collectionState, map } = fresh();
+      const target = new CollectionStateMachine(collectionState, [mapKind.machine()]);
       let failure: unknown;
       try {
         for (const each of bad) target.restore(each);
@@ -90,7 +94,7 @@ it("changed, missing and repeated chunks are detected", () => {
       // All of it or nothing: entries that come twice are the same, and a number has two forms.
       if (map().size === 0) expect(failure !== undefined || how === "drop").toBe(true);
       else
-        expect([map().fingerprint, storeState.versions]).toEqual([
+        expect([map().fingerprint, collectionState.versions]).toEqual([
           whole.map().fingerprint,
           [2_000],
         ]);

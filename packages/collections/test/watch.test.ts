@@ -1,6 +1,6 @@
 import { expect, inject, it } from "vitest";
 import { z } from "zod";
-import { defineMap, type MapEvent, type MapView, type StoreChange } from "../src/index.ts";
+import { type CollectionChange, defineMap, type MapEvent, type MapView } from "../src/index.ts";
 import { inCluster, type Opening } from "./cluster.ts";
 import { range } from "./scenarios/play.ts";
 
@@ -12,7 +12,7 @@ const Counts = defineMap("counts", {
 });
 const often: Opening = { limits: { snapshotEntries: 8, snapshotTrailing: 2 } };
 
-type Told = StoreChange<MapView<number, number>, MapEvent<number, number>>;
+type Told = CollectionChange<MapView<number, number>, MapEvent<number, number>>;
 
 /** Rebuilds a map from the events of a watch, and checks that each one arrives once and in order. */
 class Copy {

@@ -1,4 +1,4 @@
-import { type Stores, stores } from "@mosaik/collections";
+import { type Collections, collections } from "@mosaik/collections";
 import { type AddressBook, type Discovery, discovery } from "@mosaik/discovery";
 import { type Functions, functions } from "@mosaik/functions";
 import {
@@ -14,8 +14,8 @@ import type { StoredIdentity } from "@mosaik/primitives";
 import {
   type BlockStorage,
   type CheckpointStorage,
-  type Replays,
-  replay,
+  type History,
+  history,
   type Views,
   views,
 } from "@mosaik/store";
@@ -38,9 +38,9 @@ export interface AllServices {
   /** Runs a function at the times of a cron expression, on one of all nodes that ask for it. */
   readonly schedule: Schedules;
   /** Shared collections. */
-  readonly stores: Stores;
+  readonly collections: Collections;
   /** The history of streams. */
-  readonly replay: Replays;
+  readonly history: History;
   /** State that is folded from streams. */
   readonly views: Views;
   /** The diagnostics of this node and of others. */
@@ -65,7 +65,7 @@ export interface DataFolder extends StoredIdentity {
   readonly addressBook: AddressBook;
   /** For `groups({ storage })`. */
   readonly groups: LogStorage;
-  /** For `replay({ storage })`. */
+  /** For `history({ storage })`. */
   readonly streams: BlockStorage;
   /** For `views({ storage })`. */
   readonly views: CheckpointStorage;
@@ -83,8 +83,8 @@ export function createAllServices(
     groups: groups(data && { storage: data.groups }),
     elect: elections(),
     schedule: schedules(),
-    stores: stores(),
-    replay: replay(data && { storage: data.streams }),
+    collections: collections(),
+    history: history(data && { storage: data.streams }),
     views: views(data && { storage: data.views }),
     diagnostics: diagnostics({ localKey, ...options }),
   };

@@ -63,14 +63,14 @@ test("a node with a folder still refuses a peer that was shut out before a resta
   await expect(joining).rejects.toMatchObject({ code: "NETWORK_NOT_ADMITTED" });
 });
 
-test("a node with a folder is the same one after a restart, with its stores, history and views", async () => {
+test("a node with a folder is the same one after a restart, with its collections, history and views", async () => {
   const open = (node: Node) =>
-    node.stores.writer(Prices, { key, founders: 1, timings: lanTimings });
+    node.collections.writer(Prices, { key, founders: 1, timings: lanTimings });
   const before = await start();
   const written = await open(before);
   await written.when.online();
   await written.set("nail", 3);
-  await before.replay.retain(Price);
+  await before.history.retain(Price);
   const view = before.views.fold(Latest, { fromSnapshot: false });
   const producer = before.streams.produce(Price);
   await producer.send(4);
@@ -82,7 +82,7 @@ test("a node with a folder is the same one after a restart, with its stores, his
   const read = await open(after);
   await read.when.online();
   expect((await read.read({ consistency: "strong" })).view.get("nail")).toBe(3);
-  const history = await after.replay.retain(Price);
+  const history = await after.history.retain(Price);
   expect(history.status.value).toMatchObject({ items: 1, durability: "fsync" });
   const again = after.views.fold(Latest, { fromSnapshot: false });
   await expect.poll(() => again.get("price")).toBe(4);
@@ -117,31 +117,31 @@ test("a folder whose key file is damaged is refused, and the file stays", async 
   expect(await readFile(file, "utf8")).toBe("garbage");
 });
 
-test("a store on disk is refused to a node with another identity, and is there for its own", async () => {
+test("a collection on disk is refused to a node with another identity, and is there for its own", async () => {
   const open = async (secretKey?: Uint8Array) => {
     const identity = secretKey && { secretKey };
     const node = await createNode({ network: "data", listen: ["127.0.0.1:0"], ...identity });
     const storage = fileStorage(dir);
     const options = { key, storage, founders: [node.peer], timings: lanTimings };
-    const store = node.stores.writer(Prices, options);
-    store.catch(() => {}); // the test awaits it later
-    return { node, store };
+    const collection = node.collections.writer(Prices, options);
+    collection.catch(() => {}); // the test awaits it later
+    return { node, collection };
   };
   const secretKey = new Uint8Array(32).fill(7);
   const before = await open(secretKey);
-  const prices = await before.store;
+  const prices = await before.collection;
   await prices.when.online();
   await prices.set("nail", 3);
   await before.node.close();
 
   const other = await open();
-  await expect(other.store).rejects.toMatchObject({ code: "STORE_STORAGE_FAILED" });
-  await expect(other.store).rejects.toThrow(before.node.peer);
-  await expect(other.store).rejects.toThrow(other.node.peer);
+  await expect(other.collection).rejects.toMatchObject({ code: "STORE_STORAGE_FAILED" });
+  await expect(other.collection).rejects.toThrow(before.node.peer);
+  await expect(other.collection).rejects.toThrow(other.node.peer);
   await other.node.close();
 
   const after = await open(secretKey);
-  const again = await after.store;
+  const again = await after.collection;
   await again.when.online();
   expect((await again.read({ consistency: "strong" })).view.get("nail")).toBe(3);
   await after.node.close();

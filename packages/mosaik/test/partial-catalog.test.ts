@@ -3,6 +3,7 @@ import { z } from "zod";
 import { SimulatedNetwork } from "../../discovery/test/simulated-network.ts";
 import {
   type Consumer,
+  collections,
   createGroupKey,
   createNode,
   defineFunction,
@@ -11,8 +12,7 @@ import {
   discovery,
   functions,
   groups,
-  replay,
-  stores,
+  history,
   streams,
 } from "../src/index.ts";
 
@@ -25,10 +25,10 @@ const Notes = defineMap("notes", {
 
 const services = (catalog: "full" | "partial") => ({
   ...{ discovery: discovery({ catalog }), streams: streams(), functions: functions() },
-  ...{ groups: groups(), stores: stores(), replay: replay() },
+  ...{ groups: groups(), collections: collections(), history: history() },
 });
 
-it("a node with a partial catalog joins the store that exists, however slow its source is", async () => {
+it("a node with a partial catalog joins the collection that exists, however slow its source is", async () => {
   const network = new SimulatedNetwork();
   await network.run(async () => {
     const key = createGroupKey();
@@ -37,11 +37,11 @@ it("a node with a partial catalog joins the store that exists, however slow its 
       await network.start(services("partial")),
       await network.start(services("partial")),
     ];
-    await (await first.stores.writer(Notes, { key })).set("first", "here");
+    await (await first.collections.writer(Notes, { key })).set("first", "here");
     await network.until(() => second.discovery.joined.value);
 
     const cut = network.memory.partition([hub.peer], [second.peer]);
-    const notes = await second.stores.writer(Notes, { key });
+    const notes = await second.collections.writer(Notes, { key });
     await network.sleep(60_000);
     expect(notes.when.online().met).toBe(false);
     cut[Symbol.dispose]();
@@ -74,14 +74,14 @@ it("a replay waits for the source to name the nodes that retain the stream", asy
     const hub = await network.start(services("full"));
     const start = () => network.start(services("partial"));
     const [sensor, archive, reader] = [await start(), await start(), await start()];
-    await archive.replay.retain(Ticks);
+    await archive.history.retain(Ticks);
     const producer = sensor.streams.produce(Ticks);
     await producer.when.subscribed();
     await producer.send(1);
     await reader.streams.consume(Ticks).when.subscribed();
 
     const cut = network.memory.partitionOneWay([reader.peer], [hub.peer]);
-    const history = reader.replay.consume(Ticks, { from: "start" });
+    const history = reader.history.consume(Ticks, { start: "first" });
     await network.sleep(3_000);
     cut[Symbol.dispose]();
     await producer.send(2);

@@ -107,7 +107,7 @@ test("a group whose members are not all there yet says for how many it waits", a
   const { log, lines } = warningsOf();
   await using node = await createNode({ ...loopback, log });
   const Names = defineMap("x", { durability: "memory", schema: z.string() });
-  await node.stores.writer(Names, { key: createGroupKey(), founders: 3 });
+  await node.collections.writer(Names, { key: createGroupKey(), founders: 3 });
   await whenProblem(node, "group.offline");
   expect(lines).toEqual([expect.stringContaining("1 of 3 founders are present; start the other")]);
 }, 30_000);
@@ -164,11 +164,11 @@ test("misuse is a sentence that says what is allowed", async () => {
       "the first argument must be a definition made by defineFunction(), got a string",
     ],
     [
-      () => any.stores.writer(Names),
+      () => any.collections.writer(Names),
       "the second argument must be an object with the `key` of the group, got undefined",
     ],
     [
-      () => any.stores.writer(Names, { key: "x" }),
+      () => any.collections.writer(Names, { key: "x" }),
       "key must be a GroupKey: createGroupKey() makes one, parseGroupKey() reads one, got a string",
     ],
     [() => any.elect("x"), "the second argument of elect must be a function, got undefined"],

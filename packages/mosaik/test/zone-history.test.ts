@@ -4,8 +4,8 @@ import {
   defineStream,
   discovery,
   functions,
+  history,
   type PeerInfo,
-  replay,
   streams,
 } from "../src/index.ts";
 import { defineZone, zones } from "../src/zones.ts";
@@ -25,7 +25,7 @@ it("members read the history of a zone from a node that cannot read it", async (
         discovery: discovery(),
         streams: streams(),
         functions: functions(),
-        replay: replay(),
+        history: history(),
         zones: zones(),
       },
       { tags: [tag] },
@@ -36,7 +36,7 @@ it("members read the history of a zone from a node that cannot read it", async (
       await start("trading"),
       await start("trading"),
     ];
-    await archive.replay.retain(Trading.encrypted(Orders));
+    await archive.history.retain(Trading.encrypted(Orders));
     const atShop = await shop.zones.join(Trading);
     const producer = atShop.produce(Orders);
     for (const item of ["a book", "a lamp"]) await producer.send(item);
@@ -46,7 +46,7 @@ it("members read the history of a zone from a node that cannot read it", async (
     const atBank = await bank.zones.join(Trading);
     const read = async (node: typeof bank, stream: typeof Orders): Promise<unknown[]> => {
       const received: unknown[] = [];
-      const history = node.replay.consume(stream, { from: "start" });
+      const history = node.history.consume(stream, { start: "first" });
       const reading = (async () => {
         for await (const item of history) received.push(item);
       })();

@@ -459,7 +459,7 @@ function noOtherCause(one: PeerReport, two: PeerReport): ConnectivityCause {
     return {
       kind: "nothing-wanted",
       certainty: "likely",
-      text: "the nodes know each other but have no stream, group or store in common",
+      text: "the nodes know each other but have no stream, group or collection in common",
       remedy: "nothing: a connection is opened when it is needed",
     };
   }

@@ -50,9 +50,6 @@ export type PeerId = Digest & { readonly __id: "peer" };
 export type StreamId = Digest & { readonly __id: "stream" };
 /** The id of a group. */
 export type GroupId = Digest & { readonly __id: "group" };
-/** The id of a store. */
-export type StoreId = Digest & { readonly __id: "store" };
-
 /** The id of a network, from its name. */
 export function networkId(name: string): NetworkId {
   return digest("mosaik/network", name) as NetworkId; // branded by its domain

@@ -47,7 +47,6 @@ export {
   networkId,
   type PeerId,
   peerId,
-  type StoreId,
   type StreamId,
   sha256,
   shortId,

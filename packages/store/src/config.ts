@@ -8,8 +8,8 @@ export interface NodeEnvironment {
   readonly discovery: Discovery;
 }
 
-/** The services on which replay depends. */
-export interface ReplayEnvironment extends NodeEnvironment {
+/** The services on which the history service depends. */
+export interface HistoryEnvironment extends NodeEnvironment {
   readonly streams: Streams;
 }
 

@@ -22,7 +22,7 @@ const retained = v.object({
 export type RetainedStream = v.InferOutput<typeof retained>;
 
 /** The streams whose history a node retains, by stream id. */
-export const RetainedStreamsSection = defineSection("store.retained", {
+export const RetainedStreamsSection = defineSection("history", {
   version: 1,
   value: v.record(text, retained),
 });
@@ -46,7 +46,7 @@ const view = v.object({
 export type ReportedView = v.InferOutput<typeof view>;
 
 /** The views that a node folds or reads, by kind and id: `folded/ID` or `read/ID`. */
-export const ViewsSection = defineSection("store.views", {
+export const ViewsSection = defineSection("views", {
   version: 1,
   value: v.record(text, view),
 });

@@ -7,12 +7,16 @@ export {
 } from "./diagnostics.ts";
 export { HistoryError, type HistoryErrorCode } from "./errors.ts";
 export type { BlockHeader, BlockLog, BlockStorage } from "./history/block-storage.ts";
-export type { HistoryStatus, HistoryStore, RetainOptions } from "./history/history-store.ts";
+export type { HistoryStatus, RetainedHistory, RetainOptions } from "./history/retained-history.ts";
+export { type History, type HistoryOptions, history, type InitialState } from "./history.ts";
 export { type Offset, type Position, reaches } from "./position.ts";
+export type {
+  HistoryConsumeOptions,
+  HistoryConsumer,
+  HistoryStart,
+} from "./replay/history-consumer.ts";
 export type { Gap, GapReason } from "./replay/producer-cursor.ts";
-export type { Replay, ReplayFrom, ReplayOptions } from "./replay/replay.ts";
-export type { ReplayDelivery } from "./replay/replay-inbox.ts";
-export { type InitialState, type Replays, type ReplaysOptions, replay } from "./replay/replays.ts";
+export type { HistoryDelivery } from "./replay/replay-inbox.ts";
 export type { CheckpointStorage, StoredCheckpoint } from "./views/checkpoint-storage.ts";
 export { defineView, type FoldContext, type ViewDefinition } from "./views/define-view.ts";
 export type { FoldOptions } from "./views/folded-view.ts";

@@ -1,19 +1,19 @@
 import fc from "fast-check";
 import { describe, expect, inject, it } from "vitest";
 import {
+  type HistoryMessage,
+  HistoryProtocol,
   offsetsPerMessage,
-  type ReplayMessage,
-  ReplayProtocol,
   runsPerMessage,
   type ViewMessage,
   ViewProtocol,
 } from "./wire.ts";
 
-const { message } = ReplayProtocol;
+const { message } = HistoryProtocol;
 const producer = new Uint8Array(32).fill(7);
 const incarnation = new Uint8Array(8).fill(9);
 const run = { producer, incarnation, first: 3, end: 2 ** 40, since: 5, older: 4 };
-const examples: ReplayMessage[] = [
+const examples: HistoryMessage[] = [
   {
     kind: "open",
     stream: new Uint8Array(32).fill(1),
@@ -34,7 +34,7 @@ const examples: ReplayMessage[] = [
   { kind: "initial-state", incarnation, sequence: 0 },
 ];
 
-describe("a message of the replay protocol", () => {
+describe("a message of the history protocol", () => {
   it("decodes to the same message", () => {
     for (const value of examples) {
       expect(message.decode(message.encode(value))).toEqual({ ok: true, value });
@@ -63,7 +63,7 @@ describe("a message of the replay protocol", () => {
       { kind: "block", items: 1, at: -1 },
       { kind: "gap", to: 0 },
       { kind: "other" },
-    ] as ReplayMessage[]; // what a peer may send
+    ] as HistoryMessage[]; // what a peer may send
     for (const value of wrong) expect(message.decode(message.encode(value)).ok).toBe(false);
   });
 

@@ -90,7 +90,7 @@ const InitialState = v.object({
   sequence: count(0),
 });
 
-const ReplayMessage = v.variant("kind", [
+const HistoryMessage = v.variant("kind", [
   OpenReplay,
   List,
   Fetch,
@@ -104,24 +104,24 @@ const ReplayMessage = v.variant("kind", [
 ]);
 
 /** A message between a reader and a history. Items travel as data frames. */
-export type ReplayMessage = v.InferOutput<typeof ReplayMessage>;
+export type HistoryMessage = v.InferOutput<typeof HistoryMessage>;
 /** The first message of a reader of history. */
 export type OpenReplay = v.InferOutput<typeof OpenReplay>;
 
 /** The protocol between a reader and a node that retains a stream. The reader opens the link. */
-export const ReplayProtocol = defineProtocol("store/replay", {
+export const HistoryProtocol = defineProtocol("history", {
   version: 3,
   oldest: 2,
-  message: defineMessage<ReplayMessage>("mosaik/store/replay", {
+  message: defineMessage<HistoryMessage>("mosaik/history", {
     bytesMax: 36 * 1024,
-    schema: ReplayMessage,
+    schema: HistoryMessage,
   }),
   dataBytesMax: itemBytesMax,
   reasons: { "not-found": 200, "not-allowed": 201, "no-capacity": 202 },
 });
 
-/** A link of the replay protocol. */
-export type ReplayLink = Link<ReplayMessage, (typeof ReplayProtocol)["reasons"]>;
+/** A link of the history protocol. */
+export type HistoryLink = Link<HistoryMessage, (typeof HistoryProtocol)["reasons"]>;
 
 /** Reader to server, the first message: the view that it reads. */
 const OpenView = v.object({ kind: v.literal("open"), view: bytes(32, 32), entry });
@@ -152,9 +152,9 @@ export type ViewMessage = v.InferOutput<typeof ViewMessage>;
 export type OpenView = v.InferOutput<typeof OpenView>;
 
 /** The protocol between a reader and a server of a view: first all entries, then changed ones. */
-export const ViewProtocol = defineProtocol("store/view", {
+export const ViewProtocol = defineProtocol("views", {
   version: 2,
-  message: defineMessage<ViewMessage>("mosaik/store/view", {
+  message: defineMessage<ViewMessage>("mosaik/views", {
     bytesMax: 36 * 1024,
     schema: ViewMessage,
   }),

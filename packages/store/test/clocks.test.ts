@@ -29,7 +29,7 @@ test.each([
   (skewMs, end) =>
     inCluster(async (cluster) => {
       const hub = await cluster.node();
-      await hub.replay.retain(Text);
+      await hub.history.retain(Text);
       const view = hub.views.fold(Count);
       const first = await cluster.node({ secretKey });
       await sendThree(first, "one", 2);
@@ -41,7 +41,7 @@ test.each([
       await sendThree(await cluster.node({ secretKey, clock }), "two", 2);
       await cluster.until(() => view.get() === 6);
       const late = await cluster.node();
-      const reader = late.replay.consume(Text, { from: "start" });
+      const reader = late.history.consume(Text, { start: "first" });
       const items: (string | undefined)[] = [];
       while (items.length < 6) items.push(await reader.receive());
       expect(items).toEqual(["one 0", "one 1", "one 2", "two 0", "two 1", "two 2"]);
@@ -59,7 +59,7 @@ test.each([-3_600_000, 3_600_000])(
     inCluster(async (cluster) => {
       const clock = cluster.world.clock({ skewMs });
       const hub = await cluster.node({ clock });
-      const { status } = await hub.replay.retain(Text, { ageMs: 60_000 });
+      const { status } = await hub.history.retain(Text, { ageMs: 60_000 });
       const producer = hub.streams.produce(Text);
       await producer.send("one");
       await cluster.sleep(20_000);

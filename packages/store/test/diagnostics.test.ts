@@ -4,7 +4,7 @@ import { diagnostics } from "@mosaik/transport";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { SimulatedNetwork } from "../../discovery/test/simulated-network.ts";
-import { defineView, RetainedStreamsSection, replay, ViewsSection, views } from "../src/index.ts";
+import { defineView, history, RetainedStreamsSection, ViewsSection, views } from "../src/index.ts";
 
 async function inNetwork(
   run: (network: SimulatedNetwork, open: () => ReturnType<typeof start>) => Promise<void>,
@@ -17,7 +17,7 @@ function start(network: SimulatedNetwork) {
   return network.start({
     discovery: discovery(),
     streams: streams(),
-    replay: replay(),
+    history: history(),
     views: views(),
     diagnostics: diagnostics(),
   });
@@ -32,7 +32,7 @@ test("diagnostics report retained streams and views", () =>
       initial: () => 0,
       reduce: (sum, sale) => sum + sale,
     });
-    await node.replay.retain(Sale, { items: 800 });
+    await node.history.retain(Sale, { items: 800 });
     const producer = node.streams.produce(Sale);
     await network.until(() => producer.online);
     for (let n = 0; n < 1_000; n++) await producer.send(n);

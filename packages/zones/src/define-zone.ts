@@ -29,7 +29,7 @@ export interface ZoneDefinition {
   /** Hash of the name. */
   readonly id: Digest;
   readonly rules: ZoneRules;
-  /** A stream as it is in the zone, for nodes without keys: `replay.retain(Trading.encrypted(Orders))`. */
+  /** A stream as it is in the zone, for nodes without keys: `history.retain(Trading.encrypted(Orders))`. */
   encrypted<Stream extends StreamIdentity>(
     stream: Stream,
   ): Omit<StreamIdentity, "partitionBy"> & { readonly codec: Pick<Codec, "id"> };

@@ -19,7 +19,7 @@ const closeMsMax = 20_000;
 
 /** The longest pauses, ms, between two events that should never pause for long. */
 export interface Pauses {
-  /** Between two acknowledged writes of any member to one store. */
+  /** Between two acknowledged writes of any member to one collection. */
   readonly writesMs: number;
   /** Between two items of one producer at one consumer. */
   readonly itemsMs: number;
@@ -35,10 +35,10 @@ interface Member {
   readonly init: MemberInit;
   process: ChildProcess | undefined;
   isSettled: boolean;
-  contents: ((stores: Contents) => void) | undefined;
+  contents: ((collections: Contents) => void) | undefined;
 }
-type Contents = Extract<Notice, { kind: "contents" }>["stores"];
-/** The numbers that were acknowledged to each writer, by store. */
+type Contents = Extract<Notice, { kind: "contents" }>["collections"];
+/** The numbers that were acknowledged to each writer, by collection. */
 type Written = Map<string, Map<string, Set<number>>>;
 
 /** True for what keeps the last number of a writer instead of all. */
@@ -57,7 +57,7 @@ export class Cluster {
   readonly #latest = new Map<string, number>();
   #pauses = { ...noPauses };
 
-  /** @param pauseMs - Time between two writes of a member to a store. */
+  /** @param pauseMs - Time between two writes of a member to a collection. */
   constructor(folder: string, reaper: ProcessReaper, pauseMs = 50) {
     this.#folder = folder;
     this.#reaper = reaper;
@@ -120,7 +120,7 @@ export class Cluster {
   }
 
   /**
-   * Items that were acknowledged, or received by a consumer, and are missing at a member: a line for each store.
+   * Items that were acknowledged, or received by a consumer, and are missing at a member: a line for each collection.
    * Waits for what is still on its way.
    */
   async findLost(): Promise<readonly string[]> {
@@ -185,7 +185,7 @@ export class Cluster {
         for (const to of ["stream", "view"]) this.#add(to, notice.from, notice.number);
         return this.#note("itemsMs", `${notice.from} to ${name}`, notice.at);
       case "contents":
-        return member.contents?.(notice.stores);
+        return member.contents?.(notice.collections);
       default:
         return notice satisfies never;
     }

@@ -3,12 +3,12 @@
 import {
   createNode,
   defineCell,
+  defineCollections,
   defineList,
   defineMachine,
   defineMap,
   definePriorityQueue,
   defineSet,
-  defineStores,
   defineStream,
   defineView,
   lanTimings,
@@ -24,7 +24,7 @@ export interface MemberInit {
   readonly seeds: readonly string[];
   readonly secret: string | readonly string[];
   readonly groupKey: string | readonly string[];
-  /** Time between two writes to a store, and between two items, ms. */
+  /** Time between two writes to a collection, and between two items, ms. */
   readonly pauseMs: number;
 }
 
@@ -39,10 +39,10 @@ export type Notice =
       readonly number: number;
       readonly at: number;
     }
-  /** Content of each store, as `writer:number`; a text if it cannot be read. */
+  /** Content of each collection, as `writer:number`; a text if it cannot be read. */
   | {
       readonly kind: "contents";
-      readonly stores: Readonly<Record<string, readonly string[]>> | string;
+      readonly collections: Readonly<Record<string, readonly string[]>> | string;
     };
 
 const durability = "fsync";
@@ -63,7 +63,7 @@ const parts = {
     },
   }),
 };
-const All = defineStores("all", { durability, stores: parts });
+const All = defineCollections("all", { durability, collections: parts });
 const Alone = defineMap("alone", { durability, key: value, schema: z.number() });
 const Written = defineMachine("written", {
   command: value,
@@ -109,17 +109,17 @@ const node = await createNode({
 });
 const ticks = node.streams.produce(Tick);
 const heard = node.streams.consume(Tick);
-await node.replay.retain(Tick, { items: 100_000 });
-const history = node.replay.consume(Tick, { from: "start" });
+await node.history.retain(Tick, { items: 100_000 });
+const history = node.history.consume(Tick, { start: "first" });
 const replayed = new Set<string>();
 const view = node.views.fold(Ticks);
 const options = { key, founders: 3, timings: lanTimings };
-const [{ stores }, alone, written] = await Promise.all([
-  node.stores.writer(All, options),
-  node.stores.writer(Alone, options),
+const [{ collections }, alone, written] = await Promise.all([
+  node.collections.writer(All, options),
+  node.collections.writer(Alone, options),
   node.groups.join({ ...options, machine: Written }),
 ]);
-const groups = [stores.map, alone, written];
+const groups = [collections.map, alone, written];
 const tellSettled = (): void =>
   say({ kind: "settled", is: groups.every(({ status }) => status.value.settled) });
 for (const { status } of groups) status.subscribe(tellSettled);
@@ -127,20 +127,20 @@ for (const { status } of groups) status.subscribe(tellSettled);
 const ending = new AbortController();
 const { signal } = ending;
 const write: Record<string, (item: string, number: number) => Promise<unknown>> = {
-  map: (item, number) => stores.map.set(item, number),
-  set: (item) => stores.set.add(item),
-  list: (item) => stores.list.push(item),
-  queue: (item, number) => stores.queue.set(number, item, number),
-  cell: (_, number) => stores.cell.update("raise", [name, number]),
+  map: (item, number) => collections.map.set(item, number),
+  set: (item) => collections.set.add(item),
+  list: (item) => collections.list.push(item),
+  queue: (item, number) => collections.queue.set(number, item, number),
+  cell: (_, number) => collections.cell.update("raise", [name, number]),
   alone: (item, number) => alone.set(item, number),
   machine: (item) => written.execute(item),
 };
 const writing = [...Object.keys(write).map(writeTo), tick()];
 void receive();
-void replay();
+void history();
 
 process.on("message", async () => {
-  say({ kind: "contents", stores: await contents().catch(String) });
+  say({ kind: "contents", collections: await contents().catch(String) });
 });
 process.once("SIGTERM", async () => {
   ending.abort();
@@ -180,13 +180,13 @@ async function replay(): Promise<void> {
 
 async function contents(): Promise<Record<string, string[]>> {
   const strong = { consistency: "strong" } as const;
-  await stores.map.read(strong); // and with it all that share its group
+  await collections.map.read(strong); // and with it all that share its group
   return {
-    map: [...stores.map].map(([item]) => item),
-    set: [...stores.set],
-    list: [...stores.list],
-    queue: [...stores.queue].map(({ key: item }) => item),
-    cell: Object.entries(stores.cell.value ?? {}).map(([writer, last]) => `${writer}:${last}`),
+    map: [...collections.map].map(([item]) => item),
+    set: [...collections.set],
+    list: [...collections.list],
+    queue: [...collections.queue].map(({ key: item }) => item),
+    cell: Object.entries(collections.cell.value ?? {}).map(([writer, last]) => `${writer}:${last}`),
     alone: [...(await alone.read(strong)).view].map(([item]) => item),
     machine: (await written.query("all", strong)).value,
     stream: [...replayed],

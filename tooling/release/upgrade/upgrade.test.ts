@@ -9,7 +9,7 @@ import { shortPlan, upgrade } from "./upgrade.ts";
 
 /** Time under load between two restarts, ms. */
 const loadMs = 500;
-/** Time between two writes of a member to a store, ms. */
+/** Time between two writes of a member to a collection, ms. */
 const pauseMs = 200;
 
 // Pauses are left to `pnpm upgrade-test`: a machine full of tests lets members wait, and elect new leaders.

@@ -11,7 +11,7 @@ const membersPerWrite = 3;
 /** The result of one restart under load. */
 export interface Step extends Pauses {
   readonly step: string;
-  /** Acknowledged items that are missing, by member and store. */
+  /** Acknowledged items that are missing, by member and collection. */
   readonly lost: readonly string[];
 }
 

@@ -23,7 +23,7 @@ import {
 } from "../../../packages/primitives/src/index.ts";
 import { ed25519 } from "../../../packages/primitives/src/system/node.ts";
 import { encodeEntry } from "../../../packages/store/src/views/view-state.ts";
-import { ReplayProtocol, ViewProtocol } from "../../../packages/store/src/wire.ts";
+import { HistoryProtocol, ViewProtocol } from "../../../packages/store/src/wire.ts";
 import { StreamProtocol } from "../../../packages/streams/src/wire.ts";
 import { ControlProtocol } from "../../../packages/transport/src/connections/control-protocol.ts";
 import {
@@ -199,7 +199,7 @@ async function wireExamples(): Promise<Map<string, string>> {
     ]),
   );
 
-  await message("fetch", ReplayProtocol, {
+  await message("fetch", HistoryProtocol, {
     kind: "fetch",
     producer: encodeId(server.peer),
     incarnation: filled(0x0a, 8),

@@ -31,7 +31,7 @@ export function aggregator({ node, name, reporter, key }: RoleContext): Work {
   });
   const summaries = node.streams.produce(Summaries, { accept: anyOf(flowOf(Summaries).to) });
   reporter.produces(summaries);
-  void node.replay.retain(Summaries, { producers: "own" });
+  void node.history.retain(Summaries, { producers: "own" });
   let latest: MapWriter<string, Summary> | undefined;
   let reports: QueueWriter<Span, Report> | undefined;
   const timers = [

@@ -23,7 +23,7 @@ export function recorder({ node, name, reporter, key }: RoleContext): Work {
   });
   void reporter.follow(raw, (reading) => keep(readings, reading));
   void reporter.record(gist, (summary) => keep(summaries, summary));
-  void node.replay.retain(Summaries, { producers: anyOf(flowOf(Summaries).from) });
+  void node.history.retain(Summaries, { producers: anyOf(flowOf(Summaries).from) });
   reporter.folds(node.views.fold(Totals));
   void joinLedger(node, key, "observer").then((group) => reporter.keeps(group));
   void readLatest(node, key).then((latest) => reporter.shares(latest));

@@ -1,4 +1,4 @@
-import { type ReportedCollection, StoresSection } from "@mosaik/collections";
+import { CollectionsSection, type ReportedCollection } from "@mosaik/collections";
 import { type Snapshot, sectionOf } from "./snapshot.ts";
 
 /** A collection and its replicas by peer. */
@@ -19,7 +19,7 @@ export interface Collection {
 export function collectionsOf(snapshot: Snapshot): Collection[] {
   const found = new Map<string, Map<string, ReportedCollection>>();
   for (const peer of snapshot.peers.values()) {
-    for (const [id, reported] of Object.entries(sectionOf(peer, StoresSection) ?? {})) {
+    for (const [id, reported] of Object.entries(sectionOf(peer, CollectionsSection) ?? {})) {
       const copies = found.get(id) ?? new Map<string, ReportedCollection>();
       found.set(id, copies.set(peer.id, reported));
     }

@@ -77,7 +77,7 @@ function groupOf(
   const voters = members.filter(({ voting }) => voting);
   return {
     id,
-    name: stored.length > 0 ? `store ${stored.join(", ")}` : (newest?.machine ?? ""),
+    name: stored.length > 0 ? `collection ${stored.join(", ")}` : (newest?.machine ?? ""),
     term: newest?.term ?? 0,
     leader: leader && { id: leader.id, peer: leader.peer },
     members,

@@ -1,4 +1,4 @@
-import { StoresSection } from "@mosaik/collections";
+import { CollectionsSection } from "@mosaik/collections";
 import { DisappearedSection, discoveryMetrics } from "@mosaik/discovery/diagnostics";
 import { GroupsSection } from "@mosaik/groups";
 import { accessAfter, type NetworkState, type ObservedNode } from "@mosaik/operations";
@@ -21,7 +21,7 @@ export function networkStateOf(snapshot: Snapshot, events: readonly NodeEvent[])
 
 function observedNode(peer: Peer): ObservedNode {
   const { id, entry, access } = peer;
-  const stores = sectionOf(peer, StoresSection);
+  const collections = sectionOf(peer, CollectionsSection);
   return {
     peer: id,
     tags: tagsOf(peer),
@@ -29,7 +29,7 @@ function observedNode(peer: Peer): ObservedNode {
     access: accessOf(peer),
     failure: access?.state === "failed" ? access.why : undefined,
     ...promptReport(peer),
-    ...(stores === undefined ? {} : { stores }),
+    ...(collections === undefined ? {} : { collections }),
     disappeared: sectionOf(peer, DisappearedSection),
     connections: sectionOf(peer, ConnectionsSection),
     dials: sectionOf(peer, DialsSection),

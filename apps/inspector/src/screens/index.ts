@@ -1,4 +1,5 @@
 import type { ComponentType } from "preact";
+import { Collections } from "./collections.tsx";
 import { Connect } from "./connect.tsx";
 import { Events } from "./events.tsx";
 import { Functions } from "./functions.tsx";
@@ -7,7 +8,6 @@ import { Latency } from "./latency.tsx";
 import { lazy } from "./lazy.tsx";
 import { NodeScreen } from "./node.tsx";
 import { Overview } from "./overview.tsx";
-import { Stores } from "./stores.tsx";
 import { Streams } from "./streams.tsx";
 import { Topology } from "./topology/topology.tsx";
 
@@ -91,12 +91,12 @@ const functionsScreen: Screen = {
 };
 
 /** The collections that nodes share, their items and replicas. */
-const storesScreen: Screen = {
-  id: "stores",
-  title: "Stores",
+const collectionsScreen: Screen = {
+  id: "collections",
+  title: "Collections",
   key: "k",
   icon: "M2.5 4c0-1.2 2.5-2 5.5-2s5.5.8 5.5 2-2.5 2-5.5 2-5.5-.8-5.5-2zM2.5 4v8c0 1.2 2.5 2 5.5 2s5.5-.8 5.5-2V4M2.5 8c0 1.2 2.5 2 5.5 2s5.5-.8 5.5-2",
-  component: Stores,
+  component: Collections,
 };
 
 /** All events on a timeline; recordings can be saved and opened. */
@@ -145,7 +145,7 @@ export const screens: readonly Screen[] = [
   groupsScreen,
   streamsScreen,
   functionsScreen,
-  storesScreen,
+  collectionsScreen,
   eventsScreen,
   latencyScreen,
   metricsScreen,

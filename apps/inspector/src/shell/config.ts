@@ -1,4 +1,4 @@
-import { StoresSection } from "@mosaik/collections";
+import { CollectionsSection } from "@mosaik/collections";
 import { DisappearedSection } from "@mosaik/discovery/diagnostics";
 import { FunctionsSection } from "@mosaik/functions/diagnostics";
 import { GroupsSection } from "@mosaik/groups";
@@ -46,7 +46,7 @@ export const followed: readonly {
   { section: loose(DialsSection), everyMs: 3_000 },
   { section: loose(RefusalsSection), everyMs: 3_000 },
   { section: loose(ReachabilitySection), everyMs: 5_000 },
-  { section: loose(StoresSection), everyMs: 1_000 },
+  { section: loose(CollectionsSection), everyMs: 1_000 },
   { section: loose(RetainedStreamsSection), everyMs: 5_000 },
   { section: loose(MetricsSection), everyMs: 5_000 },
   { section: loose(DisappearedSection), everyMs: 1_000 },

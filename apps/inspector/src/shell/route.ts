@@ -3,7 +3,7 @@ import { signal } from "@preact/signals";
 /** The part of the user interface state that is in the URL. */
 export interface Route {
   readonly screen: string;
-  /** Id of the selected peer, group, stream or store. */
+  /** Id of the selected peer, group, stream or collection. */
   readonly selected: string;
   /** The search text. */
   readonly query: string;

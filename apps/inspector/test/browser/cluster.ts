@@ -86,7 +86,7 @@ const work: Readonly<Record<string, (node: Node, name: string) => Promise<void>>
   async aggregator(node, name) {
     const out = node.streams.produce(Summaries);
     const group = await node.groups.join({ ...options, machine: Ledger, storage: memoryStorage() });
-    const latest = await node.stores.writer(Latest, { ...options, storage: memoryStorage() });
+    const latest = await node.collections.writer(Latest, { ...options, storage: memoryStorage() });
     const callers = new Set<string>(); // the first call of each fails: one that starts again has failures too
     node.functions.serve(Forecast, async (days, { caller }) => {
       if (!callers.has(caller.peer)) {
@@ -111,7 +111,7 @@ const work: Readonly<Record<string, (node: Node, name: string) => Promise<void>>
     });
   },
   async recorder(node) {
-    const chores = await node.stores.writer(Chores, { key: options.key });
+    const chores = await node.collections.writer(Chores, { key: options.key });
     await chores.when.online();
     chores.work((_, { attempt }) => {
       if (attempt === 1) throw new Error("the paint is empty");
@@ -119,7 +119,7 @@ const work: Readonly<Record<string, (node: Node, name: string) => Promise<void>>
     await chores.add("the fence", { key: "paint" });
     void each(node.streams.consume(Summaries), () => {});
     void each(node.streams.consume(Readings, { group: "climate" }), () => {});
-    await node.stores.reader(Latest, { ...options, storage: memoryStorage() });
+    await node.collections.reader(Latest, { ...options, storage: memoryStorage() });
   },
   async "slow-reader"(node) {
     const filter = { celsius: { $gt: 0 } };

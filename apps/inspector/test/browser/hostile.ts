@@ -144,7 +144,7 @@ function factsOf(number: number, text: string, count: number): Fact[] {
         },
       },
     }),
-    section("stores", {
+    section("collections", {
       [`${number}`]: {
         name: short,
         kind: short,

@@ -38,7 +38,7 @@ describe("what happens in the network", () => {
   });
 
   it("a failed job is shown with its error, and completes after it was sent back", async () => {
-    const { page, faults } = await network.join("?s=stores");
+    const { page, faults } = await network.join("?s=collections");
     await page.getByRole("link", { name: "chores" }).click();
     await page.getByText("Error: the paint is empty").waitFor();
     await page.getByRole("button", { name: "Retry failed jobs" }).click();

@@ -1,4 +1,4 @@
-import { defineQueue, stores } from "@mosaik/collections";
+import { collections, defineQueue } from "@mosaik/collections";
 import { discovery } from "@mosaik/discovery";
 import { groups, parseGroupKey } from "@mosaik/groups";
 import { fileStorage } from "@mosaik/groups/node";
@@ -20,9 +20,9 @@ export async function openOurs({ addresses, directory, key }: Place): Promise<Jo
     network: "bench",
     seeds: addresses,
     transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),
-    services: { discovery: discovery(), groups: groups(), stores: stores() },
+    services: { discovery: discovery(), groups: groups(), collections: collections() },
   });
-  const queue = await node.stores.writer(Mails, {
+  const queue = await node.collections.writer(Mails, {
     key: parseGroupKey(key),
     storage: fileStorage(directory),
     founders: membersCount,

@@ -26,7 +26,7 @@ export type BackgroundAnswer =
 const looks = new Set([
   "names groups",
   "names peers",
-  "names stores",
+  "names collections",
   "names streams",
   "status",
   "functions ls",
@@ -39,10 +39,10 @@ const looks = new Set([
   "peers show",
   "peers why",
   "queue ls",
-  "store get",
-  "store info",
-  "store keys",
-  "store ls",
+  "collections get",
+  "collections info",
+  "collections keys",
+  "collections ls",
   "streams ls",
   "streams show",
 ]);

@@ -13,7 +13,7 @@ export function initCommand(environment: Environment) {
       new Option("--template <name>", "example to create").choices([
         "stream",
         "group",
-        "store",
+        "collection",
         "browser",
         ...tutorialNames,
       ] as const),
@@ -137,7 +137,7 @@ export function completionCommand(environment: Environment) {
 /** The `names` command, which completion scripts call. */
 export function namesCommand(environment: Environment) {
   return inspecting(createCommand("names"))
-    .description("print the names of all peers, groups, streams or stores")
+    .description("print the names of all peers, groups, streams or collections")
     .addArgument(createArgument("<kind>", "kind of things that have names").choices(namedThings))
     .action(async (kind, options) => {
       const { printNames } = await import("../names.ts");

@@ -11,7 +11,7 @@ import { CliError } from "../errors.ts";
 export const formats = ["table", "json", "ndjson", "value"] as const;
 
 /** The things whose names completion offers. */
-export const namedThings = ["peers", "groups", "streams", "stores"] as const;
+export const namedThings = ["peers", "groups", "streams", "collections"] as const;
 
 /** The headings in the help of a command. Its own options come first. */
 export const optionGroups = {

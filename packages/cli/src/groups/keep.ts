@@ -1,8 +1,13 @@
 import { resolve } from "node:path";
-import { type StoreItem, StoreItemsSection, StoresSection } from "@mosaik/collections";
+import {
+  type CollectionItem,
+  CollectionItemsSection,
+  CollectionsSection,
+} from "@mosaik/collections";
 import { downloadSnapshot, GroupsSection, JoinInstanceAction } from "@mosaik/groups";
 import { encodeUtf8, type GroupId, type PeerId } from "@mosaik/primitives";
 import type { DiagnosticsClient } from "@mosaik/transport/diagnostics";
+import { factsOf, itemPages } from "../collections/read.ts";
 import { type ActFlags, requireOption } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
@@ -12,7 +17,6 @@ import { confirm } from "../output/confirm.ts";
 import { peerLabel } from "../output/peer-label.ts";
 import { formatBytes, notice, Printer } from "../output/printer.ts";
 import { pause } from "../output/repeat.ts";
-import { factsOf, itemPages } from "../stores/read.ts";
 import { keeperOf, saveFile } from "./snapshot.ts";
 import {
   findGroup,
@@ -211,7 +215,7 @@ export async function askToJoin(
   });
 }
 
-/** Saves a store as lines of JSON, which `store import` takes, and any other group as a snapshot. */
+/** Saves a collection as lines of JSON, which `collections import` takes, and any other group as a snapshot. */
 async function saveState(
   session: NodeSession<CliNode>,
   source: DiagnosticsClient,
@@ -219,32 +223,33 @@ async function saveState(
   file: string,
   replaces: boolean,
 ): Promise<Omit<SavedState, "file" | "instance"> & { readonly cut: number }> {
-  const stores = source.sections.has(StoresSection.name)
-    ? Object.entries(await source.read(StoresSection, { signal: session.deadline }))
+  const collections = source.sections.has(CollectionsSection.name)
+    ? Object.entries(await source.read(CollectionsSection, { signal: session.deadline }))
     : [];
-  const [store, ...more] = stores.filter(([, { group }]) => group === id);
-  if (store === undefined || more.length > 0) {
+  const [collection, ...more] = collections.filter(([, { group }]) => group === id);
+  if (collection === undefined || more.length > 0) {
     const download = downloadSnapshot(source, id as GroupId, { signal: session.signal });
     const { result, size } = await saveFile(file, download, session, replaces);
     return { bytes: size, position: result.position, cut: 0 };
   }
   const groups = await source.read(GroupsSection, { signal: session.deadline });
-  const lines = linesOf(source, store[0], () => session.deadline);
+  const lines = linesOf(source, collection[0], () => session.deadline);
   const { result, size } = await saveFile(file, lines, session, replaces);
   return { bytes: size, position: groups[id]?.applied ?? 0, cut: result };
 }
 
-/** The items of a store as lines of JSON; returns how many of them have no whole text. */
+/** The items of a collection as lines of JSON; returns how many of them have no whole text. */
 async function* linesOf(
   source: DiagnosticsClient,
-  store: string,
+  collection: string,
   deadline: () => AbortSignal,
 ): AsyncGenerator<Uint8Array, number> {
   let cut = 0;
-  for await (const page of itemPages(source, store, undefined, deadline)) {
+  for await (const page of itemPages(source, collection, undefined, deadline)) {
     let text = "";
     for (const item of page) {
-      const whole = item.shown === "cut" ? await wholeItem(source, store, item, deadline()) : item;
+      const whole =
+        item.shown === "cut" ? await wholeItem(source, collection, item, deadline()) : item;
       if (whole.shown !== undefined) cut++;
       text += `${JSON.stringify(factsOf(whole))}\n`;
     }
@@ -256,12 +261,12 @@ async function* linesOf(
 /** An item whose value was shortened among others, asked for by its key. */
 async function wholeItem(
   source: DiagnosticsClient,
-  store: string,
-  item: StoreItem,
+  collection: string,
+  item: CollectionItem,
   signal: AbortSignal,
-): Promise<StoreItem> {
+): Promise<CollectionItem> {
   if (item.key === undefined) return item;
-  const query = { store, key: item.key };
-  const { items } = await source.read(StoreItemsSection, { query, signal });
+  const query = { collection, key: item.key };
+  const { items } = await source.read(CollectionItemsSection, { query, signal });
   return items[0] ?? item;
 }

@@ -1,4 +1,4 @@
-import { StoresSection } from "@mosaik/collections";
+import { CollectionsSection } from "@mosaik/collections";
 import { type GroupMembership, GroupsSection } from "@mosaik/groups";
 import {
   assessNetwork,
@@ -55,12 +55,12 @@ export async function readGroupViews(
 async function readGroups(
   inspection: DiagnosticsClient,
   init: { readonly signal: AbortSignal },
-): Promise<Pick<NodeReport, "groups" | "stores">> {
+): Promise<Pick<NodeReport, "groups" | "collections">> {
   const { sections } = inspection;
   if (!sections.has(GroupsSection.name)) return {};
   const groups = await inspection.read(GroupsSection, init);
-  if (!sections.has(StoresSection.name)) return { groups };
-  return { groups, stores: await inspection.read(StoresSection, init) };
+  if (!sections.has(CollectionsSection.name)) return { groups };
+  return { groups, collections: await inspection.read(CollectionsSection, init) };
 }
 
 /** The groups in the reports of nodes, sorted by name, with the health that follows from them. */

@@ -32,7 +32,7 @@ export async function askChoices(environment: Environment, known: Known): Promis
         options: [
           { value: "stream", label: "stream", hint: "publish and subscribe" },
           { value: "group", label: "group", hint: "three members that elect a leader" },
-          { value: "store", label: "store", hint: "a map shared by all nodes" },
+          { value: "collection", label: "collection", hint: "a map shared by all nodes" },
           { value: "browser", label: "browser", hint: "a web page that is a node" },
           ...tutorialNames.map((value) => ({
             value,

@@ -2,7 +2,7 @@ import { version } from "../version.ts";
 import tutorials from "./tutorials.json" with { type: "json" };
 
 /** The names of the templates: larger ones of several files, and the tutorials of the site. */
-export type Template = "stream" | "group" | "store" | "browser" | keyof typeof tutorials;
+export type Template = "stream" | "group" | "collection" | "browser" | keyof typeof tutorials;
 
 /** The names of the tutorials. */
 export const tutorialNames = Object.keys(tutorials) as readonly (keyof typeof tutorials)[]; // its keys
@@ -94,10 +94,10 @@ const templates = {
       "node member.ts KEY INVITE   # twice, with the values that the first one printed",
     ],
   }),
-  store: (name: string): TemplateFiles => ({
+  collection: (name: string): TemplateFiles => ({
     files: {
-      ...projectFiles(name, storeTest),
-      "shop.ts": store,
+      ...projectFiles(name, collectionTest),
+      "shop.ts": collection,
       "prices.ts": prices,
       ...containerFiles("shop.ts"),
     },
@@ -215,14 +215,14 @@ const groupTest = testOf(
   assert.deepEqual(totals.sort(), [1, 2]);`,
 );
 
-const storeTest = testOf(
+const collectionTest = testOf(
   "a reader has the price that was written",
   'import { createGroupKey } from "mosaik";\nimport { Prices } from "./prices.ts";',
   `  const key = createGroupKey();
-  const prices = await one.stores.writer(Prices, { key });
+  const prices = await one.collections.writer(Prices, { key });
   await prices.when.online();
   await prices.set("nail", 3);
-  const reader = await other.stores.reader(Prices, { key });
+  const reader = await other.collections.reader(Prices, { key });
   await reader.when.online();
   assert.equal((await reader.read({ consistency: "strong" })).view.get("nail"), 3);`,
 );
@@ -313,7 +313,7 @@ export const Prices = defineMap("prices", {
 });
 `;
 
-const store = `import {
+const collection = `import {
   createGroupKey,
   createNode,
   formatGroupKey,
@@ -328,7 +328,7 @@ const node = await createNode({ network: "shopping", seeds });
 const options = { key, timings: lanTimings };
 
 if (keyText === undefined) {
-  const prices = await node.stores.writer(Prices, options);
+  const prices = await node.collections.writer(Prices, options);
   await prices.when.online();
   await prices.set("nail", 3);
   console.log(\`now run: node shop.ts \${formatGroupKey(key)} \${node.invite()}\`);
@@ -337,7 +337,7 @@ if (keyText === undefined) {
     await prices.set("nail", price);
   }
 } else {
-  const prices = await node.stores.reader(Prices, options);
+  const prices = await node.collections.reader(Prices, options);
   for await (const change of prices.watch()) console.log(change);
 }
 `;

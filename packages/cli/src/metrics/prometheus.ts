@@ -1,4 +1,4 @@
-import { queuesMetrics, storesMetrics } from "@mosaik/collections";
+import { collectionsMetrics, queuesMetrics } from "@mosaik/collections";
 import { discoveryMetrics } from "@mosaik/discovery/diagnostics";
 import { functionMetrics } from "@mosaik/functions/diagnostics";
 import { groupsMetrics } from "@mosaik/groups";
@@ -17,7 +17,7 @@ export const allMetrics: Readonly<Record<string, readonly Metric[]>> = {
   Streams: Object.values(streamsMetrics),
   Functions: Object.values(functionMetrics),
   Groups: Object.values(groupsMetrics),
-  Stores: Object.values(storesMetrics),
+  Collections: Object.values(collectionsMetrics),
   Queues: Object.values(queuesMetrics),
   Histories: Object.values(historyMetrics),
 };

@@ -1,4 +1,4 @@
-import { type ReportedCollection, StoresSection } from "@mosaik/collections";
+import { CollectionsSection, type ReportedCollection } from "@mosaik/collections";
 import { CatalogSection, DisappearedSection } from "@mosaik/discovery/diagnostics";
 import { type GroupMembership, GroupsSection } from "@mosaik/groups";
 import { isObserver, type PeerReport } from "@mosaik/operations";
@@ -112,7 +112,7 @@ export function onlyMatch<Found>(
   throw new CliError("CLI_AMBIGUOUS", `${found.length} ${noun}s match '${nameOrId}'`);
 }
 
-const listedBy = { group: "groups", collection: "store", queue: "queue" } as const;
+const listedBy = { group: "groups", collection: "collections", queue: "queue" } as const;
 
 /** The diagnostics of a node that questions about the network need. */
 export type NodeReport = PeerReport & {
@@ -120,7 +120,7 @@ export type NodeReport = PeerReport & {
   readonly disappeared?: Infer<typeof DisappearedSection.value>;
   readonly streams?: Infer<typeof StreamsSection.value>;
   readonly groups?: Readonly<Record<string, GroupMembership>>;
-  readonly stores?: Readonly<Record<string, ReportedCollection>>;
+  readonly collections?: Readonly<Record<string, ReportedCollection>>;
   readonly histories?: Infer<typeof RetainedStreamsSection.value>;
   /** Figures of the relay, if the node is one. */
   readonly relay?: Infer<typeof RelaySection.value>;
@@ -174,7 +174,7 @@ export async function readReport(
     part("streams", StreamsSection, () => inspection.read(StreamsSection, options)),
     part("groups", GroupsSection, () => inspection.read(GroupsSection, options)),
     part("relay", RelaySection, () => inspection.read(RelaySection, options)),
-    part("stores", StoresSection, () => inspection.read(StoresSection, options)),
+    part("collections", CollectionsSection, () => inspection.read(CollectionsSection, options)),
     part("histories", RetainedStreamsSection, () =>
       inspection.read(RetainedStreamsSection, options),
     ),

@@ -13,7 +13,7 @@ export interface ProbedNode {
  * Serves liveness and readiness probes with 200 or 503 and a short reason:
  *
  * - `GET /healthz`: the process is alive.
- * - `GET /readyz`: the node has joined its network, and all its groups and stores are `settled`, so
+ * - `GET /readyz`: the node has joined its network, and all its groups and collections are `settled`, so
  *   another node can be stopped now. An orchestrator that waits for this between two restarts never
  *   takes a majority away.
  *
@@ -42,7 +42,7 @@ function answerTo(
   if (path === "/healthz") return [200, "ok"];
   if (path !== "/readyz") return [404, "not found"];
   if (!discovery.joined.value) return [503, "no seed has been reached"];
-  if (groups?.settled === false) return [503, "a group or store is not settled"];
+  if (groups?.settled === false) return [503, "a group or collection is not settled"];
   return [200, "ready"];
 }
 

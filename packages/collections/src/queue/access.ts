@@ -1,12 +1,12 @@
 import type { Clock } from "@mosaik/primitives";
+import type { WaitOptions } from "../collection.ts";
 import type { ChangeOutcome, EncodedChange } from "../machine.ts";
-import { executeOperations, type StoreAccess, StoreOperation } from "../operations.ts";
-import type { WaitOptions } from "../store.ts";
+import { type CollectionAccess, CollectionOperation, executeOperations } from "../operations.ts";
 import type { JobMachine } from "./job-machine.ts";
 
 /** The current state of a queue on this member. */
-export function machineOf({ storeState, store }: StoreAccess): JobMachine {
-  return storeState.machines[store] as JobMachine; // created by the definition
+export function machineOf({ collectionState, collection }: CollectionAccess): JobMachine {
+  return collectionState.machines[collection] as JobMachine; // created by the definition
 }
 
 /**
@@ -15,11 +15,16 @@ export function machineOf({ storeState, store }: StoreAccess): JobMachine {
  * @throws StoreError
  */
 export async function execute(
-  access: StoreAccess,
+  access: CollectionAccess,
   change: EncodedChange,
   options?: WaitOptions,
 ): Promise<ChangeOutcome> {
-  const operation = new StoreOperation(access.store, change, undefined, (outcome) => outcome);
+  const operation = new CollectionOperation(
+    access.collection,
+    change,
+    undefined,
+    (outcome) => outcome,
+  );
   const [outcome] = await executeOperations(access, [operation], options);
   return outcome;
 }

@@ -4,7 +4,7 @@ import { defineAction, defineSection } from "@mosaik/transport/diagnostics";
 import * as v from "valibot";
 import { browseLimits, jobLimits } from "../config.ts";
 import type { EncodedChange } from "../machine.ts";
-import type { StoreAccess } from "../operations.ts";
+import type { CollectionAccess } from "../operations.ts";
 import { formatValue } from "../values.ts";
 import { execute, machineOf } from "./access.ts";
 import { jobStates, type StoredJob } from "./job.ts";
@@ -30,8 +30,8 @@ const queue = v.object({
 /** A job queue as {@link QueuesSection} reports it. */
 export type ReportedQueue = v.InferOutput<typeof queue>;
 
-/** The open job queues of a node, with the number of jobs by state. Their ids are those of `StoresSection`. */
-export const QueuesSection = defineSection("stores.queues", {
+/** The open job queues of a node, with the number of jobs by state. Their ids are those of `CollectionsSection`. */
+export const QueuesSection = defineSection("collections.queues", {
   version: 1,
   value: v.record(text, queue),
 });
@@ -53,7 +53,7 @@ const job = v.object({
 export type ReportedJob = v.InferOutput<typeof job>;
 
 /** Jobs of a queue in one state, in the order of `jobs()`: at most 256. */
-export const JobsSection = defineSection("stores.jobs", {
+export const JobsSection = defineSection("collections.jobs", {
   version: 1,
   isContent: true,
   value: v.object({ jobs: v.array(job), count }),
@@ -70,7 +70,7 @@ export const JobsSection = defineSection("stores.jobs", {
  * Changes a queue or its jobs. `retry` and `remove` need the keys of jobs; `retry` without any sends up to 1,000
  * dead letters back. Returns the number of changed jobs, or 1 if the mode has changed.
  */
-export const ChangeQueueAction = defineAction("stores.queue", {
+export const ChangeQueueAction = defineAction("collections.queue", {
   version: 1,
   input: v.object({
     queue: text,
@@ -80,13 +80,13 @@ export const ChangeQueueAction = defineAction("stores.queue", {
   output: v.object({ count }),
 });
 
-const openQueues = new WeakMap<ServiceContext, Map<string, StoreAccess>>();
+const openQueues = new WeakMap<ServiceContext, Map<string, CollectionAccess>>();
 
 /** Adds a queue to the diagnostics and metrics of its node, until its handle is closed. */
-export function describeQueue(access: StoreAccess): void {
-  const { context, group, store, storeState, name } = access;
+export function describeQueue(access: CollectionAccess): void {
+  const { context, group, collection, collectionState, name } = access;
   const open = openQueues.get(context) ?? describeQueues(context);
-  const id = `${group.id}/${store}`;
+  const id = `${group.id}/${collection}`;
   open.set(id, access);
   const label = `${name} ${group.id.slice(0, 8)}`;
   const gauges = jobStates.map(
@@ -96,7 +96,7 @@ export function describeQueue(access: StoreAccess): void {
     for (const [state, gauge] of gauges) gauge.set(machineOf(access).count(state));
   };
   measure();
-  const measuring = storeState.changed.subscribe(measure);
+  const measuring = collectionState.changed.subscribe(measure);
   group.status.subscribe(
     () => {},
     () => {
@@ -106,10 +106,10 @@ export function describeQueue(access: StoreAccess): void {
   );
 }
 
-function describeQueues(context: ServiceContext): Map<string, StoreAccess> {
-  const open = new Map<string, StoreAccess>();
+function describeQueues(context: ServiceContext): Map<string, CollectionAccess> {
+  const open = new Map<string, CollectionAccess>();
   openQueues.set(context, open);
-  const find = (id: string): StoreAccess => {
+  const find = (id: string): CollectionAccess => {
     const found = open.get(id);
     if (found === undefined)
       throw new RangeError(`this node has no open queue with the id "${id}"`);
@@ -136,7 +136,7 @@ function describeQueues(context: ServiceContext): Map<string, StoreAccess> {
 }
 
 function changeOf(
-  access: StoreAccess,
+  access: CollectionAccess,
   { kind, keys }: Infer<typeof ChangeQueueAction.input>,
 ): EncodedChange {
   if (kind === "pause") return ["mode", "paused"];
@@ -157,7 +157,7 @@ function firstOf<Item>(items: Iterable<Item>, limit: number): Item[] {
   return first;
 }
 
-function reportOf(access: StoreAccess): ReportedQueue {
+function reportOf(access: CollectionAccess): ReportedQueue {
   const { name, group } = access;
   const machine = machineOf(access);
   const counts = Object.fromEntries(jobStates.map((state) => [state, machine.count(state)]));

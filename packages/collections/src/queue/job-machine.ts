@@ -18,7 +18,7 @@ import {
   notApplied,
   type SavedItem,
 } from "../machine.ts";
-import { compareKeys, decodeList, type StoreKey } from "../values.ts";
+import { type CollectionKey, compareKeys, decodeList } from "../values.ts";
 import {
   idle,
   type JobChange,
@@ -175,7 +175,7 @@ export class JobMachine implements Machine<JobEvent> {
     return this.#schedules.values();
   }
 
-  *browse(from?: StoreKey): Generator<BrowsedItem> {
+  *browse(from?: CollectionKey): Generator<BrowsedItem> {
     const range = typeof from === "string" ? { from } : {};
     for (const { fields } of this.#jobs.values(range)) {
       const { key, value, priority } = fields;

@@ -1,13 +1,13 @@
 import { abortable } from "@mosaik/primitives";
+import type { Collection } from "../collection.ts";
 import { StoreError } from "../errors.ts";
-import type { Store } from "../store.ts";
 import type { Job } from "./job.ts";
 import type { JobEvent } from "./job-machine.ts";
 
 type AnyJob = Job<unknown>;
 /** The part of a queue that {@link JobWaiters} reads. */
 type Jobs = { get(key: string): AnyJob | undefined };
-type Followed = Jobs & Pick<Store<Jobs, JobEvent<AnyJob>>, "watch">;
+type Followed = Jobs & Pick<Collection<Jobs, JobEvent<AnyJob>>, "watch">;
 
 /** The pending calls that wait for jobs of a queue. They share one watch, which runs only while there are any. */
 export class JobWaiters {

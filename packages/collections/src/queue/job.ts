@@ -2,7 +2,7 @@ import { type Schema, superjsonCodec } from "@mosaik/primitives";
 import { RefusedChange } from "../errors.ts";
 import { type Fingerprint, Fingerprinter } from "../fingerprint.ts";
 import type { SavedItem } from "../machine.ts";
-import { decodeList, type StoreKey, type Values } from "../values.ts";
+import { type CollectionKey, decodeList, type Values } from "../values.ts";
 
 /**
  * The state of a job. `delayed`: it waits for a time, of its own or for another attempt. `failed`: a dead
@@ -46,7 +46,7 @@ export interface Job<Value, Result = unknown> {
 /** Codecs of what a job contains. */
 export interface JobValues {
   /** Schema of the keys: strings. */
-  readonly keys: Schema<StoreKey>;
+  readonly keys: Schema<CollectionKey>;
   readonly values: Values<unknown>;
   readonly results: Values<unknown>;
 }

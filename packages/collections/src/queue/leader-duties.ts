@@ -2,7 +2,7 @@ import { isMosaikError, type PeerId, type Timer } from "@mosaik/primitives";
 import { nextCronTime } from "@mosaik/primitives/cron";
 import { jobLimits } from "../config.ts";
 import type { EncodedChange } from "../machine.ts";
-import type { StoreAccess } from "../operations.ts";
+import type { CollectionAccess } from "../operations.ts";
 import { execute, machineOf } from "./access.ts";
 import type { JobMachine, ScheduleFields, WorkerFields } from "./job-machine.ts";
 
@@ -22,7 +22,7 @@ export interface Retention {
 
 /** Settings of {@link LeaderDuties}. */
 export interface DutiesInit {
-  readonly access: StoreAccess;
+  readonly access: CollectionAccess;
   readonly rate: StartRate | undefined;
   readonly retain: Required<Retention>;
 }
@@ -55,9 +55,9 @@ export class LeaderDuties {
 
   constructor(init: DutiesInit) {
     this.#init = init;
-    const { group, storeState, catalog } = init.access;
+    const { group, collectionState, catalog } = init.access;
     const review = (): void => this.#reviewIn(jobLimits.reviewGapMs);
-    const subscriptions = [storeState.changed.subscribe(review), catalog.subscribe(review)];
+    const subscriptions = [collectionState.changed.subscribe(review), catalog.subscribe(review)];
     const follow = (): void => {
       const isLeader = group.status.value.role === "leader";
       if (isLeader !== this.#isLeader) this.#sightings = new Map();

@@ -10,30 +10,30 @@ import {
 } from "@mosaik/primitives";
 import { nextCronTime } from "@mosaik/primitives/cron";
 import * as v from "valibot";
+import type { BulkOutcome, Collection, WaitOptions, WriteOutcome } from "../collection.ts";
+import { CollectionHandle } from "../collection-handle.ts";
 import { chunkBytesMax, chunkItemsMax, jobLimits } from "../config.ts";
 import {
-  defineCollection,
+  type CollectionDefinition,
+  type CollectionOptions,
+  createDefinition,
   readBy,
-  type StoreDefinition,
-  type StoreInit,
   sharedOptions,
 } from "../definition.ts";
 import type { ChangeOutcome, EncodedChange, Machine } from "../machine.ts";
 import {
+  type CollectionAccess,
+  CollectionOperation,
   countOutcome,
   encoding,
   plainOutcome,
-  type StoreAccess,
-  StoreOperation,
   storeError,
   type WriteArguments,
   type WriteReturn,
   type WriteVariant,
 } from "../operations.ts";
-import type { StoreResult } from "../state.ts";
-import type { BulkOutcome, Store, WaitOptions, WriteOutcome } from "../store.ts";
-import { StoreHandle } from "../store-handle.ts";
-import { type StoreKey, Values } from "../values.ts";
+import type { CollectionResult } from "../state.ts";
+import { type CollectionKey, Values } from "../values.ts";
 import { machineOf } from "./access.ts";
 import { describeQueue } from "./diagnostics.ts";
 import type { Job, JobState, JobValues } from "./job.ts";
@@ -156,7 +156,7 @@ export interface QueueWrites<Value, Mode extends WriteVariant> {
 
 /** A queue that can be read. */
 export interface QueueReader<Value, Result>
-  extends Store<QueueView<Value, Result>, JobEvent<Job<Value, Result>>>,
+  extends Collection<QueueView<Value, Result>, JobEvent<Job<Value, Result>>>,
     QueueView<Value, Result> {
   /**
    * Waits until a job is completed, and returns its result.
@@ -181,7 +181,7 @@ export interface QueueWriter<Value, Result>
 }
 
 /** Options of {@link defineQueue}. Those below the line may differ between members and versions of a program. */
-export interface QueueInit<Value, Result> extends StoreInit {
+export interface QueueInit<Value, Result> extends CollectionOptions {
   /** The schema of jobs, from any Standard Schema library. */
   readonly schema: Schema<Value>;
   /** Schema of what handlers return. Default: anything that the codec supports. */
@@ -227,7 +227,7 @@ const queueOptions: OptionNames<QueueInit<never, never>> = {
 export function defineQueue<Value, Result = unknown>(
   name: string,
   options: QueueInit<Value, Result>,
-): StoreDefinition<
+): CollectionDefinition<
   QueueReader<Value, Result>,
   QueueWriter<Value, Result>,
   QueueWrites<Value, "batch">
@@ -236,7 +236,7 @@ export function defineQueue<Value, Result = unknown>(
   const codec = options.codec ?? superjsonCodec;
   const anything = v.any() as Schema<unknown>;
   const rules: QueueRules = {
-    keys: v.string() as Schema<StoreKey>,
+    keys: v.string() as Schema<CollectionKey>,
     values: new Values(codec, options.schema as Schema<unknown>), // only used with values of this type
     results: new Values(codec, options.result ?? anything),
     retry: { attempts: 5, backoffMs: 1_000, backoffMaxMs: 3_600_000, ...options.retry },
@@ -244,14 +244,14 @@ export function defineQueue<Value, Result = unknown>(
     retain: { jobs: 1_000, forMs: 86_400_000, ...options.retain },
   };
   checkRules(rules);
-  const definition = defineCollection<
+  const definition = createDefinition<
     QueueReader<Value, Result>,
     QueueWriter<Value, Result>,
     QueueWrites<Value, "batch">
   >("queue", name, options, [codec.id], {
     machine: (latest) => new JobMachine(readBy(rules, latest)),
     reader: (access) => new QueueHandle<Value, Result>(access, rules),
-    batch: (store) => new QueueOperations<Value>(store, rules.values),
+    batch: (collection) => new QueueOperations<Value>(collection, rules.values),
   });
   return {
     ...definition,
@@ -280,18 +280,18 @@ function checkRules({ retry, rate, retain }: QueueRules): void {
 
 /** Creates the operations of a queue. */
 class QueueOperations<Value> implements QueueWrites<Value, "batch"> {
-  readonly #store: number;
+  readonly #collection: number;
   readonly #values: Values<unknown>;
 
-  constructor(store: number, values: Values<unknown>) {
-    this.#store = store;
+  constructor(collection: number, values: Values<unknown>) {
+    this.#collection = collection;
     this.#values = values;
   }
 
-  add(value: Value, job: JobOptions | undefined): StoreOperation<AddedJob> {
+  add(value: Value, job: JobOptions | undefined): CollectionOperation<AddedJob> {
     let key = "";
     const encoded = encoding(value, () => this.#values.encodeInput(value));
-    const complete = (access: StoreAccess): EncodedChange => {
+    const complete = (access: CollectionAccess): EncodedChange => {
       const parts = newJob(access, encoded, job);
       [key] = parts;
       return ["add", [parts]];
@@ -301,33 +301,40 @@ class QueueOperations<Value> implements QueueWrites<Value, "batch"> {
       applied,
       version,
     });
-    return new StoreOperation(this.#store, ["add", [encoded]], value, read, complete);
+    return new CollectionOperation(this.#collection, ["add", [encoded]], value, read, complete);
   }
 
-  addMany(jobs: Iterable<JobOptions & { readonly value: Value }>): StoreOperation<BulkOutcome> {
+  addMany(
+    jobs: Iterable<JobOptions & { readonly value: Value }>,
+  ): CollectionOperation<BulkOutcome> {
     const all = [...jobs];
     const encoded = encoding(all, () => all.map(({ value }) => this.#values.encodeInput(value)));
-    const complete = (access: StoreAccess): EncodedChange => [
+    const complete = (access: CollectionAccess): EncodedChange => [
       "add",
       encoded.map((bytes, at) => newJob(access, bytes, all[at])),
     ];
-    return new StoreOperation(this.#store, ["add", encoded], all, countOutcome, complete);
+    return new CollectionOperation(this.#collection, ["add", encoded], all, countOutcome, complete);
   }
 
-  retry(key: string): StoreOperation<WriteOutcome<never>> {
+  retry(key: string): CollectionOperation<WriteOutcome<never>> {
     return this.#plain("retry", [key]);
   }
 
-  retryMany(keys: Iterable<string>): StoreOperation<BulkOutcome> {
-    return new StoreOperation(this.#store, ["retry", [...keys]], undefined, countOutcome);
+  retryMany(keys: Iterable<string>): CollectionOperation<BulkOutcome> {
+    return new CollectionOperation(this.#collection, ["retry", [...keys]], undefined, countOutcome);
   }
 
-  remove(key: string): StoreOperation<WriteOutcome<never>> {
+  remove(key: string): CollectionOperation<WriteOutcome<never>> {
     return this.#plain("remove", [key]);
   }
 
-  removeMany(keys: Iterable<string>): StoreOperation<BulkOutcome> {
-    return new StoreOperation(this.#store, ["remove", [...keys]], undefined, countOutcome);
+  removeMany(keys: Iterable<string>): CollectionOperation<BulkOutcome> {
+    return new CollectionOperation(
+      this.#collection,
+      ["remove", [...keys]],
+      undefined,
+      countOutcome,
+    );
   }
 
   schedule(
@@ -335,37 +342,37 @@ class QueueOperations<Value> implements QueueWrites<Value, "batch"> {
     cron: string,
     value: Value,
     schedule: ScheduleOptions | undefined,
-  ): StoreOperation<WriteOutcome<never>> {
+  ): CollectionOperation<WriteOutcome<never>> {
     const { timeZone = "UTC", priority = 0 } = schedule ?? {};
     const encoded = encoding(value, () => this.#values.encodeInput(value));
-    const complete = ({ context }: StoreAccess): EncodedChange => {
+    const complete = ({ context }: CollectionAccess): EncodedChange => {
       const nextMs = nextCronTime(cron, timeZone, context.clock.now());
       if (nextMs === undefined)
         throw new RangeError(`the cron expression "${cron}" has no next time`);
       return ["schedule", name, cron, timeZone, priority, nextMs, encoded];
     };
     const change: EncodedChange = ["schedule", name, cron, timeZone, priority, 0, encoded];
-    return new StoreOperation(this.#store, change, value, plainOutcome, complete);
+    return new CollectionOperation(this.#collection, change, value, plainOutcome, complete);
   }
 
-  unschedule(name: string): StoreOperation<WriteOutcome<never>> {
+  unschedule(name: string): CollectionOperation<WriteOutcome<never>> {
     return this.#plain("unschedule", name);
   }
 
-  pause(): StoreOperation<WriteOutcome<never>> {
+  pause(): CollectionOperation<WriteOutcome<never>> {
     return this.#plain("mode", "paused");
   }
 
-  drain(): StoreOperation<WriteOutcome<never>> {
+  drain(): CollectionOperation<WriteOutcome<never>> {
     return this.#plain("mode", "draining");
   }
 
-  resume(): StoreOperation<WriteOutcome<never>> {
+  resume(): CollectionOperation<WriteOutcome<never>> {
     return this.#plain("mode", "running");
   }
 
-  #plain(name: string, part: unknown): StoreOperation<WriteOutcome<never>> {
-    return new StoreOperation(this.#store, [name, part], undefined, plainOutcome);
+  #plain(name: string, part: unknown): CollectionOperation<WriteOutcome<never>> {
+    return new CollectionOperation(this.#collection, [name, part], undefined, plainOutcome);
   }
 }
 
@@ -382,19 +389,19 @@ type NewJob = readonly [
 interface JobBatch {
   readonly jobs: NewJob[];
   bytes: number;
-  readonly result: PromiseWithResolvers<StoreResult>;
+  readonly result: PromiseWithResolvers<CollectionResult>;
 }
 
 /** The `add` method of a queue: sends the jobs of one turn of the event loop together, up to a size. */
 class JobAdder<Value> {
-  readonly #access: StoreAccess;
+  readonly #access: CollectionAccess;
   readonly #values: Values<unknown>;
   /** The start of the default keys, and the number of the last one. */
   readonly #prefix: string;
   #count = 0;
   #batch: JobBatch | undefined;
 
-  constructor(access: StoreAccess, values: Values<unknown>) {
+  constructor(access: CollectionAccess, values: Values<unknown>) {
     this.#access = access;
     this.#values = values;
     this.#prefix = encodeHex(access.context.random.bytes(8));
@@ -432,17 +439,17 @@ class JobAdder<Value> {
   }
 
   readonly #send = (): void => {
-    const { group, store, beforeWrite } = this.#access;
+    const { group, collection, beforeWrite } = this.#access;
     const { jobs, result } = this.#batch ?? {};
     this.#batch = undefined;
     beforeWrite.delete(this.#send);
     if (jobs !== undefined)
-      group.execute([[store, "add", jobs]]).then(result?.resolve, result?.reject);
+      group.execute([[collection, "add", jobs]]).then(result?.resolve, result?.reject);
   };
 }
 
 function newJob(
-  { context: { clock, random } }: StoreAccess,
+  { context: { clock, random } }: CollectionAccess,
   value: Uint8Array,
   { key, priority = 0, delayMs = 0, at }: JobOptions = {},
 ): NewJob {
@@ -457,7 +464,7 @@ function newJob(
 
 /** The handle of a queue. */
 class QueueHandle<Value, Result>
-  extends StoreHandle<
+  extends CollectionHandle<
     Machine<JobEvent<Job<Value, Result>>>,
     QueueView<Value, Result>,
     JobEvent<Job<Value, Result>>
@@ -467,7 +474,7 @@ class QueueHandle<Value, Result>
   readonly #rules: QueueRules;
   readonly #waiters: JobWaiters;
 
-  constructor(access: StoreAccess, rules: QueueRules) {
+  constructor(access: CollectionAccess, rules: QueueRules) {
     super(access);
     describeQueue(access);
     this.#rules = rules;

@@ -2,7 +2,7 @@ import { condition, encodeHex, jitter, type Timer, WatchSource } from "@mosaik/p
 import { chunkBytesMax, jobLimits } from "../config.ts";
 import { StoreError, type StoreErrorCode } from "../errors.ts";
 import type { EncodedChange } from "../machine.ts";
-import type { StoreAccess } from "../operations.ts";
+import type { CollectionAccess } from "../operations.ts";
 import { approximateBytes, encodeArgument, type Values } from "../values.ts";
 import { execute, later, machineOf } from "./access.ts";
 import type { StoredJob } from "./job.ts";
@@ -60,7 +60,7 @@ export interface JobWorker extends AsyncDisposable {
 
 /** Settings of a {@link Worker}. */
 export interface WorkerInit {
-  readonly access: StoreAccess;
+  readonly access: CollectionAccess;
   readonly handler: JobHandler<unknown, unknown>;
   readonly results: Values<unknown>;
   readonly retry: Required<JobRetry>;
@@ -108,10 +108,10 @@ export class Worker implements JobWorker {
 
   constructor(init: WorkerInit) {
     this.#init = init;
-    const { storeState, group } = init.access;
+    const { collectionState, group } = init.access;
     const closed = (): void =>
       this.#end(new StoreError("STORE_CLOSED", "the queue is closed on this node"));
-    this.#following = [storeState.changed.subscribe(() => this.#compare())];
+    this.#following = [collectionState.changed.subscribe(() => this.#compare())];
     init.access.beforeClose.add(this.#release);
     this.#following.push(group.status.subscribe(() => {}, closed)); // at once if the queue is closed already
     void this.#register();

@@ -9,17 +9,17 @@ import { waitFor } from "@mosaik/testing";
 import { composeNode } from "@mosaik/transport";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import { z } from "zod";
-import { defineMap, type MapWriter, stores } from "../../src/index.ts";
+import { collections, defineMap, type MapWriter } from "../../src/index.ts";
 import { testKey } from "../cluster.ts";
 
-/** A store on real files. */
+/** A collection on real files. */
 const Kept = defineMap("kept", {
   durability: "fsync",
   key: z.number(),
   schema: z.string(),
 });
 
-/** A writer of the store. */
+/** A writer of the collection. */
 export type KeptWriter = MapWriter<number, string>;
 
 /** Frequent snapshots, so that every test has some. */
@@ -86,10 +86,10 @@ export class Shop {
       seeds,
       secretKey: new Uint8Array(32).fill(at + 1),
       transport: this.#memory.transport({ address }),
-      services: { discovery: discovery(), groups: groups(), stores: stores() },
+      services: { discovery: discovery(), groups: groups(), collections: collections() },
     });
     try {
-      const writer = await node.stores.writer(Kept, {
+      const writer = await node.collections.writer(Kept, {
         key: testKey(),
         storage: fileStorage(this.path(at)),
         founders: this.#count,
@@ -146,7 +146,7 @@ export class Shop {
 
 /** Runs a test with writers in a temporary directory. */
 export async function withShop(count: number, test: (shop: Shop) => Promise<void>): Promise<void> {
-  const directory = await mkdtemp(join(tmpdir(), "mosaik-store-"));
+  const directory = await mkdtemp(join(tmpdir(), "mosaik-collection-"));
   const shop = new Shop(directory, count);
   try {
     await test(shop);

@@ -5,7 +5,7 @@ import { checkReleases } from "./releases.ts";
 /*
  * Applies random changes to all machines and their models:
  *
- *   pnpm soak stores [--kind map] [--sequences 100000] [--seed 1] [--json]
+ *   pnpm soak collections [--kind map] [--sequences 100000] [--seed 1] [--json]
  *
  * Prints a line per kind. Fails with the smallest sequence that breaks a rule. Lists with thousands of items get a
  * hundredth of the sequences. The kind `releases` compares members with random pairs of schemas: one pair with 10,000

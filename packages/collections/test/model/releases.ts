@@ -4,16 +4,21 @@ import { isMosaikError, type Schema } from "@mosaik/primitives";
 import fc from "fast-check";
 import { z } from "zod";
 import {
+  type CollectionOperation,
   defineCell,
   defineList,
   defineMap,
   definePriorityQueue,
   defineSet,
-  type StoreOperation,
 } from "../../src/index.ts";
 import type { Machine } from "../../src/machine.ts";
 import type { MapMachine } from "../../src/map.ts";
-import { resultCodec, type StoreCommand, StoreState, StoreStateMachine } from "../../src/state.ts";
+import {
+  type CollectionCommand,
+  CollectionState,
+  CollectionStateMachine,
+  resultCodec,
+} from "../../src/state.ts";
 
 /** Usual changes of a schema from one release to the next. */
 const schemaChanges = [
@@ -78,15 +83,20 @@ function release(changes: readonly SchemaChange[]) {
 
 /** A member of a group with these collections, and the schemas of its release. */
 class ReleaseMember {
-  readonly machine: StoreStateMachine;
+  readonly machine: CollectionStateMachine;
   readonly to;
   readonly #definitions;
 
   constructor(changes: readonly SchemaChange[]) {
     this.#definitions = release(changes);
     const { map, list, cell, queue, set } = this.#definitions;
-    const machines = [map, list, cell, queue, set].map(({ stores: [part] }) => part?.machine());
-    this.machine = new StoreStateMachine(new StoreState(), machines as Machine<unknown>[]);
+    const machines = [map, list, cell, queue, set].map(({ collections: [part] }) =>
+      part?.machine(),
+    );
+    this.machine = new CollectionStateMachine(
+      new CollectionState(),
+      machines as Machine<unknown>[],
+    );
     this.to = {
       map: map.batch(0),
       list: list.batch(1),
@@ -101,10 +111,10 @@ class ReleaseMember {
   }
 
   /** A write as this member sends it; `undefined` if its schemas refuse it. */
-  command({ operation, ...rest }: Write): StoreCommand | undefined {
+  command({ operation, ...rest }: Write): CollectionCommand | undefined {
     try {
-      const { store, change } = operations[operation](this, rest);
-      return [[store, ...(this.machine.machines[store]?.prepare?.(change) ?? change)]];
+      const { collection, change } = operations[operation](this, rest);
+      return [[collection, ...(this.machine.machines[collection]?.prepare?.(change) ?? change)]];
     } catch (error) {
       if (isMosaikError(error)) return undefined; // STORE_VALUE_INVALID, or the value cannot be read
       throw error;
@@ -112,7 +122,7 @@ class ReleaseMember {
   }
 
   /** The encoded result of a command, which members compare. */
-  apply(command: StoreCommand, position: number): unknown {
+  apply(command: CollectionCommand, position: number): unknown {
     try {
       return resultCodec.encode(this.machine.apply(command, { position, term: 1 }));
     } catch (error) {
@@ -138,7 +148,7 @@ class ReleaseMember {
 }
 
 type Parts = Omit<Write, "operation" | "writer">;
-type MakeOperation = (member: ReleaseMember, write: Parts) => StoreOperation<unknown>;
+type MakeOperation = (member: ReleaseMember, write: Parts) => CollectionOperation<unknown>;
 
 const operations = {
   mapSet: ({ to }, { key, value }) => to.map.set(key, value),

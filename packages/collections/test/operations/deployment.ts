@@ -4,9 +4,15 @@ import { cp, mkdir, readdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { freePort, type ProcessReaper } from "@mosaik/testing/processes";
+import { CollectionProcess, type WriteReturn } from "./collection-process.ts";
 import type { ProcessInit } from "./messages.ts";
-import { StoreProcess, type WriteReturn } from "./store-process.ts";
-import { countMissing, type Ranges, type StoreName, storeNames, withNumber } from "./written.ts";
+import {
+  type CollectionName,
+  collectionNames,
+  countMissing,
+  type Ranges,
+  withNumber,
+} from "./written.ts";
 
 /** Time in which a deployment must become healthy, in milliseconds: many times the expected one. */
 const healthyMsMax = 240_000;
@@ -19,12 +25,12 @@ interface Server {
   readonly directory: string;
   /** Number of processes so far. */
   starts: number;
-  process: StoreProcess | undefined;
+  process: CollectionProcess | undefined;
 }
 
-/** A time without an acknowledged write to a store. */
+/** A time without an acknowledged write to a collection. */
 export interface Pause {
-  readonly store: StoreName;
+  readonly collection: CollectionName;
   readonly ms: number;
   readonly endedAtMs: number;
 }
@@ -32,18 +38,18 @@ export interface Pause {
 /** The way in which processes find each other at the start. */
 export type Seeding = "each other" | "the first";
 
-/** Servers that share two stores, the workers beside them, and every write that was acknowledged. */
+/** Servers that share two collections, the workers beside them, and every write that was acknowledged. */
 export class Deployment {
   readonly #directory: string;
   readonly #reaper: ProcessReaper;
   readonly #secret = randomBytes(32).toString("hex");
   readonly #groupKey = randomBytes(32).toString("hex");
-  readonly #workers = new Set<StoreProcess>();
-  readonly #acknowledged = new Map<StoreName, Map<string, Ranges>>(
-    storeNames.map((store) => [store, new Map()]),
+  readonly #workers = new Set<CollectionProcess>();
+  readonly #acknowledged = new Map<CollectionName, Map<string, Ranges>>(
+    collectionNames.map((collection) => [collection, new Map()]),
   );
-  /** Times of the writes since the last call of `startClock`, by store. */
-  #times = new Map<StoreName, number[]>();
+  /** Times of the writes since the last call of `startClock`, by collection. */
+  #times = new Map<CollectionName, number[]>();
   #servers: Server[] = [];
   #created = 0;
 
@@ -149,7 +155,7 @@ export class Deployment {
     return problem;
   }
 
-  /** Loses the disks of all servers but one, which then continues the stores. */
+  /** Loses the disks of all servers but one, which then continues the collections. */
   async loseMajority(): Promise<void> {
     const [survivor, ...others] = this.#servers;
     await Promise.all(others.map(({ process }) => process?.kill()));
@@ -168,9 +174,9 @@ export class Deployment {
   async forgetLost(): Promise<number | string> {
     const lost = await this.countLost();
     if (typeof lost === "string" || lost === 0) return lost;
-    for (const store of storeNames) {
-      const contents = await this.#servers[0]?.process?.contents(store);
-      if (typeof contents === "object") this.#acknowledged.set(store, new Map(contents));
+    for (const collection of collectionNames) {
+      const contents = await this.#servers[0]?.process?.contents(collection);
+      if (typeof contents === "object") this.#acknowledged.set(collection, new Map(contents));
     }
     return lost;
   }
@@ -211,7 +217,7 @@ export class Deployment {
   }
 
   /**
-   * Waits until every server is settled and each store has one leader, of one instance. Answers what is
+   * Waits until every server is settled and each collection has one leader, of one instance. Answers what is
    * wrong where that takes too long.
    */
   async becomesHealthy(): Promise<string | undefined> {
@@ -226,10 +232,10 @@ export class Deployment {
   /** Number of acknowledged writes that a server does not have; a text if that is unknown. */
   async countLost(): Promise<number | string> {
     let lost = 0;
-    for (const [store, writers] of this.#acknowledged) {
+    for (const [collection, writers] of this.#acknowledged) {
       const expected = [...writers];
       for (const { process } of this.#servers) {
-        const contents = await process?.contents(store);
+        const contents = await process?.contents(collection);
         if (typeof contents !== "object") return `${process?.init.name}: ${contents}`;
         const present = new Map(contents);
         const missing = expected.map(([writer, numbers]) =>
@@ -247,18 +253,18 @@ export class Deployment {
   /** Starts to measure the longest time without an acknowledged write. */
   startClock(): void {
     const now = Date.now();
-    this.#times = new Map(storeNames.map((store) => [store, [now]]));
+    this.#times = new Map(collectionNames.map((collection) => [collection, [now]]));
   }
 
-  /** The longest time since `startClock` in which no write to one of the stores was acknowledged. */
+  /** The longest time since `startClock` in which no write to one of the collections was acknowledged. */
   longestPause(): Pause {
     const now = Date.now();
-    let longest: Pause = { store: "durable", ms: 0, endedAtMs: now };
-    for (const [store, times] of this.#times) {
+    let longest: Pause = { collection: "durable", ms: 0, endedAtMs: now };
+    for (const [collection, times] of this.#times) {
       const sorted = [...times, now].sort((one, other) => one - other);
       for (const [at, endedAtMs] of sorted.entries()) {
         const ms = Math.round(endedAtMs - (sorted[at - 1] ?? endedAtMs));
-        if (ms > longest.ms) longest = { store, ms, endedAtMs };
+        if (ms > longest.ms) longest = { collection, ms, endedAtMs };
       }
     }
     return longest;
@@ -299,35 +305,35 @@ export class Deployment {
   #fork(
     init: Omit<ProcessInit, "secret" | "groupKey" | "seeds">,
     seeds: readonly string[],
-  ): StoreProcess {
+  ): CollectionProcess {
     const [secret, groupKey] = [this.#secret, this.#groupKey];
-    return new StoreProcess({ ...init, secret, groupKey, seeds }, this.#reaper, (written) =>
+    return new CollectionProcess({ ...init, secret, groupKey, seeds }, this.#reaper, (written) =>
       this.#note(written),
     );
   }
 
-  #note({ store, writer, number, atMs }: WriteReturn): void {
-    const writers = this.#acknowledged.get(store);
+  #note({ collection, writer, number, atMs }: WriteReturn): void {
+    const writers = this.#acknowledged.get(collection);
     writers?.set(writer, withNumber(writers.get(writer) ?? [], number));
-    this.#times.get(store)?.push(atMs);
+    this.#times.get(collection)?.push(atMs);
   }
 
-  async #stop(process: StoreProcess, how: "clean" | "kill"): Promise<string | undefined> {
+  async #stop(process: CollectionProcess, how: "clean" | "kill"): Promise<string | undefined> {
     if (how === "kill") return void (await process.kill());
     return (await process.terminate()) ? undefined : `${process.init.name} does not close`;
   }
 
   #problem(): string | undefined {
-    for (const store of storeNames) {
+    for (const collection of collectionNames) {
       let leaders = 0;
       for (const { number, process } of this.#servers) {
-        const health = process?.health.get(store);
+        const health = process?.health.get(collection);
         if (health?.settled !== true || health.conflicts.length > 0) {
-          return `server ${number}, ${store}: ${JSON.stringify(health)}`;
+          return `server ${number}, ${collection}: ${JSON.stringify(health)}`;
         }
         if (health.role === "leader") leaders++;
       }
-      if (leaders !== 1) return `${leaders} leaders of the ${store} store`;
+      if (leaders !== 1) return `${leaders} leaders of the ${collection} collection`;
     }
     return undefined;
   }

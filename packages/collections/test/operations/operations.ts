@@ -181,9 +181,9 @@ class Operations {
       problem ??= await deployment.restart(server, how);
       problem ??= await deployment.becomesHealthy();
     }
-    const { store, ms, endedAtMs } = deployment.longestPause();
+    const { collection, ms, endedAtMs } = deployment.longestPause();
     this.#longestMs[how] = Math.max(this.#longestMs[how], ms);
-    const pause = `${ms} ms without writes to the ${store} store until ${timeOf(endedAtMs)}`;
+    const pause = `${ms} ms without writes to the ${collection} collection until ${timeOf(endedAtMs)}`;
     return `${await this.#judge(deployment, problem)}, ${pause}`;
   }
 

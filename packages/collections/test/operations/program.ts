@@ -1,5 +1,5 @@
 import { flushCompileCache } from "node:module";
-import { type MapReader, type MapWriter, StoreError, stores } from "@mosaik/collections";
+import { collections, type MapReader, type MapWriter, StoreError } from "@mosaik/collections";
 import { discovery } from "@mosaik/discovery";
 import { GroupKey, GroupsSection, groups, lanTimings, RecoverAction } from "@mosaik/groups";
 import { memoryStorage } from "@mosaik/groups/memory";
@@ -9,14 +9,14 @@ import { composeNode, diagnostics } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { libp2pLog } from "@mosaik/transport/log";
 import type { Ask, Contents, Notice, ProcessInit } from "./messages.ts";
-import { Durable, type Ranges, type StoreName, type updates, Volatile } from "./written.ts";
+import { type CollectionName, Durable, type Ranges, type updates, Volatile } from "./written.ts";
 
 /*
- * A process of a deployment, written like one of a user: opens two stores, writes continuously, and closes them
+ * A process of a deployment, written like one of a user: opens two collections, writes continuously, and closes them
  * on SIGTERM.
  */
 
-/** Pause between two writes to a store, ms. */
+/** Pause between two writes to a collection, ms. */
 const pauseMs = 15;
 
 /** Number of times that a read which failed is tried. */
@@ -38,7 +38,7 @@ const node = await composeNode({
   services: {
     discovery: discovery(),
     groups: groups(),
-    stores: stores(),
+    collections: collections(),
     diagnostics: diagnostics({ writeKey }),
   },
   system: { clock: { ...systemClock, now: () => systemClock.now() + clockOffMs } },
@@ -49,13 +49,13 @@ const inMemory = { key, storage: memoryStorage(), timings: lanTimings };
 const onDisk = { key, storage: fileStorage(init.directory), timings: lanTimings, founders: 3 };
 
 const isServer = init.role === "server";
-const volatile = await node.stores.writer(Volatile, inMemory);
-const durable = isServer ? await node.stores.writer(Durable, onDisk) : undefined;
-const readable: Record<StoreName, MapReader<string, Ranges>> = {
-  durable: durable ?? (await node.stores.reader(Durable, inMemory)),
+const volatile = await node.collections.writer(Volatile, inMemory);
+const durable = isServer ? await node.collections.writer(Durable, onDisk) : undefined;
+const readable: Record<CollectionName, MapReader<string, Ranges>> = {
+  durable: durable ?? (await node.collections.reader(Durable, inMemory)),
   volatile,
 };
-for (const store of ["durable", "volatile"] as const) tellHealth(store);
+for (const collection of ["durable", "volatile"] as const) tellHealth(collection);
 flushCompileCache(); // a killed process leaves none by itself
 
 const ending = new AbortController();
@@ -65,9 +65,9 @@ process.on("message", async (ask: Ask) => {
   if (ask.kind === "set-clock") clockOffMs = ask.offMs;
   else if (ask.kind === "recover") await recover();
   else {
-    const { store } = ask;
-    const contents = await readAll(store).catch(String);
-    say({ kind: "contents", store, contents });
+    const { collection } = ask;
+    const contents = await readAll(collection).catch(String);
+    say({ kind: "contents", collection, contents });
   }
 });
 process.once("SIGTERM", async () => {
@@ -88,21 +88,21 @@ async function recover(): Promise<void> {
   }
 }
 
-function tellHealth(store: StoreName): void {
+function tellHealth(collection: CollectionName): void {
   let told = "";
-  readable[store].status.subscribe(({ state, reason, role, online, settled, conflicts }) => {
+  readable[collection].status.subscribe(({ state, reason, role, online, settled, conflicts }) => {
     const health = { state, reason, role, online, settled, conflicts };
     const text = JSON.stringify(health);
     if (text === told) return;
     told = text;
-    say({ kind: "health", store, health });
-    process.stderr.write(`${new Date().toISOString()} ${init.name} ${store} ${text}\n`);
+    say({ kind: "health", collection, health });
+    process.stderr.write(`${new Date().toISOString()} ${init.name} ${collection} ${text}\n`);
   });
 }
 
 /** Writes 1, 2, 3, …. A number whose write failed may or may not exist, and is not written again. */
 async function write(
-  store: StoreName,
+  collection: CollectionName,
   to: MapWriter<string, Ranges, typeof updates>,
 ): Promise<void> {
   const { signal } = ending;
@@ -111,21 +111,21 @@ async function write(
     try {
       await to.update(init.name, "add", number);
       const atMs = performance.timeOrigin + performance.now();
-      say({ kind: "written", store, number, atMs });
+      say({ kind: "written", collection, number, atMs });
     } catch (error) {
       process.stderr.write(
-        `${new Date().toISOString()} ${init.name} ${store} ${number} ${error}\n`,
+        `${new Date().toISOString()} ${init.name} ${collection} ${number} ${error}\n`,
       );
     }
     await new Promise((resolve) => setTimeout(resolve, pauseMs));
   }
 }
 
-/** Reads a store as users do who retry: on a busy machine a query can take too long. */
-async function readAll(store: StoreName): Promise<Contents> {
+/** Reads a collection as users do who retry: on a busy machine a query can take too long. */
+async function readAll(collection: CollectionName): Promise<Contents> {
   for (let attempts = 1; ; attempts++) {
     try {
-      const { view } = await readable[store].read({ consistency: "strong" });
+      const { view } = await readable[collection].read({ consistency: "strong" });
       return [...view];
     } catch (error) {
       const isRetryable = error instanceof StoreError && error.retryable;

@@ -49,6 +49,6 @@ export const Volatile = defineMap("volatile", {
   updates,
 });
 
-/** Names of the two stores. */
-export const storeNames = ["durable", "volatile"] as const;
-export type StoreName = (typeof storeNames)[number];
+/** Names of the two collections. */
+export const collectionNames = ["durable", "volatile"] as const;
+export type CollectionName = (typeof collectionNames)[number];

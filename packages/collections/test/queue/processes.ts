@@ -3,7 +3,7 @@ import { groups, lanTimings } from "@mosaik/groups";
 import { composeNode, type NodeHandle } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { z } from "zod";
-import { defineQueue, type QueueWriter, stores } from "../../src/index.ts";
+import { collections, defineQueue, type QueueWriter } from "../../src/index.ts";
 import { testKey } from "../cluster.ts";
 
 /** The queue of the processes. */
@@ -23,8 +23,12 @@ export async function open(
     seeds,
     secretKey,
     transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),
-    services: { discovery: discovery(), groups: groups(), stores: stores() },
+    services: { discovery: discovery(), groups: groups(), collections: collections() },
   });
-  const queue = await node.stores.writer(Jobs, { key: testKey(), timings: lanTimings, preference });
+  const queue = await node.collections.writer(Jobs, {
+    key: testKey(),
+    timings: lanTimings,
+    preference,
+  });
   return { node, queue };
 }

@@ -53,8 +53,11 @@ export async function simulateQueue(seed: number, faultsForMs = 60_000): Promise
   ): Promise<void> => {
     const skewMs = randomInteger(random, -2_000, 2_000);
     const node = await cluster.node({ skewMs, ...(secretKey && { secretKey }) });
-    const definition = { ...Jobs, stores: Jobs.stores.map((part) => checked(part, violations)) };
-    const queue = await node.stores.writer(definition, {
+    const definition = {
+      ...Jobs,
+      collections: Jobs.collections.map((part) => checked(part, violations)),
+    };
+    const queue = await node.collections.writer(definition, {
       key: testKey(),
       storage: memoryStorage({ disk }),
       founders: 3,
@@ -150,7 +153,7 @@ export async function simulateQueue(seed: number, faultsForMs = 60_000): Promise
   return count;
 }
 
-type Part = (typeof Jobs.stores)[number];
+type Part = (typeof Jobs.collections)[number];
 
 /** A queue whose members check each change of a job. */
 function checked(part: Part, violations: string[]): Part {

@@ -1,8 +1,8 @@
 import { expect } from "vitest";
-import type { Store, StoreDefinition } from "../../src/index.ts";
+import type { Collection, CollectionDefinition } from "../../src/index.ts";
 import { inCluster, type Opening } from "../cluster.ts";
 
-type AnyStore = Store<unknown, unknown>;
+type AnyCollection = Collection<unknown, unknown>;
 
 /** A change by one of the writers, which are in order of their start, and the state that all members have then. */
 type Step<Writer> = readonly [
@@ -30,9 +30,9 @@ export const often: Opening = { limits: { snapshotEntries: 4, snapshotTrailing: 
  * Runs a scenario. After each step, all members must have the expected state and the same hash, also those that
  * start afterwards.
  */
-export async function play<Reader extends AnyStore, Writer extends AnyStore>(
-  definition: StoreDefinition<Reader, Writer>,
-  content: (store: Reader | Writer) => unknown,
+export async function play<Reader extends AnyCollection, Writer extends AnyCollection>(
+  definition: CollectionDefinition<Reader, Writer>,
+  content: (collection: Reader | Writer) => unknown,
   scenario: Scenario<Writer>,
 ): Promise<void> {
   const { writers: count = 1, readers = 1, steps, late = 1 } = scenario;

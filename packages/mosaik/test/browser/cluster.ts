@@ -59,7 +59,7 @@ first.functions.serve(DoubleAtCaller, (number, { caller, call }) =>
 );
 
 const notesKey = createGroupKey();
-const notes = await first.stores.writer(Notes, { key: notesKey, storage: memoryStorage() });
+const notes = await first.collections.writer(Notes, { key: notesKey, storage: memoryStorage() });
 await notes.when.online();
 void (async () => {
   for await (const _ of notes.watch()) for (const [key, text] of notes) tell(`${key}: ${text}`);

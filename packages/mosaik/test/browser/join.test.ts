@@ -85,9 +85,9 @@ describe("a page in a network of processes", () => {
     await expect.poll(total, { timeout: 10_000 }).toBe(before + 7);
   });
 
-  it("writes to a store, and a process has it", async () => {
+  it("writes to a collection, and a process has it", async () => {
     const key = parseGroupKey(cluster.notes);
-    const notes = await page.stores.writer(Notes, { key, storage: memoryStorage() });
+    const notes = await page.collections.writer(Notes, { key, storage: memoryStorage() });
     await using seen = page.streams.consume(Seen);
     await notes.when.online();
     await seen.when.subscribed();

@@ -23,7 +23,7 @@ const print = (facts: object): void => void process.stdout.write(`${JSON.stringi
 
 async function serve(): Promise<void> {
   node.functions.serve(Greet, (name) => `hello ${name}`);
-  const server = await node.stores.writer(Server, { key, founders: 2 });
+  const server = await node.collections.writer(Server, { key, founders: 2 });
   const producer = node.streams.produce(Greetings);
   setInterval(() => void producer.trySend("hello"), 100);
   await server.when.online();
@@ -50,7 +50,7 @@ async function ask(): Promise<void> {
     for await (const _ of node.streams.consume(Greetings)) return;
   };
   const group = async (): Promise<void> => {
-    const server = await node.stores.writer(Server, { key, founders: 2 });
+    const server = await node.collections.writer(Server, { key, founders: 2 });
     await server.settled();
   };
   await Promise.all([

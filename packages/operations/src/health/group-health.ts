@@ -59,18 +59,18 @@ export function compareStates(
 export function findGroups(look: Look): ObservedGroup[] {
   const groups = new Map<string, Map<string, MemberReport>>();
   const names = new Map<string, Set<string>>();
-  for (const { peer, groups: joined = {}, stores = {} } of look.nodes) {
+  for (const { peer, groups: joined = {}, collections = {} } of look.nodes) {
     for (const [id, report] of Object.entries(joined)) {
       groups.set(id, (groups.get(id) ?? new Map<string, MemberReport>()).set(peer, report));
     }
-    for (const { group, name } of Object.values(stores)) {
+    for (const { group, name } of Object.values(collections)) {
       names.set(group, (names.get(group) ?? new Set<string>()).add(name));
     }
   }
   const all = [...groups].flatMap(([id, reports]) => {
     const [best] = [...reports.values()].sort((a, b) => rank(b) - rank(a) || b.term - a.term);
     const stored = [...(names.get(id) ?? [])].sort();
-    const name = stored.length > 0 ? `store ${stored.join(", ")}` : (best?.machine ?? id);
+    const name = stored.length > 0 ? `collection ${stored.join(", ")}` : (best?.machine ?? id);
     return best === undefined ? [] : [groupOf(look, { id, name, reports, best })];
   });
   return all.sort((a, b) => (a.name + a.id < b.name + b.id ? -1 : 1));

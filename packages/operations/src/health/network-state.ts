@@ -50,8 +50,10 @@ export interface ObservedNode extends Pick<PeerReport, "peer" | "node" | "readAt
   readonly groupsBefore?:
     | { readonly value: Readonly<Record<string, MemberReport>>; readonly elapsedMs: number }
     | undefined;
-  /** `StoresSection` of `@mosaik/collections`. */
-  readonly stores?: Readonly<Record<string, { readonly name: string; readonly group: string }>>;
+  /** `CollectionsSection` of `@mosaik/collections`. */
+  readonly collections?: Readonly<
+    Record<string, { readonly name: string; readonly group: string }>
+  >;
   /** `RetainedStreamsSection` of `@mosaik/store`. */
   readonly histories?:
     | Readonly<

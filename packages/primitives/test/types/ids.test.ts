@@ -6,7 +6,6 @@ import {
   networkId,
   type PeerId,
   peerId,
-  type StoreId,
   type StreamId,
   streamId,
 } from "@mosaik/primitives";
@@ -17,8 +16,7 @@ describe("ids", () => {
     expectTypeOf<NetworkId>().not.toExtend<PeerId>();
     expectTypeOf<PeerId>().not.toExtend<NetworkId>();
     expectTypeOf<StreamId>().not.toExtend<GroupId>();
-    expectTypeOf<GroupId>().not.toExtend<StoreId>();
-    expectTypeOf<StoreId>().not.toExtend<StreamId>();
+    expectTypeOf<GroupId>().not.toExtend<StreamId>();
     expectTypeOf<PeerId>().not.toExtend<StreamId>();
   });
 

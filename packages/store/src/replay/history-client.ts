@@ -14,13 +14,13 @@ import {
   fetchIdleMs,
   fetchRetryMs,
   fetchStallMs,
+  type HistoryEnvironment,
   producerRunsMax,
-  type ReplayEnvironment,
 } from "../config.ts";
 import type { Frames } from "../frames.ts";
 import type { RetainedRun } from "../history/retained-blocks.ts";
 import type { Offset } from "../position.ts";
-import { type ReplayLink, type ReplayMessage, ReplayProtocol } from "../wire.ts";
+import { type HistoryLink, type HistoryMessage, HistoryProtocol } from "../wire.ts";
 import { Holdings } from "./holdings.ts";
 import type { FetchProgress } from "./producer-cursor.ts";
 
@@ -56,7 +56,7 @@ export type HistoryRequest =
 
 /** Settings of {@link HistoryClients}. */
 export interface HistoryClientsInit {
-  readonly environment: ReplayEnvironment;
+  readonly environment: HistoryEnvironment;
   readonly definition: StreamIdentity;
   readonly alsoReads: readonly number[];
   /** Nodes whose history is used. */
@@ -167,14 +167,14 @@ export class HistoryClients {
  * initial time: this detects silent nodes and those that send too slowly. The deadline does not run while
  * received items wait for the application.
  */
-class HistoryClient implements LinkListener<ReplayMessage> {
+class HistoryClient implements LinkListener<HistoryMessage> {
   readonly #peer: PeerId;
-  readonly #environment: ReplayEnvironment;
+  readonly #environment: HistoryEnvironment;
   readonly #init: HistoryClientsInit;
   readonly #onEnd: (isFailure: boolean) => void;
   readonly #credit: ReceiveCredit;
   readonly #stop = new AbortController();
-  #link: ReplayLink | undefined;
+  #link: HistoryLink | undefined;
   #requests: HistoryRequest[] = [];
   /** Number of data frames that belong to the current block, and when its items were retained. */
   #block: { items: number; atMs: number; version?: number | undefined } = { items: 0, atMs: 0 };
@@ -199,7 +199,7 @@ class HistoryClient implements LinkListener<ReplayMessage> {
     this.#deadline = this.#lastMessageAt + fetchStallMs;
     this.#watch();
     const { signal } = this.#stop;
-    environment.context.open(ReplayProtocol, this.#peer, { signal }).then(
+    environment.context.open(HistoryProtocol, this.#peer, { signal }).then(
       (link) => this.#use(link),
       () => this.#end(true),
     );
@@ -228,7 +228,7 @@ class HistoryClient implements LinkListener<ReplayMessage> {
     this.#end(false);
   }
 
-  message(message: ReplayMessage): void {
+  message(message: HistoryMessage): void {
     this.#lastMessageAt = this.#now();
     if (!this.#take(message)) this.#closeForViolation();
   }
@@ -255,7 +255,7 @@ class HistoryClient implements LinkListener<ReplayMessage> {
     this.#end(true);
   }
 
-  #use(link: ReplayLink): void {
+  #use(link: HistoryLink): void {
     if (this.#isOver) return link.close("cancelled");
     this.#link = link;
     link.listen(this);
@@ -275,7 +275,7 @@ class HistoryClient implements LinkListener<ReplayMessage> {
   }
 
   /** Handles a message. Returns false if it is not a valid response. */
-  #take(message: ReplayMessage): boolean {
+  #take(message: HistoryMessage): boolean {
     const [request] = this.#requests;
     if (request === undefined || this.#block.items > 0) return false;
     const isItemExpected =
@@ -314,7 +314,7 @@ class HistoryClient implements LinkListener<ReplayMessage> {
   }
 
   /** Handles the response to a `list` request, which arrives before those to earlier requests. */
-  #takeHoldings({ runs, more }: ReplayMessage & { kind: "holdings" }): boolean {
+  #takeHoldings({ runs, more }: HistoryMessage & { kind: "holdings" }): boolean {
     const request = this.#requests.find(({ kind }) => kind === "list");
     if (request?.kind !== "list") return false;
     for (const { producer, incarnation, first, end, since, older } of runs) {
@@ -379,7 +379,7 @@ class HistoryClient implements LinkListener<ReplayMessage> {
   }
 }
 
-function encoded(request: HistoryRequest): ReplayMessage {
+function encoded(request: HistoryRequest): HistoryMessage {
   switch (request.kind) {
     case "list":
       return request.since === undefined

@@ -5,12 +5,12 @@ import {
   type OwnItems,
   type OwnRange,
 } from "@mosaik/streams/advanced";
-import { fetchWindowBytes, gapTimeoutMsDefault, type ReplayEnvironment } from "../config.ts";
+import { fetchWindowBytes, gapTimeoutMsDefault, type HistoryEnvironment } from "../config.ts";
 import { firstOf } from "../frames.ts";
 import { ReplayReader } from "./replay-reader.ts";
 
 /** The retained items of this node's producers, for consumer groups that fell behind. */
-export function ownHistory(environment: ReplayEnvironment): OwnHistory {
+export function ownHistory(environment: HistoryEnvironment): OwnHistory {
   const { catalog } = environment.discovery;
   return {
     isRetained: ({ id }) =>
@@ -21,7 +21,7 @@ export function ownHistory(environment: ReplayEnvironment): OwnHistory {
 }
 
 function readRange(
-  environment: ReplayEnvironment,
+  environment: HistoryEnvironment,
   definition: StreamIdentity,
   { incarnation, from, to, bytesMax }: OwnRange,
 ): Promise<OwnItems> {

@@ -431,7 +431,7 @@ export class ProducerCursor<Source> {
       return idle(never);
     }
     this.#startAt(found);
-    if (start.kind === "start") this.#firstRun = "";
+    if (start.kind === "first") this.#firstRun = "";
     return undefined;
   }
 

@@ -6,7 +6,7 @@ import type { Offset, Position } from "../position.ts";
 import type { Gap } from "./producer-cursor.ts";
 
 /** An item, a part of an initial state, or a gap, as a reader of a stream and its history receives it. */
-export type ReplayDelivery<Item> =
+export type HistoryDelivery<Item> =
   | {
       readonly kind: "item";
       readonly item: Item;
@@ -134,7 +134,7 @@ export class ReplayInbox<Item> {
   }
 
   /** Takes the next item or gap. */
-  takeDelivery(): ReplayDelivery<Item> | undefined {
+  takeDelivery(): HistoryDelivery<Item> | undefined {
     const entry = this.#entries[this.#head];
     if (entry === undefined) return undefined;
     if ("gap" in entry) {

@@ -6,7 +6,7 @@ import {
   type RawListener,
   type RawSource,
 } from "@mosaik/streams/advanced";
-import type { ReplayEnvironment } from "../config.ts";
+import type { HistoryEnvironment } from "../config.ts";
 import { type Frames, withoutFirst } from "../frames.ts";
 import type { Offset, Position } from "../position.ts";
 import { HistoryClients, type HistoryRequest } from "./history-client.ts";
@@ -25,7 +25,7 @@ interface ReplayListener {
 
 /** Settings of a {@link ReplayReader}. */
 export interface ReplayReaderInit {
-  readonly environment: ReplayEnvironment;
+  readonly environment: HistoryEnvironment;
   readonly definition: StreamIdentity;
   /** Earlier versions of the items that are wanted too. */
   readonly alsoReads: readonly number[];

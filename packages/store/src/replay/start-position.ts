@@ -4,7 +4,7 @@ import type { Holdings } from "./holdings.ts";
 
 /** The item at which a reader starts to read a producer. */
 export type StartPosition =
-  | { readonly kind: "start" }
+  | { readonly kind: "first" }
   | { readonly kind: "latest" }
   | { readonly kind: "initial-state" }
   /** An item of the producer's latest run. */
@@ -24,7 +24,7 @@ export function startInHistory(
   if (start.kind === "at") return start.offset;
   const runs = holdings.incarnations(producer);
   switch (start.kind) {
-    case "start":
+    case "first":
       return at(runs[0], 0);
     case "offset":
       return at(runs.at(-1), start.sequence);
@@ -40,7 +40,7 @@ export function startInHistory(
 /** The offset at which to start if only the live stream contains the producer. */
 export function startInLive(start: StartPosition, live: Offset): Offset {
   switch (start.kind) {
-    case "start":
+    case "first":
     case "since": // the age of earlier items is unknown
       return { ...live, sequence: 0 };
     case "offset":

@@ -1,7 +1,7 @@
 import { encodeUtf8, type PeerId } from "@mosaik/primitives";
 import { viewKeyBytesMax } from "../config.ts";
 import type { Position } from "../position.ts";
-import type { ReplayDelivery } from "../replay/replay-inbox.ts";
+import type { HistoryDelivery } from "../replay/replay-inbox.ts";
 import type { FoldContext, ViewDefinition } from "./define-view.ts";
 import { copyPosition, newEntries, type ViewState } from "./view-state.ts";
 
@@ -56,7 +56,7 @@ export class Fold<Item, Value> {
   }
 
   /** Folds an item or a gap. Does nothing if it is folded already. */
-  take(delivery: ReplayDelivery<Item>): void {
+  take(delivery: HistoryDelivery<Item>): void {
     if (delivery.kind === "initial-state") return;
     const { producer, incarnation } = delivery;
     if (delivery.kind === "gap" && delivery.reason === "late") {

@@ -2,9 +2,9 @@ import type { PeerRule } from "@mosaik/discovery";
 import type { Digest, StreamId } from "@mosaik/primitives";
 import type { PeerPredicate } from "@mosaik/streams";
 import { type NodeEnvironment, repairGapTimeoutMs, snapshotWaitMs } from "../config.ts";
+import type { History } from "../history.ts";
 import { reaches } from "../position.ts";
-import type { Replay } from "../replay/replay.ts";
-import type { Replays } from "../replay/replays.ts";
+import type { HistoryConsumer } from "../replay/history-consumer.ts";
 import type { CheckpointStorage } from "./checkpoint-storage.ts";
 import type { ViewDefinition } from "./define-view.ts";
 import { Fold } from "./fold.ts";
@@ -16,7 +16,7 @@ import { encodeEntry, type ViewState } from "./view-state.ts";
 
 /** The services on which folded views depend. */
 export interface FoldEnvironment extends NodeEnvironment {
-  readonly replay: Replays;
+  readonly history: History;
 }
 
 /** Options of `views.fold()`. */
@@ -51,7 +51,7 @@ export class FoldedView<Item, Value> extends View<Value> {
   readonly #options: FoldOptions;
   readonly #fold: Fold<Item, Value>;
   readonly #onClose: () => void;
-  #replay: Replay<Item> | undefined;
+  #replay: HistoryConsumer<Item> | undefined;
   /** Receives the first state from another node. */
   #client: ViewClient<Value> | undefined;
   #offer: ViewOffer | undefined;
@@ -152,8 +152,8 @@ export class FoldedView<Item, Value> extends View<Value> {
   /** Folds the stream from the current version on. */
   #run(): void {
     const { producers, serve = true } = this.#options;
-    const replay = this.#environment.replay.consume(this.#definition.from, {
-      from: { position: this.#fold.snapshot().version },
+    const replay = this.#environment.history.consume(this.#definition.from, {
+      start: { position: this.#fold.snapshot().version },
       own: true,
       ...(producers !== undefined && { producers }),
     });
@@ -166,7 +166,7 @@ export class FoldedView<Item, Value> extends View<Value> {
     });
   }
 
-  async #read(replay: Replay<Item>): Promise<void> {
+  async #read(replay: HistoryConsumer<Item>): Promise<void> {
     for await (const delivery of replay.deliveries()) {
       await this.#pause?.over;
       if (this.#closed) return;
@@ -180,7 +180,7 @@ export class FoldedView<Item, Value> extends View<Value> {
   }
 
   /** Becomes ready when the known items are folded; after some time also if there is no producer. */
-  async #setReadyWhenLive(replay: Replay<Item>, then: () => void): Promise<void> {
+  async #setReadyWhenLive(replay: HistoryConsumer<Item>, then: () => void): Promise<void> {
     const { clock } = this.#environment.context;
     const late = new AbortController();
     const timer = clock.after(snapshotWaitMs, () => late.abort());
@@ -295,7 +295,7 @@ class ViewRepair<Item, Value> {
   #servers = "";
   #histories: string | undefined;
   #client: ViewClient<Value> | undefined;
-  #replay: Replay<Item> | undefined;
+  #replay: HistoryConsumer<Item> | undefined;
   #closed = false;
 
   constructor(init: ViewRepairInit<Item, Value>) {
@@ -356,8 +356,8 @@ class ViewRepair<Item, Value> {
     await this.#replay?.close();
     if (this.#closed) return;
     const fold = new Fold(definition, () => {}); // errors were logged by the first fold
-    const replay = environment.replay.consume(definition.from, {
-      from: "start",
+    const replay = environment.history.consume(definition.from, {
+      start: "first",
       own: true,
       gapTimeoutMs: repairGapTimeoutMs,
       ...(producers !== undefined && { producers }),

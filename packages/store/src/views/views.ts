@@ -4,7 +4,7 @@ import { safePredicate } from "@mosaik/streams/advanced";
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import { ViewsSection } from "../diagnostics.ts";
 import { HistoryError } from "../errors.ts";
-import type { Replays } from "../replay/replays.ts";
+import type { History } from "../history.ts";
 import { version } from "../version.ts";
 import type { CheckpointStorage } from "./checkpoint-storage.ts";
 import type { ViewDefinition } from "./define-view.ts";
@@ -27,16 +27,17 @@ export interface ViewsOptions {
  * ```ts
  * import { views } from "@mosaik/store";
  *
- * console.log(views().dependencies); // [ 'discovery', 'replay' ]
+ * console.log(views().dependencies); // [ 'discovery', 'history' ]
  * ```
  */
 export function views(
   options: ViewsOptions = {},
-): ServiceFactory<Views, { discovery: Discovery; replay: Replays }> {
+): ServiceFactory<Views, { discovery: Discovery; history: History }> {
   return {
     package: { name: "@mosaik/store", version },
-    dependencies: ["discovery", "replay"],
-    create: (context, { discovery, replay }) => new Views({ context, discovery, replay }, options),
+    dependencies: ["discovery", "history"],
+    create: (context, { discovery, history }) =>
+      new Views({ context, discovery, history }, options),
   };
 }
 

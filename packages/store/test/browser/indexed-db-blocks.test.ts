@@ -9,7 +9,7 @@ import { createMemoryNetwork } from "@mosaik/transport/memory";
 import { deleteDB, openDB } from "idb";
 import { beforeEach, describe, expect, it } from "vitest";
 import { z } from "zod";
-import { type BlockHeader, replay } from "../../src/index.ts";
+import { type BlockHeader, history } from "../../src/index.ts";
 
 const Count = defineStream("count", { schema: z.number() });
 const database = `mosaik/history/${Count.id}`;
@@ -77,21 +77,21 @@ describe("the history of a stream in IndexedDB", () => {
       return composeNode({
         network: "test",
         transport: memory.transport({ address: "/memory/1" }),
-        services: { discovery: discovery(), streams: streams(), replay: replay() },
+        services: { discovery: discovery(), streams: streams(), history: history() },
       });
     };
     const first = await start();
-    const store = await first.replay.retain(Count, { storage });
+    const store = await first.history.retain(Count, { storage });
     const producer = first.streams.produce(Count);
     await producer.when.subscribed();
     for (let n = 0; n < 1_000; n++) await producer.send(n);
     await store.when.reaches(new Map([[first.peer, producer.position]]));
     await first.close();
     const second = await start();
-    const again = await second.replay.retain(Count, { storage });
+    const again = await second.history.retain(Count, { storage });
     expect(again.status.value).toMatchObject({ items: 1_000, durability: "fsync" });
     const seen: number[] = [];
-    const reader = second.replay.consume(Count);
+    const reader = second.history.consume(Count);
     void (async () => {
       for await (const n of reader) seen.push(n);
     })();

@@ -5,7 +5,7 @@ import { streams } from "@mosaik/streams";
 import { composeNode } from "@mosaik/transport";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import { checkpointDelayMs } from "../../src/config.ts";
-import { type CheckpointStorage, replay, views } from "../../src/index.ts";
+import { type CheckpointStorage, history, views } from "../../src/index.ts";
 import { Count, sums } from "../views/sums.ts";
 
 /*
@@ -50,9 +50,9 @@ async function open() {
     secretKey: new Uint8Array(32).fill(7),
     transport: memory.transport({ address: "/memory/1" }),
     system: { clock },
-    services: { discovery: discovery(), streams: streams(), replay: replay(), views: views() },
+    services: { discovery: discovery(), streams: streams(), history: history(), views: views() },
   });
-  const store = await node.replay.retain(Count, { storage: indexedDbBlocks() });
+  const store = await node.history.retain(Count, { storage: indexedDbBlocks() });
   const storage = counted(indexedDbCheckpoints());
   const fold = node.views.fold(view, { storage, fromSnapshot: false });
   const producer = node.streams.produce(Count);

@@ -1,6 +1,6 @@
 import { type PeerId, rawCodec } from "@mosaik/primitives";
 import { defineStream } from "@mosaik/streams";
-import type { Replay, ReplayDelivery } from "../../src/index.ts";
+import type { HistoryConsumer, HistoryDelivery } from "../../src/index.ts";
 
 /** The stream of these tests. Its items contain their sequences. */
 export const Bytes = defineStream<Uint8Array>("bytes", { codec: rawCodec });
@@ -17,7 +17,7 @@ export function numberOf(item: Uint8Array): number {
   return new DataView(item.buffer, item.byteOffset).getUint32(0);
 }
 
-type GapDelivery = Extract<ReplayDelivery<Uint8Array>, { kind: "gap" }>;
+type GapDelivery = Extract<HistoryDelivery<Uint8Array>, { kind: "gap" }>;
 
 /**
  * Reads all deliveries and checks them: in each run of a producer, every item has the sequence that follows
@@ -37,7 +37,7 @@ export class Account {
   #isPaused = false;
   #resume: (() => void) | undefined;
 
-  constructor(replay: Replay<Uint8Array>) {
+  constructor(replay: HistoryConsumer<Uint8Array>) {
     void this.#read(replay.deliveries());
   }
 
@@ -65,7 +65,7 @@ export class Account {
     this.#resume?.();
   }
 
-  async #read(deliveries: AsyncIterable<ReplayDelivery<Uint8Array>>): Promise<void> {
+  async #read(deliveries: AsyncIterable<HistoryDelivery<Uint8Array>>): Promise<void> {
     for await (const delivery of deliveries) {
       this.#note(delivery);
       if (!this.#isPaused) continue;
@@ -75,7 +75,7 @@ export class Account {
     }
   }
 
-  #note(delivery: ReplayDelivery<Uint8Array>): void {
+  #note(delivery: HistoryDelivery<Uint8Array>): void {
     if (delivery.kind === "initial-state") {
       this.#describe(`initial state ${numberOf(delivery.item)}${delivery.isFirst ? " first" : ""}`);
       return;

@@ -8,13 +8,13 @@ import {
   type MemoryConditions,
   type MemoryNetwork,
 } from "@mosaik/transport/memory";
-import { type Replays, replay, type Views, views } from "../../src/index.ts";
+import { type History, history, type Views, views } from "../../src/index.ts";
 
 /** A node of a simulated network. */
 export type Node = NodeHandle & {
   readonly discovery: Discovery;
   readonly streams: Streams;
-  readonly replay: Replays;
+  readonly history: History;
   readonly views: Views;
 };
 
@@ -52,7 +52,7 @@ export class Cluster {
       services: {
         discovery: discovery(),
         streams: streams(),
-        replay: replay(),
+        history: history(),
         views: views(),
       },
     });

@@ -40,7 +40,7 @@ describe("a consumer group whose members were all away", () => {
     it(`continues where it was, with the history of ${where}`, () =>
       inCluster(async (cluster) => {
         const [hub, keeper] = [await cluster.node(), await cluster.node()];
-        await (isOwn ? hub : keeper).replay.retain(Count);
+        await (isOwn ? hub : keeper).history.retain(Count);
         await talk(cluster, hub, Count);
         const after = (await cluster.node()).streams.consume(Count, { group: "workers" });
         const items = read(after);
@@ -53,7 +53,7 @@ describe("a consumer group whose members were all away", () => {
   it("gets the items of each key in order, also those from history", () =>
     inCluster(async (cluster) => {
       const hub = await cluster.node();
-      await hub.replay.retain(CountByKey);
+      await hub.history.retain(CountByKey);
       await talk(cluster, hub, CountByKey);
       const nodes = [await cluster.node(), await cluster.node()];
       const items: number[] = [];

@@ -12,7 +12,7 @@ import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { describe, expect, it } from "vitest";
 import { blockFiles } from "../../src/history/block-files.ts";
 import { openSegmentLog } from "../../src/history/segment-log.ts";
-import { type BlockStorage, replay } from "../../src/index.ts";
+import { type BlockStorage, history } from "../../src/index.ts";
 import { Account, Bytes, numbered } from "./account.ts";
 import { type Cluster, inCluster, type Node } from "./cluster.ts";
 
@@ -33,7 +33,7 @@ async function killed(cluster: Cluster, disk: MemoryDisk, crash?: "dropped" | "t
   const source = await cluster.node();
   const secretKey = new Uint8Array(32).fill(9);
   const storeNode = await cluster.node({ secretKey });
-  const store = await storeNode.replay.retain(Bytes, { storage: on(disk) });
+  const store = await storeNode.history.retain(Bytes, { storage: on(disk) });
   const producer = source.streams.produce(Bytes);
   await send(producer, 3_000);
   await cluster.until(() => store.status.value.items === 3_000);
@@ -48,7 +48,7 @@ async function killed(cluster: Cluster, disk: MemoryDisk, crash?: "dropped" | "t
 
 async function restarted(cluster: Cluster, disk: MemoryDisk, secretKey: Uint8Array) {
   const node: Node = await cluster.node({ secretKey });
-  return node.replay.retain(Bytes, { storage: on(disk) });
+  return node.history.retain(Bytes, { storage: on(disk) });
 }
 
 describe("a history on a disk", () => {
@@ -67,7 +67,7 @@ describe("a history on a disk", () => {
         const { sequence } = producer.position;
         await send(producer, 3_200);
         const node = await cluster.node();
-        const account = new Account(node.replay.consume(Bytes));
+        const account = new Account(node.history.consume(Bytes));
         await cluster.until(() => account.next(source.peer) === 3_200, 20_000);
         expect(account.faults).toEqual([]);
         expect(account.missed).toBe(sequence - kept);
@@ -83,7 +83,7 @@ describe("a history on a disk", () => {
       disk.flip(Bytes.id, file?.name ?? "", 5_000);
       const store = await restarted(cluster, disk, secretKey);
       const node = await cluster.node();
-      const account = new Account(node.replay.consume(Bytes));
+      const account = new Account(node.history.consume(Bytes));
       await cluster.until(() => (account.next(source.peer) ?? 0) >= 3_000, 20_000);
       expect(account.faults).toEqual([]);
       expect(account.missed).toBeGreaterThan(0);
@@ -109,7 +109,7 @@ describe("a history on a disk", () => {
         onCall: ({ kind }) => (isFull && kind === "write" ? "full" : "done"),
       });
       const [source, storeNode] = [await cluster.node(), await cluster.node()];
-      const store = await storeNode.replay.retain(Bytes, { storage: on(disk) });
+      const store = await storeNode.history.retain(Bytes, { storage: on(disk) });
       const producer = source.streams.produce(Bytes, { onlineWhen: { atLeast: 0 } });
       await cluster.until(() => producer.consumers.length === 1);
       isFull = true;
@@ -125,7 +125,7 @@ describe("a history on a disk", () => {
       const disk = new MemoryDisk();
       const node = await cluster.node();
       const bytes = 24 * 1024 * 1024;
-      const store = await node.replay.retain(Bytes, { storage: on(disk), bytes });
+      const store = await node.history.retain(Bytes, { storage: on(disk), bytes });
       const producer = node.streams.produce(Bytes, { lag: { policy: "wait" } });
       for (let n = 0; n < 1_000; n++) await producer.send(numbered(n, 60_000));
       await cluster.until(() => producer.consumers[0]?.items === 1_000);
@@ -145,29 +145,29 @@ describe("a history in files, over sockets", () => {
         network: "history",
         seeds,
         transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),
-        services: { discovery: discovery(), streams: streams(), replay: replay() },
+        services: { discovery: discovery(), streams: streams(), history: history() },
       });
     const wait = (holds: () => boolean) => waitFor(holds, { clock: systemClock, withinMs: 20_000 });
     const source = await start([]);
     const invite = source.invite();
     let storeNode = await start([invite]);
-    let store = await storeNode.replay.retain(Bytes, { storage: blockFiles(folder) });
+    let store = await storeNode.history.retain(Bytes, { storage: blockFiles(folder) });
     const producer = source.streams.produce(Bytes);
     await send(producer, 5_000);
     await wait(() => store.position.get(source.peer)?.sequence === 5_000);
     const second = await start([invite]);
     await expect(
-      second.replay.retain(Bytes, { storage: blockFiles(folder) }),
+      second.history.retain(Bytes, { storage: blockFiles(folder) }),
     ).rejects.toMatchObject({
       code: "STORE_HISTORY_LOCKED",
     });
     await storeNode.close();
     storeNode = await start([invite]);
-    store = await storeNode.replay.retain(Bytes, { storage: blockFiles(folder) });
+    store = await storeNode.history.retain(Bytes, { storage: blockFiles(folder) });
     expect(store.status.value).toMatchObject({ items: 5_000, damagedBlocks: 0 });
     await wait(() => producer.online);
     await send(producer, 5_500);
-    const account = new Account(second.replay.consume(Bytes));
+    const account = new Account(second.history.consume(Bytes));
     await wait(() => account.next(source.peer) === 5_500);
     expect(account.story).toEqual(["items 0 to 5499"]);
     await storeNode.close();
@@ -177,8 +177,11 @@ describe("a history in files, over sockets", () => {
     content[10_000] = (content[10_000] ?? 0) ^ 1;
     await writeFile(join(folder, stream, first), content);
     storeNode = await start([invite]);
-    store = await storeNode.replay.retain(Bytes, { storage: blockFiles(folder), backfills: false });
-    const later = new Account(second.replay.consume(Bytes));
+    store = await storeNode.history.retain(Bytes, {
+      storage: blockFiles(folder),
+      backfills: false,
+    });
+    const later = new Account(second.history.consume(Bytes));
     await wait(() => later.next(source.peer) === 5_500);
     expect(later.faults).toEqual([]);
     expect(later.missed).toBeGreaterThan(0);

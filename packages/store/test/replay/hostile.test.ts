@@ -6,15 +6,15 @@ import type { Link } from "@mosaik/transport";
 import { frame, frameKinds } from "@mosaik/transport/advanced";
 import { describe, expect, it } from "vitest";
 import { type ManualNode, SimulatedNetwork } from "../../../discovery/test/simulated-network.ts";
-import { replay, views } from "../../src/index.ts";
-import { type ReplayMessage, ReplayProtocol } from "../../src/wire.ts";
+import { history, views } from "../../src/index.ts";
+import { type HistoryMessage, HistoryProtocol } from "../../src/wire.ts";
 import { RecordedLink } from "../recorded-link.ts";
 import { Account, Bytes, numbered } from "./account.ts";
 
 const services = () => ({
   discovery: discovery(),
   streams: streams(),
-  replay: replay(),
+  history: history(),
   views: views(),
 });
 
@@ -29,7 +29,7 @@ describe("a node that retains a stream", () => {
   /** A node that retains a hundred items, and one that sends any messages. */
   async function start(network: SimulatedNetwork) {
     const good = await network.start(services());
-    const store = await good.replay.retain(Bytes);
+    const store = await good.history.retain(Bytes);
     const producer = good.streams.produce(Bytes, { onlineWhen: { atLeast: 0 } });
     await network.until(() => producer.consumers.length === 1);
     for (let n = 0; n < 100; n++) await producer.send(numbered(n));
@@ -52,13 +52,13 @@ describe("a node that retains a stream", () => {
       to: 100,
     } as const;
     const connect = async () =>
-      new RecordedLink(await node.context.open(ReplayProtocol, good.peer));
+      new RecordedLink(await node.context.open(HistoryProtocol, good.peer));
     return { good, connect, open, fetch };
   }
 
   /** Fails unless another reader still gets all items. */
   async function expectServing(network: SimulatedNetwork, peer: PeerId): Promise<void> {
-    const account = new Account((await network.start(services())).replay.consume(Bytes));
+    const account = new Account((await network.start(services())).history.consume(Bytes));
     await network.until(() => account.next(peer) === 100, 20_000);
     expect(account.story).toEqual(["items 0 to 99"]);
   }
@@ -119,10 +119,10 @@ describe("a node that retains a stream", () => {
   ])("disconnects a reader that %s refuses after a change of its tags", (_, rule) =>
     inNetwork(async (network) => {
       const good = await network.start(services());
-      await good.replay.retain(Bytes, { accept: rule });
+      await good.history.retain(Bytes, { accept: rule });
       const node = await network.manual();
       await network.until(() => node.discovery.catalog.value.peers.size === 1);
-      const recorded = new RecordedLink(await node.context.open(ReplayProtocol, good.peer));
+      const recorded = new RecordedLink(await node.context.open(HistoryProtocol, good.peer));
       recorded.link.send({
         kind: "open",
         stream: encodeId(Bytes.id),
@@ -141,7 +141,11 @@ describe("a node that retains a stream", () => {
 });
 
 describe("a reader of history", () => {
-  type Misbehavior = (link: Link<ReplayMessage>, message: ReplayMessage, fetch: Uint8Array) => void;
+  type Misbehavior = (
+    link: Link<HistoryMessage>,
+    message: HistoryMessage,
+    fetch: Uint8Array,
+  ) => void;
 
   const incarnation = new Uint8Array(8).fill(1);
 
@@ -188,8 +192,8 @@ describe("a reader of history", () => {
   };
 
   function reportRun(
-    link: Link<ReplayMessage>,
-    message: ReplayMessage,
+    link: Link<HistoryMessage>,
+    message: HistoryMessage,
     producer: Uint8Array,
   ): void {
     if (message.kind !== "list") return;
@@ -202,21 +206,21 @@ describe("a reader of history", () => {
     (name, misbehave) =>
       inNetwork(async (network) => {
         const good = await network.start(services());
-        const store = await good.replay.retain(Bytes);
+        const store = await good.history.retain(Bytes);
         const producer = good.streams.produce(Bytes, { onlineWhen: { atLeast: 0 } });
         await network.until(() => producer.consumers.length === 1);
         for (let n = 0; n < 100; n++) await producer.send(numbered(n));
         await network.until(() => store.status.value.items === 100);
         const bad = await network.manual();
-        const links: RecordedLink<ReplayMessage>[] = [];
+        const links: RecordedLink<HistoryMessage>[] = [];
         const unknown = seededRandom(7).bytes(32); // a producer that does not exist
-        bad.context.serve(ReplayProtocol, (link) => {
+        bad.context.serve(HistoryProtocol, (link) => {
           links.push(new RecordedLink(link, (message) => misbehave(link, message, unknown)));
         });
         bad.discovery.offer("stream.history", Bytes.id);
         const node = await network.start(services());
         await network.until(() => node.discovery.catalog.value.peers.size === 2);
-        const account = new Account(node.replay.consume(Bytes));
+        const account = new Account(node.history.consume(Bytes));
         await network.until(() => account.next(good.peer) === 100, 30_000);
         expect(account.faults).toEqual([]);
         expect(account.story).toContain("items 0 to 99");
@@ -233,7 +237,7 @@ describe("a reader of history", () => {
   ])("leaves nodes that send too slowly: %s", (_, kind) =>
     inNetwork(async (network) => {
       const good = await network.start(services());
-      const store = await good.replay.retain(Bytes, { items: 10_000 });
+      const store = await good.history.retain(Bytes, { items: 10_000 });
       const producer = good.streams.produce(Bytes, { onlineWhen: { atLeast: 0 } });
       await network.until(() => producer.consumers.length === 1);
       for (let n = 0; n < 1_000; n++) await producer.send(numbered(n));
@@ -245,7 +249,12 @@ describe("a reader of history", () => {
         end: 1_000,
       };
       let sent = 0;
-      const sendSlowly = (link: Link<ReplayMessage>, bad: ManualNode, from: number, to: number) => {
+      const sendSlowly = (
+        link: Link<HistoryMessage>,
+        bad: ManualNode,
+        from: number,
+        to: number,
+      ) => {
         if (link.closed) return;
         if (from < to) {
           sent++;
@@ -257,8 +266,8 @@ describe("a reader of history", () => {
       };
       for (let n = 0; n < 3; n++) {
         const bad = await network.manual();
-        bad.context.serve(ReplayProtocol, (link) => {
-          const answer = (message: ReplayMessage): void => {
+        bad.context.serve(HistoryProtocol, (link) => {
+          const answer = (message: HistoryMessage): void => {
             if (message.kind === "list") link.send({ kind: "holdings", runs: [run], more: false });
             if (message.kind !== "fetch") return;
             const { from, to } = message;
@@ -271,7 +280,7 @@ describe("a reader of history", () => {
       }
       const node = await network.start(services());
       await network.until(() => node.discovery.catalog.value.peers.size === 4);
-      const account = new Account(node.replay.consume(Bytes));
+      const account = new Account(node.history.consume(Bytes));
       await network.until(() => account.next(good.peer) === 1_000, 60_000);
       expect(account.faults).toEqual([]);
       expect(account.story).toEqual(["items 0 to 999"]);

@@ -1,6 +1,6 @@
 import type { Producer } from "@mosaik/streams";
 import { describe, expect, it } from "vitest";
-import type { ReplayFrom } from "../../src/index.ts";
+import type { HistoryStart } from "../../src/index.ts";
 import { Account, Bytes, numbered } from "./account.ts";
 import { type Cluster, inCluster, type Node } from "./cluster.ts";
 
@@ -12,7 +12,7 @@ async function send(producer: Producer<Uint8Array>, to: number): Promise<void> {
 /** A producer whose node retains the stream, after some items were sent. */
 async function retaining(cluster: Cluster, sent: number, options = {}) {
   const source = await cluster.node();
-  const store = await source.replay.retain(Bytes, options);
+  const store = await source.history.retain(Bytes, options);
   const producer = source.streams.produce(Bytes, { lag: { policy: "wait" } });
   await send(producer, sent);
   await cluster.until(() => store.status.value.items > 0);
@@ -22,13 +22,13 @@ async function retaining(cluster: Cluster, sent: number, options = {}) {
 /** The deliveries to a late reader of a hundred items, and of ten more that are sent afterwards. */
 async function story(
   cluster: Cluster,
-  from: ReplayFrom,
+  start: HistoryStart,
   options: object = {},
 ): Promise<{ readonly account: Account; readonly node: Node }> {
   const { producer, source } = await retaining(cluster, 100, options);
   await cluster.sleep(3_000);
   const node = await cluster.node();
-  const replay = node.replay.consume(Bytes, { from });
+  const replay = node.history.consume(Bytes, { start });
   const account = new Account(replay);
   await cluster.until(() => replay.when.live().met);
   await send(producer, 110);
@@ -40,7 +40,7 @@ async function story(
 /** The deliveries to a late reader of thirty items that starts at a time. */
 async function storySince(cluster: Cluster, sinceMs: number, source: Node): Promise<string[]> {
   const node = await cluster.node();
-  const account = new Account(node.replay.consume(Bytes, { from: { sinceMs } }));
+  const account = new Account(node.history.consume(Bytes, { start: { sinceMs } }));
   await cluster.until(() => account.next(source.peer) === 30);
   return account.story;
 }
@@ -48,7 +48,7 @@ async function storySince(cluster: Cluster, sinceMs: number, source: Node): Prom
 describe("a late reader", () => {
   it("starts with the first item and continues live", () =>
     inCluster(async (cluster) => {
-      const { account } = await story(cluster, "start");
+      const { account } = await story(cluster, "first");
       expect(account.story).toEqual(["items 0 to 109"]);
     }));
 
@@ -73,7 +73,7 @@ describe("a late reader", () => {
   it("gets a gap for exactly the items that are no longer retained", () =>
     inCluster(async (cluster) => {
       // Whole blocks are dropped: the first has the item that was sent at once, the others have five each.
-      const { account } = await story(cluster, "start", { items: 40 });
+      const { account } = await story(cluster, "first", { items: 40 });
       expect(account.story).toEqual(["gap 0 to 61 (not-retained)", "items 61 to 109"]);
     }));
 
@@ -107,7 +107,7 @@ describe("a late reader", () => {
       const producer = source.streams.produce(Bytes, { onlineWhen: { atLeast: 0 } });
       const sinceMs = cluster.world.clock().now();
       await send(producer, 10);
-      const store = await source.replay.retain(Bytes);
+      const store = await source.history.retain(Bytes);
       await cluster.sleep(1_500);
       await send(producer, 30);
       await cluster.until(() => store.status.value.items === 20);
@@ -127,13 +127,13 @@ describe("a late reader", () => {
     inCluster(async (cluster) => {
       const { producer, source } = await retaining(cluster, 50);
       const node = await cluster.node();
-      const first = node.replay.consume(Bytes, { own: false });
+      const first = node.history.consume(Bytes, { own: false });
       for (let n = 0; n < 20; n++) await first.receive();
       const { position } = first;
       expect(position.get(source.peer)?.sequence).toBe(20);
       await first.close();
       await send(producer, 60);
-      const account = new Account(node.replay.consume(Bytes, { from: { position } }));
+      const account = new Account(node.history.consume(Bytes, { start: { position } }));
       await cluster.until(() => account.next(source.peer) === 60);
       expect(account.story).toEqual(["items 20 to 59"]);
     }));
@@ -145,12 +145,12 @@ describe("a late reader", () => {
         const source = await cluster.node();
         const producer = source.streams.produce(Bytes, { lag: { policy: "wait" } });
         const nodes = [await cluster.node(), await cluster.node()] as const;
-        const stores = await Promise.all(nodes.map(({ replay }) => replay.retain(Bytes)));
+        const stores = await Promise.all(nodes.map(({ history }) => history.retain(Bytes)));
         await cluster.until(() => producer.consumers.length === 2);
         for (let n = 0; n < 8_000; n++) await producer.send(numbered(n, 1_000));
         await cluster.until(() => stores.every(({ status }) => status.value.items === 8_000));
         const late = await cluster.node();
-        const account = new Account(late.replay.consume(Bytes));
+        const account = new Account(late.history.consume(Bytes));
         account.pause(); // with a window that is full
         await cluster.until(() => account.items > 0);
         await cluster.sleep(1_000);
@@ -167,13 +167,13 @@ describe("a late reader", () => {
   it("gets all items of a producer that crashed from another node", () =>
     inCluster(async (cluster) => {
       const [storeNode, source] = [await cluster.node(), await cluster.node()];
-      const store = await storeNode.replay.retain(Bytes);
+      const store = await storeNode.history.retain(Bytes);
       const producer = source.streams.produce(Bytes);
       await send(producer, 30);
       await cluster.until(() => store.status.value.items === 30);
       cluster.kill(source);
       const node = await cluster.node();
-      const account = new Account(node.replay.consume(Bytes));
+      const account = new Account(node.history.consume(Bytes));
       await cluster.until(() => account.next(source.peer) === 30);
       expect(account.story).toEqual(["items 0 to 29"]);
     }));
@@ -181,7 +181,7 @@ describe("a late reader", () => {
   it("gets the runs of a restarted producer in order, with gaps of unknown size between them", () =>
     inCluster(async (cluster) => {
       const [storeNode, source] = [await cluster.node(), await cluster.node()];
-      const store = await storeNode.replay.retain(Bytes);
+      const store = await storeNode.history.retain(Bytes);
       for (const run of [1, 2, 3]) {
         const producer = source.streams.produce(Bytes);
         await send(producer, run * 10);
@@ -190,7 +190,7 @@ describe("a late reader", () => {
       }
       await cluster.until(() => store.status.value.items === 60);
       const node = await cluster.node();
-      const account = new Account(node.replay.consume(Bytes));
+      const account = new Account(node.history.consume(Bytes));
       await cluster.until(() => account.items === 60);
       expect(account.faults).toEqual([]);
       expect(account.story).toEqual([
@@ -205,7 +205,7 @@ describe("a late reader", () => {
   it("gets a gap for earlier runs that it learns of late", () =>
     inCluster(async (cluster) => {
       const [source, storeNode] = [await cluster.node(), await cluster.node()];
-      const store = await storeNode.replay.retain(Bytes);
+      const store = await storeNode.history.retain(Bytes);
       for (const run of [1, 2]) {
         const producer = source.streams.produce(Bytes);
         await send(producer, run * 10);
@@ -217,7 +217,7 @@ describe("a late reader", () => {
       await send(producer, 30);
       const node = await cluster.node();
       const stall = cluster.memory.stall(node.peer, storeNode.peer);
-      const account = new Account(node.replay.consume(Bytes));
+      const account = new Account(node.history.consume(Bytes));
       await cluster.until(() => account.next(source.peer) === 30);
       stall[Symbol.dispose]();
       await cluster.until(() => account.missed === 60);
@@ -236,9 +236,9 @@ describe("a late reader", () => {
         await cluster.node(),
         await cluster.node(),
       ];
-      const store = await storeNode.replay.retain(Bytes);
+      const store = await storeNode.history.retain(Bytes);
       const producer = source.streams.produce(Bytes);
-      const replay = node.replay.consume(Bytes);
+      const replay = node.history.consume(Bytes);
       await cluster.until(() => replay.when.live().met && producer.consumers.length === 2);
       for (let n = 0; n < 700; n++) await producer.send(numbered(n, 10_000)); // more than its window
       await store.when.reaches(new Map([[source.peer, producer.position]]));
@@ -259,7 +259,7 @@ describe("a late reader", () => {
       const producer = source.streams.produce(Bytes, { onlineWhen: { atLeast: 0 } });
       await send(producer, 25);
       const node = await cluster.node();
-      const replay = node.replay.consume(Bytes);
+      const replay = node.history.consume(Bytes);
       const account = new Account(replay);
       await cluster.until(() => replay.when.live().met);
       await send(producer, 30);
@@ -270,7 +270,7 @@ describe("a late reader", () => {
   it("reads the items and the history of its own node with the option own", () =>
     inCluster(async (cluster) => {
       const { source, producer } = await retaining(cluster, 20);
-      const account = new Account(source.replay.consume(Bytes, { own: true }));
+      const account = new Account(source.history.consume(Bytes, { own: true }));
       await cluster.until(() => account.next(source.peer) === 20);
       await send(producer, 25);
       await cluster.until(() => account.next(source.peer) === 25);
@@ -281,13 +281,13 @@ describe("a late reader", () => {
     inCluster(async (cluster) => {
       const source = await cluster.node();
       const producer = source.streams.produce(Bytes, { onlineWhen: { atLeast: 0 } });
-      const initialState = source.replay.provideInitialState(producer, () => [
+      const initialState = source.history.provideInitialState(producer, () => [
         numbered(7_000),
         numbered(producer.position.sequence),
       ]);
       await send(producer, 25);
       const node = await cluster.node();
-      const replay = node.replay.consume(Bytes, { from: "initial-state" });
+      const replay = node.history.consume(Bytes, { start: "initial-state" });
       const account = new Account(replay);
       await cluster.until(() => replay.when.live().met);
       await send(producer, 30);
@@ -299,7 +299,7 @@ describe("a late reader", () => {
       ]);
       initialState[Symbol.dispose]();
       await cluster.sleep(1_000);
-      const later = new Account(node.replay.consume(Bytes, { from: "initial-state" }));
+      const later = new Account(node.history.consume(Bytes, { start: "initial-state" }));
       await cluster.sleep(1_000);
       await send(producer, 31);
       await cluster.until(() => later.next(source.peer) === 31);
@@ -311,13 +311,13 @@ describe("a history that starts beside one that does not answer yet", () => {
   /** Starts it while `bytes` go to both, and lets the other one answer after three seconds. */
   const copied = async (cluster: Cluster, bytes: number): Promise<number> => {
     const [source, first] = [await cluster.node(), await cluster.node()];
-    const known = await first.replay.retain(Bytes);
+    const known = await first.history.retain(Bytes);
     const producer = source.streams.produce(Bytes);
     await send(producer, 100);
     await known.when.reaches(new Map([[source.peer, producer.position]]));
     const second = await cluster.node();
     const stall = cluster.memory.stall(second.peer, first.peer);
-    const copy = await second.replay.retain(Bytes);
+    const copy = await second.history.retain(Bytes);
     await cluster.until(() => producer.consumers.length === 2);
     for (let sent = 0; sent < bytes; sent += 2 ** 20) await producer.send(new Uint8Array(2 ** 20));
     await cluster.sleep(3_000);

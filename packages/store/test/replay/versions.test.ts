@@ -4,7 +4,7 @@ import { defineStream, type StreamDefinition } from "@mosaik/streams";
 import { expect, it } from "vitest";
 import { z } from "zod";
 import { openSegmentLog } from "../../src/history/segment-log.ts";
-import { type BlockStorage, defineView, type Replay } from "../../src/index.ts";
+import { type BlockStorage, defineView, type HistoryConsumer } from "../../src/index.ts";
 import { type Cluster, inCluster, type Node } from "./cluster.ts";
 
 /** The stream of the former release, and of the present one. */
@@ -47,7 +47,7 @@ async function send<Item>(
 }
 
 /** Everything that a replay delivers, until there are so many items or gaps. */
-async function taken<Item>(replay: Replay<Item>, count: number): Promise<unknown[]> {
+async function taken<Item>(replay: HistoryConsumer<Item>, count: number): Promise<unknown[]> {
   const found: unknown[] = [];
   for await (const delivery of replay.deliveries()) {
     if (delivery.kind === "gap" && delivery.reason === "restart") continue;
@@ -68,7 +68,7 @@ it("a history that was stored in an earlier version is read in the present one",
       await cluster.node(),
       await cluster.node(),
     ];
-    const before = await keeper.replay.retain(Named, { storage: on(disk) });
+    const before = await keeper.history.retain(Named, { storage: on(disk) });
     await send(cluster, source, Named, [
       { id: 1, name: "Ada" },
       { id: 2, name: "Bo" },
@@ -76,7 +76,7 @@ it("a history that was stored in an earlier version is read in the present one",
     await cluster.until(() => before.status.value.items === 2);
     await before.close();
 
-    const after = await keeper.replay.retain(Order, { storage: on(disk) });
+    const after = await keeper.history.retain(Order, { storage: on(disk) });
     await send(cluster, source, Order, [{ id: 3, customer: "Cy" }]);
     await cluster.until(() => after.status.value.items === 3);
     const present = [
@@ -84,9 +84,9 @@ it("a history that was stored in an earlier version is read in the present one",
       { id: 2, customer: "Bo" },
       { id: 3, customer: "Cy" },
     ];
-    expect(await taken(reader.replay.consume(Order), 3)).toEqual(present);
+    expect(await taken(reader.history.consume(Order), 3)).toEqual(present);
     // A reader of the former release gets all of them in its version.
-    expect(await taken(reader.replay.consume(Named), 3)).toEqual(
+    expect(await taken(reader.history.consume(Named), 3)).toEqual(
       present.map(({ id, customer }) => ({ id, name: customer })),
     );
 
@@ -108,15 +108,15 @@ it("a history keeps the items of producers of both releases, and copies them wit
       await cluster.node(),
     ] as const;
     const [old, upgraded, keeper, copier] = nodes;
-    const history = await keeper.replay.retain(ReadsOnly);
+    const history = await keeper.history.retain(ReadsOnly);
     await send(cluster, old, Named, [{ id: 1, name: "Ada" }]);
     await send(cluster, upgraded, ReadsOnly, [{ id: 2, customer: "Bo" }]);
     await cluster.until(() => history.status.value.items === 2);
-    const copy = await copier.replay.retain(ReadsOnly);
+    const copy = await copier.history.retain(ReadsOnly);
     await cluster.until(() => copy.status.value.items === 2);
     await history.close();
 
-    const all = await taken(old.replay.consume(ReadsOnly, { own: true }), 2);
+    const all = await taken(old.history.consume(ReadsOnly, { own: true }), 2);
     expect(all).toHaveLength(2);
     expect(all).toEqual(
       expect.arrayContaining([
@@ -125,7 +125,7 @@ it("a history keeps the items of producers of both releases, and copies them wit
       ]),
     );
     // Nothing converts the item of the new release for a reader of the former one.
-    const former = upgraded.replay.consume(Named, { own: true });
+    const former = upgraded.history.consume(Named, { own: true });
     await cluster.until(() => former.stats.items === 1);
     await cluster.sleep(5_000);
     expect(former.tryReceive()).toEqual({ id: 1, name: "Ada" });
@@ -136,7 +136,7 @@ it("an initial state is sent in a version that the reader knows", () =>
   inCluster(async (cluster) => {
     const [source, reader] = [await cluster.node(), await cluster.node()];
     const producer = source.streams.produce(Order);
-    source.replay.provideInitialState(producer, () => [{ id: 7, customer: "Di" }]);
-    const replay = reader.replay.consume(Named, { from: "initial-state" });
+    source.history.provideInitialState(producer, () => [{ id: 7, customer: "Di" }]);
+    const replay = reader.history.consume(Named, { start: "initial-state" });
     expect(await taken(replay, 1)).toEqual([{ id: 7, name: "Di" }]);
   }));

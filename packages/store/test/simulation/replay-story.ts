@@ -1,5 +1,5 @@
 import type { PeerId, Random } from "@mosaik/primitives";
-import type { HistoryStore, Replay, ReplayFrom } from "../../src/index.ts";
+import type { HistoryConsumer, HistoryStart, RetainedHistory } from "../../src/index.ts";
 import { Account, Bytes, numbered } from "../replay/account.ts";
 import { Cluster, type Node } from "../replay/cluster.ts";
 import { hashOf, policies, sum, Talker } from "./talker.ts";
@@ -17,7 +17,7 @@ export interface StoryResult {
 }
 
 interface Reader {
-  readonly replay: Replay<Uint8Array>;
+  readonly replay: HistoryConsumer<Uint8Array>;
   readonly account: Account;
 }
 
@@ -27,7 +27,7 @@ class ReplayStory {
   readonly #random: Random;
   readonly #talkers: Talker[] = [];
   readonly #storeNodes: Node[] = [];
-  readonly #stores: HistoryStore[] = [];
+  readonly #stores: RetainedHistory[] = [];
   readonly #readers: Reader[] = [];
   readonly #isCalm: boolean;
 
@@ -63,13 +63,13 @@ class ReplayStory {
     for (let n = 0; n < 2; n++) {
       const node = await this.#cluster.node();
       this.#storeNodes.push(node);
-      this.#stores.push(await node.replay.retain(Bytes, keeping));
+      this.#stores.push(await node.history.retain(Bytes, keeping));
     }
     for (let n = 0; n < 2; n++) {
       const node = await this.#cluster.node();
       const itemsMax = this.#isCalm ? 1_000 : 20 + this.#below(400);
       if (this.#random.next() < 0.4)
-        await node.replay.retain(Bytes, { ...keeping, producers: "own" });
+        await node.history.retain(Bytes, { ...keeping, producers: "own" });
       this.#talkers.push(new Talker(node, { policy, itemsMax }));
     }
     await this.#cluster.until(() =>
@@ -93,8 +93,8 @@ class ReplayStory {
     for (let n = 0; n < 5; n++) {
       await this.#cluster.sleep(this.#random.next() * 1_500);
       const node = await this.#cluster.node();
-      const replay = node.replay.consume(Bytes, {
-        from: this.#from(),
+      const replay = node.history.consume(Bytes, {
+        start: this.#startOfReader(),
         windowBytes: 4_096 + this.#below(100_000),
       });
       const account = new Account(replay);
@@ -106,13 +106,13 @@ class ReplayStory {
     }
   }
 
-  #from(): ReplayFrom {
-    if (this.#isCalm) return "start";
+  #startOfReader(): HistoryStart {
+    if (this.#isCalm) return "first";
     const choice = this.#below(6);
     if (choice === 5) return { sinceMs: this.#cluster.world.clock().now() - this.#below(5_000) };
     if (choice === 0) return { last: this.#below(2_000) };
     if (choice === 1) return { offset: this.#below(100) };
-    return choice === 2 ? "latest" : "start";
+    return choice === 2 ? "latest" : "first";
   }
 
   async #trouble(): Promise<void> {
@@ -135,7 +135,7 @@ class ReplayStory {
     this.#cluster.kill(node);
     const fresh = await this.#cluster.node();
     this.#storeNodes[index] = fresh;
-    this.#stores[index] = await fresh.replay.retain(Bytes, { items: 20_000 });
+    this.#stores[index] = await fresh.history.retain(Bytes, { items: 20_000 });
   }
 
   /** Waits until all readers are up to date, and returns all faults. */

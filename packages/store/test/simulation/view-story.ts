@@ -76,9 +76,9 @@ class ViewStory {
 
   async #begin(seed: number): Promise<void> {
     const keeping = { items: this.#isCalm ? 1_000_000 : 2_000 + this.#below(20_000) };
-    await (await this.#cluster.node()).replay.retain(Bytes, keeping);
+    await (await this.#cluster.node()).history.retain(Bytes, keeping);
     this.#store = await this.#cluster.node();
-    await this.#store.replay.retain(Bytes, keeping);
+    await this.#store.history.retain(Bytes, keeping);
     for (let n = 0; n < 2; n++) {
       const policy = policies[seed % 3] ?? "wait";
       const itemsMax = this.#isCalm ? 1_000 : 50 + this.#below(400);
@@ -123,7 +123,7 @@ class ViewStory {
       if (n === 1 && this.#store !== undefined) {
         this.#cluster.kill(this.#store);
         const fresh = await this.#cluster.node();
-        await fresh.replay.retain(Bytes, { items: 20_000 });
+        await fresh.history.retain(Bytes, { items: 20_000 });
         continue;
       }
       const [node] = [...this.#views.keys()].slice(this.#below(Math.max(1, this.#views.size)));

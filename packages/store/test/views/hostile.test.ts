@@ -7,7 +7,7 @@ import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { SimulatedNetwork } from "../../../discovery/test/simulated-network.ts";
 import { viewWindowBytes, watchedKeysMax } from "../../src/config.ts";
-import { defineView, replay, views } from "../../src/index.ts";
+import { defineView, history, views } from "../../src/index.ts";
 import { encodeEntry } from "../../src/views/view-state.ts";
 import { offsetsPerMessage, type ViewMessage, ViewProtocol } from "../../src/wire.ts";
 import { RecordedLink } from "../recorded-link.ts";
@@ -25,7 +25,7 @@ const Words = defineView("words", {
 const services = () => ({
   discovery: discovery(),
   streams: streams(),
-  replay: replay(),
+  history: history(),
   views: views(),
 });
 

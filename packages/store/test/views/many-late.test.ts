@@ -18,8 +18,8 @@ it(
   () =>
     inCluster(async (cluster) => {
       const first = await cluster.node();
-      await first.replay.retain(Count);
-      const store = await (await cluster.node()).replay.retain(Count);
+      await first.history.retain(Count);
+      const store = await (await cluster.node()).history.retain(Count);
       const producer = first.streams.produce(Count, { lag: { policy: "wait" } });
       const firstView = first.views.fold(Sums);
       await cluster.until(() => producer.consumers.length > 0);
@@ -34,7 +34,7 @@ it(
       const views = nodes.map((node, at) => {
         if (at % 3 === 0) return node.views.read(Sums);
         if (at % 3 === 1) return node.views.fold(Sums);
-        const replay = node.replay.consume(Count);
+        const replay = node.history.consume(Count);
         void (async () => {
           for await (const n of replay) seen[at]?.push(n);
         })();

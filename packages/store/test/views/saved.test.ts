@@ -17,7 +17,7 @@ const secretKey = new Uint8Array(32).fill(9);
 /** A producer with a short history, and the disk of a killed node that had folded more items. */
 async function killed(cluster: Cluster, disk: MemoryDisk, crash?: "dropped" | "torn") {
   const source = await cluster.node();
-  const store = await source.replay.retain(Count, { items: 500 });
+  const store = await source.history.retain(Count, { items: 500 });
   const producer = source.streams.produce(Count, { onlineWhen: { atLeast: 0 } });
   const node = await cluster.node({ secretKey });
   const { view, folded } = sums();

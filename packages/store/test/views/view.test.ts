@@ -29,7 +29,7 @@ async function sell(producer: Producer<Sale>, count: number): Promise<void> {
 /** Two producers. The node of the first one retains the stream. */
 async function producersOf(cluster: Cluster) {
   const [a, b] = [await cluster.node(), await cluster.node()];
-  await a.replay.retain(Sale);
+  await a.history.retain(Sale);
   const producers = [a, b].map((node) => node.streams.produce(Sale));
   await cluster.until(() => producers.every(({ online }) => online));
   const version = () =>
@@ -161,7 +161,7 @@ describe("a view", () => {
   it("counts items that are no longer retained", () =>
     inCluster(async (cluster) => {
       const source = await cluster.node();
-      await source.replay.retain(Sale, { items: 100 });
+      await source.history.retain(Sale, { items: 100 });
       const producer = source.streams.produce(Sale, { onlineWhen: { atLeast: 0 } });
       await cluster.until(() => producer.consumers.length === 1);
       await sell(producer, 1_000);
@@ -238,7 +238,7 @@ describe("a view in which items are missing", () => {
       };
       const source = await cluster.node();
       const storeNode = await cluster.node();
-      const store = await storeNode.replay.retain(Sale, { storage });
+      const store = await storeNode.history.retain(Sale, { storage });
       const producer = source.streams.produce(Sale, { onlineWhen: { atLeast: 0 } });
       await cluster.until(() => producer.consumers.length === 1);
       await sell(producer, 50);
@@ -247,7 +247,7 @@ describe("a view in which items are missing", () => {
       await cluster.sleep(500);
       const late = (await cluster.node()).views.fold(Turnover, { fromSnapshot: false });
       await cluster.until(() => late.partial);
-      await storeNode.replay.retain(Sale, { storage });
+      await storeNode.history.retain(Sale, { storage });
       await cluster.until(() => late.when.complete().met, 60_000);
       await sell(producer, 10);
       await late.when.reaches(new Map([[source.peer, producer.position]]));
@@ -258,7 +258,7 @@ describe("a view in which items are missing", () => {
   it("is folded again when earlier items become known only after later ones", () =>
     inCluster(async (cluster) => {
       const [source, storeNode] = [await cluster.node(), await cluster.node()];
-      const store = await storeNode.replay.retain(Sale);
+      const store = await storeNode.history.retain(Sale);
       for (const _run of [1, 2]) {
         const producer = source.streams.produce(Sale);
         await cluster.until(() => producer.online);

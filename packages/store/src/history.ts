@@ -1,0 +1,182 @@
+import type { Discovery } from "@mosaik/discovery";
+import { checkDefinition, type PeerId, type StreamId } from "@mosaik/primitives";
+import type { Producer, StreamDefinition, StreamIdentity, Streams } from "@mosaik/streams";
+import { encodeItem } from "@mosaik/streams/advanced";
+import type { Service, ServiceFactory } from "@mosaik/transport";
+import type { HistoryEnvironment } from "./config.ts";
+import { RetainedStreamsSection } from "./diagnostics.ts";
+import { HistoryError } from "./errors.ts";
+import type { BlockStorage } from "./history/block-storage.ts";
+import { HistoryServer } from "./history/history-server.ts";
+import { parseLimits, RetainedHistory, type RetainOptions } from "./history/retained-history.ts";
+import { type HistoryConsumeOptions, HistoryConsumer } from "./replay/history-consumer.ts";
+import { ownHistory } from "./replay/own-history.ts";
+import { version } from "./version.ts";
+
+/** Options of {@link history}. */
+export interface HistoryOptions {
+  /** Storage of histories that are given none. Default: memory only. */
+  readonly storage?: BlockStorage;
+}
+
+/**
+ * Creates the history service for the `services` of a node: retains the history of streams, serves it to other
+ * nodes, and reads it.
+ *
+ * @example
+ * ```ts
+ * import { history } from "@mosaik/store";
+ *
+ * console.log(history().dependencies); // [ 'discovery', 'streams' ]
+ * ```
+ */
+export function history(
+  options: HistoryOptions = {},
+): ServiceFactory<History, { discovery: Discovery; streams: Streams }> {
+  return {
+    package: { name: "@mosaik/store", version },
+    dependencies: ["discovery", "streams"],
+    create: (context, { discovery, streams }) =>
+      new History({ context, discovery, streams }, options),
+  };
+}
+
+/**
+ * The initial state of a producer for a new consumer, usually a snapshot of what its items add up to. Called
+ * once per consumer.
+ */
+export type InitialState<Item> = (consumer: PeerId) => Iterable<Item>;
+
+/** The history service of a node. */
+export class History implements Service {
+  readonly #environment: HistoryEnvironment;
+  readonly #storage: BlockStorage | undefined;
+  readonly #server: HistoryServer;
+  /** Streams whose history is open or being opened. */
+  readonly #retained = new Set<StreamId>();
+  readonly #histories = new Set<RetainedHistory>();
+  readonly #readers = new Set<{ close(): Promise<void> }>();
+  #closing: Promise<void> | undefined;
+
+  constructor(environment: HistoryEnvironment, options: HistoryOptions = {}) {
+    this.#environment = environment;
+    this.#storage = options.storage;
+    this.#server = new HistoryServer(environment);
+    environment.streams.provideHistory(ownHistory(environment));
+    environment.context.diagnostics.addSection(RetainedStreamsSection, () =>
+      Object.fromEntries(
+        [...this.#histories].map((retained) => [retained.stream.id, retained.describe()]),
+      ),
+    );
+  }
+
+  /**
+   * Starts to retain the history of a stream and to serve it to other nodes. Copies what other nodes retain,
+   * within the limits.
+   *
+   * @throws HistoryError with `STORE_HISTORY_EXISTS` if this node already retains the stream,
+   * `STORE_CLOSED`, `STORE_HISTORY_LOCKED` or `STORE_HISTORY_FAILED`; `RangeError` if an option is out of
+   * range.
+   */
+  async retain(stream: StreamIdentity, options: RetainOptions = {}): Promise<RetainedHistory> {
+    this.#checkOpen();
+    checkDefinition(stream, "defineStream");
+    parseLimits(options);
+    if (this.#retained.has(stream.id)) {
+      const message = `this node already retains the stream "${stream.name}"; close that history first`;
+      throw new HistoryError("STORE_HISTORY_EXISTS", message);
+    }
+    this.#retained.add(stream.id);
+    try {
+      const { storage: chosen = this.#storage } = options;
+      const storage = chosen === "memory" ? undefined : chosen;
+      const log = await storage?.open(stream.id);
+      if (this.#closing !== undefined) await log?.close();
+      this.#checkOpen();
+      const retained = new RetainedHistory(
+        this.#environment,
+        this.#server,
+        stream,
+        { ...options, storage, log },
+        () => {
+          this.#retained.delete(stream.id);
+          this.#histories.delete(retained);
+        },
+      );
+      this.#histories.add(retained);
+      return retained;
+    } catch (error) {
+      this.#retained.delete(stream.id);
+      throw error;
+    }
+  }
+
+  /**
+   * Reads a stream from a position in its history, and then live. Every item arrives once, or as part of a
+   * reported gap.
+   *
+   * @throws HistoryError with `STORE_CLOSED`; `RangeError` if an option is out of range.
+   */
+  consume<Item>(
+    definition: StreamDefinition<Item>,
+    options: HistoryConsumeOptions = {},
+  ): HistoryConsumer<Item> {
+    this.#checkOpen();
+    checkDefinition(definition, "defineStream");
+    const reader = new HistoryConsumer(this.#environment, definition, options, () =>
+      this.#readers.delete(reader),
+    );
+    this.#readers.add(reader);
+    return reader;
+  }
+
+  /**
+   * Provides an initial state for consumers that start with `start: "initial-state"`, until the result is
+   * disposed of. The state replaces all items that the producer has sent at the time of the call to
+   * `initialState`, so it must match this moment. Its items may be read later.
+   *
+   * @throws HistoryError with `STORE_INITIAL_STATE_EXISTS` if this node already provides one for the stream,
+   * or `STORE_CLOSED`.
+   */
+  provideInitialState<Item>(
+    producer: Producer<Item>,
+    initialState: InitialState<Item>,
+  ): Disposable {
+    this.#checkOpen();
+    const { definition } = producer;
+    if (this.#server.hasInitialState(definition.id)) {
+      const message = `this node already provides an initial state for "${definition.name}"; dispose of that one first`;
+      throw new HistoryError("STORE_INITIAL_STATE_EXISTS", message);
+    }
+    return this.#server.serveInitialState(definition, (consumer) => {
+      const items = initialState(consumer);
+      const encoded = encodeAll(items, (item) => encodeItem(definition, item));
+      return { place: producer.position, items: encoded };
+    });
+  }
+
+  /** Closes all consumers and retained histories. Idempotent. */
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  async #close(): Promise<void> {
+    for (const reader of [...this.#readers]) void reader.close();
+    await Promise.all([...this.#histories].map((retained) => retained.close()));
+    this.#server.close();
+  }
+
+  #checkOpen(): void {
+    if (this.#closing !== undefined) {
+      throw new HistoryError("STORE_CLOSED", "the history service is closed");
+    }
+  }
+}
+
+function* encodeAll<Item>(
+  items: Iterable<Item>,
+  encode: (item: Item) => Uint8Array,
+): Generator<Uint8Array> {
+  for (const item of items) yield encode(item);
+}

@@ -1,0 +1,286 @@
+import type { PeerRule } from "@mosaik/discovery";
+import {
+  type Condition,
+  condition,
+  type PeerId,
+  type Watch,
+  WatchSource,
+} from "@mosaik/primitives";
+import type { PeerPredicate, StreamIdentity } from "@mosaik/streams";
+import { framesCost, isDefinition } from "@mosaik/streams/advanced";
+import {
+  type HistoryEnvironment,
+  reportedProducersMax,
+  retainDefaults,
+  retainGapTimeoutMs,
+  retainPatience,
+  retainWindowBytes,
+} from "../config.ts";
+import { historyMetrics, type RetainedStream } from "../diagnostics.ts";
+import type { Frames } from "../frames.ts";
+import { type Position, reaches } from "../position.ts";
+import type { ItemOrigin } from "../replay/replay-inbox.ts";
+import { ReplayReader } from "../replay/replay-reader.ts";
+import type { StartPosition } from "../replay/start-position.ts";
+import type { BlockLog, BlockStorage } from "./block-storage.ts";
+import type { HistoryServer } from "./history-server.ts";
+import type { HistoryLimits, RetainedRun } from "./retained-blocks.ts";
+import { StoredHistory } from "./stored-history.ts";
+
+/** Options of `history.retain()`. */
+export interface RetainOptions {
+  /**
+   * Producers whose items are retained: `own` for those of this node, `all`, or a predicate. Default:
+   * `all`, including this node's own.
+   */
+  readonly producers?: "own" | "all" | PeerPredicate;
+  /** Largest number of items. Default: 1,000,000. */
+  readonly items?: number;
+  /** Largest size in bytes, counting 4 bytes per item in addition to its content. Default: 64 MiB. */
+  readonly bytes?: number;
+  /**
+   * Largest age of an item since a node first retained it, in milliseconds; exact to a second. Default: no
+   * limit.
+   */
+  readonly ageMs?: number;
+  /**
+   * Storage, for example `blockFiles("./history")`, or `memory` for none. Default: that of the node, which
+   * is on disk if `createNode` of `mosaik` was given a `dir`, and in memory otherwise.
+   */
+  readonly storage?: BlockStorage | "memory";
+  /** Nodes that may read the history. Default: all. */
+  readonly accept?: PeerRule;
+  /** True to fill gaps from other nodes that retain the stream. Default: true. */
+  readonly backfills?: boolean;
+}
+
+/** State and size of a {@link RetainedHistory}. */
+export interface HistoryStatus {
+  readonly state: "retaining" | "failed" | "closed";
+  readonly items: number;
+  readonly bytes: number;
+  /** `memory`: the items are lost when the process ends. `fsync`: stored items survive. */
+  readonly durability: "memory" | "fsync";
+  /** Number of blocks that were found damaged on disk. They are never sent to readers. */
+  readonly damagedBlocks: number;
+  /** The error if the state is `failed`. */
+  readonly error: unknown;
+}
+
+/**
+ * The history of a stream on one node. It is announced in the catalog and serves readers on other nodes.
+ * Created by `history.retain()`.
+ */
+export class RetainedHistory {
+  readonly stream: StreamIdentity;
+  readonly #environment: HistoryEnvironment;
+  readonly #history: StoredHistory;
+  readonly #reader: ReplayReader;
+  readonly #offer: Disposable;
+  readonly #status: WatchSource<HistoryStatus>;
+  readonly #position = new WatchSource<Position>(new Map());
+  readonly #onClose: () => void;
+  /** The number of damaged blocks that were counted. */
+  #damagedCounted = 0;
+  #problem: Disposable | undefined;
+  #isUpdateScheduled = false;
+  #closing: Promise<void> | undefined;
+
+  /** `onClose` is called when closing starts. */
+  constructor(
+    environment: HistoryEnvironment,
+    server: HistoryServer,
+    stream: StreamIdentity,
+    options: Omit<RetainOptions, "storage"> & {
+      readonly storage: BlockStorage | undefined;
+      readonly log: BlockLog | undefined;
+    },
+    onClose: () => void,
+  ) {
+    const { context } = environment;
+    const limits = parseLimits(options);
+    this.stream = stream;
+    this.#environment = environment;
+    this.#onClose = onClose;
+    this.#history = new StoredHistory({
+      limits,
+      log: options.log,
+      clock: context.clock,
+      logger: context.log.child(stream.name),
+      onChange: () => this.#scheduleUpdate(),
+      onFailure: (error) => this.#fail(error),
+    });
+    this.#status = new WatchSource<HistoryStatus>({
+      ...this.#figures(),
+      state: "retaining",
+      durability: options.storage?.durable === true ? "fsync" : "memory",
+      error: undefined,
+    });
+    const retained = this.#history.blocks.ends;
+    const first = backfillStart(options, context.clock.now());
+    this.#reader = new ReplayReader({
+      environment,
+      definition: stream,
+      alsoReads: isDefinition(stream) ? [...stream.earlier.keys()] : [], // readers convert them
+      start: (producer) => {
+        const offset = retained.get(producer);
+        return offset === undefined ? first : { kind: "at", offset };
+      },
+      producers: predicateOf(options.producers ?? "all", context.peer),
+      own: true,
+      servers: () => options.backfills !== false,
+      readsOwnHistory: false,
+      sinceMs: first.kind === "since" ? first.sinceMs : undefined,
+      gapTimeoutMs: retainGapTimeoutMs,
+      patience: retainPatience,
+      subscribesFirst: true,
+      windowBytes: retainWindowBytes,
+      listener: {
+        onItems: (origin, batch, _, atMs) => this.#retain(origin, batch, atMs),
+        onGap: () => this.#scheduleUpdate(),
+        onLiveChanged: () => {},
+      },
+    });
+    this.#offer = server.serveHistory(stream, this.#history, options.accept);
+    this.#countDamaged();
+  }
+
+  get status(): Watch<HistoryStatus> {
+    return this.#status;
+  }
+
+  /** The offset of the next item of each producer. */
+  get position(): Position {
+    return new Map([...this.#history.blocks.ends, ...this.#reader.position]);
+  }
+
+  get when(): {
+    /** Met when every item before a position is retained or known to be lost. */
+    reaches(position: Position, options?: { readonly signal?: AbortSignal }): Condition;
+  } {
+    return {
+      reaches: (wanted, options) =>
+        condition(this.#position, () => reaches(this.position, wanted), options),
+    };
+  }
+
+  /** Waits until all items retained so far are in the storage. */
+  flush(): Promise<void> {
+    return this.#history.flush();
+  }
+
+  /** Stops retaining and serving the stream, and stores what is not stored yet. Idempotent. */
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** The report for diagnostics. */
+  describe(): RetainedStream {
+    const { state, durability } = this.#status.value;
+    const latest = new Map<PeerId, RetainedRun>();
+    for (const run of this.#history.blocks.runs()) {
+      const known = latest.get(run.producer);
+      if (known === undefined || known.incarnation < run.incarnation) latest.set(run.producer, run);
+    }
+    const reported = [...latest].slice(0, reportedProducersMax);
+    return {
+      ...this.#figures(),
+      stream: this.stream.name,
+      state,
+      durability,
+      producers: latest.size,
+      runs: Object.fromEntries(reported.map(([peer, { producer: _, ...run }]) => [peer, run])),
+    };
+  }
+
+  #retain(origin: ItemOrigin, batch: Frames, atMs: number): void {
+    const { producer, incarnation, sequence } = origin;
+    if (incarnation === undefined) return;
+    this.#history.append(producer, { incarnation, sequence }, batch, atMs);
+    const cost = framesCost(batch.frames, batch.items);
+    this.#history.whenWritten(() => origin.acknowledge(cost));
+  }
+
+  /** Schedules one status update for all changes of this turn of the event loop. */
+  #scheduleUpdate(): void {
+    if (this.#isUpdateScheduled) return;
+    this.#isUpdateScheduled = true;
+    this.#environment.context.clock.soon(() => {
+      this.#isUpdateScheduled = false;
+      this.#countDamaged();
+      this.#status.set({ ...this.#status.value, ...this.#figures() });
+      this.#position.set(this.position);
+    });
+  }
+
+  #countDamaged(): void {
+    const { damaged } = this.#history;
+    const { meter } = this.#environment.context;
+    meter.counter(historyMetrics.storageErrors, "corrupt").add(damaged - this.#damagedCounted);
+    this.#damagedCounted = damaged;
+  }
+
+  #figures(): Pick<HistoryStatus, "items" | "bytes" | "damagedBlocks"> {
+    const { blocks, damaged } = this.#history;
+    return { items: blocks.items, bytes: blocks.bytes, damagedBlocks: damaged };
+  }
+
+  #fail(error: unknown): void {
+    const { log, meter, diagnostics } = this.#environment.context;
+    meter.counter(historyMetrics.storageErrors, "io").add();
+    const data = { stream: this.stream.name, error };
+    const message =
+      "the storage failed, so the history of a stream is no longer retained: make space on the disk or check it, then retain the stream again";
+    log.error(message, data);
+    this.#problem = diagnostics.addProblem("history.failed", message, data);
+    this.#status.set({ ...this.#status.value, state: "failed", error });
+    this.#reader.close();
+    this.#offer[Symbol.dispose]();
+  }
+
+  async #close(): Promise<void> {
+    this.#problem?.[Symbol.dispose]();
+    this.#reader.close();
+    this.#offer[Symbol.dispose]();
+    this.#onClose();
+    await this.#history.close();
+    const { state } = this.#status.value;
+    const last = state === "failed" ? state : "closed";
+    this.#status.set({ ...this.#status.value, ...this.#figures(), state: last });
+    this.#status.close();
+    this.#position.close();
+  }
+}
+
+/**
+ * The limits in options, or their defaults.
+ *
+ * @throws `RangeError` if a limit is out of range.
+ */
+export function parseLimits(options: Partial<HistoryLimits>): HistoryLimits {
+  const { items, bytes, ageMs } = { ...retainDefaults, ...options };
+  for (const [name, value] of Object.entries({ items, bytes, ageMs })) {
+    if (!(value >= 1)) throw new RangeError(`${name} must be a number of at least 1, got ${value}`);
+  }
+  return { items, bytes, ageMs };
+}
+
+/** Where an empty history starts to copy what other nodes retain. */
+function backfillStart({ items, ageMs }: Partial<HistoryLimits>, now: number): StartPosition {
+  if (items !== undefined) return { kind: "last", items };
+  if (ageMs !== undefined) return { kind: "since", sinceMs: now - ageMs };
+  return { kind: "first" };
+}
+
+function predicateOf(
+  producers: "own" | "all" | PeerPredicate,
+  self: PeerId,
+): PeerPredicate | undefined {
+  if (producers === "all") return undefined;
+  return producers === "own" ? ({ peer }) => peer === self : producers;
+}
