@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { ClockSteps } from "./ports.ts";
+import { ClockSteps } from "./clock.ts";
 
 test("a step of the wall clock is noticed once, time that passes and small corrections are not", () => {
   const times = { now: 1_000_000, monotonic: 5 };

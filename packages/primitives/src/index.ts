@@ -1,3 +1,5 @@
+export { type BackoffPolicy, backoffMs } from "./backoff.ts";
+export { BufferPool, type BufferSize, SharedBuffer } from "./buffer-pool.ts";
 export {
   compareBytes,
   concatBytes,
@@ -8,6 +10,7 @@ export {
   equalBytes,
 } from "./bytes.ts";
 export { abortable, Cleanup, onAbort } from "./cleanup.ts";
+export { type Clock, ClockSteps, every, type Timer } from "./clock.ts";
 export {
   type Codec,
   type CodecErrorCode,
@@ -16,6 +19,7 @@ export {
   rawCodec,
 } from "./codec/codec.ts";
 export { superjsonCodec } from "./codec/superjson.ts";
+export { Deadline, type DeadlineOptions, sleep, waitAtMost } from "./deadline.ts";
 export {
   checkDefinition,
   checkInteger,
@@ -63,6 +67,14 @@ export {
   stretchKey,
 } from "./keys.ts";
 export {
+  createLogger,
+  type LogFacts,
+  type Logger,
+  type LogLevel,
+  type SwitchableLogger,
+  silentLogger,
+} from "./log.ts";
+export {
   defineMessage,
   type MessageDefinition,
   type MessageErrorCode,
@@ -85,30 +97,13 @@ export {
   silentMeter,
   teeMeter,
 } from "./meter.ts";
+export { microtasks, OncePerTurn } from "./once-per-turn.ts";
 export { checkDefineArguments, checkOptions, type OptionNames } from "./options.ts";
-export {
-  type Clock,
-  ClockSteps,
-  createLogger,
-  every,
-  jitter,
-  type LogFacts,
-  type Logger,
-  type LogLevel,
-  type Random,
-  RateLimit,
-  randomInteger,
-  type SwitchableLogger,
-  sample,
-  sanitizeJson,
-  sanitizeText,
-  seededRandom,
-  silentLogger,
-  type Timer,
-} from "./ports.ts";
 export { BoundedQueue, EventStream, type EventStreamInit } from "./queues.ts";
+export { jitter, type Random, randomInteger, sample, seededRandom } from "./random.ts";
 export { hashText, rendezvousScore } from "./rendezvous.ts";
-export { SharedBuffer } from "./shared-buffer.ts";
+export { sanitizeJson, sanitizeText } from "./sanitize.ts";
+export { TokenBucket, type TokenBucketInit } from "./token-bucket.ts";
 export {
   checkTrace,
   decodeTrace,

@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { expect, it, test } from "vitest";
-import { createLogger, sanitizeJson, sanitizeText, silentLogger } from "./ports.ts";
+import { createLogger, silentLogger } from "./log.ts";
+import { sanitizeJson, sanitizeText } from "./sanitize.ts";
 
 it("a silent log takes everything and is its own child", () => {
   silentLogger.error("words", { fact: 1 });

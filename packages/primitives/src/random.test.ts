@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { jitter, randomInteger, sample, seededRandom } from "./ports.ts";
+import { jitter, randomInteger, sample, seededRandom } from "./random.ts";
 
 const draws = 20_000;
 

@@ -3,8 +3,8 @@ import {
   type Codec,
   type Infer,
   type PeerId,
-  RateLimit,
   type Timer,
+  TokenBucket,
 } from "@mosaik/primitives";
 import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
 import { sampleLimits } from "./config.ts";
@@ -25,7 +25,7 @@ export class Sampler {
   /** Only the codec's id is known where items are passed on without decoding them. */
   readonly #definition: StreamIdentity & { readonly codec: Partial<Codec> };
   readonly #items = new Map<string, SampledItem>();
-  #limit: RateLimit | undefined;
+  #limit: TokenBucket | undefined;
   #lapse: Timer | undefined;
   #seen = 0;
   #sampled = 0;
@@ -75,7 +75,7 @@ export class Sampler {
     if (!this.active) {
       const { itemsPerSecond: perSecond } = sampleLimits;
       const nowMs = this.#clock.monotonic();
-      this.#limit = new RateLimit({ perSecond, burst: perSecond, nowMs });
+      this.#limit = new TokenBucket({ perSecond, burst: perSecond, nowMs });
       this.active = true;
     }
     this.#lapse?.cancel();

@@ -4,7 +4,7 @@ import {
   type LogFacts,
   type Logger,
   type PeerId,
-  RateLimit,
+  TokenBucket,
 } from "@mosaik/primitives";
 import { decidingMsMax, decisionsMax, reviewIntervalMs, ruleReports } from "./config.ts";
 
@@ -96,7 +96,7 @@ export class Decisions<Peer extends DecidedPeer> {
     this.#stopReviews = this.#isOfCall
       ? () => {}
       : every(init.clock, reviewIntervalMs, () => this.#review());
-    const limit = new RateLimit({ ...ruleReports, nowMs: init.clock.monotonic() });
+    const limit = new TokenBucket({ ...ruleReports, nowMs: init.clock.monotonic() });
     this.#report = (message, facts) => {
       if (limit.take(init.clock.monotonic())) init.log.error(message, facts);
     };

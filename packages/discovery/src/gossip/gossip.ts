@@ -5,8 +5,8 @@ import {
   jitter,
   type PeerId,
   type Random,
-  RateLimit,
   type Timer,
+  TokenBucket,
 } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { compareVersions, decodeEntryIds, type EntryId, encodeEntryIds } from "../catalog/entry.ts";
@@ -54,7 +54,7 @@ export class Gossip implements Dissemination {
   readonly #store: ReplicatedCatalog;
   readonly #listener: GossipListener;
   readonly #broadcast = new Broadcast();
-  readonly #limits = new Map<PeerId, RateLimit>();
+  readonly #limits = new Map<PeerId, TokenBucket>();
   #timer: Timer | undefined;
   #timerAtMs = Number.POSITIVE_INFINITY;
   #closed = false;
@@ -123,7 +123,7 @@ export class Gossip implements Dissemination {
       perSecond: gossipLimits.messagesPerSecond,
       burst: gossipLimits.messagesBurst,
     };
-    this.#limits.set(peer, new RateLimit({ perSecond, burst, nowMs: this.#now() }));
+    this.#limits.set(peer, new TokenBucket({ perSecond, burst, nowMs: this.#now() }));
     this.#broadcast.neighbourUp(peer);
     this.#countNeighbours();
     this.#context.log.debug("a peer became a neighbour", { peer, ours });

@@ -4,7 +4,7 @@ import {
   type LogFacts,
   type Logger,
   type Meter,
-  RateLimit,
+  TokenBucket,
 } from "@mosaik/primitives";
 import { handlerOffer } from "../caller/known-handlers.ts";
 import {
@@ -65,7 +65,7 @@ export class FunctionServer implements ServedFunction {
   #deciding = 0;
   readonly #maxConcurrent: number;
   readonly #log: Logger;
-  readonly #logLimit: RateLimit;
+  readonly #logLimit: TokenBucket;
   /** Problems that were not logged since the last one that was. */
   #omitted = 0;
   readonly #offer: Disposable;
@@ -94,7 +94,7 @@ export class FunctionServer implements ServedFunction {
     this.#onClose = onClose;
     this.#log = environment.context.log.child(definition.name);
     const nowMs = environment.context.clock.monotonic();
-    this.#logLimit = new RateLimit({ ...loggedCalls, nowMs });
+    this.#logLimit = new TokenBucket({ ...loggedCalls, nowMs });
     const accept = allRules(definition.allow?.call, given);
     this.#accept =
       accept &&

@@ -1,7 +1,8 @@
 import { ed25519 as curve } from "@noble/curves/ed25519.js";
+import type { Clock } from "../clock.ts";
 import { encodeId, isId, peerId } from "../ids.ts";
 import type { Ed25519 } from "../keys.ts";
-import type { Clock, Random } from "../ports.ts";
+import type { Random } from "../random.ts";
 import { pooledRandom, startTimer } from "./portable.ts";
 
 /** The 32-byte SHA-256 of bytes: platforms of browsers have none that answers at once. */

@@ -9,9 +9,10 @@ import {
 } from "node:crypto";
 import { performance } from "node:perf_hooks"; // the global is a getter, called each time
 import { concatBytes, decodeHex } from "../bytes.ts";
+import type { Clock } from "../clock.ts";
 import { encodeId, isId, type PeerId, peerId } from "../ids.ts";
 import type { Ed25519 } from "../keys.ts";
-import type { Clock, Random } from "../ports.ts";
+import type { Random } from "../random.ts";
 import { pooledRandom, startTimer } from "./portable.ts";
 
 // The DER envelopes of RFC 8410 around the 32 bytes of a key.

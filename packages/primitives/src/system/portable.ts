@@ -1,4 +1,5 @@
-import type { Random, Timer } from "../ports.ts";
+import type { Timer } from "../clock.ts";
+import type { Random } from "../random.ts";
 
 /** Numbers that are drawn at a time: a call of the source costs as much as hundreds of them. */
 const poolWords = 1_024;

@@ -1,4 +1,4 @@
-import { type Clock, compareBytes, type Random, RateLimit } from "@mosaik/primitives";
+import { type Clock, compareBytes, type Random, TokenBucket } from "@mosaik/primitives";
 import { newRunsLimit } from "../config.ts";
 
 /**
@@ -8,14 +8,14 @@ import { newRunsLimit } from "../config.ts";
 export class ProducerRun {
   readonly #clock: Clock;
   readonly #random: Random;
-  readonly #newRuns: RateLimit;
+  readonly #newRuns: TokenBucket;
   #incarnation: Uint8Array;
   #start = 0;
 
   constructor({ clock, random }: { readonly clock: Clock; readonly random: Random }) {
     this.#clock = clock;
     this.#random = random;
-    this.#newRuns = new RateLimit({ ...newRunsLimit, nowMs: clock.monotonic() });
+    this.#newRuns = new TokenBucket({ ...newRunsLimit, nowMs: clock.monotonic() });
     this.#incarnation = newIncarnation(clock.now(), random);
   }
 

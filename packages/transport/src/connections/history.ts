@@ -1,4 +1,4 @@
-import { type Clock, type Infer, type Meter, type PeerId, RateLimit } from "@mosaik/primitives";
+import { type Clock, type Infer, type Meter, type PeerId, TokenBucket } from "@mosaik/primitives";
 import { refusalEvents } from "../config.ts";
 import type { Diagnostics } from "../diagnostics/diagnostics.ts";
 import {
@@ -26,7 +26,7 @@ export class ConnectionHistory {
   /** The traffic of each connection that was counted already. */
   readonly #counted = new WeakMap<ManagedConnection, ManagedConnection["traffic"]>();
   readonly #dials = new DialLog();
-  readonly #refusalEvents: RateLimit;
+  readonly #refusalEvents: TokenBucket;
   #refusals: Refusal[] = [];
 
   constructor(init: {
@@ -37,7 +37,7 @@ export class ConnectionHistory {
     readonly admitted: () => readonly ManagedConnection[];
   }) {
     const { clock, diagnostics, meter, admitted } = init;
-    this.#refusalEvents = new RateLimit({ ...refusalEvents, nowMs: clock.monotonic() });
+    this.#refusalEvents = new TokenBucket({ ...refusalEvents, nowMs: clock.monotonic() });
     this.#meter = meter;
     this.connected(0);
     this.#clock = clock;

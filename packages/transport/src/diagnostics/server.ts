@@ -1,4 +1,4 @@
-import { type Clock, isMosaikError, RateLimit, type Timer } from "@mosaik/primitives";
+import { type Clock, isMosaikError, type Timer, TokenBucket } from "@mosaik/primitives";
 import { diagnosticsLimits } from "../config.ts";
 import type { ServiceContext } from "../service.ts";
 import { type Access, type AccessRules, accessOf, type Grant, isLoopback } from "./access.ts";
@@ -49,7 +49,7 @@ export class DiagnosticsServer {
   readonly #localKey: ServerResources["localKey"];
   readonly #queue: RequestQueue;
   readonly #nonce: Uint8Array;
-  readonly #requestLimit: RateLimit;
+  readonly #requestLimit: TokenBucket;
   readonly #open = new Map<number, OpenRequest>();
   readonly #deadline: Timer | undefined;
   #clientNonce: Uint8Array | undefined;
@@ -67,7 +67,7 @@ export class DiagnosticsServer {
     const { clock, random } = this.#context;
     this.#nonce = random.bytes(32);
     const { requestsPerSecond: perSecond, requestsBurst: burst } = diagnosticsLimits;
-    this.#requestLimit = new RateLimit({ perSecond, burst, nowMs: clock.monotonic() });
+    this.#requestLimit = new TokenBucket({ perSecond, burst, nowMs: clock.monotonic() });
     // A node that looks into itself is only late where the whole process is.
     if (link.peer !== this.#context.peer) {
       const { credentialsTimeoutMs } = diagnosticsLimits;

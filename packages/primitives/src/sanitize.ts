@@ -1,0 +1,19 @@
+const unprintable = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cs}\p{Co}\p{Cn}]/gu;
+
+/** Makes text of peers safe to show: one line, without control or bidirectional characters. */
+export function sanitizeText(text: string): string {
+  return text.replaceAll(unprintable, "\u{FFFD}");
+}
+
+/**
+ * Makes JSON safe to show without changing its value: characters that {@link sanitizeText} replaces
+ * are escaped. Line breaks between its parts stay.
+ */
+export function sanitizeJson(json: string): string {
+  return json.replaceAll(unprintable, (letter) => (letter === "\n" ? letter : escaped(letter)));
+}
+
+function escaped(letter: string): string {
+  const units = Array.from({ length: letter.length }, (_, at) => letter.charCodeAt(at));
+  return units.map((unit) => `\\u${unit.toString(16).padStart(4, "0")}`).join("");
+}
