@@ -155,7 +155,7 @@ function entryCpuUs(): number {
     ...{ peer: identity.peer, network: networkId("bench"), nowMs: 1 },
     ...{ tags: ["region-1", "worker"], addresses: ["/ip4/10.0.0.1/tcp/4000"] },
   });
-  const { bytes } = signEntry(own.next(1), { identity, gone: false });
+  const { bytes } = signEntry(own.next(1), { identity, gone: false, repeatMs: 15_000 });
   const open = (times: number): void => {
     for (let time = 0; time < times; time++) openEntry(bytes, ed25519);
   };

@@ -28,7 +28,7 @@ const gossip: GossipMessage[] = [
   { kind: "have", ids },
   { kind: "graft", ids },
   { kind: "prune" },
-  { kind: "suspect", ids },
+  { kind: "suspect", ids, by: new Uint8Array(32).fill(3) },
 ];
 const summary = Uint8Array.from([3, 1, 2, 3, 4, 5, 6, 7, 8, 200, 1, 2, 3, 4, 5, 6, 7, 8]);
 const sync: SyncMessage[] = [

@@ -61,8 +61,8 @@ const entrySchema = v.object({
   ),
   version,
   at: whole,
-  /** The interval at which the peer repeats its entry, ms. Earlier releases do not say it. */
-  repeatMs: v.optional(v.pipe(whole, v.maxValue(repeatMaxMs))),
+  /** The interval at which the peer repeats its entry, ms. */
+  repeatMs: v.pipe(whole, v.maxValue(repeatMaxMs)),
   gone: v.boolean(),
   /** Present for a peer with a partial catalog. */
   partial: v.optional(v.literal(true)),
@@ -159,15 +159,13 @@ const gossipSchema = v.variant("kind", [
   v.object({ kind: v.literal("graft"), ids: entryIds(gossipLimits.idsMax) }),
   /** Asks to be left out of the tree. */
   v.object({ kind: v.literal("prune") }),
-  /** A node could not reach peers that were at these versions: `by`, or the sender where that is missing. */
+  /** The node `by` could not reach peers that were at these versions. */
   v.object({
     kind: v.literal("suspect"),
     ids: entryIds(gossipLimits.idsMax),
-    by: v.optional(
-      v.pipe(
-        bytes,
-        v.check(({ byteLength }) => byteLength === 32, "is not an id"),
-      ),
+    by: v.pipe(
+      bytes,
+      v.check(({ byteLength }) => byteLength === 32, "is not an id"),
     ),
   }),
 ]);

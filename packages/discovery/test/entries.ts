@@ -49,5 +49,5 @@ export function testSigned(init: TestEntryInit & { readonly gone?: boolean } = {
   const entry = testEntry(init);
   const gone = init.gone ?? false;
   const words = [entry.peer, entry.version, entry.at, gone, [...entry.tags], init.offers];
-  return { entry, gone, bytes: encodeUtf8(JSON.stringify(words)) };
+  return { entry, gone, repeatMs: 15_000, bytes: encodeUtf8(JSON.stringify(words)) };
 }

@@ -22,7 +22,7 @@ export const readersMax = 1_024;
 /** Time in which a reader must send its first message. */
 export const openTimeoutMs = 10_000;
 
-/** Messages of a reader that wait until it is decided whether it may read: more than the readers of any release send. */
+/** Messages of a reader that wait until it is decided whether it may read: more than a reader ever sends. */
 export const earlyRequestsMax = 16;
 
 // History: what a node retains of a stream.

@@ -27,7 +27,7 @@ const OpenReplay = v.object({
   stream: bytes(32, 32),
   codec: v.pipe(v.string(), v.minLength(1), v.maxLength(64)),
   version,
-  /** Further versions that the reader reads. Since version 3 of the protocol: version 2 refuses it. */
+  /** Further versions that the reader reads. */
   alsoReads: v.optional(v.pipe(v.array(version), v.maxLength(versionsMax))),
   /** Bytes that may be in flight or wait at the reader. */
   window: v.pipe(v.number(), v.integer(), v.minValue(1_024), v.maxValue(1024 * 1024 * 1024)),
@@ -110,8 +110,7 @@ export type OpenReplay = v.InferOutput<typeof OpenReplay>;
 
 /** The protocol between a reader and a node that retains a stream. The reader opens the link. */
 export const HistoryProtocol = defineProtocol("history", {
-  version: 3,
-  oldest: 2,
+  version: 1,
   message: defineMessage<HistoryMessage>("mosaik/history", {
     bytesMax: 36 * 1024,
     schema: HistoryMessage,
@@ -153,7 +152,7 @@ export type OpenView = v.InferOutput<typeof OpenView>;
 
 /** The protocol between a reader and a server of a view: first all entries, then changed ones. */
 export const ViewProtocol = defineProtocol("views", {
-  version: 2,
+  version: 1,
   message: defineMessage<ViewMessage>("mosaik/views", {
     bytesMax: 36 * 1024,
     schema: ViewMessage,

@@ -39,15 +39,13 @@ const Subscribe = v.object({
   group: v.optional(
     v.object({ name: v.pipe(v.string(), v.minLength(1), v.maxLength(128)), member: count(0) }),
   ),
-  /** True if the consumer uses the window in `accepted`. */
-  narrows: v.optional(v.boolean()),
   /** True if the consumer reads items with trace contexts, see `item-trace.ts`. */
   traces: v.optional(v.boolean()),
   /** True if the consumer can take items from other consumers and pass them on, see `tree-member.ts`. */
   relays: v.optional(v.boolean()),
-  /** Filter of the items that the consumer wants, see `filter.ts`. Releases before ignore it. */
+  /** Filter of the items that the consumer wants, see `filter.ts`. */
   filter: v.optional(bytes(1, filterLimits.bytesMax)),
-  /** The consumer's choice for when it is slow, see `lag-choice.ts`. Releases before ignore it. */
+  /** The consumer's choice for when it is slow, see `lag-choice.ts`. */
   lag: v.optional(
     v.object({
       policy: v.pipe(v.string(), v.maxLength(32)),
@@ -79,7 +77,7 @@ const Accepted = v.object({
   sequence: count(0),
   /** Version of the items, if it is not the one in `version` of `subscribe`. */
   version: v.optional(version),
-  /** A smaller window than the one in `subscribe`, if that has `narrows`. */
+  /** A smaller window than the one in `subscribe`, for a stream of low priority. */
   window: v.optional(count(windowBytesMin)),
   /** True if the items have trace contexts. */
   traces: v.optional(v.boolean()),
@@ -87,8 +85,6 @@ const Accepted = v.object({
   filters: v.optional(v.boolean()),
   /** The consumer's selection, if it has one: its number at the producer, and the items so far that it selected. */
   selection: v.optional(v.object({ number: count(0), selected: count(0) })),
-  /** True if the consumer is a member of the group that it asked for. Earlier releases know no groups. */
-  group: v.optional(v.boolean()),
 });
 
 /**
@@ -126,10 +122,7 @@ function isCount(value: number): boolean {
  */
 const End = v.object({ kind: v.literal("end") });
 
-/**
- * Question of a consumer, also before it subscribes: how many consumers the producer of a stream has. Since version 3
- * of the protocol.
- */
+/** Question of a consumer, also before it subscribes: how many consumers the producer of a stream has. */
 const AskLoad = v.object({ kind: v.literal("ask-load"), stream: bytes(32, 32) });
 
 /** Answer to `ask-load`. */
@@ -211,8 +204,7 @@ const messageBytesMax = 64 * 1024;
  * producer answers `accepted`, or closes the link with the reason.
  */
 export const StreamProtocol = defineProtocol("streams", {
-  version: 3,
-  oldest: 2,
+  version: 1,
   message: defineMessage<StreamMessage>("mosaik/streams", {
     bytesMax: messageBytesMax,
     schema: StreamMessage,

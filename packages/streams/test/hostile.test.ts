@@ -2,7 +2,7 @@ import { encodeId } from "@mosaik/primitives";
 import type { CloseReason, Link } from "@mosaik/transport";
 import { frame, frameKinds } from "@mosaik/transport/advanced";
 import { describe, expect, it } from "vitest";
-import { attemptsMax, loadIntervalMs } from "../src/config.ts";
+import { attemptsMax } from "../src/config.ts";
 import { defineStream } from "../src/index.ts";
 import { type StreamMessage, StreamProtocol } from "../src/wire.ts";
 import { type Cluster, inCluster, type ManualNode } from "./cluster.ts";
@@ -249,40 +249,6 @@ describe("a consumer", () => {
       links[1]?.close("incompatible");
       await cluster.sleep(20_000);
       expect(links.length).toBe(2); // without a change, it waits
-    }));
-
-  it("that is a member of a group gets nothing from a producer that would send it everything", () =>
-    inCluster(async (cluster) => {
-      const { consumer, good, bad } = await rig(cluster, (link) => {
-        link.send(accepted()); // as an earlier release, which ignores the group
-        link.sendData(item);
-      });
-      const member = good.streams.consume(Text, { group: "workers" });
-      await cluster.until(() => member.refusals.get(bad) === "incompatible");
-      expect([consumer.stats.items, member.stats.items]).toEqual([1, 0]);
-    }));
-
-  it("does not ask a producer of the release before for its load, which that would refuse", () =>
-    inCluster(async (cluster) => {
-      const node = await cluster.manual();
-      const received: string[] = [];
-      const former = { ...StreamProtocol, ids: StreamProtocol.ids.slice(1) };
-      node.context.serve(former, (link) =>
-        link.listen({
-          message: ({ kind }) => {
-            received.push(kind);
-            if (kind === "subscribe") link.send(accepted());
-            else link.close("protocol-violation");
-          },
-          closed: () => {},
-        }),
-      );
-      const good = await cluster.node();
-      const consumer = good.streams.consume(Text, { best: 1, prefer: "least-busy" });
-      node.discovery.offer("stream.producer", Text.id);
-      await cluster.until(() => consumer.producers.length === 1);
-      await cluster.sleep(2 * loadIntervalMs);
-      expect(received).toEqual(["subscribe"]);
     }));
 
   it("gives up an attempt if the producer does not answer", () =>

@@ -64,11 +64,11 @@ export interface Protocol<Value, Reasons extends ReasonTable = ReasonTable> {
 /** Options of {@link defineProtocol}. */
 export interface ProtocolOptions<Value, Reasons extends ReasonTable> {
   /**
-   * The version. Raise it for a change that earlier releases cannot read, and keep `oldest` at the version
-   * of the last release. An optional field needs no new version if the schema ignores unknown ones.
+   * The version, starting at 1. Raise it for a change that nodes which are already deployed cannot read, and set
+   * `oldest` to their version. An optional field needs no new version if the schema ignores unknown fields.
    */
   readonly version: number;
-  /** The oldest version that is still spoken. A link says which one it has. Default: `version`. */
+  /** The oldest version that is still spoken; `link.version` tells which version a link uses. Default: `version`. */
   readonly oldest?: number;
   readonly message: MessageDefinition<Value>;
   /** Default: 0, no data frames. */
@@ -124,7 +124,8 @@ export function defineProtocol<Value, const Reasons extends ReasonTable = Record
     checkInteger(`the code of close reason "${name}"`, code, 100, 0xffff);
   }
   const { version, oldest = version } = options;
-  checkInteger("oldest", oldest, 0, version);
+  checkInteger("version", version, 1, 0xffff);
+  checkInteger("oldest", oldest, 1, version);
   const ids = Array.from({ length: version - oldest + 1 }, (_, ago) => version - ago).map(
     (spoken) => `/mosaik/${name}/${spoken}`,
   );

@@ -23,7 +23,7 @@ test("a catalog that does not fit into one answer is read page by page", async (
         addresses: [],
       });
       const entry = { ...own.next(nowMs), offers: new Map([["stream.producer", ids]]) };
-      node.discovery.addEntry(signEntry(entry, { identity, gone: false }).bytes);
+      node.discovery.addEntry(signEntry(entry, { identity, gone: false, repeatMs: 15_000 }).bytes);
     }
     await using inspection = await node.diagnostics.inspect(node.peer);
     const { signal } = new AbortController();

@@ -14,7 +14,6 @@ function createCatalog(init: Partial<CatalogInit> = {}): CatalogState {
   return new CatalogState({
     network: testEntry().network,
     me: testEntry({ peer: me }),
-    announceIntervalMs: 15_000,
     purgeMs: 300_000,
     driftMs: 10_000,
     peersMax: 100,
@@ -320,21 +319,10 @@ test("an entry lives for four of the intervals at which its peer repeats it, and
 test("a peer is silent after three of the intervals that it announced, until it is reached", () => {
   const catalog = createCatalog();
   merge(catalog, { ...testSigned({ peer: testPeer(1) }), repeatMs: 60_000 });
-  merge(catalog, testSigned({ peer: testPeer(2) })); // of an earlier release
+  merge(catalog, { ...testSigned({ peer: testPeer(2) }), repeatMs: 15_000 });
   expect(catalog.silent(45_000)).toEqual([]);
   expect(catalog.silent(45_001)).toEqual([testPeer(2)]);
   catalog.revive(testPeer(2), after(50_000));
   expect(catalog.silent(95_000)).toEqual([]);
   expect(catalog.silent(180_001)).toEqual([testPeer(1), testPeer(2)].sort());
-});
-
-test("peers of earlier releases are noticed while they are there", () => {
-  const catalog = createCatalog();
-  merge(catalog, { ...testSigned({ peer: testPeer(1) }), repeatMs: 60_000 });
-  expect(catalog.hasEarlierReleases).toBe(false);
-  merge(catalog, testSigned({ peer: testPeer(2), sequence: 1 }));
-  merge(catalog, testSigned({ peer: testPeer(2), sequence: 2 }));
-  expect(catalog.hasEarlierReleases).toBe(true);
-  merge(catalog, testSigned({ peer: testPeer(2), sequence: 3, gone: true }));
-  expect(catalog.hasEarlierReleases).toBe(false);
 });

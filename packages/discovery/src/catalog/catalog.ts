@@ -47,16 +47,15 @@ interface Held {
   readonly expiresAtMs: number;
   /** The age at which entries of this version expire, ms. */
   readonly lifeMs: number;
+  /** The interval at which the peer repeats its entry, ms. */
+  readonly repeatMs: number;
 }
 
 interface Living extends Held {
   readonly heardAtMs: number;
-  /** The interval at which the peer repeats its entry, ms; `undefined` for one of an earlier release. */
-  readonly repeatMs: number | undefined;
 }
 
 interface Departed extends Held {
-  readonly repeatMs?: number | undefined;
   readonly reason: DepartureReason;
   readonly forgetAtMs: number;
 }
@@ -65,7 +64,6 @@ interface Departed extends Held {
 export interface CatalogInit {
   readonly network: NetworkId;
   readonly me: PeerEntry;
-  readonly announceIntervalMs: number;
   readonly purgeMs: number;
   readonly driftMs: number;
   readonly peersMax: number;
@@ -94,8 +92,6 @@ export class CatalogState {
   readonly summary = new CatalogSummary();
   #ownBytes: Uint8Array | undefined;
   #snapshot: CatalogSnapshot;
-  /** The number of living peers of earlier releases. */
-  #earlierReleases = 0;
   /** Nothing expires and no peer is silent before these times, monotonic ms. */
   #sweepAtMs = Number.POSITIVE_INFINITY;
   #silentAtMs = Number.POSITIVE_INFINITY;
@@ -131,11 +127,6 @@ export class CatalogState {
   /** The network coordinate of a living peer, if it has told one. */
   coordinateOf(peer: PeerId): NetworkCoordinate | undefined {
     return this.#living.get(peer)?.coordinate;
-  }
-
-  /** True while a peer of an earlier release is there, which expects entries at the announce interval. */
-  get hasEarlierReleases(): boolean {
-    return this.#earlierReleases > 0;
   }
 
   /** The living peers that have not repeated their entries for long. */
@@ -214,7 +205,7 @@ export class CatalogState {
     if (evicted === "full") return [];
     this.#departed.delete(peer);
     this.#sources.add(peer, peer);
-    this.#store({ ...departed, heardAtMs: now.monotonicMs, repeatMs: departed.repeatMs });
+    this.#store({ ...departed, heardAtMs: now.monotonicMs });
     this.#snapshot = this.#snapshot.with(departed.entry);
     return [...evicted, { kind: "discovered", entry: departed.entry }];
   }
@@ -275,11 +266,11 @@ export class CatalogState {
     return undefined;
   }
 
-  #lifeMs({ repeatMs = 0 }: SignedEntry): number {
+  #lifeMs({ repeatMs }: SignedEntry): number {
     return Math.max(this.#init.purgeMs, lifeIntervals * repeatMs);
   }
 
-  #silentAt({ heardAtMs, repeatMs = this.#init.announceIntervalMs }: Living): number {
+  #silentAt({ heardAtMs, repeatMs }: Living): number {
     return heardAtMs + failureDetectorLimits.silentIntervals * repeatMs;
   }
 
@@ -297,11 +288,15 @@ export class CatalogState {
     const full = this.#departed.size >= this.#init.peersMax && !this.#departed.has(peer);
     if (living === undefined && full) return this.#refused("DISCOVERY_CATALOG_FULL", signed);
     this.#remove(peer);
-    const { bytes } = signed;
+    const { bytes, repeatMs } = signed;
     const entry = living?.entry ?? signed.entry;
     const expiresAtMs = now.monotonicMs;
     const lifeMs = Math.max(living?.lifeMs ?? 0, this.#lifeMs(signed));
-    this.#remember(peer, { entry, version, bytes, expiresAtMs, lifeMs, reason: "left" }, now);
+    this.#remember(
+      peer,
+      { entry, version, bytes, expiresAtMs, lifeMs, repeatMs, reason: "left" },
+      now,
+    );
     this.summary.set(peer, version);
     const events: DiscoveryEvent[] = [{ kind: "departed", entry, reason: "left" }];
     return { kind: "merged", events: living === undefined ? [] : events };
@@ -358,20 +353,13 @@ export class CatalogState {
   }
 
   #store(living: Living): void {
-    this.#countRelease(this.#living.get(living.entry.peer), -1);
-    this.#countRelease(living, 1);
     this.#sweepAtMs = Math.min(this.#sweepAtMs, living.expiresAtMs);
     this.#silentAtMs = Math.min(this.#silentAtMs, this.#silentAt(living));
     this.#living.set(living.entry.peer, living);
     this.summary.set(living.entry.peer, living.version);
   }
 
-  #countRelease(living: Living | undefined, by: 1 | -1): void {
-    if (living !== undefined && living.repeatMs === undefined) this.#earlierReleases += by;
-  }
-
   #remove(peer: PeerId): void {
-    this.#countRelease(this.#living.get(peer), -1);
     if (!this.#living.delete(peer)) return;
     this.#sources.delete(peer);
     this.summary.delete(peer);

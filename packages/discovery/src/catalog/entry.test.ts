@@ -38,9 +38,9 @@ const entries: fc.Arbitrary<PeerEntry> = fc.record({
 test("an entry survives its way over the wire", () => {
   fc.assert(
     fc.property(entries, (entry) => {
-      const { bytes } = signEntry(entry, { identity, gone: false });
+      const { bytes } = signEntry(entry, { identity, gone: false, repeatMs: 15_000 });
       const opened = openEntry(bytes, ed25519);
-      expect(opened).toEqual({ ok: true, value: { entry, gone: false, bytes } });
+      expect(opened).toEqual({ ok: true, value: { entry, gone: false, repeatMs: 15_000, bytes } });
       expect(claimedSigner(bytes)).toBe(identity.peer);
     }),
     { numRuns: 200 },
@@ -50,14 +50,18 @@ test("an entry survives its way over the wire", () => {
 test("an entry has the same bytes in whatever order its sets were made", () => {
   const there = testEntry({ tags: ["a", "b"], offers: { x: ["1", "2"], y: ["3"] } });
   const back = testEntry({ tags: ["b", "a"], offers: { y: ["3"], x: ["2", "1"] } });
-  const sign = (entry: PeerEntry) => signEntry(entry, { identity, gone: false }).bytes;
+  const sign = (entry: PeerEntry) =>
+    signEntry(entry, { identity, gone: false, repeatMs: 15_000 }).bytes;
   expect(sign({ ...there, peer: identity.peer })).toEqual(sign({ ...back, peer: identity.peer }));
   expect(sameContent(there, back)).toBe(true);
 });
 
 test("a leave message has a version and no other content", () => {
   const entry = { ...testEntry({ tags: ["a"], sequence: 4 }), peer: identity.peer };
-  const opened = openEntry(signEntry(entry, { identity, gone: true }).bytes, ed25519);
+  const opened = openEntry(
+    signEntry(entry, { identity, gone: true, repeatMs: 15_000 }).bytes,
+    ed25519,
+  );
   expect(opened).toMatchObject({
     ok: true,
     value: { gone: true, entry: { version: { epoch: 1, sequence: 4 }, tags: new Set() } },
@@ -65,7 +69,11 @@ test("a leave message has a version and no other content", () => {
 });
 
 test("a change of any byte is found out", () => {
-  const { bytes } = signEntry(testEntry({ tags: ["a"] }), { identity, gone: false });
+  const { bytes } = signEntry(testEntry({ tags: ["a"] }), {
+    identity,
+    gone: false,
+    repeatMs: 15_000,
+  });
   fc.assert(
     fc.property(fc.nat(bytes.byteLength - 1), fc.integer({ min: 1, max: 255 }), (at, by) => {
       const changed = Uint8Array.from(bytes);
@@ -80,7 +88,7 @@ test("a change of any byte is found out", () => {
 });
 
 test("bytes with the signature of another message are not an entry", () => {
-  const { bytes } = signEntry(testEntry(), { identity, gone: false });
+  const { bytes } = signEntry(testEntry(), { identity, gone: false, repeatMs: 15_000 });
   const payload = bytes.subarray(96);
   const signature = identity.sign(payload);
   const forged = Uint8Array.from([...bytes.subarray(0, 32), ...signature, ...payload]);
@@ -102,7 +110,7 @@ test("garbage never throws and never opens", () => {
 test("a damaged entry that its peer signed never throws", () => {
   const { bytes } = signEntry(
     testEntry({ tags: ["hub", "eu"], offers: { "stream.producer": ["1", "2"] } }),
-    { identity, gone: false },
+    { identity, gone: false, repeatMs: 15_000 },
   );
   fc.assert(
     fc.property(
@@ -127,6 +135,7 @@ function tampered(change: Record<string, unknown>): string | undefined {
     network: new Uint8Array(32),
     version: [1, 1],
     at: 1,
+    repeatMs: 15_000,
     gone: false,
     addresses: [],
     tags: [],
@@ -166,14 +175,17 @@ test("an entry that is within every limit opens, also with a field of a later re
 
 test("an entry of another peer's name cannot be made", () => {
   const entry = testEntry({ peer: testPeer(1) });
-  const opened = openEntry(signEntry(entry, { identity, gone: false }).bytes, ed25519);
+  const opened = openEntry(
+    signEntry(entry, { identity, gone: false, repeatMs: 15_000 }).bytes,
+    ed25519,
+  );
   expect(opened).toMatchObject({ ok: true, value: { entry: { peer: identity.peer } } });
 });
 
 test("the size of an entry is that of its bytes", () => {
   const entry = testEntry({ tags: ["a"] });
-  const { bytes } = signEntry(entry, { identity, gone: false });
-  expect(entrySize(entry)).toBe(bytes.byteLength - 96);
+  const { bytes } = signEntry(entry, { identity, gone: false, repeatMs: 15_000 });
+  expect(entrySize(entry, { repeatMs: 15_000 })).toBe(bytes.byteLength - 96);
   expect(encodeUtf8("a").byteLength).toBe(1);
 });
 

@@ -88,8 +88,8 @@ export interface SignedEntry {
   readonly gone: boolean;
   /** The peer's network coordinate when it signed, if it had one. */
   readonly coordinate?: NetworkCoordinate | undefined;
-  /** The interval at which the peer repeats it, ms; `undefined` for one of an earlier release. */
-  readonly repeatMs?: number | undefined;
+  /** The interval at which the peer repeats it, ms. */
+  readonly repeatMs: number;
   readonly bytes: Uint8Array;
 }
 
@@ -106,7 +106,7 @@ export function signEntry(
   const wire = {
     ...toWire(gone ? emptied(entry) : entry, gone),
     ...(coordinate && { coordinate: encodeCoordinate(coordinate) }),
-    ...(repeatMs && { repeatMs }),
+    repeatMs,
   };
   const { bytes } = signMessage(EntryMessage, wire, identity);
   return { entry, gone, coordinate, repeatMs, bytes };
@@ -133,7 +133,7 @@ export function claimedSigner(bytes: Uint8Array): PeerId | undefined {
 /** The size of an entry without its signature, in bytes. Throws where it is too large. */
 export function entrySize(
   entry: PeerEntry,
-  more: Pick<WireEntry, "coordinate" | "repeatMs"> = {},
+  more: Pick<WireEntry, "coordinate" | "repeatMs">,
 ): number {
   return EntryMessage.encode({ ...toWire(entry, false), ...more }).byteLength;
 }
@@ -179,7 +179,7 @@ function fittingOffers(offers: Offers): [kind: string, ids: Digest[]][] {
   return kinds;
 }
 
-function toWire(entry: PeerEntry, gone: boolean): WireEntry {
+function toWire(entry: PeerEntry, gone: boolean): Omit<WireEntry, "repeatMs"> {
   const kinds = fittingOffers(entry.offers).filter(([, ids]) => ids.length > 0);
   kinds.sort(([left], [right]) => (left < right ? -1 : 1));
   const more = [...(entry.more ?? [])].sort(([left], [right]) => (left < right ? -1 : 1));

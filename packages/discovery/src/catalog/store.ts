@@ -267,8 +267,7 @@ export class CatalogStore implements ReplicatedCatalog {
     const { announceIntervalMs } = this.#options;
     // An entry that is rarely repeated lives long: one with a wrong time must not.
     const isClockNew = this.#context.clock.monotonic() < this.#clockSetAtMs + announceIntervalMs;
-    const isOften = isClockNew || this.#listener.isClockWrong() || this.#state.hasEarlierReleases;
-    if (isOften) return announceIntervalMs;
+    if (isClockNew || this.#listener.isClockWrong()) return announceIntervalMs;
     const { size } = this.catalog.peers;
     const bySize = Math.round(announceIntervalMs * Math.max(1, size / smallNetworkPeers));
     return Math.max(bySize, this.sourceRepeatMs);

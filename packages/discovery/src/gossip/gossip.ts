@@ -156,11 +156,7 @@ export class Gossip implements Dissemination {
       case "prune":
         return this.#broadcast.pruned(from);
       case "suspect":
-        this.#listener.suspected(
-          decodeEntryIds(message.ids),
-          message.by === undefined ? from : decodeId<PeerId>(message.by),
-          from,
-        );
+        this.#listener.suspected(decodeEntryIds(message.ids), decodeId<PeerId>(message.by), from);
     }
   }
 

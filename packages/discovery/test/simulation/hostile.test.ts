@@ -1,4 +1,4 @@
-import { digest, encodeUtf8, type Identity, type PeerId } from "@mosaik/primitives";
+import { digest, encodeId, encodeUtf8, type Identity, type PeerId } from "@mosaik/primitives";
 import { ed25519 } from "@mosaik/primitives/system";
 import { expect, test } from "vitest";
 import { encodeEntryIds, signEntry } from "../../src/catalog/entry.ts";
@@ -40,7 +40,7 @@ function entryBy(identity: Identity, scene: Scene, change: Partial<PeerEntry> = 
     tickets: [],
     ...change,
   };
-  return signEntry(entry, { identity, gone: false }).bytes;
+  return signEntry(entry, { identity, gone: false, repeatMs: 15_000 }).bytes;
 }
 
 function sybil(number: number): Identity {
@@ -156,10 +156,11 @@ test("an earlier entry or leave message that is replayed changes nothing", async
 test("a suspicion never removes a peer that is alive", async () => {
   const scene = await attacked(7);
   const { link } = await neighbourly(scene);
+  const by = encodeId(scene.context.peer);
   for (let round = 0; round < 20; round++) {
     for (const node of scene.nodes) {
       const id = { peer: node.peer, version: node.discovery.catalog.value.me.version };
-      link.send({ kind: "suspect", ids: encodeEntryIds([id]) });
+      link.send({ kind: "suspect", ids: encodeEntryIds([id]), by });
     }
     await scene.world.run(100);
   }

@@ -267,7 +267,7 @@ class HistoryClient implements LinkListener<HistoryMessage> {
       stream: encodeId(id),
       codec: codec.id,
       version,
-      ...(link.version > 2 && alsoReads.length > 0 && { alsoReads: [...alsoReads] }),
+      ...(alsoReads.length > 0 && { alsoReads: [...alsoReads] }),
       window: windowBytes,
       entry: this.#environment.discovery.signedEntry,
     });

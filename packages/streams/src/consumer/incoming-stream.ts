@@ -312,12 +312,9 @@ export class IncomingStream
     this.#events.onEnd(this, reason);
   }
 
-  /** Asks the producer for its load. Returns false if it does not know that question. */
-  askLoad(): boolean {
-    const { stream } = this.#request;
-    if (this.#isOver || this.#link === undefined || this.#link.version < 3) return false;
-    this.#link.send({ kind: "ask-load", stream });
-    return true;
+  /** Asks the producer how many consumers it has. Does nothing until the link is open. */
+  askLoad(): void {
+    this.send({ kind: "ask-load", stream: this.#request.stream });
   }
 
   acknowledge(cost: number): void {
@@ -367,7 +364,6 @@ export class IncomingStream
       this.#events.onLoad(message.consumers, this.subscribed);
       if (!this.#hasRequested) this.#sendRequest();
     } else if (message.kind === "accepted" && !this.subscribed) {
-      if (this.#positions !== undefined && message.group !== true) return this.#refuseGroupless();
       this.#filters = message.filters === true;
       this.#traces = message.traces === true;
       if (message.window !== undefined) this.#credit.narrow(message.window);
@@ -442,7 +438,8 @@ export class IncomingStream
     this.#link = link;
     link.listen(this);
     if (this.#isOver) return; // the link had already ended
-    if (!this.#consumer.asksLoad || !this.askLoad()) this.#sendRequest();
+    if (this.#consumer.asksLoad) this.askLoad();
+    else this.#sendRequest();
   }
 
   #sendRequest(): void {
@@ -470,12 +467,6 @@ export class IncomingStream
   #missedBefore(incarnation: string, sequence: number): number | "unknown" | "impossible" {
     const missed = this.#tracker.resume(incarnation, sequence);
     return this.#positions === undefined || missed === "unknown" ? missed : 0;
-  }
-
-  #refuseGroupless(): void {
-    const message = "a producer of an earlier release has no consumer groups: update its node";
-    this.#consumer.log.warn(message, { producer: this.peer });
-    this.close("incompatible");
   }
 
   #reportGap(items: number | undefined): void {

@@ -185,7 +185,6 @@ export class RawConsumer {
         version: definition.version,
         ...(alsoReads.length > 0 && { alsoReads: [...alsoReads] }),
         window: windowBytes,
-        narrows: true,
         ...(options.traces && { traces: true }),
         ...(options.relays && { relays: true }),
         ...(group !== undefined && { group: { name: group, member: number } }),

@@ -144,8 +144,7 @@ export class Subscribers {
     this.#producer.distribute();
     const agreed = agreedVersion(this.#admission.offered, message) ?? version; // otherwise it was refused
     const { group, window: windowBytes } = message;
-    const isBulk = settings.isLow && (message.narrows === true || group !== undefined);
-    const bulk = isBulk ? new BulkWindow(windowBytes) : undefined;
+    const bulk = settings.isLow ? new BulkWindow(windowBytes) : undefined;
     const traces = settings.traces && message.traces === true && agreed === version;
     const isSame = agreed === version && traces === settings.traces;
     const translate = (batch: EncodedBatch) =>
@@ -162,7 +161,6 @@ export class Subscribers {
       ...(agreed !== message.version && { version: agreed }),
       ...(stream.selection && { selection: stream.selection.state }),
       ...(stream.selection?.filter !== undefined && { filters: true }),
-      ...(group && { group: true }),
       ...(traces && { traces: true }),
       ...(bulk && !group && { window: bulk.bytes }),
     });

@@ -248,15 +248,14 @@ export class ManagedConnection implements LinkOwner {
 
   /** Shows the peer the tickets of this node, which have changed. */
   showTickets(tickets: readonly string[]): void {
-    if (this.isAdmitted && this.#handshake.version > 1)
-      this.#control?.send({ kind: "tickets", tickets });
+    if (this.isAdmitted) this.#control?.send({ kind: "tickets", tickets });
   }
 
   /** Passes revocations on. Resolves with the number that the peer obeys, 0 if it does not answer. */
   async revoke(revocations: readonly Uint8Array[]): Promise<number> {
     let count = 0;
     for (let at = 0; at < revocations.length; at += revocationsAtOnce) {
-      if (!this.isAdmitted || this.#handshake.version === 1) break;
+      if (!this.isAdmitted) break;
       const some = revocations.slice(at, at + revocationsAtOnce);
       this.#control?.send({ kind: "revocations", revocations: some });
       count += await new Promise<number>((resolve) => this.#confirmations.push(resolve));
@@ -299,7 +298,6 @@ export class ManagedConnection implements LinkOwner {
 
   #useControl(control: Link<ControlMessage>): void {
     this.#control = control;
-    this.#handshake.version = control.version;
     control.listen({
       message: (message) => this.#receive(message),
       closed: (reason) => {

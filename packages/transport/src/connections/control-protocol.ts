@@ -5,24 +5,19 @@ import { defineProtocol } from "../protocol.ts";
 
 const bytes32 = v.pipe(v.instance(Uint8Array), v.length(32));
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
-/** A time in milliseconds, up to the year 10889. */
 const tickets = v.pipe(
   v.array(v.pipe(v.string(), v.maxLength(ticketLimits.bytesMax))),
   v.maxLength(ticketLimits.countMax),
 );
+/** A time in milliseconds, up to the year 10889. */
 const time = v.pipe(count, v.maxValue(2 ** 48));
 
 /** A message of {@link ControlProtocol}. */
 export type ControlMessage =
   /** The dialler begins. */
   | { readonly kind: "hello"; readonly network: Uint8Array; readonly nonce: Uint8Array }
-  /** The acceptor answers. Only in version 1, it proves here that it knows the secret. */
-  | {
-      readonly kind: "challenge";
-      readonly network: Uint8Array;
-      readonly nonce: Uint8Array;
-      readonly proof?: Uint8Array | undefined;
-    }
+  /** The acceptor answers with its own nonce. */
+  | { readonly kind: "challenge"; readonly network: Uint8Array; readonly nonce: Uint8Array }
   /** The dialler proves that it knows the secret, and shows its tickets. */
   | {
       readonly kind: "proof";
@@ -32,12 +27,12 @@ export type ControlMessage =
   /** The acceptor does so too. Both are admitted. */
   | {
       readonly kind: "welcome";
-      readonly proof?: Uint8Array | undefined;
+      readonly proof: Uint8Array;
       readonly tickets?: readonly string[] | undefined;
     }
-  /** The tickets of the sender have changed. Since version 2. */
+  /** The tickets of the sender have changed. */
   | { readonly kind: "tickets"; readonly tickets: readonly string[] }
-  /** Signed revocations, to pass on. Since version 2. */
+  /** Signed revocations, to pass on. */
   | { readonly kind: "revocations"; readonly revocations: readonly Uint8Array[] }
   /** The answer: how many of them are in force at the sender. */
   | { readonly kind: "revoked"; readonly count: number }
@@ -52,25 +47,15 @@ export type ControlMessage =
 
 /** The control protocol: one link for each connection, opened by the dialler, for admission and pings. */
 export const ControlProtocol = defineProtocol<ControlMessage>("control", {
-  version: 2,
-  oldest: 1,
+  version: 1,
   runOnLimitedConnection: true,
   message: defineMessage<ControlMessage>("mosaik/control", {
     bytesMax: controlBytesMax,
     schema: v.variant("kind", [
       v.object({ kind: v.literal("hello"), network: bytes32, nonce: bytes32 }),
-      v.object({
-        kind: v.literal("challenge"),
-        network: bytes32,
-        nonce: bytes32,
-        proof: v.optional(bytes32),
-      }),
+      v.object({ kind: v.literal("challenge"), network: bytes32, nonce: bytes32 }),
       v.object({ kind: v.literal("proof"), proof: bytes32, tickets: v.optional(tickets) }),
-      v.object({
-        kind: v.literal("welcome"),
-        proof: v.optional(bytes32),
-        tickets: v.optional(tickets),
-      }),
+      v.object({ kind: v.literal("welcome"), proof: bytes32, tickets: v.optional(tickets) }),
       v.object({ kind: v.literal("tickets"), tickets }),
       v.object({
         kind: v.literal("revocations"),

@@ -16,14 +16,10 @@ const bob = peerId(new Uint8Array(32).fill(2));
 const carol = peerId(new Uint8Array(32).fill(3));
 const key = deriveKey(encodeUtf8("a secret of the network"), "test");
 
-function side(
-  role: HandshakeInit["role"],
-  changes: Partial<HandshakeInit> = {},
-  version = 2,
-): Handshake {
+function side(role: HandshakeInit["role"], changes: Partial<HandshakeInit> = {}): Handshake {
   const [local, remote] = role === "dialler" ? [alice, bob] : [bob, alice];
   const nonce = new Uint8Array(32).fill(role === "dialler" ? 7 : 8);
-  const handshake = new Handshake({
+  return new Handshake({
     role,
     network: networkId("net"),
     local,
@@ -33,8 +29,6 @@ function side(
     tickets: () => [`ticket of ${role}`],
     ...changes,
   });
-  handshake.version = version;
-  return handshake;
 }
 
 /** Runs a handshake to its end; `tamper` may change each message on its way. */
@@ -56,8 +50,8 @@ function run(
 }
 
 describe("the handshake", () => {
-  it.each([1, 2])("admits two ends of one network, in version %i", (version) => {
-    expect(run(side("dialler", {}, version), side("acceptor", {}, version))).toEqual({
+  it("admits two ends of one network", () => {
+    expect(run(side("dialler"), side("acceptor"))).toEqual({
       dialler: "admitted",
       acceptor: "admitted",
     });
@@ -73,14 +67,13 @@ describe("the handshake", () => {
     });
   });
 
-  it.each([1, 2])("a dialler refuses a peer without the secret, in version %i", (version) => {
-    const dialler = side("dialler", {}, version);
+  it("a dialler refuses a peer without the secret", () => {
+    const dialler = side("dialler");
     dialler.start();
     const nonce = new Uint8Array(32);
     const network = encodeId(networkId("net"));
-    const { refuse } = dialler.receive({ kind: "challenge", network, nonce, proof: nonce });
-    const verdict = refuse ?? dialler.receive({ kind: "welcome", proof: nonce }).refuse;
-    expect(verdict).toBe("wrong-secret");
+    dialler.receive({ kind: "challenge", network, nonce });
+    expect(dialler.receive({ kind: "welcome", proof: nonce }).refuse).toBe("wrong-secret");
   });
 
   it("refuses another network before any proof", () => {
@@ -88,11 +81,9 @@ describe("the handshake", () => {
     expect(outcome).toEqual({ dialler: "open", acceptor: "different-network" });
   });
 
-  it("refuses another secret on both sides", () => {
+  it("refuses another secret", () => {
     const other = deriveKey(encodeUtf8("some other secret"), "test");
     expect(run(side("dialler"), side("acceptor", { keys: [other] })).acceptor).toBe("wrong-secret");
-    const former = run(side("dialler", {}, 1), side("acceptor", { keys: [other] }, 1));
-    expect(former.dialler).toBe("wrong-secret");
   });
 
   it("refuses a dialler that does not know the secret, even one that ignores our proof", () => {
@@ -152,7 +143,7 @@ describe("the handshake", () => {
   it("ends at any message out of order", () => {
     const proof = new Uint8Array(32);
     for (const message of [
-      { kind: "welcome" },
+      { kind: "welcome", proof: new Uint8Array(32) },
       { kind: "ping", id: 1 },
       { kind: "proof", proof },
     ] as const) {

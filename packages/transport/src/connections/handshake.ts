@@ -1,6 +1,5 @@
 import { encodeId, equalBytes, type NetworkId, type PeerId, proveKey } from "@mosaik/primitives";
-import { versionOf } from "../protocol.ts";
-import { type ControlMessage, ControlProtocol } from "./control-protocol.ts";
+import type { ControlMessage } from "./control-protocol.ts";
 
 /**
  * The admission handshake: proves that both ends of a connection belong to the same network, before any
@@ -14,16 +13,12 @@ import { type ControlMessage, ControlProtocol } from "./control-protocol.ts";
  * 4. Each side proves its first secret and accepts all of its own, so that a secret can be changed node by
  *    node.
  *
- * In version 1, that of the former release, the accepting side proves first.
- *
  * Without a secret the key is derived from empty bytes, and the proof only covers the network id.
  */
 export class Handshake {
   readonly #init: HandshakeInit;
   #state: "idle" | "awaiting-challenge" | "awaiting-proof" | "awaiting-welcome" | "over" = "idle";
   #remoteNonce: Uint8Array = new Uint8Array(0);
-  /** The version of the control protocol. Set before the first message. */
-  version: number = versionOf(ControlProtocol.id);
 
   constructor(init: HandshakeInit) {
     this.#init = init;
@@ -45,37 +40,31 @@ export class Handshake {
 
   #step(message: ControlMessage): HandshakeStep {
     const { role, network, nonce } = this.#init;
-    const version = this.version;
     switch (message.kind) {
       case "hello": {
         if (role !== "acceptor" || this.#state !== "idle") return outOfOrder(message);
         if (!this.#sameNetwork(message.network)) return { refuse: "different-network" };
         this.#remoteNonce = message.nonce;
         this.#state = "awaiting-proof";
-        const proof = version === 1 ? { proof: this.#proof("acceptor") } : {};
-        return { send: { kind: "challenge", network: encodeId(network), nonce, ...proof } };
+        // No proof yet: the dialler may be a stranger, who could test guesses of the secret against it.
+        return { send: { kind: "challenge", network: encodeId(network), nonce } };
       }
       case "challenge":
         if (this.#state !== "awaiting-challenge") return outOfOrder(message);
         if (!this.#sameNetwork(message.network)) return { refuse: "different-network" };
         this.#remoteNonce = message.nonce;
-        if (version === 1 && !this.#isProven("acceptor", message.proof)) {
-          return { refuse: "wrong-secret" };
-        }
         this.#state = "awaiting-welcome";
         return { send: { kind: "proof", proof: this.#proof("dialler"), ...this.#tickets() } };
       case "proof": {
         if (this.#state !== "awaiting-proof") return outOfOrder(message);
         if (!this.#isProven("dialler", message.proof)) return { refuse: "wrong-secret" };
         this.#state = "over";
-        const welcome = version > 1 && { proof: this.#proof("acceptor"), ...this.#tickets() };
+        const welcome = { proof: this.#proof("acceptor"), ...this.#tickets() };
         return { send: { kind: "welcome", ...welcome }, admitted: message.tickets ?? [] };
       }
       case "welcome":
         if (this.#state !== "awaiting-welcome") return outOfOrder(message);
-        if (version > 1 && !this.#isProven("acceptor", message.proof)) {
-          return { refuse: "wrong-secret" };
-        }
+        if (!this.#isProven("acceptor", message.proof)) return { refuse: "wrong-secret" };
         this.#state = "over";
         return { admitted: message.tickets ?? [] };
       default:
@@ -85,7 +74,7 @@ export class Handshake {
 
   #tickets(): { readonly tickets?: readonly string[] } {
     const tickets = this.#init.tickets();
-    return this.version > 1 && tickets.length > 0 ? { tickets } : {};
+    return tickets.length > 0 ? { tickets } : {};
   }
 
   #sameNetwork(network: Uint8Array): boolean {
@@ -93,8 +82,7 @@ export class Handshake {
   }
 
   /** True for a proof of any of the secrets. */
-  #isProven(prover: HandshakeRole, proof: Uint8Array | undefined): boolean {
-    if (proof === undefined) return false;
+  #isProven(prover: HandshakeRole, proof: Uint8Array): boolean {
     return this.#init.keys.some((key) => equalBytes(proof, this.#proof(prover, key)));
   }
 

@@ -157,7 +157,7 @@ export class Reachability implements ReachabilityWatch {
       log.info("a peer cannot dial this node", { peer, addresses, offersRelay: offers });
       if (offers) relays.use(peer);
     } catch (error) {
-      this.#answers.delete(peer); // an earlier release, or lost: the next connection is asked
+      this.#answers.delete(peer); // no answer: the next connection is asked
       log.debug("a peer did not say whether it can dial this node", { peer, error });
     } finally {
       timer.cancel();

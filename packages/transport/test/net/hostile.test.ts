@@ -116,7 +116,7 @@ describe("a node under attack", () => {
   });
 
   it("refuses messages out of order and says why", async () => {
-    const welcome = ControlProtocol.message.encode({ kind: "welcome" });
+    const welcome = ControlProtocol.message.encode({ kind: "welcome", proof: new Uint8Array(32) });
     const answer = await refusedAfter(frame(frameKinds.message, welcome));
     expect(answer[0]).toBe(frameKinds.close << 6);
   });
@@ -132,34 +132,35 @@ describe("a node under attack", () => {
     await refusedAfter(hello, say({ kind: "proof", proof: new Uint8Array(32) }));
   });
 
-  it("proves nothing to a stranger that knows the network's name, and does not describe itself", async () => {
-    const transport = libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] });
-    await using patient = await createEchoNode({ transport }); // it gives a busy machine more time
-    const connection = await attacker.dial({ addresses: patient.addresses }, { signal });
-    const channel = await connection.open(ControlProtocol.id, { signal });
-    const seen = watch(channel);
-    const hello = { kind: "hello", nonce: new Uint8Array(32) } as const;
-    const bytes = ControlProtocol.message.encode({
-      ...hello,
-      network: encodeId(networkId("echo")),
-    });
-    channel.write(frame(frameKinds.message, bytes));
-    await waitFor(() => seen.bytes().byteLength > 0, { clock, withinMs: 5_000 });
-    const answer = ControlProtocol.message.decode(seen.bytes().subarray(4));
-    expect(answer).toEqual({
-      ok: true,
-      value: {
-        kind: "challenge",
+  // The stranger chooses the version, so every version that the node speaks must keep the proof back.
+  it.each(ControlProtocol.ids)(
+    "proves nothing to a stranger that asks for %s, and does not describe itself",
+    async (protocol) => {
+      const transport = libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] });
+      await using patient = await createEchoNode({ transport }); // it gives a busy machine more time
+      const connection = await attacker.dial({ addresses: patient.addresses }, { signal });
+      const channel = await connection.open(protocol, { signal });
+      const seen = watch(channel);
+      const hello = { kind: "hello", nonce: new Uint8Array(32) } as const;
+      const bytes = ControlProtocol.message.encode({
+        ...hello,
         network: encodeId(networkId("echo")),
-        nonce: expect.any(Uint8Array),
-      },
-    });
-    for (const id of ["/ipfs/id/1.0.0", "/ipfs/id/push/1.0.0", "/ipfs/ping/1.0.0"]) {
-      await expect(connection.open(id, { signal })).rejects.toMatchObject({
-        code: "CHANNEL_UNSUPPORTED_PROTOCOL",
       });
-    }
-  });
+      channel.write(frame(frameKinds.message, bytes));
+      await waitFor(() => seen.bytes().byteLength > 0, { clock, withinMs: 5_000 });
+      // Decoding drops unknown fields, so the bytes are compared: they hold nothing but the challenge.
+      const answer = ControlProtocol.message.decode(seen.bytes().subarray(4));
+      if (!answer.ok || answer.value.kind !== "challenge") throw new Error("expected a challenge");
+      const { network, nonce } = answer.value;
+      const challenge = ControlProtocol.message.encode({ kind: "challenge", network, nonce });
+      expect(seen.bytes()).toEqual(frame(frameKinds.message, challenge));
+      for (const id of ["/ipfs/id/1.0.0", "/ipfs/id/push/1.0.0", "/ipfs/ping/1.0.0"]) {
+        await expect(connection.open(id, { signal })).rejects.toMatchObject({
+          code: "CHANNEL_UNSUPPORTED_PROTOCOL",
+        });
+      }
+    },
+  );
 
   it("serves nothing to a peer that skips the handshake, and holds little for it", async () => {
     const connection = await dial();
