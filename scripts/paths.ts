@@ -5,19 +5,15 @@
 import { Session } from "node:inspector/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
+import { memoryStorage } from "../packages/mosaik/src/advanced.ts";
 import {
-  collections,
   createGroupKey,
   createNode,
   defineMachine,
   defineMap,
   defineStream,
-  discovery,
-  groups,
   lanTimings,
-  memoryStorage,
   type Schema,
-  streams,
 } from "../packages/mosaik/src/index.ts";
 import { systemClock, systemRandom } from "../packages/primitives/src/system/node.ts";
 import { createMemoryNetwork } from "../packages/transport/src/memory/index.ts";
@@ -104,12 +100,6 @@ async function start() {
     network: "paths",
     seeds: [...seeds],
     transport: network.transport(),
-    services: {
-      discovery: discovery(),
-      streams: streams(),
-      groups: groups(),
-      collections: collections(),
-    },
   });
   seeds.push(...node.addresses);
   return node;

@@ -42,12 +42,9 @@ describe("bundled for browsers", () => {
 
   it("a page that names its services loads less than 224 kB compressed before it is connected", async () => {
     const config = configOf(join(import.meta.dirname, "src/chosen-services.ts"));
-    const isLater = (module: string) => /\/(all-services|circuits)\.ts$/.test(module);
+    const isLater = (module: string) => module.endsWith("/circuits.ts");
     const { gzipped, later } = await firstLoad(config, isLater);
-    expect(later.map((module) => basename(module)).sort()).toEqual([
-      "all-services.ts",
-      "circuits.ts",
-    ]);
+    expect(later.map((module) => basename(module))).toEqual(["circuits.ts"]);
     expect(gzipped).toBeLessThan(224_000);
   });
 

@@ -186,7 +186,7 @@ describe.each([
     const code = `
       const get = () => console.log("Node 26 prints a warning where localStorage is read");
       Object.defineProperty(globalThis, "localStorage", { get });
-      for (const name of ["mosaik", "mosaik/node"]) console.log(typeof require(name));`;
+      for (const name of ["mosaik", "mosaik/advanced"]) console.log(typeof require(name));`;
     const printed = await run(process.execPath, ["--eval", code], { cwd: home });
     expect(printed).toBe("object\nobject\n");
   });

@@ -1,4 +1,5 @@
-import { defineStream, type PeerEntry, type PeerPredicate } from "mosaik";
+import { defineStream, type PeerEntry } from "mosaik";
+import type { PeerPredicate } from "mosaik/advanced";
 import { z } from "zod";
 import { Ranges } from "./ranges.ts";
 

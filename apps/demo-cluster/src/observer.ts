@@ -1,22 +1,11 @@
 import {
-  collections,
   createNode,
-  diagnostics,
-  discovery,
-  elections,
-  functions,
   type GroupKey,
-  groups,
-  history,
   type Logger,
-  libp2pTransport,
   type Node,
   type PeerEntry,
   type QueueReader,
-  schedules,
-  streams,
   type View,
-  views,
 } from "mosaik";
 import { ClusterView } from "./cluster-view.ts";
 import { anyOf, flowOf, Statuses, Summaries, tagsOf } from "./contract.ts";
@@ -52,19 +41,7 @@ export async function createObserver(init: {
     network: init.network,
     seeds: [init.seed],
     tags: tagsOf("dashboard", observerName),
-    transport: libp2pTransport({ listen: ["127.0.0.1:0", "ws://127.0.0.1:0"] }),
-    services: {
-      discovery: discovery(),
-      streams: streams(),
-      functions: functions(),
-      groups: groups(),
-      elect: elections(),
-      schedule: schedules(),
-      collections: collections(),
-      history: history(),
-      views: views(),
-      diagnostics: diagnostics(),
-    },
+    listen: ["127.0.0.1:0", "ws://127.0.0.1:0"],
     log: init.log,
   });
   const view = new ClusterView();

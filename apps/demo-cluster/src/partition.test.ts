@@ -1,4 +1,5 @@
-import { createNode, defineStream, discovery, libp2pTransport, streams } from "mosaik";
+import { createNode, defineStream } from "mosaik";
+import { libp2pTransport } from "mosaik/advanced";
 import { expect, test } from "vitest";
 import { Partition } from "./partition.ts";
 
@@ -9,7 +10,6 @@ function start(partition: Partition, seeds: readonly string[] = []) {
     network: "partition",
     seeds,
     transport: partition.wrap(libp2pTransport({ listen: ["127.0.0.1:0"] })),
-    services: { discovery: discovery(), streams: streams() },
   });
 }
 

@@ -1,4 +1,4 @@
-import { TransportError, type TransportFactory } from "mosaik";
+import { TransportError, type TransportFactory } from "mosaik/advanced";
 import { PartitionedTransport } from "./partitioned-transport.ts";
 
 /**

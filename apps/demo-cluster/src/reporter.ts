@@ -1,12 +1,5 @@
-import type {
-  Catalog,
-  CollectionStatus,
-  Consumer,
-  MapReader,
-  Node,
-  SubscriptionInfo,
-  View,
-} from "mosaik";
+import type { Consumer, MapReader, Node, View } from "mosaik";
+import type { Catalog, CollectionStatus, SubscriptionInfo } from "mosaik/advanced";
 import { Audit, sumOf } from "./audit.ts";
 import type { Status, Summary } from "./contract.ts";
 import type { LedgerGroup } from "./ledger.ts";

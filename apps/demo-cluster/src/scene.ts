@@ -1,4 +1,5 @@
-import type { GroupStatus, MemberId, PeerEntry, PeerId } from "mosaik";
+import type { GroupStatus, PeerEntry, PeerId } from "mosaik";
+import type { MemberId } from "mosaik/advanced";
 import type { ClusterView } from "./cluster-view.ts";
 import { type Role, type Status, tagsOf } from "./contract.ts";
 import type { LedgerState } from "./ledger.ts";

@@ -1,6 +1,7 @@
 import { createInterface } from "node:readline";
 import { setTimeout } from "node:timers/promises";
-import { createNode, defineFunction, groupTimings, lanTimings } from "mosaik";
+import { createNode, defineFunction, lanTimings } from "mosaik";
+import { groupTimings } from "mosaik/advanced";
 import { keepPending } from "../keep-pending.ts";
 import { quantile } from "../statistics.ts";
 

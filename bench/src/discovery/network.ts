@@ -16,7 +16,11 @@ import type {
   ReasonTable,
   ServiceContext,
 } from "@mosaik/transport";
-import { connectionDefaults, spareMs } from "../../../packages/transport/src/config.ts";
+import {
+  connectionDefaults,
+  simultaneousDialMs,
+  spareMs,
+} from "../../../packages/transport/src/config.ts";
 import { Liveness } from "../../../packages/transport/src/connections/liveness.ts";
 import { cborBytes } from "./cbor-bytes.ts";
 
@@ -315,7 +319,7 @@ export class Host {
   async #dial(to: Host): Promise<Wire> {
     try {
       // The one with the greater id gives the other a chance to dial.
-      if (this.peer > to.peer) await this.#pause(transport.simultaneousDialMs);
+      if (this.peer > to.peer) await this.#pause(simultaneousDialMs);
       const accepted = this.#wires.get(to);
       if (accepted !== undefined) return accepted;
       const roundTripMs = 2 * this.#net.latencyMs(this, to);

@@ -33,7 +33,7 @@ function start(seeds: readonly string[]) {
   return composeNode({
     network: "bench",
     seeds,
-    connections,
+    tuning: { connections },
     transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),
     services: { discovery: discovery(), streams: streams() },
   });

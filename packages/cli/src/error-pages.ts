@@ -204,7 +204,7 @@ const pages: Readonly<Record<KnownCode, ErrorPage>> = {
   },
   DISCOVERY_CATALOG_FULL: {
     meaning: "The catalog has reached its limit of peers.",
-    hint: "raise catalogPeersMax of discovery()",
+    hint: "raise catalogPeersMax in tuning.discovery",
   },
   DISCOVERY_SYNC_FAILED: {
     meaning: "Synchronising the catalog with a peer failed.",

@@ -2,15 +2,8 @@
 
 import { flushCompileCache } from "node:module";
 import { decodeHex } from "@mosaik/primitives";
-import {
-  createNode,
-  defineFunction,
-  defineMap,
-  defineStream,
-  groupTimings,
-  memoryStorage,
-  parseGroupKey,
-} from "mosaik";
+import { createNode, defineFunction, defineMap, defineStream, parseGroupKey } from "mosaik";
+import { groupTimings, memoryStorage } from "mosaik/advanced";
 import { z } from "zod";
 import { Counter } from "./counter.ts";
 

@@ -11,12 +11,10 @@ import {
   defineStream,
   type Logger,
   lanTimings,
-  memoryStorage,
-  type NodeHandle,
   type NodeOptions,
-  noMachine,
   silentLogger,
 } from "mosaik";
+import { memoryStorage, type NodeHandle, noMachine } from "mosaik/advanced";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { invoke } from "./invoke.ts";
 import { startMember } from "./start-member.ts";
@@ -150,9 +148,8 @@ describe("problems are reported", () => {
     const clock = { ...systemClock, now: () => Date.now() + 3_600_000 };
     const ahead = await createNode({
       network: "ward",
-      transport: libp2pTransport({ listen: ["127.0.0.1:0"] }),
-      services: { discovery: discovery(), diagnostics: diagnostics() },
-      system: { clock },
+      listen: ["127.0.0.1:0"],
+      tuning: { system: { clock } },
     });
     open.push(ahead);
     await names(ward(ahead), { check: "network", level: "warn" }, /clock.* is wrong: 60 min /);

@@ -2,7 +2,8 @@
 
 import { noMachine } from "@mosaik/groups";
 import { fileStorage } from "@mosaik/groups/node";
-import { createNode, groupTimings, lanTimings, memoryStorage, parseGroupKey } from "mosaik";
+import { createNode, lanTimings, parseGroupKey } from "mosaik";
+import { groupTimings, memoryStorage } from "mosaik/advanced";
 import { Counter } from "./counter.ts";
 
 const [network = "", seed = "", groupKey = "", preference = "normal", folder = ""] =

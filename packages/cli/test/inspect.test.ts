@@ -2,7 +2,8 @@ import { mkdtempSync, writeFileSync } from "node:fs";
 import { request } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createNode, type Node, parseInvite } from "mosaik";
+import { createNode, type Node } from "mosaik";
+import { parseInvite } from "mosaik/advanced";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { openTerminal } from "./open-terminal.ts";
 

@@ -1,5 +1,6 @@
 import { CatalogSection } from "@mosaik/discovery/diagnostics";
-import { createGroupKey, createNode, lanTimings, memoryStorage, noMachine } from "mosaik";
+import { createGroupKey, createNode, lanTimings } from "mosaik";
+import { memoryStorage, noMachine } from "mosaik/advanced";
 import { expect, test, vi } from "vitest";
 import { invoke } from "./invoke.ts";
 import { startMember } from "./start-member.ts";

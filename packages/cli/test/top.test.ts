@@ -1,11 +1,5 @@
-import {
-  createGroupKey,
-  createNode,
-  defineStream,
-  memoryStorage,
-  type Node,
-  noMachine,
-} from "mosaik";
+import { createGroupKey, createNode, defineStream, type Node } from "mosaik";
+import { memoryStorage, noMachine } from "mosaik/advanced";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { invoke } from "./invoke.ts";
 import { openTerminal } from "./open-terminal.ts";

@@ -43,7 +43,7 @@ it("dials a bounded number of nodes at once, however many the LAN claims to have
         };
       },
       services: { discovery: discovery() },
-      system: { clock, random, ed25519 },
+      tuning: { system: { clock, random, ed25519 } },
     }),
   );
   for (let claimed = 0; claimed < 1_000; claimed++) {

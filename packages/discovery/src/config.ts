@@ -1,5 +1,5 @@
-/** Options of {@link discovery}: timings and limits. Each has a default. */
-export interface DiscoveryOptions {
+/** Timings and limits: the `tuning` of `discovery()`, and `tuning.discovery` of `createNode()`. */
+export interface DiscoveryTuning {
   /**
    * Interval at which a node repeats its entry while it does not change, ms, varied by up to half at
    * random. With more than 32 peers it is longer in proportion. Too small: idle traffic.
@@ -28,8 +28,8 @@ export interface DiscoveryOptions {
   readonly eventBacklogMax?: number;
 }
 
-/** The defaults of {@link DiscoveryOptions}. */
-export const discoveryDefaults: Required<DiscoveryOptions> = {
+/** The defaults of {@link DiscoveryTuning}. */
+export const discoveryDefaults: Required<DiscoveryTuning> = {
   announceIntervalMs: 15_000,
   purgeMs: 300_000,
   driftMs: 10_000,

@@ -1,6 +1,6 @@
 export type { PeerDecision, TicketHolder, TicketRule } from "@mosaik/transport";
 export type { AddressBook } from "./address-book.ts";
-export { type DiscoveryOptions, discoveryDefaults, entryLimits } from "./config.ts";
+export { type DiscoveryTuning, entryLimits } from "./config.ts";
 export type {
   Catalog,
   ClockStatus,
@@ -16,4 +16,4 @@ export type {
 export { DiscoveryError, type DiscoveryErrorCode } from "./errors.ts";
 export { allRules, isAllowed, PeerDecisions, type PeerRule } from "./peer-decisions.ts";
 export { type PeerPreference, PreferredPeers } from "./preferred-peers.ts";
-export { discovery } from "./service.ts";
+export { type DiscoveryOptions, discovery } from "./service.ts";

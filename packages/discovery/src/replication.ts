@@ -4,7 +4,7 @@ import { compareVersions, type EntryId } from "./catalog/entry.ts";
 import type { ReceivedEntry, ReplicatedCatalog } from "./catalog/store.ts";
 import { CatalogSync } from "./catalog/sync.ts";
 import {
-  type DiscoveryOptions,
+  type DiscoveryTuning,
   departureLimits,
   failureDetectorLimits,
   reunionMs,
@@ -34,7 +34,7 @@ export class Replication {
 
   constructor(
     context: ServiceContext,
-    options: Required<DiscoveryOptions>,
+    options: Required<DiscoveryTuning>,
     store: ReplicatedCatalog,
     listener: {
       /** The first or a later exchange of catalogs is complete. */

@@ -1,6 +1,7 @@
 import {
   Cleanup,
   type Condition,
+  checkOptions,
   condition,
   type Digest,
   type Ed25519,
@@ -9,8 +10,10 @@ import {
   fail,
   type Infer,
   invariant,
+  type OptionNames,
   type PeerId,
   type Result,
+  readTuning,
   WatchSource,
 } from "@mosaik/primitives";
 import type { ServiceContext, ServiceFactory } from "@mosaik/transport";
@@ -22,7 +25,7 @@ import { CatalogStore } from "./catalog/store.ts";
 import { ClockWatch } from "./clock-watch.ts";
 import {
   catalogPageBytesMax,
-  type DiscoveryOptions,
+  type DiscoveryTuning,
   discoveryDefaults,
   sweepIntervalMs,
   watchLimits,
@@ -45,10 +48,30 @@ import { WatchServer } from "./partial/watch-server.ts";
 import { Replication } from "./replication.ts";
 import { version } from "./version.ts";
 
+/** Options of {@link discovery}. */
+export interface DiscoveryOptions {
+  /**
+   * Which peers this node knows. With `"partial"`, which suits most nodes of a large network, it knows only the peers
+   * that its streams, groups and functions need, and learns of them from a node with the `"full"` catalog. Run one
+   * node with the full catalog for every hundred nodes, such as the seeds. Default: `"full"`.
+   */
+  readonly catalog?: "full" | "partial" | undefined;
+  /** Where addresses of peers are stored, so that a restarted node finds them without its seeds. Default: nowhere. */
+  readonly addressBook?: AddressBook | undefined;
+  /** Timings and limits for experts. The defaults suit most networks. */
+  readonly tuning?: DiscoveryTuning | undefined;
+}
+
+const optionNames: OptionNames<DiscoveryOptions> = {
+  catalog: true,
+  addressBook: true,
+  tuning: true,
+};
+
 /**
  * The discovery service: finds the peers of the network and keeps a catalog of them.
  *
- * @throws `RangeError` where an option is not a number above 0, or `catalog` is unknown.
+ * @throws `RangeError` if a value of `tuning` is not a number above 0, or `catalog` is unknown.
  * @example
  * ```ts
  * import { discovery } from "@mosaik/discovery";
@@ -65,26 +88,10 @@ import { version } from "./version.ts";
  * console.log([...node.discovery.catalog.value.me.tags]); // [ 'hub' ]
  * ```
  */
-export function discovery({
-  addressBook,
-  catalog = "full",
-  ...options
-}: DiscoveryOptions & {
-  /**
-   * The entries that this node holds. `"partial"`, for most nodes of a large network: those that its streams, groups and
-   * functions need, which it gets from a node with the `"full"` catalog. The network needs some of these, one for every
-   * hundred nodes, such as its seeds. Default: `"full"`.
-   */
-  readonly catalog?: "full" | "partial" | undefined;
-  /** The storage for addresses of peers, by which a restarted node finds them without its seeds. Default: none. */
-  readonly addressBook?: AddressBook | undefined;
-} = {}): ServiceFactory<Discovery> {
-  const complete = { ...discoveryDefaults, ...options };
-  for (const [name, value] of Object.entries(complete)) {
-    if (!(Number.isFinite(value) && value > 0)) {
-      throw new RangeError(`${name} must be a number above 0, got ${value}`);
-    }
-  }
+export function discovery(options: DiscoveryOptions = {}): ServiceFactory<Discovery> {
+  checkOptions("discovery()", options, optionNames);
+  const { addressBook, catalog = "full" } = options;
+  const complete = readTuning("the tuning of discovery", options.tuning, discoveryDefaults);
   if (catalog !== "full" && catalog !== "partial") {
     throw new RangeError(`unknown catalog "${catalog}": expected "full" or "partial"`);
   }
@@ -100,7 +107,7 @@ export function discovery({
 class RunningDiscovery implements Discovery {
   readonly when: Discovery["when"];
   readonly #context: ServiceContext;
-  readonly #options: Required<DiscoveryOptions>;
+  readonly #options: Required<DiscoveryTuning>;
   readonly #store: CatalogStore;
   readonly #replication: Replication;
   readonly #offers: OfferQueries;
@@ -119,7 +126,7 @@ class RunningDiscovery implements Discovery {
 
   constructor(
     context: ServiceContext,
-    options: Required<DiscoveryOptions> & { readonly isPartial: boolean },
+    options: Required<DiscoveryTuning> & { readonly isPartial: boolean },
     addressBook: AddressBook | undefined,
   ) {
     this.#context = context;

@@ -49,7 +49,7 @@ export interface NodeInit {
   /** Further options of the node, about who may join and how many. */
   readonly node?: Pick<
     ComposeNodeOptions,
-    "connections" | "secret" | "admit" | "tickets" | "authorities" | "revocations"
+    "tuning" | "secret" | "admit" | "tickets" | "authorities" | "revocations"
   >;
 }
 
@@ -112,12 +112,15 @@ export class Cluster {
         tags: init.tags ?? [],
         seeds: seeds.map((seed) => (seed.startsWith("/") ? seed : this.addressOf(seed))),
         transport,
-        services: { discovery: discovery(init.options ?? {}) },
+        services: { discovery: discovery(init.options) },
         log: init.log ?? silentLogger,
-        system: {
-          clock,
-          random: this.world.random(`node ${name} ${this.#starts++}`),
-          ed25519: cachingEd25519,
+        tuning: {
+          ...init.node?.tuning,
+          system: {
+            clock,
+            random: this.world.random(`node ${name} ${this.#starts++}`),
+            ed25519: cachingEd25519,
+          },
         },
       }),
     );

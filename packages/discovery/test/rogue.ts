@@ -42,7 +42,7 @@ export async function startRogue(cluster: Cluster, victim: ClusterNode): Promise
       secretKey: new Uint8Array(32).fill(66),
       transport: cluster.memory.transport({ address: cluster.addressOf("rogue") }),
       services: { raw },
-      system: { clock: world.clock(), random: world.random("rogue"), ed25519 },
+      tuning: { system: { clock: world.clock(), random: world.random("rogue"), ed25519 } },
     }),
   );
   const { context } = network.raw;

@@ -83,8 +83,8 @@ test("what does not fit is refused, and nothing changes", async () => {
 });
 
 test("options that make no sense are refused", () => {
-  expect(() => discovery({ purgeMs: 0 })).toThrow(RangeError);
-  expect(() => discovery({ announceIntervalMs: Number.NaN })).toThrow(RangeError);
+  expect(() => discovery({ tuning: { purgeMs: 0 } })).toThrow(RangeError);
+  expect(() => discovery({ tuning: { announceIntervalMs: Number.NaN } })).toThrow(RangeError);
 });
 
 test("a node with a bad tag does not start", async () => {
@@ -100,7 +100,7 @@ test("a node with a bad tag does not start", async () => {
 
 test("a reader that is too slow is told how much it missed", async () => {
   const cluster = new Cluster({ seed: 1 });
-  const n0 = await cluster.start("n0", { options: { eventBacklogMax: 2 } });
+  const n0 = await cluster.start("n0", { options: { tuning: { eventBacklogMax: 2 } } });
   const slow = n0.discovery.events();
   const stop = new AbortController();
   n0.discovery.events({ signal: stop.signal });

@@ -79,7 +79,7 @@ export class SimulatedNetwork {
       seeds,
       secretKey: secretKey ?? random.bytes(32),
       transport: this.memory.transport({ address: `/memory/${number}` }),
-      system: { clock, random, ed25519: cachingEd25519 },
+      tuning: { system: { clock, random, ed25519: cachingEd25519 } },
       services,
       ...(meter && { meter }),
       ...(log && { log }),

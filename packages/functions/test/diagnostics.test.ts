@@ -23,7 +23,7 @@ test("diagnostics show calls with their outcomes and open no links, and metrics 
       seeds: number === 1 ? [] : ["/memory/1"],
       transport: memory.transport({ address: `/memory/${number}` }),
       services: { discovery: discovery(), functions: functions(), diagnostics: diagnostics() },
-      system: { clock: world.clock(), random: world.random(`node ${number}`) },
+      tuning: { system: { clock: world.clock(), random: world.random(`node ${number}`) } },
     });
   const story = async (): Promise<void> => {
     const [server, caller] = [await start(1), await start(2)];

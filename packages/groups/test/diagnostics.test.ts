@@ -33,7 +33,7 @@ test("an inspector sees members, positions, log and events, and can make the lea
         groups: groups(),
         diagnostics: diagnostics({ writeKey }),
       },
-      system: { clock: world.clock(), random: world.random(`node ${number}`) },
+      tuning: { system: { clock: world.clock(), random: world.random(`node ${number}`) } },
     });
   const script = async (): Promise<void> => {
     const nodes = [await start(1), await start(2), await start(3)];

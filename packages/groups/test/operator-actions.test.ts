@@ -41,7 +41,9 @@ class InspectedNetwork {
       seeds,
       transport: this.#memory.transport({ address: `/memory/${number}` }),
       services,
-      system: { clock: this.world.clock(), random: this.world.random(`node ${number}`) },
+      tuning: {
+        system: { clock: this.world.clock(), random: this.world.random(`node ${number}`) },
+      },
       ...(secretKey && { secretKey }),
     });
   }

@@ -45,7 +45,7 @@ async function withGroup(
       network: "test",
       transport: memory.transport({ address: "/memory/1" }),
       services: { discovery: discovery(), groups: groups(), diagnostics: diagnostics() },
-      system: { clock: world.clock(), random: world.random("node") },
+      tuning: { system: { clock: world.clock(), random: world.random("node") } },
     });
     const init = { key: testKey(), machine: Notes, founders: 1, storage: memoryStorage() };
     const group = await node.groups.join(init);

@@ -1,19 +1,36 @@
-import type { DataFolder } from "./all-services.ts";
+// What `#platform` is in browsers. It has the same names as `node/index.ts`, so that a module that is shared by a page
+// and a server can be bundled for both; each function says what a page can use instead.
 
-/** Stands for `mosaik/node` in browsers, which cannot send UDP. @throws TypeError always. */
+function needsFiles(what: string, instead: string): never {
+  throw new TypeError(`${what} needs files, which a browser does not have: use ${instead}`);
+}
+
+/** Browsers cannot send UDP. @throws TypeError always. */
 export const Rendezvous = {
   open: async (): Promise<never> => {
     throw new TypeError('seeds: "dht" is not supported in browsers: use the address of a node');
   },
 };
 
-/** Stands for `mosaik/node` in browsers, which have no folders. @throws TypeError always. */
-export async function openDataFolder(path: string): Promise<DataFolder> {
-  throw new TypeError(
-    `a browser cannot open the folder ${path}: use browserIdentity() of @mosaik/transport/browser ` +
-      "and indexedDbStorage() of @mosaik/groups/browser instead of `dir`",
-  );
+/** @throws TypeError always. */
+export async function openDataFolder(): Promise<never> {
+  return needsFiles("dir", "browserIdentity() and indexedDbStorage() of mosaik/advanced");
 }
 
-/** Stands for `mosaik/node` in browsers, where no programs share a key. */
+/** @throws TypeError always. */
+export function fileStorage(): never {
+  return needsFiles("fileStorage()", "indexedDbStorage()");
+}
+
+/** @throws TypeError always. */
+export function blockFiles(): never {
+  return needsFiles("blockFiles()", "indexedDbBlocks()");
+}
+
+/** @throws TypeError always. */
+export function checkpointFiles(): never {
+  return needsFiles("checkpointFiles()", "indexedDbCheckpoints()");
+}
+
+/** Pages share no key with the programs of their machine. */
 export async function localKey(): Promise<undefined> {}

@@ -1,15 +1,39 @@
+/**
+ * mosaik is a library for distributed systems that organise themselves. Each of your processes starts a node. Nodes
+ * with the same network name find each other, and then share typed streams, functions, collections, job queues and
+ * elections. There is no broker or coordinator to run.
+ *
+ * A program defines what its nodes share with the `define…` functions, starts a node with {@link createNode}, and
+ * passes the definitions to the services of that node. These two nodes would usually be two processes:
+ *
+ * @example
+ * ```ts
+ * import { createNode, defineFunction, defineStream } from "mosaik";
+ * import { z } from "zod";
+ *
+ * const Price = defineFunction("price", { input: z.string(), output: z.number() });
+ * const Orders = defineStream("orders", { schema: z.object({ item: z.string(), cents: z.number() }) });
+ *
+ * await using shop = await createNode({ network: "market", listen: ["127.0.0.1:0"] });
+ * shop.functions.serve(Price, (item) => (item === "book" ? 1_200 : 300));
+ * const orders = shop.streams.consume(Orders);
+ *
+ * await using customer = await createNode({ network: "market", seeds: [shop.invite()] });
+ * const cents = await customer.functions.call(Price, "book");
+ * await customer.streams.produce(Orders).send({ item: "book", cents });
+ *
+ * console.log(await orders.receive()); // { item: 'book', cents: 1200 }
+ * ```
+ *
+ * This module has what applications write. The rest is in `mosaik/advanced` (nodes from chosen parts, your own
+ * services and protocols, storages), `mosaik/operations` (health checks and metrics), `mosaik/tickets` (who may do
+ * what) and `mosaik/zones` (private parts of a network).
+ *
+ * @module
+ */
+
 export {
-  type CellReader,
-  type CellWriter,
-  type Collection,
-  type CollectionChange,
   type CollectionDefinition,
-  type CollectionStatus,
-  type Collections,
-  type CollectionsReader,
-  type CollectionsWriter,
-  collections,
-  type Durability,
   defineCell,
   defineCollections,
   defineList,
@@ -18,197 +42,65 @@ export {
   definePriorityQueue,
   defineQueue,
   defineSet,
-  type JobHandler,
   type JobRun,
   type JobWorker,
-  type ListReader,
-  type ListWriter,
   type MapReader,
   type MapWriter,
-  type OnceReader,
-  type OnceWriter,
-  type OpenOptions,
-  type PriorityQueueReader,
-  type PriorityQueueWriter,
   type QueueReader,
   type QueueWriter,
-  type SetReader,
-  type SetWriter,
-  StoreError,
-  type StoreErrorCode,
-  type WriteOutcome,
 } from "@mosaik/collections";
-export {
-  type AddressBook,
-  type Catalog,
-  type DepartureReason,
-  type Discovery,
-  DiscoveryError,
-  type DiscoveryErrorCode,
-  type DiscoveryEvent,
-  type DiscoveryOptions,
-  type DuplicateNode,
-  discovery,
-  type PeerDecision,
-  type PeerEntry,
-  type PeerInfo,
-  type PeerPreference,
-  type PeerRule,
-  type TicketHolder,
-  type TicketRule,
-} from "@mosaik/discovery";
+export type { PeerEntry, PeerInfo, PeerRule } from "@mosaik/discovery";
 export {
   type CallContext,
   type CallOptions,
   DeclaredError,
   defineFunction,
   type FunctionDefinition,
-  FunctionError,
-  type FunctionErrorCode,
-  type Functions,
-  type FunctionsOptions,
-  functions,
-  type ItemsSchema,
   itemsOf,
-  type PeerResult,
   type ServedFunction,
   type ServeOptions,
 } from "@mosaik/functions";
 export {
-  type Answered,
   createGroupKey,
   defineMachine,
-  type ElectionOptions,
-  type Elections,
-  elections,
   formatGroupKey,
   type Group,
-  type GroupConditions,
-  GroupError,
-  type GroupErrorCode,
   GroupKey,
-  type GroupMember,
-  type GroupSettings,
   type GroupStatus,
-  GroupStorageError,
-  type Groups,
-  type GroupTimings,
-  groups,
-  groupTimings,
-  type JoinOptions,
   type Leadership,
-  type LogStorage,
   lanTimings,
   type MachineDefinition,
-  type MemberId,
-  noMachine,
-  type Preference,
   parseGroupKey,
   Rejection,
   renewGroupKey,
-  type Schedules,
   type StateMachine,
-  schedules,
   stretchGroupKey,
 } from "@mosaik/groups";
-export { memoryStorage } from "@mosaik/groups/memory";
 export {
-  type Clock,
   type Codec,
   type Condition,
   createLogger,
-  type Digest,
-  type GroupId,
-  InvariantError,
   isMosaikError,
   jsonCodec,
-  type LogFacts,
   type Logger,
-  type LogLevel,
-  type Meter,
   MosaikError,
-  type NetworkId,
   type PeerId,
-  type Random,
   rawCodec,
   type Schema,
-  type StreamId,
-  type SwitchableLogger,
   shortId,
   silentLogger,
   superjsonCodec,
-  type TraceContext,
   type Watch,
 } from "@mosaik/primitives";
-export {
-  defineView,
-  type History,
-  type HistoryConsumeOptions,
-  type HistoryConsumer,
-  type HistoryStart,
-  history,
-  type RetainedHistory,
-  type RetainOptions,
-  type View,
-  type ViewChange,
-  type ViewDefinition,
-  type Views,
-  views,
-} from "@mosaik/store";
+export { defineView, type HistoryConsumer, type View, type ViewDefinition } from "@mosaik/store";
 export {
   type ConsumeOptions,
   type Consumer,
   type Delivery,
   defineStream,
-  type EgressOptions,
-  type LagChoice,
-  type LagOptions,
-  type PeerPredicate,
   type ProduceOptions,
   type Producer,
-  type SendOutcome,
   type StreamDefinition,
-  StreamError,
-  type StreamErrorCode,
-  type StreamFilter,
-  type StreamReason,
-  type Streams,
-  type StreamsOptions,
-  type SubscriptionCount,
-  type SubscriptionInfo,
-  streams,
 } from "@mosaik/streams";
-export {
-  type CloseReason,
-  type ConnectionInfo,
-  type ConnectionOptions,
-  type DiagnosticsOptions,
-  defineProtocol,
-  diagnostics,
-  formatInvite,
-  type Invite,
-  type InviteOptions,
-  type Link,
-  type LinkListener,
-  type NodeHandle,
-  type NodeProblem,
-  type NodeStatus,
-  type NodeWith,
-  type Protocol,
-  parseInvite,
-  type Service,
-  type ServiceContext,
-  type ServiceFactory,
-  TransportError,
-  type TransportErrorCode,
-  type TransportFactory,
-} from "@mosaik/transport";
-export type { DiagnosticsClient, DiagnosticsService } from "@mosaik/transport/diagnostics";
-export { type Libp2pTransportOptions, libp2pTransport } from "@mosaik/transport/libp2p";
-export { libp2pLog } from "@mosaik/transport/log";
-export type { AllServices, DataFolder } from "./all-services.ts";
-export {
-  createNode,
-  type Node,
-  type NodeOptions,
-} from "./node.ts";
+export type { NodeStatus } from "@mosaik/transport";
+export { createNode, type Node, type NodeOptions } from "./node.ts";

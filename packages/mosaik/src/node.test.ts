@@ -1,4 +1,8 @@
-import { expect, test } from "vitest";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { type Discovery, libp2pTransport, type Service, type ServiceFactory } from "./advanced.ts";
 import { createNode, defineStream } from "./index.ts";
 
 const loopback = { network: "preset", listen: ["127.0.0.1:0"] };
@@ -28,13 +32,44 @@ test("the secret key decides who a node is", async () => {
   expect(after.peer).toBe(before.peer);
 });
 
-test("a misspelt option is refused", async () => {
-  const misspelt = createNode({
-    ...loopback,
-    secrets: "c52f7f5b26618835beaae5e7a71bc90f",
-  } as never);
-  await expect(misspelt).rejects.toThrow(
-    /^createNode has no option "secrets": use one of network, /,
+/** A service that depends on a standard service. */
+const census: ServiceFactory<Service & { me: string }, { discovery: Discovery }> = {
+  dependencies: ["discovery"],
+  create: (_, { discovery }) => ({ me: discovery.catalog.value.me.peer, close: async () => {} }),
+};
+
+test("services are added to the standard services, and may depend on them", async () => {
+  await using node = await createNode({ ...loopback, services: { census } });
+  expect(node.census.me).toBe(node.peer);
+  expect(node.groups.joined).toEqual([]);
+});
+
+test("a node with added services keeps the data of its groups in dir", async () => {
+  const dir = await mkdtemp(join(tmpdir(), "mosaik-added-"));
+  onTestFinished(() => rm(dir, { recursive: true }));
+  await using node = await createNode({ ...loopback, dir, services: { census } });
+  expect(node.groups.storage.durable).toBe(true);
+});
+
+test("a service cannot take the name of a standard service", async () => {
+  // @ts-expect-error the type checker says so, too
+  const taken = createNode({ ...loopback, services: { streams: census } });
+  await expect(taken).rejects.toThrow(/^services has "streams", which every node .* has already/);
+});
+
+test.each([
+  [{ connections: { idleMs: 0 } }, "idleMs in tuning.connections must be"],
+  [{ transport: { channelsMax: 0 } }, "channelsMax must be"],
+  [{ discovery: { purgeMs: 0 } }, "purgeMs in the tuning of discovery must be"],
+  [{ streams: { closeDeadlineMs: -1 } }, "closeDeadlineMs"],
+  [{ functions: { closeDeadlineMs: -1 } }, "closeDeadlineMs"],
+])("the tuning %j reaches its part of the node, which checks it", async (tuning, message) => {
+  await expect(createNode({ ...loopback, tuning })).rejects.toThrow(message);
+});
+
+test("options for libp2p are refused together with another transport", async () => {
+  await expect(createNode({ ...loopback, transport: libp2pTransport() })).rejects.toThrow(
+    '"listen" has no effect together with "transport"',
   );
 });
 

@@ -1,175 +1,232 @@
-import { checkType } from "@mosaik/primitives";
+import { checkOptions, checkType, type Logger, type OptionNames } from "@mosaik/primitives";
 import {
   type CheckedServices,
   type ComposeNodeOptions,
+  type ComposeNodeTuning,
   composeNode,
   type NodeHandle,
-  type NodeWith,
   type ServiceFactories,
+  type ServicesOf,
+  type TransportFactory,
 } from "@mosaik/transport";
 import { checkSecrets } from "@mosaik/transport/advanced";
-import { type Libp2pTransportOptions, libp2pTransport } from "@mosaik/transport/libp2p";
+import {
+  type Libp2pTransportOptions,
+  type Libp2pTuning,
+  libp2pTransport,
+} from "@mosaik/transport/libp2p";
 import { libp2pLog } from "@mosaik/transport/log";
-import type { AllServices, AllServicesOptions, DataFolder } from "./all-services.ts";
+import {
+  type DataFolder,
+  type StandardServices,
+  type StandardServicesOptions,
+  type StandardServicesTuning,
+  standardServices,
+} from "./standard-services.ts";
 
-/** Options of {@link createNode}. Everything but the network's name has a default. */
-export type NodeOptions = Omit<ComposeNodeOptions, "services" | "transport" | "seeds"> &
-  Partial<Pick<ComposeNodeOptions, "transport">> &
-  AllServicesOptions &
-  Pick<
-    Libp2pTransportOptions,
-    "listen" | "announce" | "origins" | "mdns" | "relay" | "viaRelays" | "webrtc"
-  > & {
-    /**
-     * The addresses of running nodes, as for `composeNode`. `"dht"`: none; in Node.js, nodes find
-     * each other through the public DHT of BitTorrent, in records that only those with the secret can find and read. It
-     * needs a generated `secret`, the package `bittorrent-dht`, and one node that others can dial. Default: none.
-     */
-    readonly seeds?: readonly string[] | "dht";
-    /**
-     * A folder that belongs to this node alone, in Node.js. It keeps the node's identity, so that a
-     * restarted node is the same one and finds its peers without a seed, and by default the logs of its groups and collections, the
-     * history of streams and the checkpoints of views. With chosen `services` it keeps the identity
-     * only, see `openDataFolder` of `mosaik/node`. Default: none, all of it ends with the process.
-     *
-     * **Never run a copy of the folder**: two nodes with one identity can lose the data of groups.
-     */
-    readonly dir?: string;
-  };
+/** Options of {@link createNode}. Only `network` is required. */
+export interface NodeOptions
+  extends Omit<
+      ComposeNodeOptions,
+      "seeds" | "services" | "transport" | "identity" | "onClosed" | "log" | "tuning"
+    >,
+    Omit<Libp2pTransportOptions, "tuning">,
+    StandardServicesOptions {
+  /**
+   * Addresses of running nodes to connect to first: `host:port`, invites, `ws://` URLs, multiaddrs, or SRV names such
+   * as `_mosaik._tcp.seeds.example`. A DNS name may stand for several nodes. Default: none, so the node falls back to
+   * mDNS and waits for others.
+   *
+   * With `"dht"`, nodes in Node.js find each other through the public BitTorrent DHT, in records that only those with
+   * the secret can find and read. This needs a generated `secret`, the package `bittorrent-dht`, and one node that the
+   * others can dial.
+   */
+  readonly seeds?: readonly string[] | "dht";
+  /**
+   * A folder that belongs to this node alone, in Node.js. It keeps the node's identity and the addresses of its peers,
+   * the logs of its groups and collections, the history of streams and the checkpoints of views. Default: none, so all
+   * of this ends with the process.
+   *
+   * **Never run a copy of the folder**: two nodes with one identity can cause data loss in groups.
+   */
+  readonly dir?: string;
+  /**
+   * A transport in place of libp2p, such as that of a memory network in tests. It cannot be combined with the options
+   * that configure libp2p, such as `listen`.
+   */
+  readonly transport?: TransportFactory;
+  /** Where the node logs. Default: errors and warnings go to stderr, and `DEBUG=mosaik:*` shows more. */
+  readonly log?: Logger;
+  /** Settings for experts and tests. The defaults suit most networks. */
+  readonly tuning?: NodeTuning;
+}
 
-/** A running node with all services. */
-export type Node = NodeHandle & AllServices;
+/** The `tuning` of {@link createNode}: timings and limits of each part of a node. */
+export interface NodeTuning extends ComposeNodeTuning, StandardServicesTuning {
+  /** Limits of the libp2p transport. */
+  readonly transport?: Libp2pTuning | undefined;
+}
+
+/** A running node with the standard services. */
+export interface Node extends NodeHandle, StandardServices {}
 
 /**
- * Starts a node: over libp2p and with all services, unless `transport` or `services` say otherwise.
+ * Starts a node with the standard services: discovery, streams, functions, groups, elections, schedules, collections,
+ * history, views and diagnostics. Resolves once the node listens; it joins its network in the background, unless you
+ * pass `joinWithinMs`.
  *
- * @throws as `composeNode` does, and LockedError or IdentityError where `dir`
- * belongs to another running node, or to another node than `secretKey`; DirectoryError where it cannot
- * hold data.
+ * @throws `TypeError` or `RangeError` if an option is unknown or not valid, or if a name in `services` is taken.
+ * It also fails if the node cannot listen, and if `dir` cannot hold data, is used by a running node, or belongs to
+ * another `secretKey`. Whatever had started is closed.
  * @example
  * ```ts
  * import { createNode } from "mosaik";
  *
- * const node = await createNode({ network: "example", listen: ["127.0.0.1:0"], tags: ["station"] });
- * console.log(node.invite()); // what others put among their seeds
- * await node.close();
+ * await using first = await createNode({ network: "example", listen: ["127.0.0.1:0"] });
+ * await using second = await createNode({ network: "example", seeds: [first.invite()], tags: ["station"] });
+ * await first.discovery.when.discovered({ tags: ["station"] });
+ * console.log(first.discovery.info(second.peer)?.tags); // Set(1) { 'station' }
  * ```
  * @example
  * ```ts
- * import { createNode, discovery, streams } from "mosaik";
+ * import { createNode } from "mosaik";
+ * import { zones } from "mosaik/zones";
  *
- * const node = await createNode({
+ * await using node = await createNode({
  *   network: "example",
- *   listen: ["127.0.0.1:0"],
- *   services: { discovery: discovery({ purgeMs: 60_000 }), streams: streams() },
+ *   services: { zones: zones() }, // node.zones, beside node.streams and the others
+ *   tuning: { discovery: { purgeMs: 60_000 } },
  * });
- * await node.close();
- * ```
- * @example
- * ```ts
- * import { tmpdir } from "node:os";
- * import { join } from "node:path";
- * import { createNode } from "mosaik";
- *
- * const start = () => createNode({ network: "example", dir: join(tmpdir(), "station") });
- * const before = await start();
- * await before.close();
- * const after = await start();
- * console.log(after.peer === before.peer); // true
- * await after.close();
  * ```
  */
-export function createNode(options: NodeOptions & { readonly services?: never }): Promise<Node>;
-export function createNode<const M extends ServiceFactories>(
-  options: Omit<NodeOptions, keyof AllServicesOptions> & {
-    readonly services: M & CheckedServices<M, keyof NodeHandle & string>;
+export function createNode(options: NodeOptions & { readonly services?: undefined }): Promise<Node>;
+export function createNode<const Added extends ServiceFactories>(
+  options: NodeOptions & {
+    /** Further services, by the names that they get on the node. They may depend on the standard services. */
+    readonly services: Added & CheckedServices<Added, keyof Node & string, StandardServices>;
   },
-): Promise<NodeWith<M>>;
-export async function createNode(
-  options: NodeOptions & { readonly services?: ServiceFactories | undefined },
-): Promise<NodeHandle> {
-  checkType(
-    "the argument of createNode",
-    "an object such as { network }",
-    options,
-    Object(options) === options,
-  );
-  checkNames(options);
-  const { dir, secretKey, onClosed } = options;
-  checkType("dir", "the path of a folder", dir, dir === undefined || typeof dir === "string");
-  const { seeds, ...others } = options;
-  const dhtSecret = seeds === "dht" ? secretForDht(options) : undefined;
-  let rendezvous: { close(): Promise<void> } | undefined;
-  const data = dir === undefined ? undefined : await openFolder(dir, secretKey);
+): Promise<Node & ServicesOf<Added>>;
+export async function createNode(options: AllOptions): Promise<NodeHandle> {
+  checkNodeOptions(options);
+  const { seeds, dir, services, catalog, diagnostics, tuning, ...rest } = options;
+  const { listen, announce, origins, mdns, relay, viaRelays, webrtc, ...common } = rest;
+  const transport = transportOf(options);
   const log = options.log ?? libp2pLog();
+  const dhtSecret = seeds === "dht" ? secretForDht(options) : undefined;
+  const data = dir === undefined ? undefined : await openFolder(dir, options.secretKey);
+  let rendezvous: { close(): Promise<void> } | undefined;
+  let node: NodeHandle | undefined;
   try {
-    const node = await composeNode({
-      ...others,
+    node = await composeNode({
+      ...common,
       ...(seeds !== undefined && seeds !== "dht" && { seeds }),
-      log,
       ...(data && { identity: data }),
-      transport: options.transport ?? libp2pTransport(options),
-      services: options.services ?? (await allServices(data, options)),
-      onClosed: async () => {
-        await rendezvous?.close();
-        await onClosed?.();
-      },
+      log,
+      transport,
+      services: addServices(standardServices(data, options, tuning), services),
+      onClosed: () => rendezvous?.close(),
+      tuning: { connections: tuning?.connections, system: tuning?.system },
     });
     if (dhtSecret !== undefined) {
-      try {
-        const { Rendezvous } = await import("mosaik/node");
-        rendezvous = await Rendezvous.open({ node, secret: dhtSecret, log: log.child("dht") });
-      } catch (error) {
-        await node.close();
-        throw error;
-      }
+      const { Rendezvous } = await import("#platform");
+      rendezvous = await Rendezvous.open({ node, secret: dhtSecret, log: log.child("dht") });
     }
     return node;
   } catch (error) {
-    await data?.close(); // also if it failed before there was anything to close
+    await node?.close();
+    await data?.close(); // a node closes its folder, but there may be no node yet
     throw error;
   }
 }
 
-/** The names of all options: one that is missing here does not compile. */
-const optionNames: Readonly<Record<keyof NodeOptions | "services", true>> = {
+type AllOptions = NodeOptions & { readonly services?: ServiceFactories | undefined };
+
+const libp2pNames: OptionNames<Omit<Libp2pTransportOptions, "tuning">> = {
+  listen: true,
+  announce: true,
+  origins: true,
+  mdns: true,
+  relay: true,
+  viaRelays: true,
+  webrtc: true,
+};
+
+const optionNames: OptionNames<AllOptions> = {
   network: true,
   secret: true,
   seeds: true,
-  listen: true,
-  announce: true,
   dir: true,
   tags: true,
+  ...libp2pNames,
   admit: true,
   tickets: true,
   authorities: true,
   revocations: true,
   secretKey: true,
-  identity: true,
   joinWithinMs: true,
-  mdns: true,
-  relay: true,
-  viaRelays: true,
-  webrtc: true,
-  origins: true,
-  connections: true,
   catalog: true,
   diagnostics: true,
   services: true,
   transport: true,
   signal: true,
-  onClosed: true,
   log: true,
   meter: true,
+  tuning: true,
+};
+
+const tuningNames: OptionNames<NodeTuning> = {
+  connections: true,
+  transport: true,
+  discovery: true,
+  streams: true,
+  functions: true,
   system: true,
 };
 
-/** Node runs TypeScript without checking types, and a misspelt `secret` would leave a network open. */
-function checkNames(options: object): void {
-  const unknown = Object.keys(options).find((name) => !Object.hasOwn(optionNames, name));
-  if (unknown === undefined) return;
-  const known = Object.keys(optionNames).join(", ");
-  throw new TypeError(`createNode has no option "${unknown}": use one of ${known}`);
+/** Checks what `createNode` itself reads. Each part of the node checks the options that are passed on to it. */
+function checkNodeOptions(options: AllOptions): void {
+  const isObject = Object(options) === options;
+  checkType("the argument of createNode", "an object such as { network }", options, isObject);
+  checkOptions("createNode()", options, optionNames);
+  checkOptions("tuning", options.tuning, tuningNames);
+  const { dir, services = {}, diagnostics = {} } = options;
+  checkType("dir", "the path of a folder", dir, dir === undefined || typeof dir === "string");
+  checkType("services", "an object such as { zones: zones() }", services, isRecord(services));
+  checkType("diagnostics", "an object such as { readKey }", diagnostics, isRecord(diagnostics));
+}
+
+function isRecord(value: unknown): boolean {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+/** The given transport, or else libp2p with the options that are meant for it. */
+function transportOf(options: NodeOptions): TransportFactory {
+  const tuning = options.tuning?.transport;
+  const given = Object.entries(options).filter(
+    ([name, value]) => Object.hasOwn(libp2pNames, name) && value !== undefined,
+  );
+  if (options.transport === undefined) {
+    return libp2pTransport({ ...Object.fromEntries(given), tuning });
+  }
+  // Ignoring `listen` or `origins` in silence could expose a node that was meant to be local.
+  const unused = given[0]?.[0] ?? (tuning && "tuning.transport");
+  if (unused !== undefined) {
+    throw new TypeError(
+      `"${unused}" has no effect together with "transport": configure the transport itself, or leave "transport" out`,
+    );
+  }
+  return options.transport;
+}
+
+function addServices(standard: ServiceFactories, added: ServiceFactories = {}): ServiceFactories {
+  const taken = Object.keys(added).find((name) => Object.hasOwn(standard, name));
+  if (taken !== undefined) {
+    throw new TypeError(
+      `services has "${taken}", which every node of createNode() has already: give your service another name, ` +
+        'configure the standard service with "tuning", or choose all services yourself with composeNode() of mosaik/advanced',
+    );
+  }
+  return { ...standard, ...added };
 }
 
 /** The secret for records in the DHT. */
@@ -179,17 +236,8 @@ function secretForDht({ secret }: NodeOptions): string {
   throw new RangeError('seeds: "dht" needs a secret: run `mosaik keygen --network-secret`');
 }
 
-/** Loads the services when no others were chosen, so that a page loads only those that it names. */
-async function allServices(
-  data: DataFolder | undefined,
-  options: AllServicesOptions,
-): Promise<ServiceFactories> {
-  const { createAllServices } = await import("./all-services.ts");
-  return createAllServices(data, options);
-}
-
-/** Loads what only Node.js has when it is needed: in browsers it is another module. */
+/** Loads the code for files only when a node has a folder. */
 async function openFolder(dir: string, secretKey: Uint8Array | undefined): Promise<DataFolder> {
-  const { openDataFolder } = await import("mosaik/node");
+  const { openDataFolder } = await import("#platform");
   return openDataFolder(dir, secretKey);
 }

@@ -1,19 +1,14 @@
 import { expect, it } from "vitest";
 import { z } from "zod";
 import { SimulatedNetwork } from "../../discovery/test/simulated-network.ts";
+import { collections, discovery, functions, groups, history, streams } from "../src/advanced.ts";
 import {
   type Consumer,
-  collections,
   createGroupKey,
   createNode,
   defineFunction,
   defineMap,
   defineStream,
-  discovery,
-  functions,
-  groups,
-  history,
-  streams,
 } from "../src/index.ts";
 
 const Ticks = defineStream<number>("ticks");

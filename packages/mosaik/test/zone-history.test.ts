@@ -1,13 +1,7 @@
 import { expect, it } from "vitest";
 import { SimulatedNetwork } from "../../discovery/test/simulated-network.ts";
-import {
-  defineStream,
-  discovery,
-  functions,
-  history,
-  type PeerInfo,
-  streams,
-} from "../src/index.ts";
+import { discovery, functions, history, streams } from "../src/advanced.ts";
+import { defineStream, type PeerInfo } from "../src/index.ts";
 import { defineZone, zones } from "../src/zones.ts";
 
 const has =

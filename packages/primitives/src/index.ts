@@ -97,8 +97,10 @@ export {
   silentMeter,
   teeMeter,
 } from "./meter.ts";
+
 export { microtasks, OncePerTurn } from "./once-per-turn.ts";
-export { checkDefineArguments, checkOptions, type OptionNames } from "./options.ts";
+export { checkDefineArguments, checkOptions, type OptionNames, readTuning } from "./options.ts";
+
 export { BoundedQueue, EventStream, type EventStreamInit } from "./queues.ts";
 export { jitter, type Random, randomInteger, sample, seededRandom } from "./random.ts";
 export { hashText, rendezvousScore } from "./rendezvous.ts";

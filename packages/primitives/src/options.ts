@@ -98,6 +98,29 @@ export function checkDefineArguments(
   checkOptions(owner, options, known);
 }
 
+/**
+ * Reads a `tuning` option whose values are all positive numbers, and fills in the defaults.
+ *
+ * @param owner - The option as users write it, such as `tuning.connections`.
+ * @throws `TypeError` for an unknown name; `RangeError` if a value is not a finite number above 0.
+ */
+export function readTuning<Name extends string>(
+  owner: string,
+  tuning: { readonly [N in NoInfer<Name>]?: number | undefined } | undefined,
+  defaults: Readonly<Record<Name, number>>,
+): Record<Name, number> {
+  checkOptions(owner, tuning, defaults);
+  const values: Record<Name, number> = { ...defaults };
+  for (const name in defaults) {
+    const value = tuning?.[name] ?? defaults[name];
+    if (!(Number.isFinite(value) && value > 0)) {
+      throw new RangeError(`${name} in ${owner} must be a number above 0, got ${value}`);
+    }
+    values[name] = value;
+  }
+  return values;
+}
+
 function advice(name: string, known: readonly string[]): string {
   const meant = closestName(name, known);
   if (meant !== undefined) return `did you mean "${meant}"?`;

@@ -31,7 +31,9 @@ class Pair {
         streams: streams(),
         diagnostics: diagnostics({ writeKey }),
       },
-      system: { clock: this.world.clock(), random: this.world.random(`node ${number}`) },
+      tuning: {
+        system: { clock: this.world.clock(), random: this.world.random(`node ${number}`) },
+      },
     });
   }
 
@@ -167,7 +169,7 @@ test("diagnostics show the catalog, subscriptions, refusals with reasons, and ev
       seeds: number === 1 ? [] : ["/memory/1"],
       transport: memory.transport({ address: `/memory/${number}` }),
       services: { discovery: discovery(), streams: streams(), diagnostics: diagnostics() },
-      system: { clock: world.clock(), random: world.random(`node ${number}`) },
+      tuning: { system: { clock: world.clock(), random: world.random(`node ${number}`) } },
     });
   const script = async (): Promise<void> => {
     const hub = await start(1, "hub");

@@ -1,5 +1,5 @@
-/** Limits and timings of a node's connections; each has a default. */
-export interface ConnectionOptions {
+/** Limits and timings of a node's connections, for `tuning.connections`. Times are in milliseconds. */
+export interface ConnectionTuning {
   /** Timeout of a dial, without the handshake. Too small: distant peers are never reached. */
   readonly dialTimeoutMs?: number;
   /** Timeout of the handshake. Too large: unknown peers occupy connections for longer. */
@@ -10,11 +10,6 @@ export interface ConnectionOptions {
   readonly silenceMaxMs?: number;
   /** Time after which a connection without links is closed by the side that dialled. */
   readonly idleMs?: number;
-  /**
-   * Of two peers, the one with the greater id waits this long for the other to dial. Too small: peers
-   * that dial each other at the same time connect twice; too large: links of that peer open late.
-   */
-  readonly simultaneousDialMs?: number;
   /** Connections to admitted peers. Another one ends the one that was longest without links, or else is refused. */
   readonly connectionsMax?: number;
   /**
@@ -22,22 +17,27 @@ export interface ConnectionOptions {
    * most, and so does a member that finds no place. Too small: nodes that start together must try again.
    */
   readonly halfOpenMax?: number;
-  /** Channels that wait for the admission of their peer. More are refused. */
-  readonly waitingChannelsMax?: number;
 }
 
-/** The defaults of {@link ConnectionOptions}. */
-export const connectionDefaults: Required<ConnectionOptions> = {
+/** The defaults of {@link ConnectionTuning}. */
+export const connectionDefaults: Required<ConnectionTuning> = {
   dialTimeoutMs: 5_000,
   handshakeTimeoutMs: 5_000,
   pingIntervalMs: 1_500,
   silenceMaxMs: 5_000,
   idleMs: 60_000,
-  simultaneousDialMs: 150,
   connectionsMax: 1_024,
   halfOpenMax: 128,
-  waitingChannelsMax: 16,
 };
+
+/**
+ * Of two peers, the peer with the greater id waits this long for the other to dial, in milliseconds. Too small: peers
+ * that dial each other at the same time connect twice. Too large: the links of that peer open late.
+ */
+export const simultaneousDialMs = 150;
+
+/** The number of channels that may wait for the admission of their peer. More are refused. */
+export const waitingChannelsMax = 16;
 
 /**
  * Time without links after which a node with `connectionsMax` connections ends one for a new one, ms. Too short: peers

@@ -1,4 +1,4 @@
-export { type ConnectionOptions, connectionDefaults } from "./config.ts";
+export type { ConnectionTuning } from "./config.ts";
 export type { PeerDecision, TicketHolder, TicketRule } from "./decisions.ts";
 export type { NodeProblem, NodeStatus } from "./diagnostics/diagnostics.ts";
 export { type DiagnosticsOptions, diagnostics } from "./diagnostics/service.ts";
@@ -6,6 +6,7 @@ export { TransportError, type TransportErrorCode } from "./errors.ts";
 export { formatInvite, type Invite, isInvite, parseInvite } from "./invite.ts";
 export {
   type ComposeNodeOptions,
+  type ComposeNodeTuning,
   composeNode,
   type InviteOptions,
   type NodeHandle,

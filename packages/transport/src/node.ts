@@ -1,6 +1,7 @@
 import {
   Cleanup,
   type Clock,
+  checkOptions,
   checkStrings,
   checkType,
   type Ed25519,
@@ -10,16 +11,18 @@ import {
   type Meter,
   type NetworkId,
   networkId,
+  type OptionNames,
   onAbort,
   type PeerId,
   type Random,
+  readTuning,
   type StoredIdentity,
   silentLogger,
   type Watch,
 } from "@mosaik/primitives";
 import { runtimeFault } from "@mosaik/primitives/runtime";
 import { ed25519, systemClock, systemRandom } from "@mosaik/primitives/system";
-import { type ConnectionOptions, connectionDefaults, ticketLimits } from "./config.ts";
+import { type ConnectionTuning, connectionDefaults, ticketLimits } from "./config.ts";
 import { ConnectionManager } from "./connections/connection-manager.ts";
 import { joinWithin } from "./connections/joining.ts";
 import type { TicketRule } from "./decisions.ts";
@@ -96,8 +99,6 @@ export interface ComposeNodeOptions<M = object> {
    * dials its seeds for ever.
    */
   readonly joinWithinMs?: number;
-  /** Timings and limits of connections. */
-  readonly connections?: ConnectionOptions;
   /** Closes the node when it aborts. */
   readonly signal?: AbortSignal;
   /** Called when the node has closed, to release what it used. Default: nothing to release. */
@@ -106,13 +107,48 @@ export interface ComposeNodeOptions<M = object> {
   readonly log?: Logger;
   /** A meter for the node's metrics, beside its diagnostics. Default: none. */
   readonly meter?: Meter;
-  /** Time, randomness and cryptography. Default: those of the platform. */
-  readonly system?: {
-    readonly clock?: Clock;
-    readonly random?: Random;
-    readonly ed25519?: Ed25519;
-  };
+  /** Settings for experts and tests. The defaults suit most networks. */
+  readonly tuning?: ComposeNodeTuning;
 }
+
+/** The `tuning` of {@link composeNode}. */
+export interface ComposeNodeTuning {
+  /** Timings and limits of connections. */
+  readonly connections?: ConnectionTuning | undefined;
+  /** Time, randomness and cryptography, for simulations. Default: those of the platform. */
+  readonly system?: SystemPorts | undefined;
+}
+
+/** What a node uses of its platform, and a simulation replaces. */
+interface SystemPorts {
+  readonly clock?: Clock;
+  readonly random?: Random;
+  readonly ed25519?: Ed25519;
+}
+
+const optionNames: OptionNames<ComposeNodeOptions> = {
+  network: true,
+  secret: true,
+  seeds: true,
+  tags: true,
+  transport: true,
+  services: true,
+  admit: true,
+  tickets: true,
+  authorities: true,
+  revocations: true,
+  secretKey: true,
+  identity: true,
+  joinWithinMs: true,
+  signal: true,
+  onClosed: true,
+  log: true,
+  meter: true,
+  tuning: true,
+};
+const tuningNames: OptionNames<ComposeNodeTuning> = { connections: true, system: true };
+const systemNames: OptionNames<SystemPorts> = { clock: true, random: true, ed25519: true };
+const inviteNames: OptionNames<InviteOptions> = { withSecret: true, readKey: true, writeKey: true };
 
 /** Options of {@link NodeHandle.invite}: secrets that the invite carries. Default: none. */
 export interface InviteOptions {
@@ -184,7 +220,9 @@ const reservedNames: readonly string[] = [
 ] satisfies readonly (keyof NodeHandle)[];
 
 /**
- * Starts a node: the transport, then the services, each after its dependencies.
+ * Starts a node that has only the transport and the services that you name, for small pages and selective installs.
+ * Most programs call `createNode` of `mosaik` instead. The transport starts first, then each service after its
+ * dependencies.
  *
  * @throws TransportError with `NETWORK_OLD_RUNTIME`, `NETWORK_SERVICE_MISSING`, `NETWORK_SERVICE_CYCLE`,
  * `NETWORK_NAME_RESERVED`, `NETWORK_SERVICE_FAILED`, `NETWORK_LISTEN_FAILED` or
@@ -208,7 +246,9 @@ export async function composeNode<const M extends ServiceFactories>(
 ): Promise<NodeWith<M>> {
   const fault = runtimeFault();
   if (fault !== undefined) throw new TransportError("NETWORK_OLD_RUNTIME", fault);
-  checkOptions(init);
+  checkNodeOptions(init);
+  const { system, connections: tuning } = init.tuning ?? {};
+  const connectionTuning = readTuning("tuning.connections", tuning, connectionDefaults);
   init.signal?.throwIfAborted();
   const services: ServiceFactories = init.services;
   const order = buildOrder(services, reservedNames);
@@ -217,9 +257,9 @@ export async function composeNode<const M extends ServiceFactories>(
   cleanup.add(() => init.onClosed?.());
   cleanup.add(() => init.identity?.close());
   const stop = new AbortController();
-  const clock = init.system?.clock ?? systemClock;
-  const random = init.system?.random ?? systemRandom;
-  const crypto = init.system?.ed25519 ?? ed25519;
+  const clock = system?.clock ?? systemClock;
+  const random = system?.random ?? systemRandom;
+  const crypto = system?.ed25519 ?? ed25519;
   const log = init.log ?? silentLogger;
   const identity: Identity = crypto.identity(
     init.identity?.secretKey ?? init.secretKey ?? random.bytes(32),
@@ -260,7 +300,7 @@ export async function composeNode<const M extends ServiceFactories>(
     log: own,
     diagnostics: diagnostics.scope(own),
     meter,
-    options: { ...connectionDefaults, ...init.connections },
+    options: connectionTuning,
     signal: stop.signal,
   });
   cleanup.add(() => stop.abort(new TransportError("NETWORK_CLOSED", "the node was closed")));
@@ -335,7 +375,9 @@ export async function composeNode<const M extends ServiceFactories>(
     status: diagnostics.status,
     revocations: connections.context.revocations,
     revoke: (revocation) => connections.revoke(revocation),
-    invite: ({ withSecret = false, readKey, writeKey } = {}) => {
+    invite: (options = {}) => {
+      checkOptions("invite()", options, inviteNames);
+      const { withSecret = false, readKey, writeKey } = options;
       const addresses = transport.addresses.value.slice(0, 16);
       if (addresses.length === 0) {
         const message =
@@ -350,7 +392,9 @@ export async function composeNode<const M extends ServiceFactories>(
         ...(writeKey === undefined ? {} : { writeKey: checkGenerated("writeKey", writeKey) }),
       });
     },
-    connect: async (seed, { signal } = {}) => {
+    connect: async (seed, options = {}) => {
+      checkOptions("connect()", options, { signal: true });
+      const { signal } = options;
       checkType("seed", "an address or an invite", seed, typeof seed === "string");
       const { seeds: addresses } = resolveSeeds({ network: init.network, seeds: [seed] });
       for (const address of addresses) transport.checkAddress(address);
@@ -386,17 +430,24 @@ function watchIdentity(
   });
 }
 
-function checkOptions(init: ComposeNodeOptions): void {
+function checkNodeOptions(init: ComposeNodeOptions): void {
   checkType(
     "the argument of composeNode",
     "an object such as { network }",
     init,
     Object(init) === init,
   );
-  const { network, secret, joinWithinMs = 1 } = init;
+  checkOptions("composeNode()", init, optionNames);
+  checkOptions("tuning", init.tuning, tuningNames);
+  checkOptions("tuning.system", init.tuning?.system, systemNames);
+  const { network, secret, transport, services, joinWithinMs = 1 } = init;
   checkType("network", "a string", network, typeof network === "string");
   if (network.length === 0)
     throw new RangeError("network must not be empty: use the same name on all nodes");
+  const isFactory = typeof transport === "function";
+  checkType("transport", "a transport such as libp2pTransport()", transport, isFactory);
+  const isRecord = typeof services === "object" && services !== null && !Array.isArray(services);
+  checkType("services", "an object such as { discovery: discovery() }", services, isRecord);
   checkStrings("seeds", init.seeds);
   checkStrings("tags", init.tags);
   checkStrings("revocations", init.revocations);

@@ -158,13 +158,19 @@ export type ServicesOf<M> = {
 type DependenciesOf<F> =
   F extends ServiceFactory<Service, infer Dependencies> ? Dependencies : never;
 
-/** `M` itself where all dependencies are there; else the property has a type that says what is wrong. */
-export type CheckedServices<M, Reserved extends string> = {
+/**
+ * `M` itself if the dependencies of each service are in `M` or among the services that are `Present` already.
+ * Otherwise the property has a type that says what is wrong.
+ */
+export type CheckedServices<M, Reserved extends string, Present = object> = {
   [K in keyof M]: K extends Reserved
     ? `'${K}' is reserved for the node itself`
-    : ServicesOf<M> extends DependenciesOf<M[K]>
+    : ServicesOf<M> & Present extends DependenciesOf<M[K]>
       ? M[K]
-      : Complaint<K & string, Exclude<keyof DependenciesOf<M[K]>, keyof M> & string>;
+      : Complaint<
+          K & string,
+          Exclude<keyof DependenciesOf<M[K]>, keyof M | keyof Present> & string
+        >;
 };
 
 type Complaint<Name extends string, Missing extends string> = [Missing] extends [never]

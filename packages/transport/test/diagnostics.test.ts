@@ -94,7 +94,7 @@ class Nodes {
         tags: [name],
         seeds,
         services: { tally, diagnostics: diagnostics(options) },
-        system: { clock: this.world.clock(), random: this.world.random(name), ed25519 },
+        tuning: { system: { clock: this.world.clock(), random: this.world.random(name), ed25519 } },
       }),
     );
   }
@@ -386,7 +386,7 @@ describe("the entrance", () => {
         network: "diagnostics",
         transport: memory.transport(),
         services: { diagnostics: diagnostics() },
-        system: { clock: busy, random: world.random("busy"), ed25519 },
+        tuning: { system: { clock: busy, random: world.random("busy"), ed25519 } },
       }),
       { withinMs: 60_000 },
     );

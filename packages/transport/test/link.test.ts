@@ -57,9 +57,8 @@ class Pair {
         secretKey: new Uint8Array(32).fill(seed),
         transport: this.memory.transport(),
         services: { echo: echo() },
-        connections,
         ...(secret && { secret }),
-        system,
+        tuning: { connections, system },
       }),
     );
   }

@@ -33,7 +33,7 @@ describe("a link from a node to itself", () => {
       network: "echo",
       transport: memory.transport(),
       services: { echo: echo() },
-      system: { clock, random: world.random("node") },
+      tuning: { system: { clock, random: world.random("node") } },
     });
     return { world, node, context: node.echo.context };
   }

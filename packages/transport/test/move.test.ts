@@ -50,7 +50,7 @@ class Pair {
         secretKey: new Uint8Array(32).fill(seed),
         transport: this.#transport,
         services: { echo: echo() },
-        system,
+        tuning: { system },
       }),
     );
   }

@@ -3,7 +3,6 @@
 import {
   createNode,
   defineCell,
-  defineCollections,
   defineList,
   defineMachine,
   defineMap,
@@ -14,6 +13,7 @@ import {
   lanTimings,
   parseGroupKey,
 } from "mosaik";
+import { defineCollections } from "mosaik/advanced";
 import { z } from "zod";
 
 /** Arguments of a member. */

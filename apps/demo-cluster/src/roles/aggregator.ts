@@ -1,4 +1,5 @@
-import { GroupError, isMosaikError, type MapWriter, type QueueWriter } from "mosaik";
+import { isMosaikError, type MapWriter, type QueueWriter } from "mosaik";
+import { GroupError } from "mosaik/advanced";
 import { Calibrate } from "../calibration.ts";
 import { anyOf, flowOf, Summaries, type Summary, Telemetry } from "../contract.ts";
 import { writeLatest } from "../latest.ts";

@@ -12,9 +12,9 @@ import {
   defineMap,
   defineQueue,
   defineStream,
-  memoryStorage,
   type Node,
 } from "mosaik";
+import { memoryStorage } from "mosaik/advanced";
 import { z } from "zod";
 
 const Readings = defineStream("readings", {

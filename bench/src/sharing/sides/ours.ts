@@ -16,7 +16,7 @@ export async function openOurs({ addresses }: Place): Promise<SharingSide> {
     network: "bench",
     seeds: addresses,
     transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),
-    connections: { silenceMaxMs },
+    tuning: { connections: { silenceMaxMs } },
     services: { discovery: discovery(), streams: streams() },
   });
   let producer: Producer<Uint8Array> | undefined;

@@ -12,7 +12,7 @@ export type Node = NodeWith<typeof services>;
 
 /** Starts a node with streams. */
 export function createNode(
-  init: Pick<ComposeNodeOptions, "seeds" | "transport" | "connections">,
+  init: Pick<ComposeNodeOptions, "seeds" | "transport" | "tuning">,
 ): Promise<Node> {
   return composeNode({ network: "bench", ...init, services });
 }

@@ -31,5 +31,5 @@ const silenceMaxMs = 60_000;
 
 function start(seeds: readonly string[]): Promise<Node> {
   const transport = libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] });
-  return createNode({ seeds, transport, connections: { silenceMaxMs } });
+  return createNode({ seeds, transport, tuning: { connections: { silenceMaxMs } } });
 }

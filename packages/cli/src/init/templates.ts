@@ -170,7 +170,7 @@ export function simulated(test: (one: Node, other: Node) => Promise<void>, seed 
   const network = createMemoryNetwork({ clock, random: world.random("network"), latencyMs: [1, 20] });
   const start = (name: string, ...seeds: string[]): Promise<Node> => {
     const system = { clock, random: world.random(name) };
-    return createNode({ network: "test", transport: network.transport(), seeds, system });
+    return createNode({ network: "test", transport: network.transport(), seeds, tuning: { system } });
   };
   const run = async (): Promise<void> => {
     const one = await start("one");

@@ -41,7 +41,7 @@ const node = await composeNode({
     collections: collections(),
     diagnostics: diagnostics({ writeKey }),
   },
-  system: { clock: { ...systemClock, now: () => systemClock.now() + clockOffMs } },
+  tuning: { system: { clock: { ...systemClock, now: () => systemClock.now() + clockOffMs } } },
   log: libp2pLog(),
 });
 const key = GroupKey.of(Buffer.from(init.groupKey, "hex"));

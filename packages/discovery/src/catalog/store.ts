@@ -11,7 +11,7 @@ import type { ServiceContext } from "@mosaik/transport";
 import { estimateRoundTripMs } from "@mosaik/transport/advanced";
 import {
   coordinateWaits,
-  type DiscoveryOptions,
+  type DiscoveryTuning,
   duplicateForgottenMs,
   smallNetworkPeers,
 } from "../config.ts";
@@ -107,7 +107,7 @@ export interface CatalogListener {
 export class CatalogStore implements ReplicatedCatalog {
   readonly #context: ServiceContext;
   readonly #listener: CatalogListener;
-  readonly #options: Required<DiscoveryOptions>;
+  readonly #options: Required<DiscoveryTuning>;
   readonly #state: CatalogState;
   readonly #own: OwnEntry;
   readonly #watch: WatchSource<Catalog>;
@@ -128,7 +128,7 @@ export class CatalogStore implements ReplicatedCatalog {
   /** @throws DiscoveryError where the tags of the node are invalid or too many. */
   constructor(
     context: ServiceContext,
-    options: Required<DiscoveryOptions> & { readonly isPartial: boolean },
+    options: Required<DiscoveryTuning> & { readonly isPartial: boolean },
     listener: CatalogListener,
   ) {
     this.#context = context;

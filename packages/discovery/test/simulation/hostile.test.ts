@@ -3,11 +3,12 @@ import { ed25519 } from "@mosaik/primitives/system";
 import { expect, test } from "vitest";
 import { encodeEntryIds, signEntry } from "../../src/catalog/entry.ts";
 import type { PeerEntry } from "../../src/discovery.ts";
+import type { DiscoveryOptions } from "../../src/index.ts";
 import { GossipProtocol, type SyncMessage, SyncProtocol } from "../../src/wire.ts";
 import { Cluster, type ClusterNode, knownTo } from "../cluster.ts";
 import { type Heard, listen, startRogue, Unchecked } from "../rogue.ts";
 
-async function attacked(seed: number, options: { readonly catalogPeersMax?: number } = {}) {
+async function attacked(seed: number, options: DiscoveryOptions = {}) {
   const cluster = new Cluster({ seed });
   const nodes = await cluster.startAll(["n0", "n1", "n2", "n3"], { options });
   await cluster.converge({ withinMs: 5_000 });
@@ -188,13 +189,13 @@ test("a flood of messages is dropped, and the others are heard as before", async
 });
 
 test("a flood of peers displaces none of the honest", async () => {
-  const scene = await attacked(9, { catalogPeersMax: 20 });
+  const scene = await attacked(9, { tuning: { catalogPeersMax: 20 } });
   const { link } = await neighbourly(scene);
   const strangers = Array.from({ length: 200 }, (_, n) => sybil(n));
   for (const identity of strangers) link.send({ kind: "entry", entry: entryBy(identity, scene) });
   await scene.world.run(5_000);
   for (const node of scene.nodes) expect(knownTo(node).length).toBeLessThanOrEqual(20);
-  const late = await scene.cluster.start("late", { options: { catalogPeersMax: 20 } });
+  const late = await scene.cluster.start("late", { options: { tuning: { catalogPeersMax: 20 } } });
   await scene.world.runUntil(() => scene.nodes.every((node) => knownTo(node).includes(late.peer)), {
     withinMs: 30_000,
   });

@@ -107,7 +107,7 @@ test("a sync with a partial catalog carries no other entries, whichever end begi
 
 test("a peer that was found by its id is dropped after a minute, once", async () => {
   const { cluster, nodes } = await start(3, {
-    options: { catalog: "partial", syncIntervalMs: 1e9 },
+    options: { catalog: "partial", tuning: { syncIntervalMs: 1e9 } },
   });
   const [a, b] = nodes;
   const events: string[] = [];

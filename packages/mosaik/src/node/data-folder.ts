@@ -2,12 +2,12 @@ import { join } from "node:path";
 import { fileStorage } from "@mosaik/groups/node";
 import { openIdentity } from "@mosaik/storage/node";
 import { blockFiles, checkpointFiles } from "@mosaik/store/node";
-import type { DataFolder } from "../all-services.ts";
+import type { DataFolder } from "../standard-services.ts";
 import { addressFile } from "./address-file.ts";
 
 /**
- * Opens the folder of a node, or creates it, and locks it until it is closed: for nodes with chosen
- * `services`. Others pass `dir` to `createNode`.
+ * Opens the folder of a node, or creates it, and locks it until it is closed: for nodes of
+ * `composeNode`. With `createNode`, pass `dir` instead.
  *
  * @param secretKey - the key that the folder must have, or that a new one gets. Default: any.
  * @throws as `openIdentity` of `@mosaik/storage/node` does; `RangeError` for an empty path.
@@ -15,13 +15,13 @@ import { addressFile } from "./address-file.ts";
  * ```ts
  * import { tmpdir } from "node:os";
  * import { join } from "node:path";
- * import { createNode, discovery, groups } from "mosaik";
- * import { openDataFolder } from "mosaik/node";
+ * import { composeNode, discovery, groups, libp2pTransport, openDataFolder } from "mosaik/advanced";
  *
  * const data = await openDataFolder(join(tmpdir(), "chosen-services"));
- * const node = await createNode({
+ * const node = await composeNode({
  *   network: "example",
  *   identity: data,
+ *   transport: libp2pTransport(),
  *   services: { discovery: discovery(), groups: groups({ storage: data.groups }) },
  * });
  * await node.close();

@@ -1,4 +1,5 @@
-export { type FileStorageOptions, fileStorage } from "@mosaik/groups/node";
+// What `#platform` is in Node.js. `../browser.ts` has the same names.
+export { fileStorage } from "@mosaik/groups/node";
 export { localKey } from "@mosaik/storage/node";
 export { blockFiles, checkpointFiles } from "@mosaik/store/node";
 export { openDataFolder } from "./data-folder.ts";

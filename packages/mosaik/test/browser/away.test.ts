@@ -1,4 +1,5 @@
-import { createNode, lanTimings, memoryStorage, type Node, parseGroupKey } from "mosaik";
+import { createNode, lanTimings, type Node, parseGroupKey } from "mosaik";
+import { memoryStorage } from "mosaik/advanced";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { commands } from "vitest/browser";
 import { Sum } from "./definitions.ts";

@@ -1,11 +1,5 @@
-import {
-  createGroupKey,
-  createNode,
-  formatGroupKey,
-  lanTimings,
-  memoryStorage,
-  type Node,
-} from "mosaik";
+import { createGroupKey, createNode, formatGroupKey, lanTimings, type Node } from "mosaik";
+import { memoryStorage } from "mosaik/advanced";
 import { Double, DoubleAtCaller, Notes, resign, Seen, Sum, Ticks, Words } from "./definitions.ts";
 
 // Three nodes of a network in a process of their own: one counts, all agree on a sum. They write a

@@ -1,5 +1,6 @@
 import { CatalogSection } from "@mosaik/discovery/diagnostics";
-import { createNode, lanTimings, memoryStorage, type PeerId, parseGroupKey } from "mosaik";
+import { createNode, lanTimings, type PeerId, parseGroupKey } from "mosaik";
+import { memoryStorage } from "mosaik/advanced";
 import { Sum, Ticks } from "./definitions.ts";
 
 /** Everything that a guest has received so far. */

@@ -1,5 +1,6 @@
 import { indexedDbStorage } from "@mosaik/groups/browser";
-import { createNode, lanTimings, memoryStorage, type Node, parseGroupKey } from "mosaik";
+import { createNode, lanTimings, type Node, parseGroupKey } from "mosaik";
+import { memoryStorage } from "mosaik/advanced";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { commands } from "vitest/browser";
 import { Double, DoubleAtCaller, Notes, resign, Seen, Sum, Ticks, Words } from "./definitions.ts";

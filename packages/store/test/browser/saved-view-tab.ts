@@ -49,7 +49,7 @@ async function open() {
     network: "test",
     secretKey: new Uint8Array(32).fill(7),
     transport: memory.transport({ address: "/memory/1" }),
-    system: { clock },
+    tuning: { system: { clock } },
     services: { discovery: discovery(), streams: streams(), history: history(), views: views() },
   });
   const store = await node.history.retain(Count, { storage: indexedDbBlocks() });

@@ -48,7 +48,7 @@ export class Cluster {
       seeds: number === 1 ? [] : [firstAddress],
       secretKey: init.secretKey ?? random.bytes(32),
       transport: this.memory.transport({ address: `/memory/${number}` }),
-      system: { clock: init.clock ?? this.world.clock(), random },
+      tuning: { system: { clock: init.clock ?? this.world.clock(), random } },
       services: {
         discovery: discovery(),
         streams: streams(),

@@ -1,6 +1,7 @@
 import { abortable, jitter, type PeerId, WatchSource } from "@mosaik/primitives";
 import {
   reachabilityLimits,
+  simultaneousDialMs,
   spareMs,
   upgradeFactor,
   upgradeFirstMs,
@@ -366,7 +367,7 @@ export class ConnectionManager {
           subscription[Symbol.dispose]();
           resolve();
         };
-        const timer = clock.after(options.simultaneousDialMs, done);
+        const timer = clock.after(simultaneousDialMs, done);
         const subscription = this.#open.subscribe((open) => {
           if (open.has(peer)) done();
         }, done);

@@ -9,10 +9,11 @@ import {
   type Timer,
 } from "@mosaik/primitives";
 import {
-  type ConnectionOptions,
+  type ConnectionTuning,
   linkCloseTimeoutMs,
   revocationsAtOnce,
   undecidedMessagesMax,
+  waitingChannelsMax,
 } from "../config.ts";
 import type { DecidedPeer } from "../decisions.ts";
 import type { Diagnostics } from "../diagnostics/diagnostics.ts";
@@ -170,7 +171,7 @@ export class ManagedConnection implements LinkOwner {
       if (this.#control !== undefined || this.connection.direction === "outbound") channel.abort();
       else this.#useControl(this.#link(ControlProtocol, channel, "inbound"));
     } else if (this.#state === "admitted") this.#environment.serve(this, channel);
-    else if (this.#waiting.length < this.#environment.options.waitingChannelsMax) {
+    else if (this.#waiting.length < waitingChannelsMax) {
       this.#waiting.push(channel);
     } else channel.abort();
   }
@@ -506,7 +507,7 @@ export interface ConnectionEnvironment {
   readonly log: Logger;
   readonly diagnostics: Diagnostics;
   readonly meter: Meter;
-  readonly options: Required<ConnectionOptions>;
+  readonly options: Required<ConnectionTuning>;
   readonly coordinates: CoordinateEstimator;
   /** Aborts when the network closes. */
   readonly signal: AbortSignal;

@@ -34,7 +34,7 @@ async function pair() {
         network: "third-parties",
         transport: memory.transport(),
         services: { holder },
-        system: { clock: world.clock(), random: world.random(name), ed25519 },
+        tuning: { system: { clock: world.clock(), random: world.random(name), ed25519 } },
       }),
     );
   const [node, member] = [await start("node"), await start("member")];

@@ -2,7 +2,7 @@ import type { TransportFactory } from "../transport.ts";
 import { type Libp2pTransportOptions, readOptions } from "./options.ts";
 
 export { parseAddress } from "./addresses.ts";
-export type { Libp2pTransportOptions } from "./options.ts";
+export type { Libp2pTransportOptions, Libp2pTuning } from "./options.ts";
 
 /**
  * The transport for browsers and workers. It dials WebSockets and WebRTC, and cannot listen. Connections

@@ -4,7 +4,7 @@ import { isLocalAddress } from "./addresses.ts";
 import { type Libp2pSettings, type Libp2pTransportOptions, readOptions } from "./options.ts";
 
 export { parseAddress } from "./addresses.ts";
-export type { Libp2pTransportOptions } from "./options.ts";
+export type { Libp2pTransportOptions, Libp2pTuning } from "./options.ts";
 
 /**
  * The transport for real networks: libp2p over TCP and WebSockets, encrypted with TLS 1.3 or noise,

@@ -1,4 +1,4 @@
-import { checkStrings, checkType } from "@mosaik/primitives";
+import { checkOptions, checkStrings, checkType, type OptionNames } from "@mosaik/primitives";
 import { parseAddress, parseListenAddress } from "./addresses.ts";
 
 /** Options of `libp2pTransport()`. All have defaults. */
@@ -41,6 +41,12 @@ export interface Libp2pTransportOptions {
    * relay. The environment variable `MOSAIK_MDNS=off` makes it `false`, and a number there is the UDP port instead of 5353.
    */
   readonly mdns?: boolean;
+  /** Limits for experts. The defaults suit most networks. */
+  readonly tuning?: Libp2pTuning | undefined;
+}
+
+/** The `tuning` of `libp2pTransport()`, and `tuning.transport` of `createNode()`. All are positive integers. */
+export interface Libp2pTuning {
   /**
    * Connections at once, in and out. More are refused. Default: 1280, somewhat more than a node admits,
    * so that peers beyond that limit get the reason. Each takes a file descriptor and about 200 KiB.
@@ -66,8 +72,6 @@ export interface Libp2pTransportOptions {
 interface RelayOptions {
   /** Nodes with a reservation, which others can reach. More are refused. Default: 1024. */
   readonly reservationsMax?: number;
-  /** Relayed connections of one node, in each direction. Default: 256. */
-  readonly circuitsPerPeerMax?: number;
   /**
    * Bytes of one relayed connection, in both directions; then it is closed. Where this or
    * `durationMaxMs` is given, only protocols that send little (admission, discovery, diagnostics) run
@@ -97,7 +101,8 @@ export interface WebRtcTransports {
 
 /** Validated options with defaults; addresses are multiaddrs. */
 export interface Libp2pSettings
-  extends Required<Omit<Libp2pTransportOptions, "relay" | "viaRelays" | "webrtc" | "origins">> {
+  extends Required<Pick<Libp2pTransportOptions, "listen" | "announce" | "mdns">>,
+    Required<Libp2pTuning> {
   readonly origins: readonly string[] | undefined;
   readonly relay: RelaySettings | undefined;
   /** True if a relay is started when a peer needs it. */
@@ -112,11 +117,35 @@ export interface Libp2pSettings
 /** Validated limits of a relay. */
 export interface RelaySettings {
   readonly reservationsMax: number;
+  /** Relayed connections of one node, in each direction. */
   readonly circuitsPerPeerMax: number;
   /** The limits of each relayed connection, if any. */
   readonly perCircuit: { readonly bytes: number; readonly durationMs: number } | undefined;
   readonly bytesPerHourMax: number;
 }
+
+const optionNames: OptionNames<Libp2pTransportOptions> = {
+  listen: true,
+  announce: true,
+  origins: true,
+  relay: true,
+  viaRelays: true,
+  webrtc: true,
+  mdns: true,
+  tuning: true,
+};
+const tuningNames: OptionNames<Libp2pTuning> = {
+  connectionsMax: true,
+  connectionsPerSecondMax: true,
+  handshakesMax: true,
+  channelsMax: true,
+};
+const relayNames: OptionNames<RelayOptions> = {
+  reservationsMax: true,
+  bytesMax: true,
+  durationMaxMs: true,
+  bytesPerHourMax: true,
+};
 
 const everywhere = ["/ip4/0.0.0.0/tcp/0", "/ip6/::/tcp/0"];
 
@@ -130,9 +159,11 @@ export function readOptions(
   options: Libp2pTransportOptions,
   listenDefault = everywhere,
 ): Libp2pSettings {
+  checkOptions("libp2pTransport()", options, optionNames);
+  checkOptions("the tuning of the transport", options.tuning, tuningNames);
   checkStrings("announce", options.announce);
   checkStrings("origins", options.origins);
-  const { listen, origins } = options;
+  const { listen, origins, tuning = {} } = options;
   const bad = origins?.find((origin) => !/^(\*|[a-z][a-z\d+.-]*:\/\/[^/\s]+)$/.test(origin));
   if (bad !== undefined) {
     throw new RangeError(`origins has "${bad}": expected one such as https://app.example, or *`);
@@ -152,19 +183,20 @@ export function readOptions(
     relaysOnDemand: options.relay === undefined,
     viaRelays: options.viaRelays,
     mdns: options.mdns ?? false,
-    connectionsMax: limit("connectionsMax", options.connectionsMax ?? 1280),
+    connectionsMax: limit("connectionsMax", tuning.connectionsMax ?? 1280),
     connectionsPerSecondMax: limit(
       "connectionsPerSecondMax",
-      options.connectionsPerSecondMax ?? 256,
+      tuning.connectionsPerSecondMax ?? 256,
     ),
-    handshakesMax: limit("handshakesMax", options.handshakesMax ?? 256),
-    channelsMax: limit("channelsMax", options.channelsMax ?? channelsMaxDefault),
+    handshakesMax: limit("handshakesMax", tuning.handshakesMax ?? 256),
+    channelsMax: limit("channelsMax", tuning.channelsMax ?? channelsMaxDefault),
   };
 }
 
 function readRelay(relay: boolean | RelayOptions): RelaySettings | undefined {
   if (relay === false) return undefined;
   const options = relay === true ? {} : relay;
+  checkOptions("relay", options, relayNames);
   const { bytesMax, durationMaxMs } = options;
   const isLimited = bytesMax !== undefined || durationMaxMs !== undefined;
   const durationMs = limit("durationMaxMs", durationMaxMs ?? timerMaxMs);
@@ -173,7 +205,7 @@ function readRelay(relay: boolean | RelayOptions): RelaySettings | undefined {
   const bytes = limit("bytesMax", bytesMax ?? Number.MAX_SAFE_INTEGER);
   return {
     reservationsMax: limit("reservationsMax", options.reservationsMax ?? 1024),
-    circuitsPerPeerMax: limit("circuitsPerPeerMax", options.circuitsPerPeerMax ?? 256),
+    circuitsPerPeerMax: 256,
     perCircuit: isLimited ? { bytes, durationMs } : undefined,
     bytesPerHourMax: limit("bytesPerHourMax", options.bytesPerHourMax ?? Number.MAX_SAFE_INTEGER),
   };

@@ -15,7 +15,7 @@ let attacker: Transport;
 
 beforeEach(async () => {
   const transport = libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] });
-  node = await createEchoNode({ transport, connections: { handshakeTimeoutMs } });
+  node = await createEchoNode({ transport, tuning: { connections: { handshakeTimeoutMs } } });
   attacker = await startAttacker();
 });
 

@@ -79,7 +79,7 @@ describe("listening", () => {
     const bad = expect.objectContaining({ code: "NETWORK_BAD_ADDRESS" });
     expect(() => libp2pTransport({ listen: ["nowhere"] })).toThrow(bad);
     expect(() => libp2pTransport({ announce: ["10.0.0.1:0"] })).toThrow(bad);
-    expect(() => libp2pTransport({ connectionsMax: 0 })).toThrow(RangeError);
+    expect(() => libp2pTransport({ tuning: { connectionsMax: 0 } })).toThrow(RangeError);
   });
 
   it.each(["", "ws://"])("names a port that is taken: %s", async (scheme) => {
@@ -113,8 +113,8 @@ describe("listening", () => {
 
 describe("limits", () => {
   it("refuse connections beyond them, with a reason", async () => {
-    const hub = await start({ connectionsMax: 2 });
-    const others = [await start(), await start(), await start({ connectionsMax: 1 })];
+    const hub = await start({ tuning: { connectionsMax: 2 } });
+    const others = [await start(), await start(), await start({ tuning: { connectionsMax: 1 } })];
     for (const other of others.slice(0, 2)) await dial(other, hub);
     await holds("the hub has both connections", () => hub.connected.length === 2);
     const [, , last] = others;
@@ -129,7 +129,7 @@ describe("limits", () => {
   });
 
   it("refuse a host that connects too often", async () => {
-    const hub = await start({ connectionsPerSecondMax: 3 });
+    const hub = await start({ tuning: { connectionsPerSecondMax: 3 } });
     const other = await start();
     const dials = await Promise.allSettled(Array.from({ length: 6 }, () => dial(other, hub)));
     const refused = dials.filter(({ status }) => status === "rejected");
@@ -138,7 +138,10 @@ describe("limits", () => {
   });
 
   it("refuse channels beyond them, here and there", async () => {
-    const [a, b] = [await start({ channelsMax: 8 }), await start({ channelsMax: 4 })];
+    const [a, b] = [
+      await start({ tuning: { channelsMax: 8 } }),
+      await start({ tuning: { channelsMax: 4 } }),
+    ];
     const connection = await dial(a, b);
     const open = () => connection.open(protocol, { signal });
     const channels = [await open(), await open(), await open(), await open()];
@@ -155,7 +158,7 @@ describe("limits", () => {
 
 describe("a stranger", () => {
   it.each(["", "ws://"])("a silent connection does not keep others out: %s", async (scheme) => {
-    const hub = await start({ listen: [`${scheme}127.0.0.1:0`], handshakesMax: 8 });
+    const hub = await start({ listen: [`${scheme}127.0.0.1:0`], tuning: { handshakesMax: 8 } });
     const sockets: Socket[] = [];
     for (let count = 0; count < 40; count++) sockets.push(await plainSocket(hub));
     const other = await start();

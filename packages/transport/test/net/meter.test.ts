@@ -20,7 +20,7 @@ const nodes: EchoNode[] = [];
 const start = async (meter?: ReturnType<typeof libp2pMeter>): Promise<EchoNode> => {
   const node = await createEchoNode({
     transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),
-    connections: { pingIntervalMs: 20 },
+    tuning: { connections: { pingIntervalMs: 20 } },
     ...(meter === undefined ? {} : { meter }),
   });
   nodes.push(node);

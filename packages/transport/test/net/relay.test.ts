@@ -29,7 +29,7 @@ afterEach(async () => {
 
 async function start(
   options: Libp2pTransportOptions,
-  more: Pick<ComposeNodeOptions, "connections" | "log" | "secret"> = {},
+  more: Pick<ComposeNodeOptions, "tuning" | "log" | "secret"> = {},
 ): Promise<RelayNode> {
   const node = await composeNode({
     network: "relayed",
@@ -108,7 +108,10 @@ describe("a relay", () => {
   });
 
   it("that is full keeps those who have a place there", async () => {
-    const relay = await start({ listen, relay: true }, { connections: { connectionsMax: 1 } });
+    const relay = await start(
+      { listen, relay: true },
+      { tuning: { connections: { connectionsMax: 1 } } },
+    );
     const hidden = await startHidden(relay);
     const since = relay.connections.value.get(hidden.peer)?.since ?? Number.NaN;
     await holds("others are unused after that long", () => clock.now() - since > 2 * spareMs);

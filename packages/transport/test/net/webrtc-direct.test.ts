@@ -46,7 +46,7 @@ it("a flood of UDP packets has no more handshakes run than may, and the newest o
       };
     },
   };
-  const transport = libp2pTransport({ listen, webrtc: watched, handshakesMax: 4 });
+  const transport = libp2pTransport({ listen, webrtc: watched, tuning: { handshakesMax: 4 } });
   await using node = await createEchoNode({ transport });
   const port = Number(/udp\/(\d+)/.exec(node.addresses[0] ?? "")?.[1]);
   const socket = createSocket("udp4");

@@ -1,6 +1,12 @@
 import { type Collections, collections } from "@mosaik/collections";
-import { type AddressBook, type Discovery, discovery } from "@mosaik/discovery";
-import { type Functions, functions } from "@mosaik/functions";
+import {
+  type AddressBook,
+  type Discovery,
+  type DiscoveryOptions,
+  type DiscoveryTuning,
+  discovery,
+} from "@mosaik/discovery";
+import { type Functions, type FunctionsOptions, functions } from "@mosaik/functions";
 import {
   type Elections,
   elections,
@@ -19,12 +25,12 @@ import {
   type Views,
   views,
 } from "@mosaik/store";
-import { type Streams, streams } from "@mosaik/streams";
+import { type Streams, type StreamsOptions, streams } from "@mosaik/streams";
 import { type DiagnosticsOptions, diagnostics, type ServiceFactories } from "@mosaik/transport";
 import type { DiagnosticsService } from "@mosaik/transport/diagnostics";
 
-/** The services of a node that was not told which to run. */
-export interface AllServices {
+/** The services that every node of `createNode` has. */
+export interface StandardServices {
   /** The peers of the network. */
   readonly discovery: Discovery;
   /** Streams: produce and consume. */
@@ -33,9 +39,9 @@ export interface AllServices {
   readonly functions: Functions;
   /** Replicated state machines. */
   readonly groups: Groups;
-  /** Runs a function on one of all nodes that ask for it. */
+  /** Runs a function on one node at a time, elected among the nodes that use the same name. */
   readonly elect: Elections;
-  /** Runs a function at the times of a cron expression, on one of all nodes that ask for it. */
+  /** Runs a function at the times of a cron expression, on one of the nodes that use the same name. */
   readonly schedule: Schedules;
   /** Shared collections. */
   readonly collections: Collections;
@@ -47,16 +53,20 @@ export interface AllServices {
   readonly diagnostics: DiagnosticsService;
 }
 
-/** Options of a node that was not told which services to run. */
-export interface AllServicesOptions {
-  /**
-   * The entries of peers that this node holds. `"partial"`, for most nodes of a large network: those that its streams,
-   * groups and functions need. It gets them from a node with the `"full"` catalog: run one for every hundred nodes, such
-   * as the seeds. Default: `"full"`.
-   */
-  readonly catalog?: "full" | "partial";
-  /** Access to the diagnostics of the node. Default: this machine may read, no other. */
-  readonly diagnostics?: DiagnosticsOptions;
+/** The options of `createNode` that are meant for the standard services. */
+export interface StandardServicesOptions extends Pick<DiscoveryOptions, "catalog"> {
+  /** Who may read the diagnostics of this node and run its actions. Default: programs on this machine may read. */
+  readonly diagnostics?: Omit<DiagnosticsOptions, "localKey">;
+}
+
+/** Timings and limits of the standard services. */
+export interface StandardServicesTuning {
+  /** How often nodes announce themselves, and how many peers the catalog holds. */
+  readonly discovery?: DiscoveryTuning | undefined;
+  /** How streams retry and close, and how much they buffer. */
+  readonly streams?: StreamsOptions | undefined;
+  /** How functions close, and when they avoid a failing handler. */
+  readonly functions?: FunctionsOptions | undefined;
 }
 
 /** The opened folder of a node: its identity, and the storages of its services. */
@@ -71,15 +81,16 @@ export interface DataFolder extends StoredIdentity {
   readonly views: CheckpointStorage;
 }
 
-/** Creates the factories of all services, with the storages of the node's folder if it has one. */
-export function createAllServices(
+/** Creates the factories of the standard services, with the storages of the node's folder if it has one. */
+export function standardServices(
   data: DataFolder | undefined,
-  { catalog, diagnostics: options }: AllServicesOptions,
+  { catalog, diagnostics: options }: StandardServicesOptions,
+  tuning: StandardServicesTuning = {},
 ): ServiceFactories {
   return {
-    discovery: discovery({ addressBook: data?.addressBook, catalog }),
-    streams: streams(),
-    functions: functions(),
+    discovery: discovery({ addressBook: data?.addressBook, catalog, tuning: tuning.discovery }),
+    streams: streams(tuning.streams),
+    functions: functions(tuning.functions),
     groups: groups(data && { storage: data.groups }),
     elect: elections(),
     schedule: schedules(),
@@ -92,5 +103,5 @@ export function createAllServices(
 
 /** The key that the programs of this user share on this machine. */
 async function localKey(): Promise<string | undefined> {
-  return (await import("mosaik/node")).localKey();
+  return (await import("#platform")).localKey();
 }

@@ -1,0 +1,178 @@
+/**
+ * The parts that `createNode` is made of, for nodes with chosen services, for services and protocols of your own, and
+ * for other transports and storages. It also has the types that applications seldom need to name.
+ *
+ * A page that only reads streams loads much less this way:
+ *
+ * @example
+ * ```ts
+ * import { composeNode, discovery, libp2pTransport, streams } from "mosaik/advanced";
+ *
+ * await using node = await composeNode({
+ *   network: "example",
+ *   transport: libp2pTransport(),
+ *   services: { discovery: discovery(), streams: streams() },
+ * });
+ * ```
+ *
+ * @module
+ */
+
+export {
+  type CellReader,
+  type CellWriter,
+  type Collection,
+  type CollectionChange,
+  type CollectionStatus,
+  type Collections,
+  type CollectionsReader,
+  type CollectionsWriter,
+  collections,
+  type Durability,
+  type JobHandler,
+  type ListReader,
+  type ListWriter,
+  type OnceReader,
+  type OnceWriter,
+  type OpenOptions,
+  type PriorityQueueReader,
+  type PriorityQueueWriter,
+  type SetReader,
+  type SetWriter,
+  StoreError,
+  type StoreErrorCode,
+  type WriteOutcome,
+} from "@mosaik/collections";
+export {
+  type AddressBook,
+  type Catalog,
+  type DepartureReason,
+  type Discovery,
+  DiscoveryError,
+  type DiscoveryErrorCode,
+  type DiscoveryEvent,
+  type DiscoveryOptions,
+  type DiscoveryTuning,
+  type DuplicateNode,
+  discovery,
+  type PeerDecision,
+  type PeerPreference,
+  type TicketHolder,
+  type TicketRule,
+} from "@mosaik/discovery";
+export {
+  FunctionError,
+  type FunctionErrorCode,
+  type Functions,
+  type FunctionsOptions,
+  functions,
+  type ItemsSchema,
+  type PeerResult,
+} from "@mosaik/functions";
+export {
+  type Answered,
+  type ElectionOptions,
+  type Elections,
+  elections,
+  type GroupConditions,
+  GroupError,
+  type GroupErrorCode,
+  type GroupMember,
+  type GroupSettings,
+  GroupStorageError,
+  type Groups,
+  type GroupTimings,
+  groups,
+  groupTimings,
+  type JoinOptions,
+  type LogStorage,
+  type MemberId,
+  noMachine,
+  type Preference,
+  type Schedules,
+  schedules,
+} from "@mosaik/groups";
+export { indexedDbStorage } from "@mosaik/groups/browser";
+export { memoryStorage } from "@mosaik/groups/memory";
+export {
+  type Clock,
+  type Digest,
+  defineMessage,
+  type GroupId,
+  InvariantError,
+  type LogFacts,
+  type LogLevel,
+  type Meter,
+  type NetworkId,
+  type Random,
+  type StreamId,
+  type SwitchableLogger,
+  type TraceContext,
+} from "@mosaik/primitives";
+export {
+  type History,
+  type HistoryConsumeOptions,
+  type HistoryStart,
+  history,
+  type RetainedHistory,
+  type RetainOptions,
+  type ViewChange,
+  type Views,
+  views,
+} from "@mosaik/store";
+export { indexedDbBlocks, indexedDbCheckpoints } from "@mosaik/store/browser";
+export {
+  type EgressOptions,
+  type LagChoice,
+  type LagOptions,
+  type PeerPredicate,
+  type SendOutcome,
+  StreamError,
+  type StreamErrorCode,
+  type StreamFilter,
+  type StreamReason,
+  type Streams,
+  type StreamsOptions,
+  type SubscriptionCount,
+  type SubscriptionInfo,
+  streams,
+} from "@mosaik/streams";
+export {
+  type CloseReason,
+  type ComposeNodeOptions,
+  type ConnectionInfo,
+  type ConnectionTuning,
+  composeNode,
+  type DiagnosticsOptions,
+  defineProtocol,
+  diagnostics,
+  formatInvite,
+  type Invite,
+  type InviteOptions,
+  type Link,
+  type LinkListener,
+  type NodeHandle,
+  type NodeProblem,
+  type NodeWith,
+  type Protocol,
+  parseInvite,
+  type Service,
+  type ServiceContext,
+  type ServiceFactory,
+  TransportError,
+  type TransportErrorCode,
+  type TransportFactory,
+} from "@mosaik/transport";
+export { browserIdentity } from "@mosaik/transport/browser";
+export type { DiagnosticsClient, DiagnosticsService } from "@mosaik/transport/diagnostics";
+export {
+  type Libp2pTransportOptions,
+  type Libp2pTuning,
+  libp2pTransport,
+} from "@mosaik/transport/libp2p";
+export { libp2pLog } from "@mosaik/transport/log";
+export { createMemoryNetwork } from "@mosaik/transport/memory";
+export { libp2pMeter } from "@mosaik/transport/meter";
+export { blockFiles, checkpointFiles, fileStorage, openDataFolder } from "#platform";
+export type { NodeTuning } from "./node.ts";
+export type { DataFolder, StandardServices } from "./standard-services.ts";
