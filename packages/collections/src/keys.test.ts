@@ -50,6 +50,9 @@ test("values are formatted as JSON or superjson, and parsed from both", () => {
   for (const value of [1, "a", null, [1, { b: true }], { json: 1 }, { json: 1, meta: 2 }, dated]) {
     expect(parseValue(formatValue(value) ?? "")).toEqual(value);
   }
+  const file = { data: Buffer.of(1, 255) };
+  expect(formatValue(file)).toContain('{"data":"01ff"}');
+  expect(parseValue(formatValue(file) ?? "")).toStrictEqual(file);
   expect(formatValue({ price: 3 })).toBe('{"price":3}');
   expect(formatValue(new Date(5))).toBe(
     '{"json":"1970-01-01T00:00:00.005Z","meta":{"values":["Date"],"v":1}}',

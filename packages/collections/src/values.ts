@@ -1,10 +1,10 @@
 import {
   type Codec,
-  decodeUtf8,
   encodeUtf8,
   equalBytes,
   type Schema,
   superjsonCodec,
+  superjsonText,
   validate,
 } from "@mosaik/primitives";
 import { RefusedChange, StoreError } from "./errors.ts";
@@ -466,7 +466,7 @@ export function parseKey(text: string, schema: Schema<CollectionKey>): Collectio
  */
 export function formatValue(value: unknown): string | undefined {
   try {
-    const text = decodeUtf8(superjsonCodec.encode(value));
+    const text = superjsonText(value);
     const isPlain = text.startsWith(head) && Object.keys(JSON.parse(text)).length === 1;
     return isPlain && !isEnvelope(value) ? text.slice(head.length, -1) : text;
   } catch {

@@ -11,6 +11,7 @@ export {
 } from "./bytes.ts";
 export { abortable, Cleanup, onAbort } from "./cleanup.ts";
 export { type Clock, ClockSteps, every, type Timer } from "./clock.ts";
+export { type Binary, bytesOf, isBinary } from "./codec/binary.ts";
 export {
   type Codec,
   type CodecErrorCode,
@@ -18,7 +19,7 @@ export {
   jsonCodec,
   rawCodec,
 } from "./codec/codec.ts";
-export { superjsonCodec } from "./codec/superjson.ts";
+export { superjsonCodec, superjsonText } from "./codec/superjson.ts";
 export { Deadline, type DeadlineOptions, sleep, waitAtMost } from "./deadline.ts";
 export {
   checkDefinition,

@@ -39,37 +39,47 @@ const error = fc
   .record({ name: fc.constantFrom("Error", "TypeError", "Own"), message: fc.string() })
   .map(({ name, message }) => Object.assign(new Error(message), { name }));
 
-/** Values that superjson keeps, Maps and Sets of anything included. */
-export const superValue = fc.letrec<{ value: unknown }>((tie) => ({
-  value: fc.oneof(
-    { depthSize: "small", withCrossShrink: true },
-    fc.oneof(
-      fc.string({ unit: "binary" }),
-      fc.double(),
-      fc.boolean(),
-      fc.constantFrom(null, undefined),
-      fc.bigInt(),
-      fc.date({ noInvalidDate: true }),
-      fc.constantFrom("a", "[.\\\\/]+", "").map((source) => new RegExp(source, "giu")),
-      url,
-      error,
-      fc.uint8Array(),
-      fc.float64Array({ noNaN: true, noDefaultInfinity: true }).map(withoutMinusZero),
-    ),
-    fc.array(tie("value"), { maxLength: 4 }),
-    fc.dictionary(fc.oneof(key, fc.constantFrom("a.b", "\\", "a\\.b", "", "0")), tie("value"), {
-      maxKeys: 4,
-    }),
-    fc.array(tie("value"), { maxLength: 3 }).map((items) => new Set(items)),
-    fc
-      .array(fc.tuple(tie("value"), tie("value")), { maxLength: 3 })
-      .map((entries) => new Map(entries)),
-    tie("value").map((cause) => Object.assign(new Error("outer", { cause }), { name: "Error" })),
-  ),
-})).value;
+/** Values without bytes that superjson keeps, Maps and Sets of anything included. */
+export const superValue = superTreeOf(fc.constant(null));
 
-function withoutMinusZero(array: Float64Array): Float64Array {
-  return array.map((value) => value + 0);
+/** The same with binary values of several types anywhere in them. */
+export const binaryValue = superTreeOf(
+  fc.oneof(
+    fc.uint8Array(),
+    fc.uint8Array().map((bytes) => bytes.subarray(1, -1)),
+    fc.uint8Array().map((bytes) => bytes.buffer),
+    fc.float64Array(),
+    fc.bigInt64Array(),
+  ),
+);
+
+function superTreeOf(binary: fc.Arbitrary<unknown>): fc.Arbitrary<unknown> {
+  return fc.letrec<{ value: unknown }>((tie) => ({
+    value: fc.oneof(
+      { depthSize: "small", withCrossShrink: true },
+      fc.oneof(
+        fc.string({ unit: "binary" }),
+        fc.double(),
+        fc.boolean(),
+        fc.constantFrom(null, undefined),
+        fc.bigInt(),
+        fc.date({ noInvalidDate: true }),
+        fc.constantFrom("a", "[.\\\\/]+", "").map((source) => new RegExp(source, "giu")),
+        url,
+        error,
+      ),
+      binary,
+      fc.array(tie("value"), { maxLength: 4 }),
+      fc.dictionary(fc.oneof(key, fc.constantFrom("a.b", "\\", "a\\.b", "", "0")), tie("value"), {
+        maxKeys: 4,
+      }),
+      fc.array(tie("value"), { maxLength: 3 }).map((items) => new Set(items)),
+      fc
+        .array(fc.tuple(tie("value"), tie("value")), { maxLength: 3 })
+        .map((entries) => new Map(entries)),
+      tie("value").map((cause) => Object.assign(new Error("outer", { cause }), { name: "Error" })),
+    ),
+  })).value;
 }
 
 function treeOf(leaf: fc.Arbitrary<unknown>): fc.Arbitrary<unknown> {

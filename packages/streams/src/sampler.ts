@@ -2,6 +2,7 @@ import {
   type Clock,
   type Codec,
   type Infer,
+  isBinary,
   type PeerId,
   type Timer,
   TokenBucket,
@@ -105,10 +106,12 @@ export function formatItem(item: unknown, lengthMax: number): string {
   }
 }
 
-function describeValue(_key: string, value: unknown): unknown {
+function describeValue(this: Record<string, unknown>, key: string, value: unknown): unknown {
+  // `value` is the result of `toJSON`, which for a `Buffer` is a list of numbers.
+  const original = this[key];
+  if (isBinary(original)) return { bytes: original.byteLength };
   if (typeof value === "bigint") return `${value}n`;
   if (typeof value === "symbol" || typeof value === "function") return `(${typeof value})`;
-  if (value instanceof Uint8Array) return { bytes: value.byteLength };
   if (value instanceof Map) return { map: [...value] };
   if (value instanceof Set) return { set: [...value] };
   return value;

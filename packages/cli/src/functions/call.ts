@@ -15,7 +15,7 @@ import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 import { type BaseInit, type CliNode, type NodeSession, withCustomNode } from "../network/join.ts";
 import { isCalled, peerLabel } from "../output/peer-label.ts";
-import { type Column, Printer } from "../output/printer.ts";
+import { type Column, jsonOf, Printer } from "../output/printer.ts";
 import { codecOf } from "../streams/definition.ts";
 import { readFunctions } from "./list.ts";
 
@@ -79,7 +79,7 @@ export function isWanted(
 }
 
 function print(printer: Printer, output: unknown): void {
-  const json = JSON.stringify(output) ?? "";
+  const json = jsonOf(output);
   printer.item(
     { output },
     () => [{ text: json }],
@@ -96,7 +96,7 @@ interface AnswerRow {
 
 const answerColumns: readonly Column<AnswerRow>[] = [
   { title: "NODE", of: ({ peer }) => peerLabel(peer), full: ({ peer }) => peer },
-  { title: "ANSWER", of: ({ output, error }) => error ?? JSON.stringify(output) ?? "" },
+  { title: "ANSWER", of: ({ output, error }) => error ?? jsonOf(output) },
 ];
 
 /** Defines a function as the nodes do that serve it, without its schemas. */
@@ -178,6 +178,6 @@ export function explained(error: unknown): never {
     });
   }
   if (declared === undefined) throw error;
-  const message = `the function answered with an error: ${JSON.stringify(declared)}`;
+  const message = `the function answered with an error: ${jsonOf(declared)}`;
   throw new CliError("CLI_FAILED", message, { hint: "correct the input", cause: error });
 }

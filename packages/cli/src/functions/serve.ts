@@ -5,7 +5,7 @@ import type { JoinFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 import { everywhere, withCustomNode } from "../network/join.ts";
-import { Printer, shortenId } from "../output/printer.ts";
+import { jsonOf, Printer, shortenId } from "../output/printer.ts";
 import { whenAborted } from "../output/repeat.ts";
 import { codecs } from "../streams/definition.ts";
 import { startFunctionNode } from "./call.ts";
@@ -56,7 +56,7 @@ async function runCommand(
     child.once("close", resolve);
   });
   child.stdin.on("error", () => {}); // the command may exit without reading its input
-  child.stdin.end(JSON.stringify(input) ?? "");
+  child.stdin.end(jsonOf(input));
   const [output, code] = await Promise.all([text(child.stdout), exit]);
   if (code !== 0) throw new CliError("CLI_FAILED", `${program} exited with ${code}`);
   return output.trim() === "" ? undefined : JSON.parse(output);

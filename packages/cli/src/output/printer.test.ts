@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { formats } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
-import { notice, Printer } from "./printer.ts";
+import { jsonOf, notice, Printer } from "./printer.ts";
 
 /**
  * Characters that can control a terminal: control characters except newlines, formatting,
@@ -76,5 +76,12 @@ test("JSON keeps the exact values", () => {
       new Printer(environment, { color: true, json: true }).one({ name }, () => []);
       expect(JSON.parse(written())).toEqual({ v: 1, name: JSON.parse(JSON.stringify(name)) });
     }),
+  );
+});
+
+test("prints bytes of any type as base64, and the other values that JSON lacks", () => {
+  const bytes = [Buffer.from("hi"), Uint8Array.of(104, 105), Uint8Array.of(104, 105).buffer];
+  expect(jsonOf({ bytes, more: new Set([1n]) })).toBe(
+    '{"bytes":["aGk=","aGk=","aGk="],"more":["1"]}',
   );
 });

@@ -1,4 +1,4 @@
-import { sanitizeJson, sanitizeText } from "@mosaik/primitives";
+import { bytesOf, isBinary, sanitizeJson, sanitizeText } from "@mosaik/primitives";
 import type { formats, PrintFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { cell, type Line, paint, type Span, type Style, widthOf } from "../terminal/text.ts";
@@ -183,7 +183,7 @@ export class Printer {
   }
 
   #json(value: Facts): void {
-    this.#write(`${sanitizeJson(JSON.stringify(value, plain))}\n`);
+    this.#write(`${sanitizeJson(jsonOf(value))}\n`);
   }
 
   #write(text: string): void {
@@ -191,10 +191,19 @@ export class Printer {
   }
 }
 
-/** Converts values that JSON cannot represent. */
-function plain(_: string, value: unknown): unknown {
+/**
+ * A value as JSON, including the types that JSON lacks: bytes become base64, a bigint its digits, a map an
+ * object and a set a list. Returns an empty string for `undefined`.
+ */
+export function jsonOf(value: unknown): string {
+  return JSON.stringify(value, plain) ?? "";
+}
+
+function plain(this: Record<string, unknown>, key: string, value: unknown): unknown {
+  // `value` is the result of `toJSON`, which for a `Buffer` is a list of numbers.
+  const original = this[key];
+  if (isBinary(original)) return Buffer.from(bytesOf(original)).toString("base64");
   if (typeof value === "bigint") return value.toString();
-  if (value instanceof Uint8Array) return Buffer.from(value).toString("base64");
   if (value instanceof Map) return Object.fromEntries(value);
   if (value instanceof Set) return [...value];
   return value;

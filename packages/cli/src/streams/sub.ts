@@ -9,7 +9,7 @@ import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 import { type CliNode, type NodeSession, withCustomNode } from "../network/join.ts";
 import { isCalled, peerLabel } from "../output/peer-label.ts";
-import { type Facts, notice, Printer } from "../output/printer.ts";
+import { type Facts, jsonOf, notice, Printer } from "../output/printer.ts";
 import { pause } from "../output/repeat.ts";
 import { definitionOf, type StreamFormat, startStreamNode } from "./definition.ts";
 import { readStreams } from "./list.ts";
@@ -140,7 +140,7 @@ function print(printer: Printer, delivery: Delivery<unknown>): void {
   }
   const { item, sequence } = delivery;
   if (printer.format === "value" && item instanceof Uint8Array) return printer.value(item);
-  const text = (): string => JSON.stringify(item) ?? "undefined";
+  const text = (): string => jsonOf(item) || "undefined";
   const facts: Facts = { producer, sequence, item };
   printer.item(
     facts,

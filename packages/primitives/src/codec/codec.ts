@@ -1,5 +1,6 @@
 import { decodeUtf8, encodeUtf8 } from "../bytes.ts";
 import { fail, isMosaikError, MosaikError, ok, type Result } from "../error.ts";
+import { binaryTypeOf, isBinary } from "./binary.ts";
 
 /** The error codes of codecs. */
 export type CodecErrorCode =
@@ -153,7 +154,10 @@ export const rawCodec: Codec<Uint8Array> = {
   decode: (bytes) => ok(bytes),
 };
 
-/** JSON (RFC 8259). Dates, maps, bigints and `undefined` are lost or refused, as JSON has none. */
+/**
+ * JSON (RFC 8259). As with `JSON.stringify`, dates become strings, and the content of maps and sets and
+ * `undefined` are lost. Bigints and bytes are refused.
+ */
 export const jsonCodec: Codec = {
   id: "json/1",
   encode: (value) =>
@@ -161,7 +165,10 @@ export const jsonCodec: Codec = {
       const text: string | undefined = JSON.stringify(value);
       if (text === undefined)
         throw new MosaikError("CODEC_UNENCODABLE", "JSON cannot encode this value");
-      if (isSuspect(text) && !isPlainJson(value)) throwIfBadShape(JSON.parse(text));
+      if (!isPlainJson(value)) {
+        if (isSuspect(text)) throwIfBadShape(JSON.parse(text));
+        throwIfBinary(value);
+      }
       return encodeUtf8(text);
     }),
   decode: (bytes) =>
@@ -172,6 +179,17 @@ export const jsonCodec: Codec = {
       return value;
     }),
 };
+
+/** JSON would write bytes as an object with a field for each, which no reader turns back into bytes. */
+function throwIfBinary(value: unknown): void {
+  if (typeof value !== "object" || value === null) return;
+  if (isBinary(value)) {
+    const message = `JSON cannot encode a value of type ${binaryTypeOf(value)}: use the default codec, or send a base64 string`;
+    throw new MosaikError("CODEC_UNENCODABLE", message);
+  }
+  if (typeof Reflect.get(value, "toJSON") === "function") return;
+  for (const item of Object.values(value)) throwIfBinary(item);
+}
 
 /** A cheap test: `false` where JSON has no forbidden key and is not too deep, `true` where it may. */
 export function isSuspect(text: string): boolean {

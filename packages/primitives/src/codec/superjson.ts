@@ -1,5 +1,6 @@
-import { decodeUtf8, encodeUtf8 } from "../bytes.ts";
+import { decodeHex, decodeUtf8, encodeHex, encodeUtf8 } from "../bytes.ts";
 import { MosaikError } from "../error.ts";
+import { type Binary, binaryTypeOf, bytesOf, createBinary, isBinary } from "./binary.ts";
 import {
   attemptDecode,
   attemptEncode,
@@ -16,31 +17,129 @@ import {
 } from "./codec.ts";
 
 /**
- * JSON that keeps dates, maps, sets, bigints, undefined, errors, URLs, regular expressions and typed
- * arrays right (superjson 2). The default. A value that is plain JSON takes a short way and looks the
- * same on the wire. A value is a tree: an object met twice arrives as two, a cycle is refused, and
- * classes, symbols and custom types are not revived.
+ * The default codec: JSON that also keeps dates, maps, sets, bigints, `undefined`, errors, URLs, regular
+ * expressions and bytes, in the format of superjson 2.
+ *
+ * Bytes travel as bytes beside the text, wherever they are in a value: a `Uint8Array`, `Buffer`,
+ * `ArrayBuffer`, `DataView` or any other typed array. They arrive with the same type and in memory of their
+ * own. In a browser, a `Buffer` arrives as a `Uint8Array`.
+ *
+ * A value is a tree: an object that occurs twice arrives as two objects, a cycle is refused, and an instance
+ * of a class arrives as a plain object.
  */
 export const superjsonCodec: Codec = {
   id: "superjson/2",
   encode: (value) =>
-    attemptEncode("superjson", () =>
-      encodeUtf8(isPlainJson(value) ? `{"json":${JSON.stringify(value)}}` : annotate(value)),
-    ),
+    attemptEncode("superjson", () => {
+      if (isPlainJson(value)) return encodeUtf8(`{"json":${JSON.stringify(value)}}`);
+      const attachments = new AttachmentWriter();
+      return attachments.finish(encodeUtf8(annotate(value, attachments)));
+    }),
   decode: (bytes) =>
     attemptDecode("superjson", () => {
-      const text = decodeUtf8(bytes);
-      const envelope: unknown = JSON.parse(text);
-      if (!isPlainObject(envelope) || !Object.hasOwn(envelope, "json"))
-        throw missingPart("envelope");
-      const { json, meta } = envelope;
-      if (isSuspect(text)) throwIfBadShape(json);
-      if (meta === undefined) return json;
-      const { v, values } = isPlainObject(meta) ? meta : {};
-      if (v !== 1) throw missingPart("annotations");
-      return values === undefined ? json : revive(json, values);
+      if (bytes[0] !== attachmentsMark) return parse(decodeUtf8(bytes), noAttachments);
+      const header = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+      const textEnd = headerBytes + header.getUint32(1);
+      if (textEnd > bytes.byteLength) throw malformed("the text is cut off");
+      const attachments = new AttachmentReader(bytes.subarray(textEnd));
+      const value = parse(decodeUtf8(bytes.subarray(headerBytes, textEnd)), attachments);
+      if (attachments.unreadBytes > 0) throw malformed("there are bytes that belong to no value");
+      return value;
     }),
 };
+
+/**
+ * Writes a value as superjson text alone, for people to read and edit. Bytes appear as hexadecimal digits.
+ * {@link superjsonCodec} decodes the UTF-8 of this text to the same value.
+ *
+ * @throws MosaikError with a {@link CodecErrorCode} if the text would not decode to the value.
+ */
+export function superjsonText(value: unknown): string {
+  return annotate(value, { add: encodeHex });
+}
+
+/**
+ * A value with bytes begins with a header: this mark, which no JSON begins with, and the length of the text
+ * in four bytes, big-endian. The text follows, and then the attachments: the bytes of all binary values, one
+ * after the other. In the text, each binary value is `[offset, length]` within the attachments, and has the
+ * annotation `[["bytes", type]]`. A value without bytes is only its text.
+ */
+const attachmentsMark = 0;
+const headerBytes = 5;
+
+/** Takes the bytes of binary values, and returns the JSON that stands for them in the text. */
+interface BytesSink {
+  add(bytes: Uint8Array): unknown;
+}
+
+class AttachmentWriter implements BytesSink {
+  readonly #parts: Uint8Array[] = [];
+  #length = 0;
+
+  add(bytes: Uint8Array): readonly [offset: number, length: number] {
+    const offset = this.#length;
+    this.#parts.push(bytes);
+    this.#length += bytes.byteLength;
+    return [offset, bytes.byteLength];
+  }
+
+  /** The encoded value, which shares no memory with the value itself. */
+  finish(text: Uint8Array): Uint8Array {
+    if (this.#parts.length === 0) return text;
+    const header = new Uint8Array(headerBytes);
+    header[0] = attachmentsMark;
+    new DataView(header.buffer).setUint32(1, text.byteLength);
+    const whole = new Uint8Array(headerBytes + text.byteLength + this.#length);
+    let at = 0;
+    for (const part of [header, text, ...this.#parts]) {
+      whole.set(part, at);
+      at += part.byteLength;
+    }
+    return whole;
+  }
+}
+
+class AttachmentReader {
+  readonly #bytes: Uint8Array;
+  unreadBytes: number;
+
+  constructor(bytes: Uint8Array) {
+    this.#bytes = bytes;
+    this.unreadBytes = bytes.byteLength;
+  }
+
+  /**
+   * Copies the bytes that `[offset, length]` refers to. A view would change when the caller reuses its
+   * buffer, and would keep all of that buffer in memory.
+   */
+  take(reference: unknown): Uint8Array<ArrayBuffer> {
+    const [offset, length] = asArray(reference);
+    if (!isCount(offset) || !isCount(length) || offset + length > this.#bytes.byteLength) {
+      throw malformed("a value refers to bytes that are missing");
+    }
+    // Otherwise a peer could multiply its bytes in our memory by referring to them many times.
+    if (length > this.unreadBytes) throw malformed("several values refer to the same bytes");
+    this.unreadBytes -= length;
+    return new Uint8Array(this.#bytes.subarray(offset, offset + length));
+  }
+}
+
+const noAttachments = new AttachmentReader(new Uint8Array(0));
+
+function isCount(value: unknown): value is number {
+  return typeof value === "number" && Number.isInteger(value) && value >= 0;
+}
+
+function parse(text: string, attachments: AttachmentReader): unknown {
+  const envelope: unknown = JSON.parse(text);
+  if (!isPlainObject(envelope) || !Object.hasOwn(envelope, "json")) throw missingPart("envelope");
+  const { json, meta } = envelope;
+  if (isSuspect(text)) throwIfBadShape(json);
+  if (meta === undefined) return json;
+  const { v, values } = isPlainObject(meta) ? meta : {};
+  if (v !== 1) throw missingPart("annotations");
+  return values === undefined ? json : revive(json, values, attachments);
+}
 
 function missingPart(part: string): MosaikError<"CODEC_MALFORMED"> {
   return new MosaikError(
@@ -53,19 +152,19 @@ function missingPart(part: string): MosaikError<"CODEC_MALFORMED"> {
 type Annotation = readonly unknown[] | Readonly<Record<string, unknown>> | undefined;
 
 /**
- * The text of a value in superjson 2, byte for byte the library's, without its marks for objects met
- * twice. The value is read once; only containers of values that JSON lacks are copied.
+ * The text of a value in superjson 2. It equals the library's, except for binary values and the library's
+ * marks for objects that occur twice. The value is read once; only containers of values that JSON lacks are copied.
  *
  * @throws MosaikError with a {@link CodecErrorCode} where the text would not decode to the value.
  */
-export function annotate(value: unknown): string {
-  const writer = new Writer();
+function annotate(value: unknown, sink: BytesSink): string {
+  const writer = new Writer(sink);
   const json = writer.visit(value, codecDepthMax);
   const { annotation } = writer;
   const text: string | undefined = JSON.stringify(json);
   if (text === undefined) throw unencodable("this value");
-  // objects of classes are written by JSON, which also calls their toJSON
-  if (writer.hasObjectsOfClasses && isSuspect(text)) throwIfBadShape(JSON.parse(text));
+  // The writer has not seen what a `toJSON` method returns, so the text is checked instead.
+  if (writer.callsToJson && isSuspect(text)) throwIfBadShape(JSON.parse(text));
   if (annotation === undefined) return `{"json":${text}}`;
   return `{"json":${text},"meta":{"values":${JSON.stringify(annotation)},"v":1}}`;
 }
@@ -73,7 +172,12 @@ export function annotate(value: unknown): string {
 class Writer {
   /** The annotation of the value visited last. */
   annotation: Annotation;
-  hasObjectsOfClasses = false;
+  callsToJson = false;
+  readonly #sink: BytesSink;
+
+  constructor(sink: BytesSink) {
+    this.#sink = sink;
+  }
 
   /** Returns what JSON writes as the library writes the value. */
   visit(value: unknown, depthLeft: number): unknown {
@@ -103,24 +207,16 @@ class Writer {
     if (value instanceof Set) return this.#inner("set", this.#items([...value], depthLeft));
     if (value instanceof Error)
       return this.#inner("Error", this.#fields(errorFields(value), depthLeft));
-    if (ArrayBuffer.isView(value)) {
-      return this.#as(["typed-array", value.constructor.name], numbersOf(value));
+    if (isBinary(value)) {
+      return this.#as(["bytes", binaryTypeOf(value)], this.#sink.add(bytesOf(value)));
     }
     if (value instanceof RegExp) return this.#as("regexp", String(value));
     if (value instanceof URL) return this.#as("URL", value.toString());
     const tag = Object.prototype.toString.call(value).slice(8, -1);
     if (opaque.has(tag)) throw unencodable(`a value of type ${tag}`);
-    this.hasObjectsOfClasses = true;
-    if (!("toJSON" in value)) this.#checkFields(value, depthLeft);
+    if (!("toJSON" in value)) return this.#fields(value as Record<string, unknown>, depthLeft);
+    this.callsToJson = true;
     return value;
-  }
-
-  /** Refuses an object of a class where JSON would turn a field into another value. */
-  #checkFields(value: object, depthLeft: number): void {
-    this.#fields(value as Readonly<Record<string, unknown>>, depthLeft); // throws what cannot be encoded
-    const lost = kindsOf(this.annotation).find((kind) => kind !== "undefined"); // JSON leaves it out
-    if (lost !== undefined) throw unencodable(`an object of a class that contains a ${lost}`);
-    this.annotation = undefined;
   }
 
   #items(items: readonly unknown[], depthLeft: number): unknown {
@@ -147,7 +243,7 @@ class Writer {
       const item = object[key];
       const json = this.visit(item, depthLeft);
       if (this.annotation !== undefined) inner = within(inner, escaped(key), this.annotation);
-      if (typeof item === "function" && key === "toJSON") this.hasObjectsOfClasses = true;
+      if (typeof item === "function" && key === "toJSON") this.callsToJson = true;
       if (json === item) continue;
       copy ??= { ...object };
       copy[key] = json;
@@ -179,13 +275,6 @@ function within(
   return inner;
 }
 
-/** The kinds of all values that an annotation is about. */
-function kindsOf(annotation: unknown): readonly string[] {
-  if (!Array.isArray(annotation)) return Object.values(annotation ?? {}).flatMap(kindsOf);
-  const [kind, children] = annotation as unknown[]; // an array: checked above
-  return [String(kind), ...kindsOf(children)];
-}
-
 function escaped(key: string): string {
   if (!key.includes(".") && !key.includes("\\")) return key;
   return key.replaceAll("\\", "\\\\").replaceAll(".", "\\.");
@@ -208,16 +297,8 @@ function errorFields(error: Error): Record<string, unknown> {
   return "cause" in error ? { name, message, cause: error.cause } : { name, message };
 }
 
-function numbersOf(view: ArrayBufferView): readonly number[] {
-  if (!isTypedArrayName(view.constructor.name)) throw unencodable(`a ${view.constructor.name}`);
-  const numbers = [...(view as Uint8Array)]; // or another typed array: checked above
-  if (numbers.every(Number.isFinite)) return numbers;
-  throw unencodable("a typed array with NaN or an infinity");
-}
-
 /** Objects that JSON would write as `{}`, by the tag that the language gives them. */
 const opaque: ReadonlySet<string> = new Set([
-  "ArrayBuffer",
   "Promise",
   "SharedArrayBuffer",
   "WeakMap",
@@ -237,7 +318,7 @@ function unencodable(what: string): MosaikError<CodecErrorCode> {
  * 1. An annotation names a slot by own keys of plain objects and indices of arrays that exist.
  * 2. A kind is revived from the one kind of JSON that its writer makes of it, so each slot is
  *    revived at most once and all work is linear in the bytes.
- * 3. Only the kinds of {@link revivers} and typed arrays are made: no class, symbol, custom type.
+ * 3. Only the kinds of {@link revivers} and binary values are made: no class, symbol, custom type.
  */
 
 /** Digits of a bigint at most: to parse more takes over a millisecond, and is not linear. */
@@ -249,20 +330,20 @@ const bigintDigitsMax = 16_384;
  * @param annotation `[kind, children?]` for a value to revive, else its children by escaped path.
  * @throws MosaikError with `CODEC_MALFORMED`, or what a constructor throws.
  */
-function revive(json: unknown, annotation: unknown): unknown {
+function revive(json: unknown, annotation: unknown, attachments: AttachmentReader): unknown {
   if (!Array.isArray(annotation)) {
-    reviveChildren(json, annotation);
+    reviveChildren(json, annotation, attachments);
     return json;
   }
   const [kind, children] = annotation as unknown[]; // an array: checked above
-  if (children !== undefined) reviveChildren(json, children);
-  if (Array.isArray(kind)) return reviveTypedArray(json, kind);
+  if (children !== undefined) reviveChildren(json, children, attachments);
+  if (Array.isArray(kind)) return reviveBinary(json, kind, attachments);
   const reviver = revivers.get(kind);
   if (reviver === undefined) throw malformed("unknown type of value");
   return reviver(json);
 }
 
-function reviveChildren(json: unknown, children: unknown): void {
+function reviveChildren(json: unknown, children: unknown, attachments: AttachmentReader): void {
   if (!isPlainObject(children)) throw malformed("the annotations are not an object");
   for (const path of Object.keys(children)) {
     const keys = parsePath(path);
@@ -270,7 +351,7 @@ function reviveChildren(json: unknown, children: unknown): void {
     for (let index = 0; index < keys.length - 1; index++) parent = slot(parent, keys[index])[0];
     const key = keys.at(-1);
     const [value, owner] = slot(parent, key);
-    owner[key ?? ""] = revive(value, children[path]);
+    owner[key ?? ""] = revive(value, children[path], attachments);
   }
 }
 
@@ -361,8 +442,21 @@ function reviveMap(json: unknown): Map<unknown, unknown> {
   return map;
 }
 
-const typedArrays = new Map<unknown, new (items: number[]) => ArrayBufferView>(
-  [
+function reviveBinary(
+  json: unknown,
+  [kind, type]: readonly unknown[],
+  attachments: AttachmentReader,
+): Binary {
+  if (kind === "typed-array") return reviveNumberList(json, type);
+  if (kind !== "bytes") throw malformed("unknown type of value");
+  const bytes = typeof json === "string" ? new Uint8Array(decodeHex(json)) : attachments.take(json);
+  const value = createBinary(type, bytes.buffer);
+  if (value === undefined) throw malformed("unknown type of value");
+  return value;
+}
+
+const numberLists = new Map<unknown, new (items: number[]) => ArrayBufferView>(
+  Object.entries({
     Int8Array,
     Uint8Array,
     Uint8ClampedArray,
@@ -372,19 +466,14 @@ const typedArrays = new Map<unknown, new (items: number[]) => ArrayBufferView>(
     Uint32Array,
     Float32Array,
     Float64Array,
-  ].map((type) => [type.name, type]),
+  }),
 );
-typedArrays.set("Buffer", Uint8Array); // what Node's subclass writes itself as
 
-/** True for the names of typed arrays that are revived. */
-function isTypedArrayName(name: unknown): boolean {
-  return typedArrays.has(name);
-}
-
-function reviveTypedArray(json: unknown, kind: readonly unknown[]): ArrayBufferView {
-  const type = kind[0] === "typed-array" ? typedArrays.get(kind[1]) : undefined;
-  if (type === undefined) throw malformed("unknown type of value");
-  return new type(asArray(json).map(Number));
+/** Reads a typed array as the superjson library writes it, so that other programs can use the library. */
+function reviveNumberList(json: unknown, type: unknown): ArrayBufferView {
+  const TypedArray = numberLists.get(type === "Buffer" ? "Uint8Array" : type);
+  if (TypedArray === undefined) throw malformed("unknown type of value");
+  return new TypedArray(asArray(json).map(Number));
 }
 
 function asText(json: unknown): string {

@@ -1,17 +1,17 @@
 import { describe, expect, it } from "vitest";
 import { isMosaikError } from "../error.ts";
-import { annotate, superjsonCodec } from "./superjson.ts";
+import { superjsonCodec } from "./superjson.ts";
 
 const code = (value: unknown): string => {
   try {
-    annotate(value);
+    superjsonCodec.encode(value);
     return "ok";
   } catch (error) {
     return isMosaikError(error) ? error.code : String(error);
   }
 };
 
-describe("annotate", () => {
+describe("the superjson encoder", () => {
   it("refuses cycles through every kind of container", () => {
     const array: unknown[] = [new Date(0)];
     array.push(array);
@@ -56,41 +56,37 @@ describe("annotate", () => {
 
   it("refuses what superjson would write as something else", () => {
     const named = Object.assign(new Error("e"), { name: 5 });
-    const views = [new BigInt64Array(1), new DataView(new ArrayBuffer(1)), Float64Array.of(NaN)];
-    for (const value of [() => {}, Symbol("s"), named, 10n ** 20_000n, ...views]) {
+    for (const value of [() => {}, Symbol("s"), named, 10n ** 20_000n]) {
       expect(code(value)).toBe("CODEC_UNENCODABLE");
     }
     expect(code([{ toJSON: () => undefined }])).toBe("ok");
     expect(code({ toJSON: () => undefined })).toBe("CODEC_UNENCODABLE");
   });
 
-  it("refuses what JSON would change in an array with holes and in an object of a class", () => {
+  it("refuses an array with holes", () => {
+    // biome-ignore lint/suspicious/noSparseArray: the hole is the point
+    expect(code([1, , 3])).toBe("CODEC_UNENCODABLE");
+  });
+
+  it("writes an instance of a class as a plain object whose fields keep their types", () => {
     class Reading {
       readonly value: unknown;
       constructor(value: unknown) {
         this.value = value;
       }
     }
-    // biome-ignore lint/suspicious/noSparseArray: the hole is the point
-    for (const value of [[1, , 3], new Reading(new Date(0)), [new Reading({ of: new Map() })]]) {
-      expect(code(value)).toBe("CODEC_UNENCODABLE");
-    }
-    for (const value of [new Reading(undefined), new Reading([1, "a", new Reading(null)])]) {
-      expect(code(value)).toBe("ok");
+    for (const value of [new Date(0), { of: new Map() }, Uint8Array.of(1), undefined]) {
+      const decoded = superjsonCodec.decode(superjsonCodec.encode([new Reading(value)]));
+      expect(decoded).toStrictEqual({ ok: true, value: [{ value }] });
     }
   });
 
-  it("refuses an invalid Date, a promise and an ArrayBuffer, wherever they are", () => {
-    for (const value of [new Date(Number.NaN), Promise.resolve(1), new ArrayBuffer(2)]) {
+  it("refuses an invalid Date, a promise and a WeakMap, wherever they are", () => {
+    for (const value of [new Date(Number.NaN), Promise.resolve(1), new WeakMap()]) {
       for (const holder of [value, [value], { a: { value } }, new Map([[1, value]])]) {
         expect(code(holder)).toBe("CODEC_UNENCODABLE");
         expect(() => superjsonCodec.encode(holder)).toThrow("superjson cannot encode a");
       }
     }
-  });
-
-  it("writes a Buffer so that it comes back as bytes", () => {
-    const decoded = superjsonCodec.decode(superjsonCodec.encode(Buffer.from([1, 2])));
-    expect(decoded).toEqual({ ok: true, value: Uint8Array.of(1, 2) });
   });
 });

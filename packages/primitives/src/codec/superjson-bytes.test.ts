@@ -1,0 +1,99 @@
+import { runInNewContext } from "node:vm";
+import fc from "fast-check";
+import SuperJSON from "superjson";
+import { afterEach, describe, expect, it, vi } from "vitest";
+import { binaryValue } from "../../test/values.ts";
+import { concatBytes, encodeUtf8 } from "../bytes.ts";
+import { superjsonCodec, superjsonText } from "./superjson.ts";
+
+function decode<Value>(bytes: Uint8Array): Value {
+  const decoded = superjsonCodec.decode(bytes);
+  if (!decoded.ok) throw decoded.error;
+  return decoded.value as Value;
+}
+
+const roundTrip = <Value>(value: Value): Value => decode(superjsonCodec.encode(value));
+
+afterEach(() => void vi.unstubAllGlobals());
+
+describe("bytes in the default codec", () => {
+  it("add about a hundred bytes to a value, whatever their length", () => {
+    const photo = { name: "cat.jpg", data: new Uint8Array(65_536).fill(200) };
+    expect(superjsonCodec.encode(photo).byteLength).toBe(65_536 + 107);
+    expect(Buffer.compare(roundTrip(photo).data, photo.data)).toBe(0);
+  });
+
+  it.each([
+    Uint8Array.of(1, 255),
+    new Uint8Array(0),
+    Buffer.from("from the pool"),
+    Uint8Array.of(1, 2, 3).buffer,
+    new DataView(Uint8Array.of(1, 2, 3, 4).buffer, 1, 2),
+    Uint8ClampedArray.of(7),
+    Int16Array.of(1, -2, 3).subarray(1),
+    Float64Array.of(Number.NaN, -0, Number.POSITIVE_INFINITY),
+    BigUint64Array.of(2n ** 64n - 1n),
+  ])("keep their type and content in any place: %o", (bytes) => {
+    const places = [bytes, { a: [1, { bytes }], 0: bytes }, new Map([[bytes, new Set([bytes])]])];
+    for (const value of places) expect(roundTrip(value)).toStrictEqual(value);
+  });
+
+  it("come back from any value, as bytes and as text", () => {
+    fc.assert(
+      fc.property(binaryValue, (value) => {
+        expect(roundTrip(value)).toEqual(value);
+        expect(decode(encodeUtf8(superjsonText(value)))).toEqual(value);
+      }),
+      { numRuns: 500 },
+    );
+  });
+
+  it("are recognised if another realm created them, as under jest", () => {
+    const value = runInNewContext("[Uint8Array.of(1), Uint8Array.of(2).buffer]");
+    expect(roundTrip([...value])).toStrictEqual([Uint8Array.of(1), Uint8Array.of(2).buffer]);
+  });
+
+  it("arrive as a Uint8Array if the platform has no Buffer", () => {
+    const encoded = superjsonCodec.encode(Buffer.of(1, 2));
+    vi.stubGlobal("Buffer", undefined);
+    const decoded = decode(encoded);
+    vi.unstubAllGlobals();
+    expect(decoded).toStrictEqual(Uint8Array.of(1, 2));
+  });
+
+  it("share no memory with what was encoded or received, and keep none of it alive", () => {
+    const large = Buffer.alloc(4_096, 9);
+    const encoded = superjsonCodec.encode([large.subarray(8, 11), Uint8Array.of(1)]);
+    expect(encoded.byteLength).toBeLessThan(150);
+    large.fill(0);
+    large.set(encoded, 100);
+    const decoded = decode<Uint8Array[]>(large.subarray(100, 100 + encoded.byteLength));
+    large.fill(0);
+    expect(decoded).toStrictEqual([Buffer.of(9, 9, 9), Uint8Array.of(1)]);
+    expect(decoded.map(({ buffer }) => buffer.byteLength)).toEqual([3, 1]);
+  });
+
+  it("are also read as the superjson library writes them", () => {
+    const value = { bytes: Uint8Array.of(1, 2), samples: Float32Array.of(0.5) };
+    expect(decode(encodeUtf8(SuperJSON.stringify(value)))).toStrictEqual(value);
+  });
+
+  it("are refused unless the references add up to the bytes that were sent", () => {
+    const codeOf = (references: unknown[], type = "Uint8Array"): string => {
+      const values = { ...references.map(() => [["bytes", type]]) };
+      const text = encodeUtf8(JSON.stringify({ json: references, meta: { values, v: 1 } }));
+      const bytes = concatBytes(Uint8Array.of(0, 0, 0, 0, text.length), text, new Uint8Array(4));
+      const decoded = superjsonCodec.decode(bytes);
+      return decoded.ok ? "ok" : decoded.error.code;
+    };
+    const all = [0, 4];
+    expect(codeOf([all])).toBe("ok");
+    expect(codeOf([all, all])).toBe("CODEC_MALFORMED");
+    for (const reference of [[0, 3], [1, 4], [-4, 4], [0.5, 4], [0, 4e9], ["0", 4], 4, "0g"]) {
+      expect(codeOf([reference])).toBe("CODEC_MALFORMED");
+    }
+    for (const type of ["Float64Array", "SharedArrayBuffer", "Function", "constructor"]) {
+      expect(codeOf([all], type)).toBe("CODEC_MALFORMED");
+    }
+  });
+});
