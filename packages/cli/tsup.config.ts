@@ -8,7 +8,6 @@ const page = new URL("../../apps/inspector/dist", import.meta.url);
 
 const modules = {
   index: "src/index.ts",
-  metrics: "src/metrics/index.ts",
   terminal: "src/terminal/index.ts",
 };
 

@@ -1,10 +1,10 @@
 // One node of the cluster, alone in its process. It knows a network, a seed and its own tags.
 import { flushCompileCache } from "node:module";
 import { parseArgs } from "node:util";
-import { serveMetrics } from "@mosaik/cli/metrics";
 import { stderrLog } from "@mosaik/cli/terminal";
 import { createNode, type Node, parseGroupKey } from "mosaik";
 import { libp2pTransport } from "mosaik/advanced";
+import { serveMetrics } from "mosaik/operations";
 import { anyOf, flowOf, nameOf, roles, Statuses } from "./contract.ts";
 import { Command, keyVariable, type Notice } from "./messages.ts";
 import { Partition } from "./partition.ts";
@@ -46,8 +46,8 @@ async function run(): Promise<void> {
     log: stderrLog(values.log),
   });
   if (values.metrics !== undefined) {
-    const { port } = await serveMetrics(values.metrics, node);
-    console.log(`metrics: http://127.0.0.1:${port}/metrics`);
+    const { url } = await serveMetrics(node, { listen: values.metrics });
+    console.log(`metrics: ${url}/metrics`);
   }
   const reporter = new Reporter(node);
   const statuses = node.streams.produce(Statuses, { accept: anyOf(flowOf(Statuses).to) });

@@ -1,10 +1,10 @@
 import type { NetworkHealth } from "@mosaik/operations";
+import { serveVerdict, watchNetwork } from "@mosaik/operations";
 import type { InspectFlags } from "./config/options.ts";
 import type { Environment } from "./environment.ts";
 import { Exit, exitCodes } from "./errors.ts";
 import { readKeyOf } from "./network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "./network/join.ts";
-import { NetworkWatch } from "./network/network-watch.ts";
 import { notice, Printer } from "./output/printer.ts";
 import { whenAborted } from "./output/repeat.ts";
 import { stateStyles } from "./terminal/overview.ts";
@@ -19,12 +19,9 @@ export async function assessOnce(
   { node, deadline }: NodeSession<CliNode>,
 ): Promise<NetworkHealth> {
   const key = await readKeyOf(environment, options);
-  using watch = new NetworkWatch(node, { key, everyMs: rateOverMs });
-  return await watch.settle(deadline);
+  using watch = watchNetwork(node, { key, everyMs: rateOverMs });
+  return await watch.settle({ signal: deadline });
 }
-
-/** Time between two looks of the server of metrics, ms. */
-const serveEveryMs = 1_000;
 
 /** Serves the verdict as metrics until interrupted. */
 async function serveStatus(
@@ -33,15 +30,10 @@ async function serveStatus(
   { node, signal }: NodeSession<CliNode>,
   address: string,
 ): Promise<void> {
-  using watch = new NetworkWatch(node, { key: await readKeyOf(environment, options) });
-  let health = await watch.settle(signal);
-  const { serveText, problemSamples } = await import("./metrics/prometheus.ts");
-  await using server = await serveText(address, async () => problemSamples(health));
-  notice(environment, options, `problems for Prometheus: http://${server.address}/metrics`);
-  const timer = setInterval(() => {
-    health = watch.assess();
-  }, serveEveryMs);
-  await whenAborted(signal).finally(() => clearInterval(timer));
+  const key = await readKeyOf(environment, options);
+  await using server = await serveVerdict(node, { listen: address, key });
+  notice(environment, options, `problems for Prometheus: ${server.url}/metrics`);
+  await whenAborted(signal);
 }
 
 /** Prints the health of the network in one line; exits with 7 if it has a problem. */

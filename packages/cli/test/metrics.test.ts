@@ -1,21 +1,17 @@
 import { readFileSync } from "node:fs";
 import { request } from "node:http";
 import { type AddressInfo, createServer } from "node:net";
-import type { Problem } from "@mosaik/operations";
+import { metricsByArea } from "@mosaik/operations";
 import { createNode, defineStream, type Node } from "mosaik";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { parse } from "yaml";
 import { z } from "zod";
+import { verdictMetrics } from "../../operations/src/prometheus.ts";
+import { samples } from "../../operations/test/samples.ts";
 import { grafanaDashboard } from "../src/metrics/grafana.ts";
-import {
-  allMetrics,
-  exposition,
-  problemSamples,
-  verdictMetrics,
-} from "../src/metrics/prometheus.ts";
 import { type Invoked, invoke } from "./invoke.ts";
 
-const known = new Set(Object.values(allMetrics).flatMap((all) => all.map(({ name }) => name)));
+const known = new Set(Object.values(metricsByArea()).flatMap((all) => all.map(({ name }) => name)));
 const Reading = defineStream("sensor.reading");
 let station: Node;
 let join: string[];
@@ -26,19 +22,6 @@ beforeAll(async () => {
   station.streams.produce(Reading);
 });
 afterAll(() => station.close());
-
-/** Parses the samples of an exposition: name with labels, and value. Throws on invalid lines. */
-function samples(text: string): Map<string, number> {
-  const found = new Map<string, number>();
-  for (const line of text.split("\n")) {
-    if (line === "" || /^# (HELP|TYPE) [a-z_]+ \S/.test(line)) continue;
-    const [, name, number] =
-      /^([a-z_]+(?:\{(?:[a-z]+="(?:[^"\\]|\\.)*",?)+\})?) ([\d.e+-]+)$/.exec(line) ?? [];
-    if (name === undefined) throw new Error(`no sample: ${line}`);
-    found.set(name, Number(number));
-  }
-  return found;
-}
 
 function freePort(): Promise<number> {
   return new Promise((resolve) => {
@@ -62,20 +45,6 @@ describe("metrics", () => {
     expect(JSON.parse(one.out)).toMatchObject({ v: 1, nodes: [{ peer: station.peer }] });
   });
 
-  test("labels chosen by peers cannot end the quotes or the line", () => {
-    const measured = {
-      mosaik_x: {
-        kind: "gauge" as const,
-        help: "a\nb",
-        unit: "x",
-        label: "stream",
-        numbers: { 'a"} 1\nmosaik_y 2\\': 3 },
-        distributions: {},
-      },
-    };
-    expect([...samples(exposition([{ labels: {}, measured }])).values()]).toEqual([3]);
-  });
-
   test("are all on the generated dashboard", async () => {
     const { out } = await invoke(["metrics", "--generate", "grafana"]);
     expect(JSON.parse(out)).toEqual(JSON.parse(JSON.stringify(grafanaDashboard())));
@@ -84,29 +53,6 @@ describe("metrics", () => {
     const { panels }: { panels: { id: number; type: string }[] } = JSON.parse(out);
     expect(new Set(panels.map(({ id }) => id)).size).toBe(panels.length);
     expect(panels.filter(({ type }) => type === "timeseries")).toHaveLength(known.size);
-  });
-
-  test("of the verdict have a sample for each present problem, and their number also without any", () => {
-    const problem: Problem = {
-      id: "1",
-      severity: "error",
-      title: "ledger cannot commit",
-      evidence: "1 of 3 voters are present",
-      remedy: 'start "b"',
-      since: 1,
-      endedAt: undefined,
-      subject: { kind: "group", id: "g" },
-      causedBy: [],
-    };
-    const over = { ...problem, id: "2", title: "over", endedAt: 2 };
-    expect(samples(problemSamples({ problems: [problem, over] }))).toEqual(
-      new Map([
-        ['mosaik_problem{severity="error",title="ledger cannot commit",remedy="start \\"b\\""}', 1],
-        ['mosaik_problems{severity="error"}', 1],
-        ['mosaik_problems{severity="warning"}', 0],
-      ]),
-    );
-    expect(samples(problemSamples({ problems: [] })).size).toBe(2);
   });
 
   test("of the verdict are what the alert rules use: nothing else decides what is wrong", () => {

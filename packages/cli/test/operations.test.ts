@@ -79,8 +79,7 @@ test("a collection survives the loss of two of three disks, as the handbook says
 function install(): void {
   const own = resolve(import.meta.dirname, "..");
   const modules = join(folder, "node_modules");
-  mkdirSync(join(modules, "@mosaik"), { recursive: true });
-  symlinkSync(own, join(modules, "@mosaik/cli"));
+  mkdirSync(modules, { recursive: true });
   for (const name of ["mosaik", "zod"]) {
     symlinkSync(join(own, "node_modules", name), join(modules, name));
   }

@@ -1,1 +1,15 @@
-export { assessNetwork, explainDisconnect } from "@mosaik/operations";
+export {
+  type ConnectivityCause,
+  explainDisconnect,
+  type GroupHealth,
+  type HttpServer,
+  type NetworkHealth,
+  type NetworkWatch,
+  type NodeReport,
+  type Problem,
+  readReport,
+  serveHealth,
+  serveMetrics,
+  serveVerdict,
+  watchNetwork,
+} from "@mosaik/operations";

@@ -1,20 +1,29 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { consumedStream, producedStream } from "../test/sections.ts";
 import {
   type ConnectivityCauseKind,
   connectivityCauseKinds,
   explainDisconnect,
-  type PeerReport,
 } from "./connectivity.ts";
+import type { NodeReport } from "./report.ts";
 
 const address = (peer: string) => `/ip4/10.0.0.${peer === "one" ? 1 : 2}/tcp/4180`;
 
 function entry(peer: string) {
-  return { addresses: [address(peer)] };
+  return {
+    tags: [],
+    addresses: [address(peer)],
+    offers: {},
+    tickets: 0,
+    version: { epoch: 0, sequence: 0 },
+    signedAt: 0,
+    ageMs: 0,
+  };
 }
 
 /** The report of a healthy node that knows the other. */
-function side(peer: "one" | "two", differs: Partial<PeerReport> = {}): PeerReport {
+function side(peer: "one" | "two", differs: Partial<NodeReport> = {}): NodeReport {
   const other = peer === "one" ? "two" : "one";
   return {
     peer,
@@ -35,6 +44,8 @@ function side(peer: "one" | "two", differs: Partial<PeerReport> = {}): PeerRepor
     dials: {},
     refusals: [],
     catalog: {
+      me: entry(peer),
+      neighbours: [],
       peers: { [other]: entry(other) },
       size: 1,
       refused: {},
@@ -44,8 +55,8 @@ function side(peer: "one" | "two", differs: Partial<PeerReport> = {}): PeerRepor
   };
 }
 
-const node = (differs: object): Partial<PeerReport> => ({
-  node: { ...(side("one").node as NonNullable<PeerReport["node"]>), ...differs },
+const node = (differs: object): Partial<NodeReport> => ({
+  node: { ...(side("one").node as NonNullable<NodeReport["node"]>), ...differs },
 });
 const failed = (target: string, code: string, tried?: { address: string; reason: string }[]) => ({
   dials: {
@@ -55,19 +66,18 @@ const failed = (target: string, code: string, tried?: { address: string; reason:
 const refusal = (reason: string) => ({
   refusals: [{ at: 5, peer: "one", address: "x", reason }],
 });
-const format = { codec: "json/1", version: 1 };
-const consuming = (differs: object = {}): Partial<PeerReport> => ({
+const consuming = (differs: object = {}): Partial<NodeReport> => ({
   streams: {
     produced: {},
     consumed: {
-      1: { ...format, name: "reading", stream: "s1", refusals: {}, ...differs },
+      1: consumedStream("s1", { name: "reading", ...differs }),
     },
   },
 });
-const producing = (differs: object = {}): Partial<PeerReport> => ({
+const producing = (differs: object = {}): Partial<NodeReport> => ({
   streams: {
     produced: {
-      s1: { ...format, refused: {}, ...differs },
+      s1: producedStream("s1", differs),
     },
     consumed: {},
   },
@@ -77,22 +87,22 @@ const connection = {
     two: { direction: "outbound", address: "x", path: "relay", rttMs: 20, since: 0, protocols: {} },
   },
 } as const;
-const stranger = { catalog: { peers: {}, size: 0, refused: {} } };
+const stranger = { catalog: { me: entry("one"), neighbours: [], peers: {}, size: 0, refused: {} } };
 const tried = [{ address: "/ip4/10.0.0.2/tcp/4180", reason: "connection refused" }];
 
 const cases: readonly (readonly [
   kind: ConnectivityCauseKind,
   what: string,
-  one: Partial<PeerReport>,
-  two: Partial<PeerReport>,
+  one: Partial<NodeReport>,
+  two: Partial<NodeReport>,
   words: RegExp,
 ])[] = [
   ["connected", "a connection", connection, {}, /through a relay, with .* 20 ms/],
   [
     "disappeared",
     "a node that is gone",
-    { disappeared: { two: { at: 960_000 } } },
-    { node: undefined } as unknown as Partial<PeerReport>,
+    { disappeared: { two: { tags: [], offers: {}, at: 960_000 } } },
+    { node: undefined },
     /disappeared 40 s ago/,
   ],
   [
@@ -167,7 +177,7 @@ const cases: readonly (readonly [
     "clock",
     "entries of the future",
     { catalog: { ...stranger.catalog, refused: { DISCOVERY_ENTRY_FUTURE: 3 } }, ...node({}) },
-    { catalog: undefined as never, node: undefined as never },
+    { catalog: undefined, node: undefined },
     /refused 3 catalog entries/,
   ],
   [
@@ -194,13 +204,7 @@ const cases: readonly (readonly [
     /connected before/,
   ],
   ["nothing-wanted", "nothing to do", {}, {}, /nothing|no stream/],
-  [
-    "cannot-look",
-    "a shut door",
-    {},
-    { catalog: undefined as never, node: undefined as never },
-    /denies access/,
-  ],
+  ["cannot-look", "a shut door", {}, { catalog: undefined, node: undefined }, /denies access/],
 ];
 
 describe("the explanation of why two nodes are not connected", () => {
@@ -219,7 +223,9 @@ describe("the explanation of why two nodes are not connected", () => {
     const one = side("one", { ...connection, ...consuming({ refusals: { two: "not-allowed" } }) });
     const kinds = explainDisconnect(one, side("two", producing())).map(({ kind }) => kind);
     expect(kinds).toEqual(["refused-by-predicate", "connected"]);
-    const other = explainDisconnect(one, side("two", producing()), "s2").map(({ kind }) => kind);
+    const other = explainDisconnect(one, side("two", producing()), { stream: "s2" }).map(
+      ({ kind }) => kind,
+    );
     expect(other).toEqual(["connected"]);
   });
 

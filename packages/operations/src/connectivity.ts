@@ -1,13 +1,8 @@
-import type { Infer } from "@mosaik/primitives";
-import type {
-  ConnectionsSection,
-  DialAttempt,
-  DialsSection,
-  NodeSection,
-  ReachabilitySection,
-  RefusalsSection,
-} from "@mosaik/transport/diagnostics";
+import { checkOptions, type OptionNames } from "@mosaik/primitives";
+import type { ProducedStream } from "@mosaik/streams/diagnostics";
+import type { DialAttempt } from "@mosaik/transport/diagnostics";
 import { durationOf } from "./health/problem.ts";
+import type { NodeReport } from "./report.ts";
 
 /** A reason why two nodes are not connected, or do not exchange items. */
 export interface ConnectivityCause {
@@ -45,86 +40,44 @@ export const connectivityCauseKinds = [
 /** See {@link connectivityCauseKinds}. */
 export type ConnectivityCauseKind = (typeof connectivityCauseKinds)[number];
 
-/**
- * The diagnostics of one node that explain its connectivity. Leave out sections that could not be read:
- * the report of the other node may be sufficient.
- */
-export interface PeerReport {
-  /** Peer id. */
-  readonly peer: string;
-  readonly node?: Infer<typeof NodeSection.value>;
-  readonly connections?: Infer<typeof ConnectionsSection.value>;
-  readonly dials?: Infer<typeof DialsSection.value>;
-  readonly refusals?: Infer<typeof RefusalsSection.value>;
-  readonly reachability?: Infer<typeof ReachabilitySection.value>;
-  /** `CatalogSection` of `@mosaik/discovery`. */
-  readonly catalog?: CatalogReport;
-  /** `StreamsSection` of `@mosaik/streams`. */
-  readonly streams?: StreamsReport | undefined;
-  /** `DisappearedSection` of `@mosaik/discovery`. */
-  readonly disappeared?: Readonly<Record<string, { readonly at: number }>> | undefined;
-  /** When `node` was read, by the clock of the reader, milliseconds. Reveals clocks that differ. */
-  readonly readAt?: number;
+/** Options of {@link explainDisconnect}. */
+export interface ExplainDisconnectOptions {
+  /** The id of the stream that should flow between the nodes. Default: any stream. */
+  readonly stream?: string | undefined;
 }
 
-/** The part of a node's catalog that a {@link PeerReport} needs. */
-export interface CatalogReport {
-  /** Known peers by id. */
-  readonly peers: Readonly<Record<string, { readonly addresses: readonly string[] }>>;
-  readonly size: number;
-  /** True if it only has the peers that its node needs. */
-  readonly partial?: boolean | undefined;
-  /** Number of refused entries by error code. */
-  readonly refused: Readonly<Record<string, number>>;
-}
-
-/** The part of a node's streams that a {@link PeerReport} needs. */
-export interface StreamsReport {
-  /** Producers by stream id. */
-  readonly produced: Readonly<
-    Record<
-      string,
-      StreamFormat & { readonly refused: Readonly<Record<string, { readonly reason: string }>> }
-    >
-  >;
-  readonly consumed: Readonly<
-    Record<
-      string,
-      StreamFormat & {
-        readonly name: string;
-        readonly stream: string;
-        readonly refusals: Readonly<Record<string, string>>;
-      }
-    >
-  >;
-}
-
-interface StreamFormat {
-  readonly codec: string;
-  readonly version: number;
-}
+const optionNames: OptionNames<ExplainDisconnectOptions> = { stream: true };
 
 /**
- * Explains why two nodes are not connected, or why they are connected and exchange no items. Returns at
- * least one cause, the most specific first. Read the sections of both nodes, then call this function.
+ * Explains why two nodes are not connected, or why they are connected but exchange no items. This
+ * is what `mosaik peers why` prints.
  *
- * @param stream - id of the stream that should flow between them. Default: any.
+ * Pass the reports of both nodes, from `readReport`. For a node that does not answer, pass
+ * `{ peer }`: the report of the other node is often enough.
+ *
+ * @returns At least one cause, the most specific first. If the nodes are connected, the last cause
+ * has the kind `connected`.
  * @example
  * ```ts
- * import { explainDisconnect } from "@mosaik/operations";
+ * import { createNode } from "mosaik";
+ * import { explainDisconnect, readReport } from "mosaik/operations";
  *
- * const at = { tags: [], seeds: [], addresses: [], services: [], packages: {}, runtime: "Node.js/24" };
- * const node = (peer: string, network: string) =>
- *   ({ peer, node: { ...at, peer, network, now: 0, startedAt: 0 } });
- * const [cause] = explainDisconnect(node("ab", "weather"), node("cd", "whether"));
- * console.log(cause?.text); // one node is in the network "weather", the other in "whether"
+ * await using one = await createNode({ network: "weather" });
+ * await using two = await createNode({ network: "whether" });
+ *
+ * await using first = await one.diagnostics.inspect(one.peer);
+ * await using second = await two.diagnostics.inspect(two.peer);
+ * const [cause] = explainDisconnect(await readReport(first), await readReport(second));
+ * console.log(cause?.remedy); // start both nodes with the same network name
  * ```
  */
 export function explainDisconnect(
-  one: PeerReport,
-  two: PeerReport,
-  stream?: string,
+  one: NodeReport,
+  two: NodeReport,
+  options?: ExplainDisconnectOptions,
 ): readonly ConnectivityCause[] {
+  checkOptions("explainDisconnect()", options, optionNames);
+  const stream = options?.stream;
   const connected = connectionBetween(one, two);
   const directions = [
     [one, two],
@@ -158,8 +111,8 @@ function rank({ kind, certainty }: ConnectivityCause): number {
  * @param stream - id of the stream. Default: any.
  */
 export function explainNoSubscription(
-  consumer: Pick<PeerReport, "peer" | "streams">,
-  producer: Pick<PeerReport, "peer" | "streams">,
+  consumer: Pick<NodeReport, "peer" | "streams">,
+  producer: Pick<NodeReport, "peer" | "streams">,
   stream?: string,
 ): ConnectivityCause[] {
   const causes: ConnectivityCause[] = [];
@@ -186,7 +139,7 @@ export function explainNoSubscription(
   return causes;
 }
 
-function formatOf({ codec, version }: StreamFormat): string {
+function formatOf({ codec, version }: Pick<ProducedStream, "codec" | "version">): string {
   return `${codec} in version ${version}`;
 }
 
@@ -227,7 +180,7 @@ const subscriptionCauses: ReadonlyMap<string, ConnectivityCause> = new Map(
 );
 
 /** The cause for a peer that disappeared, as the other one remembers it. */
-function absence({ node, disappeared }: PeerReport, to: PeerReport): ConnectivityCause[] {
+function absence({ node, disappeared }: NodeReport, to: NodeReport): ConnectivityCause[] {
   const gone = to.node === undefined ? disappeared?.[to.peer] : undefined;
   if (gone === undefined || node === undefined) return [];
   const ago = durationOf(Math.max(0, node.now - gone.at));
@@ -242,7 +195,7 @@ function absence({ node, disappeared }: PeerReport, to: PeerReport): Connectivit
 }
 
 /** Causes from refused connections: network name, secret, version, capacity. */
-function admission(from: PeerReport, to: PeerReport): ConnectivityCause[] {
+function admission(from: NodeReport, to: NodeReport): ConnectivityCause[] {
   const [ours, theirs] = [from.node?.network, to.node?.network];
   if (ours !== undefined && theirs !== undefined && ours !== theirs) {
     const text = `one node is in the network "${ours}", the other in "${theirs}"`;
@@ -315,7 +268,7 @@ const admissionCauses: { readonly [Kind in AdmissionKind]: ConnectivityCause } =
 };
 
 /** Causes for which one node cannot find or reach the other. */
-function reachability(from: PeerReport, to: PeerReport): ConnectivityCause[] {
+function reachability(from: NodeReport, to: NodeReport): ConnectivityCause[] {
   const causes = [
     differentClocks(from, to),
     behindNat(from, to),
@@ -329,7 +282,7 @@ function reachability(from: PeerReport, to: PeerReport): ConnectivityCause[] {
 /** Difference of clocks from which on catalog entries are refused because of their time. */
 const driftMs = 10_000;
 
-function differentClocks(from: PeerReport, to: PeerReport): ConnectivityCause | undefined {
+function differentClocks(from: NodeReport, to: NodeReport): ConnectivityCause | undefined {
   const [ours, theirs] = [clockAheadMs(from), clockAheadMs(to)];
   const differenceMs = ours === undefined || theirs === undefined ? 0 : Math.abs(theirs - ours);
   const { DISCOVERY_ENTRY_FUTURE: future = 0, DISCOVERY_ENTRY_EXPIRED: expired = 0 } =
@@ -350,7 +303,7 @@ function differentClocks(from: PeerReport, to: PeerReport): ConnectivityCause | 
 }
 
 /** Connected nodes whose clocks differ: each is in no catalog of the other. */
-function connectedClocks(from: PeerReport, to: PeerReport): ConnectivityCause[] {
+function connectedClocks(from: NodeReport, to: NodeReport): ConnectivityCause[] {
   const aheadMs = from.connections?.[to.peer]?.clockAheadMs ?? 0;
   if (Math.abs(aheadMs) <= driftMs) return [];
   const seconds = Math.round(Math.abs(aheadMs) / 1_000);
@@ -359,16 +312,16 @@ function connectedClocks(from: PeerReport, to: PeerReport): ConnectivityCause[] 
 }
 
 /** How far the clock of a node is ahead of the reader's, milliseconds. */
-function clockAheadMs({ node, readAt }: PeerReport): number | undefined {
+function clockAheadMs({ node, readAt }: NodeReport): number | undefined {
   return node === undefined || readAt === undefined ? undefined : node.now - readAt;
 }
 
 /** True unless the catalog of a node is known to lack the other, though it should have it. */
-function mayKnow({ catalog }: PeerReport, other: PeerReport): boolean {
+function mayKnow({ catalog }: NodeReport, other: NodeReport): boolean {
   return catalog === undefined || catalog.partial === true || other.peer in catalog.peers;
 }
 
-function behindNat(from: PeerReport, to: PeerReport): ConnectivityCause | undefined {
+function behindNat(from: NodeReport, to: NodeReport): ConnectivityCause | undefined {
   const { state, viaRelays = false } = to.reachability ?? {};
   if (state !== "hidden" || (viaRelays && lastFailedDial(from, to) === undefined)) return undefined;
   return {
@@ -387,7 +340,7 @@ function isForThisMachine(addresses: readonly string[]): boolean {
   return addresses.length > 0 && addresses.every((one) => /^\/(ip4\/127\.|ip6\/::1\/)/.test(one));
 }
 
-function unreachable(from: PeerReport, to: PeerReport): ConnectivityCause | undefined {
+function unreachable(from: NodeReport, to: NodeReport): ConnectivityCause | undefined {
   const dial = lastFailedDial(from, to);
   if (dial === undefined || kindByCode.has(dial.code ?? "")) return undefined;
   const tried = (dial.tried ?? []).map(({ address, reason }) => `${address}: ${reason}`).join("; ");
@@ -401,8 +354,8 @@ function unreachable(from: PeerReport, to: PeerReport): ConnectivityCause | unde
   };
 }
 
-function noAddress(from: PeerReport, to: PeerReport): ConnectivityCause | undefined {
-  const isKnown = ({ node, peer }: PeerReport, by: PeerReport): boolean =>
+function noAddress(from: NodeReport, to: NodeReport): ConnectivityCause | undefined {
+  const isKnown = ({ node, peer }: NodeReport, by: NodeReport): boolean =>
     node !== undefined || by.catalog?.peers[peer] !== undefined;
   if (!isKnown(from, to) || !isKnown(to, from)) return undefined;
   if (addressesOf(from, to).length > 0 || addressesOf(to, from).length > 0) return undefined;
@@ -414,7 +367,7 @@ function noAddress(from: PeerReport, to: PeerReport): ConnectivityCause | undefi
   };
 }
 
-function unknownPeer({ catalog, node }: PeerReport, to: PeerReport): ConnectivityCause | undefined {
+function unknownPeer({ catalog, node }: NodeReport, to: NodeReport): ConnectivityCause | undefined {
   if (catalog === undefined || catalog.peers[to.peer] !== undefined) return undefined;
   const isAlone = catalog.size === 0 && Object.keys(catalog.refused).length === 0;
   if (catalog.partial === true && !isAlone) return undefined;
@@ -431,7 +384,7 @@ function unknownPeer({ catalog, node }: PeerReport, to: PeerReport): Connectivit
   };
 }
 
-function connectionBetween(one: PeerReport, two: PeerReport): ConnectivityCause | undefined {
+function connectionBetween(one: NodeReport, two: NodeReport): ConnectivityCause | undefined {
   const connection = one.connections?.[two.peer] ?? two.connections?.[one.peer];
   if (connection === undefined) return undefined;
   const isRelayed = connection.path === "relay";
@@ -443,7 +396,7 @@ function connectionBetween(one: PeerReport, two: PeerReport): ConnectivityCause 
   return { kind: "connected", certainty: "certain", text, remedy };
 }
 
-function lostConnection(one: PeerReport, two: PeerReport): ConnectivityCause | undefined {
+function lostConnection(one: NodeReport, two: NodeReport): ConnectivityCause | undefined {
   const dials = one.dials?.[two.peer] ?? two.dials?.[one.peer];
   if (dials?.at(-1)?.ok !== true) return undefined;
   return {
@@ -454,7 +407,7 @@ function lostConnection(one: PeerReport, two: PeerReport): ConnectivityCause | u
   };
 }
 
-function noOtherCause(one: PeerReport, two: PeerReport): ConnectivityCause {
+function noOtherCause(one: NodeReport, two: NodeReport): ConnectivityCause {
   if (one.catalog !== undefined && two.catalog !== undefined) {
     return {
       kind: "nothing-wanted",
@@ -472,7 +425,7 @@ function noOtherCause(one: PeerReport, two: PeerReport): ConnectivityCause {
 }
 
 /** The last dial from one node to another, if it failed. */
-function lastFailedDial(from: PeerReport, to: PeerReport): DialAttempt | undefined {
+function lastFailedDial(from: NodeReport, to: NodeReport): DialAttempt | undefined {
   const targets = new Set([to.peer, ...addressesOf(to, from)].map(hostAndPort));
   const attempts = Object.entries(from.dials ?? {})
     .filter(([target]) => targets.has(hostAndPort(target)))
@@ -483,7 +436,7 @@ function lastFailedDial(from: PeerReport, to: PeerReport): DialAttempt | undefin
 }
 
 /** The addresses of a node: as it reports them, or as the other node's catalog has them. */
-function addressesOf(of: PeerReport, knownBy: PeerReport): readonly string[] {
+function addressesOf(of: NodeReport, knownBy: NodeReport): readonly string[] {
   return of.node?.addresses ?? knownBy.catalog?.peers[of.peer]?.addresses ?? [];
 }
 

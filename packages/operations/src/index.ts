@@ -1,28 +1,37 @@
 export {
-  type CatalogReport,
   type ConnectivityCause,
   type ConnectivityCauseKind,
-  connectivityCauseKinds,
+  type ExplainDisconnectOptions,
   explainDisconnect,
-  explainNoSubscription,
-  type PeerReport,
-  type StreamsReport,
 } from "./connectivity.ts";
 export { compareStates, formatMargin, type GroupHealth } from "./health/group-health.ts";
 export { assessNetwork, type NetworkHealth, type RoleHealth } from "./health/network-health.ts";
-export type {
-  DisappearedNode,
-  MemberReport,
-  NetworkState,
-  ObservedEvent,
-  ObservedNode,
-  StreamLoads,
-} from "./health/network-state.ts";
 export {
   accessAfter,
+  type DisappearedNode,
   isObserver,
+  type NetworkState,
   nameFrom,
+  type ObservedEvent,
+  type ObservedNode,
   queueCapacity,
   roleFrom,
 } from "./health/network-state.ts";
 export type { Problem } from "./health/problem.ts";
+export {
+  type NetworkWatch,
+  type WatchingNode,
+  type WatchNetworkOptions,
+  watchNetwork,
+} from "./network-watch.ts";
+export { formatMetrics, metricsByArea, type NodeMetrics } from "./prometheus.ts";
+export { type NodeReport, type ReadReportOptions, readReport } from "./report.ts";
+export { type ProbedNode, type ServeHealthOptions, serveHealth } from "./serve/health.ts";
+export { type HttpRequest, type HttpResponse, type HttpServer, serveHttp } from "./serve/http.ts";
+export {
+  type MeasuredNode,
+  type ServeMetricsOptions,
+  type ServeVerdictOptions,
+  serveMetrics,
+  serveVerdict,
+} from "./serve/metrics.ts";

@@ -197,6 +197,8 @@ export interface NodeHandle {
    * and then the address is not kept; the reason of `signal` when it aborts.
    */
   connect(seed: string, options?: { readonly signal?: AbortSignal }): Promise<PeerId>;
+  /** Aborts as soon as the node begins to close. Pass it as `signal` to work that should end with the node. */
+  readonly closing: AbortSignal;
   /** Closes the services, last first, then the connections. Idempotent. */
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
@@ -216,6 +218,7 @@ const reservedNames: readonly string[] = [
   "revoke",
   "invite",
   "connect",
+  "closing",
   "close",
 ] satisfies readonly (keyof NodeHandle)[];
 
@@ -364,6 +367,8 @@ export async function composeNode<const M extends ServiceFactories>(
   }
   const aborting = onAbort(init.signal, () => void cleanup.close());
   cleanup.add(() => aborting[Symbol.dispose]());
+  const closing = new AbortController();
+  cleanup.add(() => closing.abort(new TransportError("NETWORK_CLOSED", "the node was closed")));
   const handle: NodeHandle = {
     name: init.network,
     id,
@@ -401,6 +406,7 @@ export async function composeNode<const M extends ServiceFactories>(
       signal?.throwIfAborted();
       return connections.connectToSeed(addresses, signal);
     },
+    closing: closing.signal,
     close: () => cleanup.close(),
     [Symbol.asyncDispose]: () => cleanup.close(),
   };

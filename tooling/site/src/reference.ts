@@ -1,7 +1,7 @@
 import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { errorPages } from "../../../packages/cli/src/error-pages.ts";
-import { allMetrics } from "../../../packages/cli/src/metrics/prometheus.ts";
+import { metricsByArea } from "../../../packages/operations/src/prometheus.ts";
 import { apiOf } from "./api.ts";
 
 /** Writes the pages of the reference that are made from the code. */
@@ -38,7 +38,7 @@ function errorTable(): string {
 }
 
 function metricTables(): string {
-  const tables = Object.entries(allMetrics).map(([area, metrics]) => {
+  const tables = Object.entries(metricsByArea()).map(([area, metrics]) => {
     const rows = metrics.map(
       ({ name, kind, unit, help, label }) =>
         `| \`${name}\` | ${kind} | ${unit} | ${cell(help)}${label === undefined ? "" : ` One for each ${label}.`} |`,

@@ -1,5 +1,5 @@
-import { NetworkWatch } from "@mosaik/cli";
 import { openScreen } from "@mosaik/cli/terminal";
+import { watchNetwork } from "@mosaik/operations";
 import type { Cluster } from "../cluster.ts";
 import type { InspectorPage } from "../inspector-page.ts";
 import { observerName } from "../observer.ts";
@@ -36,7 +36,7 @@ export function runDashboard(init: DashboardInit): Promise<"quit" | "interrupt">
   const { node, view } = cluster.observer;
   const say = (text: string): void => model.note(text, Date.now());
   const screen = openScreen(output);
-  const network = new NetworkWatch(node, {});
+  const network = watchNetwork(node);
   const [, host, port] = /\/ip4\/([\d.]+)\/tcp\/(\d+)/.exec(node.addresses[0] ?? "") ?? [];
   let health = network.assess();
   let startedAt = Number.POSITIVE_INFINITY;
@@ -77,7 +77,7 @@ export function runDashboard(init: DashboardInit): Promise<"quit" | "interrupt">
     const end = (how: "quit" | "interrupt"): void => {
       clearInterval(timer);
       clearInterval(assessing);
-      network[Symbol.dispose]();
+      network.close();
       following[Symbol.dispose]();
       input.off("data", onData).off("end", onAbort).off("error", onAbort);
       input.setRawMode(false).pause();

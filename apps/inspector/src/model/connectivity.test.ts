@@ -3,7 +3,16 @@ import { explainConnectivity } from "./connectivity.ts";
 import { emptySnapshot } from "./snapshot.ts";
 
 const [a, b, c] = ["a".repeat(64), "b".repeat(64), "c".repeat(64)];
-const withoutB = { peers: { [c]: { addresses: [] } }, size: 1, refused: {} };
+const entry = {
+  tags: [],
+  addresses: [],
+  offers: {},
+  tickets: 0,
+  version: { epoch: 0, sequence: 0 },
+  signedAt: 0,
+  ageMs: 0,
+};
+const withoutB = { me: entry, peers: { [c]: entry }, size: 1, neighbours: [], refused: {} };
 
 const kindsWith = (catalog: typeof withoutB & { readonly next?: string }): string[] =>
   explainConnectivity(emptySnapshot, a, b, new Map([[a, catalog]])).map(({ kind }) => kind);

@@ -21,7 +21,6 @@ export function networkStateOf(snapshot: Snapshot, events: readonly NodeEvent[])
 
 function observedNode(peer: Peer): ObservedNode {
   const { id, entry, access } = peer;
-  const collections = sectionOf(peer, CollectionsSection);
   return {
     peer: id,
     tags: tagsOf(peer),
@@ -29,7 +28,7 @@ function observedNode(peer: Peer): ObservedNode {
     access: accessOf(peer),
     failure: access?.state === "failed" ? access.why : undefined,
     ...promptReport(peer),
-    ...(collections === undefined ? {} : { collections }),
+    collections: sectionOf(peer, CollectionsSection),
     disappeared: sectionOf(peer, DisappearedSection),
     connections: sectionOf(peer, ConnectionsSection),
     dials: sectionOf(peer, DialsSection),

@@ -2,6 +2,7 @@ import { writeFileSync } from "node:fs";
 import { arch, platform, release } from "node:os";
 import { resolve } from "node:path";
 import { gzipSync } from "node:zlib";
+import { readReport } from "@mosaik/operations";
 import { isMosaikError } from "@mosaik/primitives";
 import {
   type DiagnosticEvent,
@@ -14,7 +15,7 @@ import type { InspectFlags } from "../config/options.ts";
 import { readSecret } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
-import { inspectablePeers, inspectNodes, readFullReport, readKeyOf } from "../network/inspect.ts";
+import { inspectablePeers, inspectNodes, readKeyOf } from "../network/inspect.ts";
 import { withNode } from "../network/join.ts";
 import { formatBytes, Printer } from "../output/printer.ts";
 import { redacted } from "../terminal/stderr-log.ts";
@@ -82,7 +83,7 @@ export async function bundle(environment: Environment, options: BundleOptions): 
 }
 
 async function readAll(inspection: DiagnosticsClient, signal: AbortSignal) {
-  const report = await readFullReport(inspection, signal);
+  const report = await readReport(inspection, { signal });
   const options = { signal };
   return {
     ...report,

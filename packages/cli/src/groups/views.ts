@@ -1,5 +1,6 @@
 import { CollectionsSection } from "@mosaik/collections";
 import { type GroupMembership, GroupsSection } from "@mosaik/groups";
+import type { NodeReport } from "@mosaik/operations";
 import {
   assessNetwork,
   type GroupHealth,
@@ -10,7 +11,6 @@ import type { PeerId } from "@mosaik/primitives";
 import type { DiagnosticsClient } from "@mosaik/transport/diagnostics";
 import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
-import type { NodeReport } from "../network/inspect.ts";
 import { inspectablePeers, inspectNodes, onlyMatch, readKeyOf } from "../network/inspect.ts";
 import type { CliNode, NodeSession } from "../network/join.ts";
 

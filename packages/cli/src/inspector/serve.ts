@@ -1,8 +1,7 @@
 import { randomBytes, timingSafeEqual } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import type { IncomingMessage, ServerResponse } from "node:http";
 import { extname, join, normalize, sep } from "node:path";
-import { listen } from "../node/health.ts";
+import { type HttpRequest, type HttpResponse, serveHttp } from "@mosaik/operations";
 
 /** The server of the inspector's page. */
 export interface ServedPage extends AsyncDisposable {
@@ -39,22 +38,22 @@ const headers = {
 export async function servePage(folder: string, address: string): Promise<ServedPage> {
   const token = randomBytes(16).toString("hex");
   const links = new Map<string, string>();
-  const server = await listen(address, (request, response) => {
-    void answer(request, response);
-  });
+  const server = await serveHttp(address, answer);
   const { port } = server;
 
-  async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const reply = (status: number, type = "text/plain", body: string | Uint8Array = ""): void =>
-      void response.writeHead(status, { ...headers, "content-type": type }).end(body);
+  async function answer(request: HttpRequest): Promise<HttpResponse> {
+    const reply = (status: number, type = "text/plain", body: string | Uint8Array = "") => ({
+      status,
+      headers: { ...headers, "content-type": type },
+      body,
+    });
     const status = refusal(request, port);
     if (status !== undefined) return reply(status);
-    const { pathname } = new URL(request.url ?? "/", "http://127.0.0.1");
+    const { pathname } = new URL(request.path, "http://127.0.0.1");
     const fragment = links.get(pathname);
     if (fragment !== undefined) {
       links.delete(pathname);
-      response.writeHead(302, { ...headers, location: `/${token}/${fragment}` }).end();
-      return;
+      return { status: 302, headers: { ...headers, location: `/${token}/${fragment}` } };
     }
     const [, given = "", ...path] = pathname.split("/");
     if (!isEqual(given, token)) return reply(403);
@@ -63,7 +62,7 @@ export async function servePage(folder: string, address: string): Promise<Served
     const isInside = file.startsWith(folder + sep);
     const body = isInside && type ? await readFile(file).catch(() => undefined) : undefined;
     if (body === undefined) return reply(404);
-    reply(200, type, body);
+    return reply(200, type, body);
   }
 
   return {
@@ -77,11 +76,11 @@ export async function servePage(folder: string, address: string): Promise<Served
 }
 
 /** The status with which a request is refused, or `undefined` if it is allowed. */
-function refusal({ headers, method }: IncomingMessage, port: number): number | undefined {
+function refusal({ headers, method }: HttpRequest, port: number): number | undefined {
   const own = [`127.0.0.1:${port}`, `localhost:${port}`];
-  if (!own.includes(headers.host ?? "")) return 421;
-  const { origin } = headers;
-  if (origin !== undefined && !own.some((host) => origin === `http://${host}`)) return 403;
+  const { host, origin } = headers;
+  if (!own.some((name) => name === host)) return 421;
+  if (origin !== undefined && !own.some((name) => origin === `http://${name}`)) return 403;
   const site = headers["sec-fetch-site"];
   if (site !== undefined && site !== "same-origin" && site !== "none") return 403;
   return method === "GET" || method === "HEAD" ? undefined : 405;

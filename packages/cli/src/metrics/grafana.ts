@@ -1,6 +1,6 @@
+import { metricsByArea } from "@mosaik/operations";
 import type { Metric } from "@mosaik/primitives";
 import type { Environment } from "../environment.ts";
-import { allMetrics } from "./prometheus.ts";
 
 const widthPerPanel = 8;
 const panelsPerRow = 3;
@@ -11,7 +11,7 @@ const datasource = { type: "prometheus", uid: "$datasource" };
 export function grafanaDashboard(): Readonly<Record<string, unknown>> {
   const panels: Record<string, unknown>[] = [];
   let y = 0;
-  for (const [title, metrics] of Object.entries(allMetrics)) {
+  for (const [title, metrics] of Object.entries(metricsByArea())) {
     const id = panels.length + 1;
     panels.push({ id, type: "row", title, collapsed: false, gridPos: { h: 1, w: 24, x: 0, y } });
     for (const [at, metric] of metrics.entries()) {

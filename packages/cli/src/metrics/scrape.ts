@@ -1,3 +1,4 @@
+import { formatMetrics, type NodeMetrics } from "@mosaik/operations";
 import { sanitizeJson } from "@mosaik/primitives";
 import { MetricsSection } from "@mosaik/transport/diagnostics";
 import type { InspectFlags } from "../config/options.ts";
@@ -7,7 +8,6 @@ import { inspectablePeers, inspectNodes, readKeyOf } from "../network/inspect.ts
 import { withNode } from "../network/join.ts";
 import { findPeer } from "../network/names.ts";
 import { notice, Printer } from "../output/printer.ts";
-import { exposition, type NodeMetrics } from "./prometheus.ts";
 
 /** Prints the metrics of the nodes in the Prometheus text format. */
 export async function scrape(
@@ -43,7 +43,7 @@ export async function scrape(
 function textOf(
   nodes: readonly { readonly peer: string; readonly metrics: NodeMetrics }[],
 ): string {
-  return exposition(nodes.map(({ peer, metrics }) => ({ labels: { peer }, measured: metrics })));
+  return formatMetrics(nodes.map(({ peer, metrics }) => ({ labels: { peer }, metrics })));
 }
 
 function refused(results: Iterable<{ readonly ok: boolean; readonly error?: unknown }>): unknown {

@@ -1,20 +1,6 @@
-import { CollectionsSection, type ReportedCollection } from "@mosaik/collections";
-import { CatalogSection, DisappearedSection } from "@mosaik/discovery/diagnostics";
-import { type GroupMembership, GroupsSection } from "@mosaik/groups";
-import { isObserver, type PeerReport } from "@mosaik/operations";
-import type { Clock, Infer, PeerId } from "@mosaik/primitives";
-import { systemClock } from "@mosaik/primitives/system";
-import { RetainedStreamsSection } from "@mosaik/store";
-import { StreamsSection } from "@mosaik/streams/diagnostics";
-import {
-  ConnectionsSection,
-  type DiagnosticsClient,
-  DialsSection,
-  NodeSection,
-  ReachabilitySection,
-  RefusalsSection,
-  RelaySection,
-} from "@mosaik/transport/diagnostics";
+import { isObserver } from "@mosaik/operations";
+import type { PeerId } from "@mosaik/primitives";
+import type { DiagnosticsClient } from "@mosaik/transport/diagnostics";
 import type { ActFlags, InspectFlags } from "../config/options.ts";
 import { readSecret } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";
@@ -113,79 +99,6 @@ export function onlyMatch<Found>(
 }
 
 const listedBy = { group: "groups", collection: "collections", queue: "queue" } as const;
-
-/** The diagnostics of a node that questions about the network need. */
-export type NodeReport = PeerReport & {
-  readonly catalog?: Infer<typeof CatalogSection.value>;
-  readonly disappeared?: Infer<typeof DisappearedSection.value>;
-  readonly streams?: Infer<typeof StreamsSection.value>;
-  readonly groups?: Readonly<Record<string, GroupMembership>>;
-  readonly collections?: Readonly<Record<string, ReportedCollection>>;
-  readonly histories?: Infer<typeof RetainedStreamsSection.value>;
-  /** Figures of the relay, if the node is one. */
-  readonly relay?: Infer<typeof RelaySection.value>;
-};
-
-/** Reads the report of a node with all peers of its catalog, page by page. */
-export async function readFullReport(
-  inspection: DiagnosticsClient,
-  signal: AbortSignal,
-  clock: Clock = systemClock,
-): Promise<NodeReport> {
-  const report = await readReport(inspection, signal, clock);
-  if (report.catalog === undefined) return report;
-  const { next, ...catalog } = report.catalog;
-  const peers = { ...catalog.peers };
-  for (let from = next; from !== undefined; ) {
-    const page = await inspection.read(CatalogSection, { query: { from, limit: 512 }, signal });
-    Object.assign(peers, page.peers);
-    from = page.next;
-  }
-  return { ...report, catalog: { ...catalog, peers } };
-}
-
-/** Reads the report of a node, with only the first peer of its catalog. Sections that it does not have are left out. */
-export async function readReport(
-  inspection: DiagnosticsClient,
-  signal: AbortSignal,
-  clock: Clock = systemClock,
-): Promise<NodeReport> {
-  const part = async <Name extends string, Value>(
-    name: Name,
-    section: { readonly name: string },
-    read: () => Promise<Value>,
-  ): Promise<{ readonly [N in Name]?: Value }> => {
-    if (!inspection.sections.has(section.name)) return {};
-    return { [name]: await read() } as { readonly [N in Name]?: Value }; // it has this one name
-  };
-  const before = clock.now();
-  const node = await inspection.read(NodeSection, { signal });
-  const readAt = (before + clock.now()) / 2;
-  const options = { signal };
-  const parts = await Promise.all([
-    part("connections", ConnectionsSection, () => inspection.read(ConnectionsSection, options)),
-    part("dials", DialsSection, () => inspection.read(DialsSection, options)),
-    part("refusals", RefusalsSection, () => inspection.read(RefusalsSection, options)),
-    part("reachability", ReachabilitySection, () => inspection.read(ReachabilitySection, options)),
-    part("catalog", CatalogSection, () =>
-      inspection.read(CatalogSection, { query: { from: "", limit: 1 }, signal }),
-    ),
-    part("disappeared", DisappearedSection, () => inspection.read(DisappearedSection, options)),
-    part("streams", StreamsSection, () => inspection.read(StreamsSection, options)),
-    part("groups", GroupsSection, () => inspection.read(GroupsSection, options)),
-    part("relay", RelaySection, () => inspection.read(RelaySection, options)),
-    part("collections", CollectionsSection, () => inspection.read(CollectionsSection, options)),
-    part("histories", RetainedStreamsSection, () =>
-      inspection.read(RetainedStreamsSection, options),
-    ),
-  ]);
-  return Object.assign({ peer: inspection.peer, node, readAt }, ...parts);
-}
-
-/** The empty report of a peer that could not be inspected. */
-export function emptyReport(peer: PeerId): NodeReport {
-  return { peer };
-}
 
 /** Connects to a node to read its diagnostics: with the read key, where one is configured. */
 export async function inspectToRead(

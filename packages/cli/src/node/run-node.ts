@@ -1,18 +1,17 @@
 import { resolve } from "node:path";
 import { discovery } from "@mosaik/discovery";
 import { jwtTickets } from "@mosaik/discovery/tickets";
+import { serveHealth, serveMetrics } from "@mosaik/operations";
 import { openIdentity } from "@mosaik/storage/node";
 import { composeNode, diagnostics } from "@mosaik/transport";
 import type { Libp2pTransportOptions } from "@mosaik/transport/libp2p";
 import type { NodeFlags } from "../config/options.ts";
 import { readSecret } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";
-import { serveMetrics } from "../metrics/prometheus.ts";
 import type { CliNode } from "../network/join.ts";
 import { baseInit, everywhere, findLocalKey } from "../network/join.ts";
 import { notice, Printer } from "../output/printer.ts";
 import type { Line } from "../terminal/text.ts";
-import { serveHealth } from "./health.ts";
 
 type Relay = NonNullable<Libp2pTransportOptions["relay"]>;
 
@@ -53,11 +52,13 @@ export async function runNode(
   const node = await startNode(environment, options);
   try {
     const { health, metrics } = options;
-    await using healthy = health === undefined ? undefined : await serveHealth(health, node);
-    await using measured = metrics === undefined ? undefined : await serveMetrics(metrics, node);
+    await using healthy =
+      health === undefined ? undefined : await serveHealth(node, { listen: health });
+    await using measured =
+      metrics === undefined ? undefined : await serveMetrics(node, { listen: metrics });
     announce(printer, node, {
-      health: healthy && `http://${healthy.address}/readyz`,
-      metrics: measured && `http://${measured.address}/metrics`,
+      health: healthy && `${healthy.url}/readyz`,
+      metrics: measured && `${measured.url}/metrics`,
       limits: options.limits,
     });
     await ended(environment.signal);

@@ -1,16 +1,9 @@
-import { explainDisconnect } from "@mosaik/operations";
+import { explainDisconnect, type NodeReport, readReport } from "@mosaik/operations";
 import { type PeerId, sanitizeText, streamId } from "@mosaik/primitives";
 import { ConnectionsSection, NodeSection } from "@mosaik/transport/diagnostics";
 import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
-import {
-  emptyReport,
-  inspectNodes,
-  inspectToRead,
-  type NodeReport,
-  readFullReport,
-  readKeyOf,
-} from "../network/inspect.ts";
+import { inspectNodes, inspectToRead, readKeyOf } from "../network/inspect.ts";
 import { withNode } from "../network/join.ts";
 import { findPeer } from "../network/names.ts";
 import { peerLabel } from "../output/peer-label.ts";
@@ -81,14 +74,14 @@ export async function why(
     const peers = [await find(one), await find(other)] as const;
     const init = { key: await readKeyOf(environment, options), signal: deadline };
     const results = await inspectNodes(node, peers, init, (inspection) =>
-      readFullReport(inspection, deadline),
+      readReport(inspection, { signal: deadline }),
     );
     const reportOf = (peer: PeerId): NodeReport => {
       const result = results.get(peer);
-      return result?.ok === true ? result.value : emptyReport(peer);
+      return result?.ok === true ? result.value : { peer };
     };
     const stream = options.stream === undefined ? undefined : streamId(options.stream);
-    const causes = explainDisconnect(reportOf(peers[0]), reportOf(peers[1]), stream);
+    const causes = explainDisconnect(reportOf(peers[0]), reportOf(peers[1]), { stream });
     printer.list(
       "causes",
       causes.map((cause): CauseRow => ({ ...cause })),

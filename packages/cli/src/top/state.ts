@@ -1,7 +1,7 @@
+import type { NodeReport } from "@mosaik/operations";
 import { type GroupHealth, type NetworkHealth, nameFrom } from "@mosaik/operations";
 import type { PeerId } from "@mosaik/primitives";
 import { type GroupView, toGroupViews } from "../groups/views.ts";
-import type { NodeReport } from "../network/inspect.ts";
 import { type StreamFacts, type StreamRow, streamRows } from "../streams/list.ts";
 
 /** The tables that `top` can show. */

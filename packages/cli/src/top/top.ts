@@ -1,9 +1,9 @@
+import { watchNetwork } from "@mosaik/operations";
 import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 import { readKeyOf } from "../network/inspect.ts";
 import { type CliNode, withNode } from "../network/join.ts";
-import { NetworkWatch } from "../network/network-watch.ts";
 import { pause } from "../output/repeat.ts";
 import { openScreen, type Screen } from "../terminal/screen.ts";
 import { paint } from "../terminal/text.ts";
@@ -89,7 +89,7 @@ async function watch(
   everyMs: number = everyMsDefault,
   show: Dashboard,
 ): Promise<void> {
-  using network = new NetworkWatch(node, { key, everyMs });
+  using network = watchNetwork(node, { key, everyMs });
   let before: Sample | undefined;
   for (;;) {
     const reports = network.reports.filter(({ peer }) => peer !== node.peer);

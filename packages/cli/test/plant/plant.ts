@@ -2,11 +2,11 @@ import { discovery } from "@mosaik/discovery";
 import { defineMachine, GroupKey, groups, groupTimings } from "@mosaik/groups";
 import { MemoryDisk, memoryStorage } from "@mosaik/groups/memory";
 import type { NetworkHealth } from "@mosaik/operations";
+import { watchNetwork } from "@mosaik/operations";
 import type { GroupId, PeerId } from "@mosaik/primitives";
 import { defineStream, type Producer, streams } from "@mosaik/streams";
 import { diagnostics } from "@mosaik/transport";
 import { SimulatedNetwork, type SimulatedNode } from "../../../discovery/test/simulated-network.ts";
-import { NetworkWatch } from "../../src/network/network-watch.ts";
 
 export const services = () => ({
   discovery: discovery(),
@@ -80,8 +80,9 @@ export class Plant extends SimulatedNetwork {
     ];
     for (const name of names) await this.boot(name);
     const reader = await this.start(services(), { tags: ["cli"] });
-    const watch = new NetworkWatch(reader, { clock: reader.clock });
+    const watch = watchNetwork(reader, { clock: reader.clock });
     const look = (): void => {
+      if (reader.closing.aborted) return;
       this.looks.push({ atMs: this.world.elapsedMs, health: watch.assess() });
       reader.clock.after(500, look);
     };

@@ -18,7 +18,9 @@ function failedHistories({ nameOf }: Look, { peer, histories = {} }: ObservedNod
   const names = listOf(failed.map(({ stream }) => stream).sort());
   return [
     found({
-      ...{ id: `history ${peer}`, severity: "error", subject: { kind: "node", id: peer } },
+      id: `history ${peer}`,
+      severity: "error",
+      subject: { kind: "node", id: peer },
       title: `${nameOf(peer)} no longer keeps the history of ${names}`,
       evidence: "its disk failed or is full, so new items are not stored",
       remedy: "free space or replace the disk, then restart the node",
@@ -38,7 +40,9 @@ function damagedFiles(look: Look, { peer, histories = {} }: ObservedNode): Found
   if (parts.length === 0) return [];
   return [
     found({
-      ...{ id: `damaged ${peer}`, severity: "warning", subject: { kind: "node", id: peer } },
+      id: `damaged ${peer}`,
+      severity: "warning",
+      subject: { kind: "node", id: peer },
       title: `The disk of ${look.nameOf(peer)} damaged files`,
       evidence: `${listOf(parts)} could not be read; groups get the data from other members`,
       remedy: "check the disk, and replace it if this happens again",

@@ -1,4 +1,5 @@
-import { type Look, type MemberReport, type ObservedNode, withNames } from "./network-state.ts";
+import type { GroupMembership } from "@mosaik/groups";
+import { type Look, type ObservedNode, withNames } from "./network-state.ts";
 import { countOf, type FoundProblem, found, listOf } from "./problem.ts";
 
 /** The health of a group, as its members report it. */
@@ -23,8 +24,8 @@ export interface GroupHealth {
 /** A group with the reports that its health is derived from. */
 export interface ObservedGroup extends GroupHealth {
   /** By peer. */
-  readonly reports: ReadonlyMap<string, MemberReport>;
-  readonly best: MemberReport;
+  readonly reports: ReadonlyMap<string, GroupMembership>;
+  readonly best: GroupMembership;
   /** Peers of voters that are not connected, and of all members that disappeared. */
   readonly missing: readonly string[];
   readonly gone: readonly string[];
@@ -42,7 +43,7 @@ export function formatMargin({
 
 /** The result of comparing the state hashes of members. `differ`: the state of one is corrupt. */
 export function compareStates(
-  reports: Iterable<Pick<MemberReport, "checkpoint" | "instance">>,
+  reports: Iterable<Pick<GroupMembership, "checkpoint" | "instance">>,
 ): "agree" | "differ" | "not compared" {
   const hashes = new Map<string, string>();
   for (const { checkpoint, instance } of reports) {
@@ -57,11 +58,11 @@ export function compareStates(
 
 /** The groups that nodes report, sorted by name. */
 export function findGroups(look: Look): ObservedGroup[] {
-  const groups = new Map<string, Map<string, MemberReport>>();
+  const groups = new Map<string, Map<string, GroupMembership>>();
   const names = new Map<string, Set<string>>();
   for (const { peer, groups: joined = {}, collections = {} } of look.nodes) {
     for (const [id, report] of Object.entries(joined)) {
-      groups.set(id, (groups.get(id) ?? new Map<string, MemberReport>()).set(peer, report));
+      groups.set(id, (groups.get(id) ?? new Map<string, GroupMembership>()).set(peer, report));
     }
     for (const { group, name } of Object.values(collections)) {
       names.set(group, (names.get(group) ?? new Set<string>()).add(name));
@@ -77,7 +78,7 @@ export function findGroups(look: Look): ObservedGroup[] {
 }
 
 /** Observers are connected to few members, and a member that is cut off knows only the past. */
-function rank({ preference, online, role }: MemberReport): number {
+function rank({ preference, online, role }: GroupMembership): number {
   return (preference === "observer" ? 0 : 4) + (online ? 2 : 0) + (role === "leader" ? 1 : 0);
 }
 

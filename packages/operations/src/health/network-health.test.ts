@@ -1,9 +1,10 @@
+import type { GroupMembership } from "@mosaik/groups";
 import { expect, test } from "vitest";
+import { consumedStream, producedStream } from "../../test/sections.ts";
 import { assessNetwork, type NetworkHealth } from "./network-health.ts";
-import type { MemberReport, ObservedEvent, ObservedNode, StreamLoads } from "./network-state.ts";
+import type { ObservedEvent, ObservedNode } from "./network-state.ts";
 
 const now = 1_000_000;
-const format = { codec: "json/1", version: 1 };
 
 /** A node whose peer id is its name. */
 function node(name: string, of: Partial<ObservedNode> = {}): ObservedNode {
@@ -11,32 +12,21 @@ function node(name: string, of: Partial<ObservedNode> = {}): ObservedNode {
   return { peer: name, tags, offers: {}, access: "open", groups: {}, ...of };
 }
 
-const gone = (name: string, at = now - 40_000, offers: ObservedNode["offers"] = {}) => ({
-  disappeared: { [name]: { tags: node(name).tags, offers, at } },
+const gone = (name: string, at = now - 40_000, offers: Record<string, string[]> = {}) => ({
+  disappeared: { [name]: { tags: [...node(name).tags], offers, at } },
 });
 
 /** A node that produces a stream with an id like its name. */
 function producer(name: string, stream: string, load?: object, lag?: object): ObservedNode {
   const consumers =
     load === undefined ? {} : { "reader-1": { items: 0, dropped: 0, waitingBytes: 0, ...load } };
-  const produced = { [stream]: { ...producedBy(stream, consumers), ...(lag && { lag }) } };
-  const streams = { produced, consumed: {} } as StreamLoads;
+  const produced = { [stream]: producedStream(stream, { consumers, ...(lag && { lag }) }) };
+  const streams = { produced, consumed: {} };
   return node(name, { offers: { "stream.producer": [stream] }, streams });
 }
 
-const producedBy = (stream: string, consumers: object) => ({
-  ...{
-    ...format,
-    name: stream,
-    stream,
-    incarnation: "i",
-    lag: { policy: "drop-oldest", itemsMax: 32, bytesMax: 1_000 },
-  },
-  ...{ consumers, refused: {} },
-});
-
 function consumer(name: string, stream: string, of: object = {}): ObservedNode {
-  const consumed = { 1: { ...format, name: stream, stream, refusals: {}, producers: {}, ...of } };
+  const consumed = { 1: consumedStream(stream, of) };
   return node(name, { streams: { produced: {}, consumed } });
 }
 
@@ -49,10 +39,24 @@ function members(names: readonly string[], away: readonly string[] = [], of: obj
   const hasQuorum = (names.length - away.length) * 2 > names.length;
   const present = names.filter((name) => !away.includes(name));
   return present.map((me): ObservedNode => {
-    const report: MemberReport = {
-      ...{ machine: "ledger", preference: "normal", me: `${me}#1`, state: "running", term: 1 },
-      ...{ role: me === present[0] ? "leader" : "follower", leader: `${present[0]}#1` },
-      ...{ instance: "i", conflicts: [], online: hasQuorum, durable: true, commit: 9, alarms: [] },
+    const report: GroupMembership = {
+      machine: "ledger",
+      preference: "normal",
+      me: `${me}#1`,
+      state: "running",
+      term: 1,
+      role: me === present[0] ? "leader" : "follower",
+      leader: `${present[0]}#1`,
+      instance: "i",
+      conflicts: [],
+      online: hasQuorum,
+      durable: true,
+      commit: 9,
+      alarms: [],
+      lastIndex: 9,
+      applied: 9,
+      lag: 0,
+      observers: 0,
       members: Object.fromEntries(all),
       ...of,
     };
@@ -330,7 +334,16 @@ test("twice as many nodes take twice as many steps, also if many are silent or c
 });
 
 test("a disk that fails under a history, or damages files, is a problem of its node", () => {
-  const history = { stream: "orders", state: "retaining", damagedBlocks: 0 };
+  const history = {
+    stream: "orders",
+    state: "retaining",
+    durability: "fsync",
+    items: 0,
+    bytes: 0,
+    damagedBlocks: 0,
+    producers: 0,
+    runs: {},
+  } as const;
   const recorder = (of: object) => node("recorder-1", { histories: { s: { ...history, ...of } } });
   expect(look([recorder({})]).state).toBe("healthy");
   const failed = look([recorder({ state: "failed" })]);

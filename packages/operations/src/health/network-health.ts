@@ -28,7 +28,7 @@ export interface NetworkHealth {
   readonly roles: readonly RoleHealth[];
   /** True if there may be a problem that has not lasted long enough to be sure. */
   readonly inDoubt: boolean;
-  /** The memory of a reader that keeps looking. */
+  /** What the next assessment needs to remember. It is of no use to others. */
   readonly history: ProblemHistory;
 }
 
@@ -66,17 +66,11 @@ const pastMs = 3_600_000;
  * Decides what is wrong in a network, with the evidence and the remedy of each problem. Related
  * symptoms are one problem: a dead node is not also a missing voter and a missing producer.
  *
- * @param before - the result of the previous look, for a reader that keeps looking. Problems then have
- * their start, ignore short interruptions such as elections, and stay for ten seconds after their end.
- * @example
- * ```ts
- * import { assessNetwork } from "@mosaik/operations";
+ * This is a pure function for tools that collect the reports themselves, as the inspector does.
+ * Programs use `watchNetwork`, which collects them and calls this function.
  *
- * const gone = { tags: ["name=sensor-2"], offers: {}, at: 1_000 };
- * const seed = { peer: "ab", tags: ["seed"], offers: {}, access: "open", disappeared: { cd: gone } } as const;
- * const { state, problems } = assessNetwork({ at: 5_000, nodes: [seed] });
- * console.log(state, problems[0]?.title); // degraded sensor-2 disappeared
- * ```
+ * @param before - The result of the previous call. With it, problems have a start time, short
+ * interruptions such as elections are ignored, and a problem stays listed for ten seconds after its end.
  */
 export function assessNetwork(network: NetworkState, before?: NetworkHealth): NetworkHealth {
   const look = lookAt(network);

@@ -1,5 +1,6 @@
+import type { ProducedStream } from "@mosaik/streams/diagnostics";
 import type { EventFact } from "@mosaik/transport/diagnostics";
-import type { PeerReport, StreamsReport } from "../connectivity.ts";
+import type { NodeReport } from "../report.ts";
 
 /** The state of a network at one time, as one of its nodes sees it. */
 export interface NetworkState {
@@ -20,8 +21,17 @@ export interface ObservedEvent {
   readonly facts: Readonly<Record<string, EventFact>>;
 }
 
-/** A node with its catalog entry and its diagnostics. Sections that could not be read are absent. */
-export interface ObservedNode extends Pick<PeerReport, "peer" | "node" | "readAt"> {
+/** The value of a section in a report. */
+type Reported<Name extends keyof NodeReport> = NonNullable<NodeReport[Name]>;
+
+/** The value that a section had some time ago, from which rates are computed. */
+interface Earlier<Name extends keyof NodeReport> {
+  readonly value: Reported<Name>;
+  readonly elapsedMs: number;
+}
+
+/** A node's report, together with its catalog entry and what the reader knows about it. */
+export interface ObservedNode extends Omit<NodeReport, "catalog"> {
   readonly tags: readonly string[];
   /** Ids by kind of offer, from its catalog entry. */
   readonly offers: Readonly<Record<string, readonly string[]>>;
@@ -29,40 +39,10 @@ export interface ObservedNode extends Pick<PeerReport, "peer" | "node" | "readAt
   readonly access: "opening" | "open" | "refused" | "silent";
   /** The reason why it cannot be inspected. */
   readonly failure?: string | undefined;
-  readonly connections?: PeerReport["connections"] | undefined;
-  readonly dials?: PeerReport["dials"] | undefined;
-  /** The part of `CatalogSection` of `@mosaik/discovery` that is not about other peers. */
-  readonly catalog?:
-    | {
-        readonly refused: Readonly<Record<string, number>>;
-        readonly duplicate?: readonly string[] | undefined;
-      }
-    | undefined;
-  /** `DisappearedSection` of `@mosaik/discovery`. */
-  readonly disappeared?: Readonly<Record<string, Omit<DisappearedNode, "peer">>> | undefined;
-  /** `StreamsSection` of `@mosaik/streams`. */
-  readonly streams?: StreamLoads | undefined;
-  /** An earlier value of `streams`, for rates. */
-  readonly streamsBefore?: { readonly value: StreamLoads; readonly elapsedMs: number } | undefined;
-  /** `GroupsSection` of `@mosaik/groups`. */
-  readonly groups?: Readonly<Record<string, MemberReport>> | undefined;
-  /** An earlier value of `groups`, for rates. */
-  readonly groupsBefore?:
-    | { readonly value: Readonly<Record<string, MemberReport>>; readonly elapsedMs: number }
-    | undefined;
-  /** `CollectionsSection` of `@mosaik/collections`. */
-  readonly collections?: Readonly<
-    Record<string, { readonly name: string; readonly group: string }>
-  >;
-  /** `RetainedStreamsSection` of `@mosaik/store`. */
-  readonly histories?:
-    | Readonly<
-        Record<
-          string,
-          { readonly stream: string; readonly state: string; readonly damagedBlocks: number }
-        >
-      >
-    | undefined;
+  /** The alarms of its catalog. The peers in it are not needed, and there may be thousands. */
+  readonly catalog?: Pick<Reported<"catalog">, "refused" | "duplicate"> | undefined;
+  readonly streamsBefore?: Earlier<"streams"> | undefined;
+  readonly groupsBefore?: Earlier<"groups"> | undefined;
 }
 
 /** Codes of errors of nodes that run, and do not let the reader inspect them. */
@@ -79,78 +59,7 @@ export function accessAfter(code: string): "refused" | "silent" {
 }
 
 /** A node that disappeared without a leave message. */
-export interface DisappearedNode {
-  readonly peer: string;
-  readonly tags: readonly string[];
-  readonly offers: Readonly<Record<string, readonly string[]>>;
-  /** The time at which it was found missing, wall-clock milliseconds. */
-  readonly at: number;
-  /** True if an operator said that it is gone for good: then it is not a problem. */
-  readonly dismissed?: boolean | undefined;
-}
-
-/** The part of a node's streams that the health of a network needs. */
-export interface StreamLoads extends StreamsReport {
-  readonly produced: Readonly<Record<string, StreamsReport["produced"][string] & ProducerLoad>>;
-  readonly consumed: Readonly<
-    Record<
-      string,
-      StreamsReport["consumed"][string] & { readonly producers: Readonly<Record<string, unknown>> }
-    >
-  >;
-}
-
-interface ProducerLoad {
-  readonly name: string;
-  readonly stream: string;
-  readonly incarnation: string;
-  readonly lag: { readonly policy: string; readonly itemsMax: number; readonly bytesMax: number };
-  readonly consumers: Readonly<Record<string, ConsumerLoad>>;
-}
-
-interface ConsumerLoad {
-  readonly items: number;
-  readonly dropped: number;
-  readonly waitingItems: number;
-  readonly waitingBytes: number;
-  /** The lag policy that the consumer chose. One of `latest` wants to miss items. */
-  readonly lag?: string | undefined;
-}
-
-/** The part of a member's report about its group that the health of a network needs. */
-export interface MemberReport {
-  readonly machine: string;
-  readonly preference: string;
-  readonly me: string;
-  readonly state: string;
-  readonly reason?: string | undefined;
-  readonly role: string;
-  readonly term: number;
-  readonly leader?: string | undefined;
-  readonly instance: string;
-  readonly conflicts: readonly string[];
-  readonly online: boolean;
-  readonly durable: boolean;
-  readonly commit: number;
-  readonly alarms: readonly { readonly peer: string; readonly reason: string }[];
-  /** The version of the protocol that its members have agreed on. */
-  readonly version?: number | undefined;
-  /** By member id. */
-  readonly members: Readonly<
-    Record<
-      string,
-      {
-        readonly peer: string;
-        readonly kind: string;
-        readonly voting: boolean;
-        readonly bonded: boolean;
-        readonly lag?: number | undefined;
-        readonly version?: number | undefined;
-      }
-    >
-  >;
-  readonly checkpoint?: { readonly position: number; readonly hash: string } | undefined;
-}
+export type DisappearedNode = Readonly<{ peer: string } & Reported<"disappeared">[string]>;
 
 /** Tags of nodes that only look or measure: they come and go, and are not part of the network. */
 const observerTags: readonly string[] = ["inspector", "cli", "bench"];
@@ -256,8 +165,11 @@ function replaces({ tags, node, readAt }: ObservedNode, gone: DisappearedNode): 
 
 /** Number of items that a send queue holds at most, if they are of the size of those that wait in it. */
 export function queueCapacity(
-  { itemsMax, bytesMax }: Pick<ProducerLoad["lag"], "itemsMax" | "bytesMax">,
-  { waitingItems, waitingBytes }: Pick<ConsumerLoad, "waitingItems" | "waitingBytes">,
+  { itemsMax, bytesMax }: Pick<ProducedStream["lag"], "itemsMax" | "bytesMax">,
+  {
+    waitingItems,
+    waitingBytes,
+  }: Pick<ProducedStream["consumers"][string], "waitingItems" | "waitingBytes">,
 ): number {
   return Math.min(itemsMax, Math.ceil((bytesMax * waitingItems) / waitingBytes) || itemsMax);
 }

@@ -25,7 +25,10 @@ export function lostReader({ nodes, gone }: Look): FoundProblem | undefined {
   const lost = nodes.filter(({ access }) => access === "silent").length + gone.length;
   if (lost < 2 || lost < nodes.length + gone.length) return undefined;
   return found({
-    ...{ id: "reader", severity: "error", subject: { kind: "node", id: "" }, graceMs: reconnectMs },
+    id: "reader",
+    severity: "error",
+    subject: { kind: "node", id: "" },
+    graceMs: reconnectMs,
     title: "No node answers",
     evidence: `all ${lost} nodes stopped answering: this machine is cut off, or all of them are down`,
     remedy: "check the network of this machine, then whether the nodes run",
@@ -95,7 +98,9 @@ function disappeared(
     ? "no goodbye: it crashed, froze or was cut off"
     : `${peers.length} nodes at about the same time, without a goodbye: their machine or network failed`;
   return found({
-    ...{ id: `node ${first}`, severity: "warning", subject: { kind: "node", id: first } },
+    id: `node ${first}`,
+    severity: "warning",
+    subject: { kind: "node", id: first },
     title: `${names} disappeared`,
     evidence: [cause, ...effects].join("; "),
     remedy: isOne
@@ -124,7 +129,9 @@ function unanswering({ nameOf }: Look, silent: readonly ObservedNode[]): FoundPr
   const isOne = silent.length === 1;
   return [
     found({
-      ...{ id: `node ${first.peer}`, severity: "warning", graceMs: reconnectMs },
+      id: `node ${first.peer}`,
+      severity: "warning",
+      graceMs: reconnectMs,
       subject: { kind: "node", id: first.peer },
       title: `${names} ${isOne ? "does" : "do"} not answer`,
       evidence: `no other node is connected to ${isOne ? "it: it" : "them: they"} crashed, froze or ${isOne ? "was" : "were"} cut off`,
@@ -142,7 +149,9 @@ function absentVoter(look: Look, groups: readonly ObservedGroup[], peer: string)
     return `${name} has ${present} of ${voters} voters: ${formatMargin(group)}`;
   });
   return found({
-    ...{ id: `node ${peer}`, severity: "warning", subject: { kind: "node", id: peer } },
+    id: `node ${peer}`,
+    severity: "warning",
+    subject: { kind: "node", id: peer },
     title: `${look.nameOf(peer)} is missing from ${listOf(its.map(({ name }) => name))}`,
     evidence: margins.join("; "),
     remedy: "start it again, or check its connection to the leader",
@@ -161,7 +170,9 @@ function dark({ nodes, nameOf }: Look, known: Peers): FoundProblem[] {
     const isRefused = kind === "refused";
     return [
       found({
-        ...{ id: `access ${kind}`, severity: "warning", subject: { kind: "node", id: first.peer } },
+        id: `access ${kind}`,
+        severity: "warning",
+        subject: { kind: "node", id: first.peer },
         title: `${failed.length} of ${countOf(nodes.length, "node")} cannot be inspected`,
         evidence: `${listOf(failed.map(({ peer }) => nameOf(peer)))}: ${failure}`,
         remedy: isRefused
@@ -184,7 +195,9 @@ function unreachable(look: Look, known: Peers): FoundProblem[] {
     const { address, reason } = first.tried;
     return [
       found({
-        ...{ id: `dials ${peer}`, severity: "warning", subject: { kind: "node", id: peer } },
+        id: `dials ${peer}`,
+        severity: "warning",
+        subject: { kind: "node", id: peer },
         title: `${listOf(failed.map(({ by }) => look.nameOf(by)))} cannot reach ${look.nameOf(peer)}`,
         evidence: `${address}: ${reason}`,
         remedy: /\/(127\.[\d.]+|::1)\//.test(address)
@@ -231,7 +244,9 @@ function duplicates({ nodes, nameOf }: Look): FoundProblem[] {
     const places = other === "" ? `one at ${one}` : `one at ${one}, the other at ${other}`;
     return [
       found({
-        ...{ id: `key ${peer}`, severity: "error", subject: { kind: "node", id: peer } },
+        id: `key ${peer}`,
+        severity: "error",
+        subject: { kind: "node", id: peer },
         title: `Two nodes run with the key of ${nameOf(peer)}`,
         evidence: `${places}: groups can lose data`,
         remedy: "stop the copy, delete its key, and start it with an empty folder",
@@ -264,7 +279,9 @@ function clocks({ nodes, nameOf }: Look): FoundProblem[] {
   if (ahead.size > 1 && wrong.length * 2 > ahead.size) {
     return [
       found({
-        ...{ ...about, id: "clock", subject: { kind: "node", id: first[0] } },
+        ...about,
+        id: "clock",
+        subject: { kind: "node", id: first[0] },
         title: "The clock of this machine is wrong",
         evidence: `${differenceOf(-first[1])} those of ${wrong.length} of ${ahead.size} nodes`,
       }),
@@ -272,7 +289,9 @@ function clocks({ nodes, nameOf }: Look): FoundProblem[] {
   }
   return wrong.map(([peer, aheadMs]) =>
     found({
-      ...{ ...about, id: `clock ${peer}`, subject: { kind: "node", id: peer } },
+      ...about,
+      id: `clock ${peer}`,
+      subject: { kind: "node", id: peer },
       title: `The clock of ${nameOf(peer)} is wrong`,
       evidence: `${differenceOf(aheadMs)} the others, which refuse its catalog entry`,
       causedBy: [peer],
@@ -304,7 +323,9 @@ function flapping(look: Look): FoundProblem[] {
     if (most < departuresMin) return [];
     return [
       found({
-        ...{ id: `flapping ${name}`, severity: "warning", subject: { kind: "node", id: peer } },
+        id: `flapping ${name}`,
+        severity: "warning",
+        subject: { kind: "node", id: peer },
         title: `${nameOf(peer)} keeps leaving and rejoining`,
         evidence: `disappeared ${most} times in the last minute`,
         remedy: "look into its log: the process restarts, or its connection is bad",
@@ -324,7 +345,8 @@ function versions({ nodes }: Look): FoundProblem[] {
   if (versions.size < 2 || fewest === undefined) return [];
   return [
     found({
-      ...{ id: "versions", severity: "warning" },
+      id: "versions",
+      severity: "warning",
       subject: { kind: "node", id: fewest[0]?.peer ?? "" },
       title: `Nodes run ${versions.size} different versions`,
       evidence: [...versions].map(([version, at]) => `${version} on ${at.length}`).join(", "),
@@ -342,7 +364,9 @@ function forged({ nodes, nameOf }: Look): FoundProblem[] {
   if (first === undefined) return [];
   return [
     found({
-      ...{ id: "forged", severity: "error", subject: { kind: "node", id: first.peer } },
+      id: "forged",
+      severity: "error",
+      subject: { kind: "node", id: first.peer },
       title: "A node sends forged catalog entries",
       evidence: `${listOf(receivers.map(({ peer }) => nameOf(peer)))} refused them`,
       remedy: "find the node that is broken or hostile in the logs of these nodes",

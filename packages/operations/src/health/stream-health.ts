@@ -46,7 +46,8 @@ function withoutProducer(look: Look, { id, name, consumers }: ConsumedStream): F
   const wait = `${countOf(consumers.length, "consumer")} ${consumers.length === 1 ? "waits" : "wait"}`;
   const isKnown = last.length > 0;
   return found({
-    ...{ id: `producers ${id}`, subject: { kind: "stream", id } },
+    id: `producers ${id}`,
+    subject: { kind: "stream", id },
     severity: isKnown ? "error" : "warning", // it may be for commands that come rarely
     title: `${name} has no producer`,
     evidence: isKnown ? `${wait}; ${names} disappeared without a goodbye` : wait,
@@ -79,7 +80,9 @@ function incompatible(
   const receivers = names(pairs.map(({ consumer }) => consumer));
   const [cause] = explainNoSubscription(first.consumer, first.producer, id);
   return found({
-    ...{ id: `format ${id}`, severity: "error", subject: { kind: "stream", id } },
+    id: `format ${id}`,
+    severity: "error",
+    subject: { kind: "stream", id },
     title: `${receivers} cannot read ${name} from ${names(pairs.map(({ producer }) => producer))}`,
     evidence: cause?.text ?? "their definitions of the stream differ",
     remedy: cause?.remedy ?? "define the stream with the same codec, version and schema on both",
@@ -107,7 +110,9 @@ function refusedByAll(
     if (first === undefined || causes.includes(undefined)) return [];
     return [
       found({
-        ...{ id: `refused ${id} ${consumer.peer}`, severity: "error", graceMs: meetingMs },
+        id: `refused ${id} ${consumer.peer}`,
+        severity: "error",
+        graceMs: meetingMs,
         subject: { kind: "stream", id },
         title: `${look.nameOf(consumer.peer)} receives nothing from ${name}`,
         evidence: `no subscription to ${countOf(others.length, "producer")}: ${first.text}`,
@@ -193,7 +198,9 @@ function tooSlow(look: Look, consumer: string, streams: readonly ConsumerSum[]):
     return `${about}reads ${Math.round(read)}/s of ${total}/s, loses ${Math.round(lost)}/s; ${queue}`;
   });
   return found({
-    ...{ id: `slow ${consumer}`, severity: "warning", causedBy: [consumer] },
+    id: `slow ${consumer}`,
+    severity: "warning",
+    causedBy: [consumer],
     subject: { kind: "stream", id: streams[0]?.stream ?? "" },
     title: hasStopped
       ? `${name} has stopped reading ${names}`

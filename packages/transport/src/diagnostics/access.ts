@@ -45,7 +45,7 @@ export interface AccessRules {
   readonly loopback: boolean;
 }
 
-/** The access of a client: to all that its grant covers, or to that without the content of collections, groups and streams. */
+/** What a client may use: all that its grant covers, only the sections without application data, or nothing. */
 export type Access = "all" | "without-content" | "none";
 
 /**

@@ -17,7 +17,7 @@ export interface DiagnosticEvent {
   readonly sequence: number;
   /** Wall-clock milliseconds of the node. */
   readonly at: number;
-  /** Lower-case words: `group.leader-changed`. */
+  /** Lower-case words: `connection.opened`. */
   readonly name: string;
   readonly facts: Readonly<Record<string, EventFact>>;
 }
@@ -30,7 +30,7 @@ export interface MissedEvents {
 
 /** Something that keeps a node, or a part of it, from working. */
 export interface NodeProblem {
-  /** Lower-case words, as of events: `seed.unreachable`, `group.offline`. */
+  /** Lower-case words, as of events: `seed.unreachable`, `data.removed`. */
   readonly name: string;
   /** A sentence: what is wrong and what to do. */
   readonly message: string;
@@ -70,7 +70,7 @@ export interface Diagnostics {
     action: Action<Input, Output>,
     act: (input: Input) => Output | Promise<Output>,
   ): Disposable;
-  /** Emits an event. Not for every item of a stream: the newest 4,096 are kept. */
+  /** Emits an event. Use events for rare things, because only the newest 4,096 are kept. */
   emit(name: string, facts?: DiagnosticEvent["facts"]): void;
   /**
    * Shows a problem in the `status` of the node until the result is disposed of. Add it once for each cause,
@@ -81,7 +81,7 @@ export interface Diagnostics {
 
 /** A part of a node's diagnostics that clients can read: its name, version and schema. */
 export interface Section<Value, Query = undefined> {
-  /** Lower-case words with dots: `streams`, `groups.log`. */
+  /** Lower-case words with dots: `connections`, `shop.orders`. */
   readonly name: string;
   /** Raised with every change that an older reader would not understand. */
   readonly version: number;
@@ -172,7 +172,7 @@ export function defineAction<Input, Output>(
 
 function checkName(name: string, version: number): void {
   if (!/^[a-z][a-z0-9-]{0,31}(\.[a-z0-9-]{1,32}){0,3}$/.test(name)) {
-    const form = "up to four lower-case words with dots between them, such as groups.log";
+    const form = "up to four lower-case words with dots between them, such as shop.orders";
     throw new RangeError(`invalid name "${name}": expected ${form}`);
   }
   checkInteger(`the version of "${name}"`, version, 1, 0xffff);

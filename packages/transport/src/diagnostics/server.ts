@@ -22,7 +22,7 @@ function openRequest(): OpenRequest {
 const contentRefused: DiagnosticsResponse = {
   ok: false,
   why: "refused",
-  text: "the content of collections, groups and streams takes a read key, also on the same machine",
+  text: "reading application data takes a read key, even on the same machine",
 };
 
 type Request<Kind extends DiagnosticsMessage["kind"]> = Extract<DiagnosticsMessage, { kind: Kind }>;

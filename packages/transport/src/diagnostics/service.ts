@@ -16,14 +16,14 @@ export interface DiagnosticsOptions {
   /** The key to write with, generated as well. Default: none, no client can run actions. */
   readonly writeKey?: string;
   /**
-   * Allows clients on this machine to read without a key what is not the content of collections, groups and streams.
+   * Allows clients on this machine to read everything except application data without a key.
    * Default: `true`. **Set it to `false`
    * behind a reverse proxy on this machine: all clients that come through it seem to be local.**
    */
   readonly loopback?: boolean;
   /**
-   * Finds a key that the programs of a user share on this machine. With it, they read the content of each other's collections,
-   * groups and streams. Default: none; `createNode` of `mosaik` has the file `~/.config/mosaik/local-key`.
+   * Finds a key that the programs of a user share on this machine. With it, they can read each other's
+   * application data. Default: none; `createNode` of `mosaik` has the file `~/.config/mosaik/local-key`.
    */
   readonly localKey?: () => Promise<string | undefined>;
 }

@@ -2,10 +2,10 @@ import { discovery } from "@mosaik/discovery";
 import { digest } from "@mosaik/primitives";
 import { diagnostics } from "@mosaik/transport";
 import { expect, test } from "vitest";
-import { OwnEntry, signEntry } from "../../../discovery/src/catalog/entry.ts";
-import { cachingEd25519 } from "../../../discovery/test/caching-ed25519.ts";
-import { SimulatedNetwork } from "../../../discovery/test/simulated-network.ts";
-import { readFullReport, readReport } from "./inspect.ts";
+import { OwnEntry, signEntry } from "../../discovery/src/catalog/entry.ts";
+import { cachingEd25519 } from "../../discovery/test/caching-ed25519.ts";
+import { SimulatedNetwork } from "../../discovery/test/simulated-network.ts";
+import { readBriefReport, readReport } from "../src/report.ts";
 
 test("a catalog that does not fit into one answer is read page by page", async () => {
   const network = new SimulatedNetwork();
@@ -27,8 +27,8 @@ test("a catalog that does not fit into one answer is read page by page", async (
     }
     await using inspection = await node.diagnostics.inspect(node.peer);
     const { signal } = new AbortController();
-    expect((await readReport(inspection, signal, node.clock)).catalog?.size).toBe(300);
-    const { catalog } = await readFullReport(inspection, signal, node.clock);
+    expect((await readBriefReport(inspection, signal, node.clock)).catalog?.size).toBe(300);
+    const { catalog } = await readReport(inspection, { clock: node.clock });
     expect(Object.keys(catalog?.peers ?? {})).toHaveLength(300);
   });
 });

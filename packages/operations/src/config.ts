@@ -1,0 +1,30 @@
+/** Where the servers listen by default: on this machine only, because they have no authentication. */
+export const defaultAddresses = {
+  health: "127.0.0.1:8080",
+  /** The port that is registered for OpenTelemetry's Prometheus exporters. */
+  metrics: "127.0.0.1:9464",
+  verdict: "127.0.0.1:9465",
+} as const;
+
+/** Timings and limits of `watchNetwork`. */
+export const networkWatchLimits = {
+  /** The default time between two reports of a node, in milliseconds. */
+  everyMs: 1_000,
+  /** A node that does not answer within this many milliseconds counts as silent. */
+  answerMs: 5_000,
+  /** Rates are measured over up to this many milliseconds, which evens out bursts. */
+  rateMs: 4_000,
+  /** A node may answer with a section that it computed this many milliseconds ago. */
+  sectionAgeMs: 500,
+  /** How long events are kept, in milliseconds: as far as any check looks back. */
+  eventsMs: 120_000,
+  /** How long `settle` waits to see whether a possible problem lasts, in milliseconds. */
+  doubtMs: 3_000,
+  /** How often `settle` looks while it waits, in milliseconds. */
+  pollMs: 200,
+  /**
+   * The diagnostics of at most this many nodes are read, since each needs a connection. About any
+   * further nodes, the verdict knows only what is in the catalog.
+   */
+  nodesMax: 64,
+} as const;

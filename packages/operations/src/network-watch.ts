@@ -1,0 +1,333 @@
+import type { Discovery } from "@mosaik/discovery";
+import {
+  type Clock,
+  checkInteger,
+  checkOptions,
+  isMosaikError,
+  type OptionNames,
+  onAbort,
+  type PeerId,
+} from "@mosaik/primitives";
+import { systemClock } from "@mosaik/primitives/system";
+import { type NodeHandle, TransportError } from "@mosaik/transport";
+import {
+  type DiagnosticsClient,
+  type DiagnosticsService,
+  NodeSection,
+} from "@mosaik/transport/diagnostics";
+import { networkWatchLimits } from "./config.ts";
+import { assessNetwork, type NetworkHealth } from "./health/network-health.ts";
+import { accessAfter, type ObservedEvent, type ObservedNode } from "./health/network-state.ts";
+import { checkNode } from "./node.ts";
+import { type NodeReport, readBriefReport } from "./report.ts";
+
+/** What {@link watchNetwork} needs of a node. Every node from `createNode` has it. */
+export interface WatchingNode extends Pick<NodeHandle, "peer" | "connections" | "closing"> {
+  readonly discovery: Pick<Discovery, "catalog">;
+  readonly diagnostics: Pick<DiagnosticsService, "inspect">;
+}
+
+/** Options of {@link watchNetwork}. */
+export interface WatchNetworkOptions {
+  /** The read key of the other nodes. Default: the key in this node's invite, or else its own. */
+  readonly key?: string | undefined;
+  /** The time between two reports of a node, in milliseconds. Default: 1,000. */
+  readonly everyMs?: number | undefined;
+  /** The clock of the node, for tests in virtual time. Default: the system clock. */
+  readonly clock?: Clock | undefined;
+}
+
+const optionNames: OptionNames<WatchNetworkOptions> = { key: true, everyMs: true, clock: true };
+
+/**
+ * Keeps reading the diagnostics of this node and of the others in its catalog, and says what is
+ * wrong in the network. This is the verdict that `mosaik status` and `mosaik top` show.
+ *
+ * The watch connects to at most 64 nodes, and a node that does not answer delays no other. Nodes on
+ * other machines answer only if `key` is their read key. It ends when it is closed, or with the node.
+ *
+ * @example
+ * ```ts
+ * import { createNode } from "mosaik";
+ * import { watchNetwork } from "mosaik/operations";
+ *
+ * await using node = await createNode({ network: "shop" });
+ * using watch = watchNetwork(node);
+ *
+ * const { state, problems } = await watch.settle();
+ * console.log(state); // healthy
+ * for (const { title, remedy } of problems) console.warn(`${title}: ${remedy}`);
+ * ```
+ */
+export function watchNetwork(node: WatchingNode, options?: WatchNetworkOptions): NetworkWatch {
+  checkNode("watchNetwork()", node, ["discovery", "diagnostics"]);
+  checkOptions("watchNetwork()", options, optionNames);
+  if (options?.everyMs !== undefined) checkInteger("everyMs", options.everyMs, 1);
+  return new NetworkWatch(node, options ?? {});
+}
+
+interface WatchedNode {
+  readonly stop: AbortController;
+  /** False while the limit of nodes is reached. */
+  isRead: boolean;
+  access: ObservedNode["access"];
+  failure: string | undefined;
+  report: NodeReport;
+  /** An earlier report, for rates. */
+  before: NodeReport | undefined;
+  /** Its tags and offers in the catalog. */
+  entry: Pick<ObservedNode, "tags" | "offers"> | undefined;
+  /** The time at which it left the catalog. */
+  goneAt: number;
+  /** The number of its last event, and the start of the process that numbered it. */
+  lastEvent: number;
+  startedAt: number;
+}
+
+/** The running watch of a network, from {@link watchNetwork}. */
+export class NetworkWatch implements Disposable {
+  readonly #node: WatchingNode;
+  readonly #key: string | undefined;
+  readonly #everyMs: number;
+  readonly #clock: Clock;
+  readonly #watched = new Map<PeerId, WatchedNode>();
+  readonly #following: Disposable[] = [];
+  readonly #closed = new AbortController();
+  #events: ObservedEvent[] = [];
+  #health: NetworkHealth | undefined;
+
+  /** @internal Made by {@link watchNetwork}. */
+  constructor(node: WatchingNode, options: WatchNetworkOptions) {
+    node.closing.throwIfAborted();
+    this.#node = node;
+    this.#key = options.key;
+    this.#everyMs = options.everyMs ?? networkWatchLimits.everyMs;
+    this.#clock = options.clock ?? systemClock;
+    this.#following.push(
+      node.discovery.catalog.subscribe(() => this.#follow()),
+      node.connections.subscribe(() => this.#follow()),
+      onAbort(node.closing, () => this.close()),
+    );
+    this.#follow();
+  }
+
+  /** The newest report of each node, starting with this node. A node that has not answered has only its `peer`. */
+  get reports(): readonly NodeReport[] {
+    return [...this.#watched.values()].map(({ report }) => report);
+  }
+
+  /**
+   * Returns the verdict on the reports that have arrived so far. Await {@link settle} first, because
+   * right after the start no node has answered yet.
+   *
+   * @throws TransportError with `NETWORK_CLOSED` if the watch or its node is closed.
+   */
+  assess(): NetworkHealth {
+    this.#closed.signal.throwIfAborted();
+    const at = this.#clock.now();
+    this.#forget();
+    const { me, peers } = this.#node.discovery.catalog.value;
+    const nodes = [...this.#watched].map(([peer, watched]): ObservedNode => {
+      const { access, failure, report, before } = watched;
+      const entry = peer === this.#node.peer ? me : peers.get(peer);
+      if (entry !== undefined) {
+        const offers = [...entry.offers].map(([kind, ids]) => [kind, [...ids]]);
+        watched.entry = { tags: [...entry.tags], offers: Object.fromEntries(offers) };
+      }
+      const elapsedMs = (report.readAt ?? 0) - (before?.readAt ?? 0);
+      const earlier = <Value>(value: Value | undefined) => value && { value, elapsedMs };
+      return {
+        ...report,
+        tags: watched.entry?.tags ?? report.node?.tags ?? [],
+        offers: watched.entry?.offers ?? {},
+        access,
+        failure,
+        streamsBefore: earlier(before?.streams),
+        groupsBefore: earlier(before?.groups),
+      };
+    });
+    this.#health = assessNetwork({ at, nodes, events: this.#events }, this.#health);
+    return this.#health;
+  }
+
+  /**
+   * Waits until the verdict is reliable, and returns it: each node has answered twice or has failed
+   * to answer, and anything that looks like a problem has either lasted or gone. This takes about a
+   * second in a healthy network, and several seconds if nodes do not answer.
+   *
+   * @throws the reason of `signal` when it aborts; TransportError with `NETWORK_CLOSED` if the watch
+   * or its node is closed.
+   */
+  async settle(options?: { readonly signal?: AbortSignal | undefined }): Promise<NetworkHealth> {
+    checkOptions("settle()", options, { signal: true });
+    const closed = this.#closed.signal;
+    const signal = options?.signal ? AbortSignal.any([options.signal, closed]) : closed;
+    const isComplete = (): boolean =>
+      [...this.#watched.values()].every(
+        ({ isRead, access, before }) =>
+          !isRead || (access !== "opening" && (access !== "open" || before)),
+      );
+    while (!isComplete()) await this.#pause(networkWatchLimits.pollMs, signal);
+    const until = this.#clock.monotonic() + networkWatchLimits.doubtMs;
+    let health = this.assess();
+    while (health.inDoubt && this.#clock.monotonic() < until) {
+      await this.#pause(networkWatchLimits.pollMs, signal);
+      health = this.assess();
+    }
+    return health;
+  }
+
+  /** Stops reading the nodes. Calling it again does no harm. */
+  close(): void {
+    this.#closed.abort(new TransportError("NETWORK_CLOSED", "the watch or its node was closed"));
+    for (const following of this.#following) following[Symbol.dispose]();
+    for (const { stop } of this.#watched.values()) stop.abort();
+    this.#watched.clear();
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
+  /** Forgets old events, and peers that have left the catalog. */
+  #forget(): void {
+    const oldest = this.#clock.now() - networkWatchLimits.eventsMs;
+    this.#events = this.#events.filter((event) => event.at > oldest);
+    // A peer is kept until this node's own report can say whether it left or disappeared. If it were
+    // dropped earlier, the network would seem smaller but healthy for a moment.
+    const { readAt = 0 } = this.#watched.get(this.#node.peer)?.report ?? {};
+    for (const [peer, { goneAt }] of this.#watched) {
+      if (readAt > goneAt + networkWatchLimits.sectionAgeMs) this.#watched.delete(peer);
+    }
+  }
+
+  #follow(): void {
+    const { peers } = this.#node.discovery.catalog.value;
+    const present = new Set([this.#node.peer, ...peers.keys()]);
+    for (const [peer, { isResponsive }] of this.#node.connections.value) {
+      if (isResponsive) present.add(peer); // one with a wrong clock is in no catalog
+    }
+    for (const [peer, watched] of this.#watched) {
+      if (present.has(peer) && watched.goneAt === Number.POSITIVE_INFINITY) continue;
+      if (present.has(peer))
+        this.#watched.delete(peer); // it is back
+      else if (watched.goneAt === Number.POSITIVE_INFINITY) {
+        watched.stop.abort();
+        Object.assign(watched, { goneAt: this.#clock.now(), isRead: false });
+      }
+    }
+    let room =
+      networkWatchLimits.nodesMax -
+      [...this.#watched.values()].filter(({ isRead }) => isRead).length;
+    for (const peer of present) {
+      const watched: WatchedNode = this.#watched.get(peer) ?? {
+        stop: new AbortController(),
+        isRead: false,
+        access: "opening",
+        failure: undefined,
+        report: { peer },
+        before: undefined,
+        lastEvent: 0,
+        startedAt: 0,
+        entry: undefined,
+        goneAt: Number.POSITIVE_INFINITY,
+      };
+      this.#watched.set(peer, watched);
+      if (watched.isRead || room <= 0) continue;
+      room--;
+      watched.isRead = true;
+      void this.#watch(peer, watched);
+    }
+  }
+
+  async #watch(peer: PeerId, watched: WatchedNode): Promise<void> {
+    const { signal } = watched.stop;
+    let client: DiagnosticsClient | undefined;
+    while (!signal.aborted) {
+      try {
+        if (client === undefined || client.closed) {
+          client = await this.#inTime(signal, (limit) => this.#open(peer, limit));
+          this.#followEvents(client, watched).catch(() => {}); // the next report fails too
+        }
+        const open = client;
+        const report = await this.#inTime(signal, (limit) =>
+          readBriefReport(open, limit, this.#clock),
+        );
+        const { readAt = 0 } = watched.report;
+        const hasRate =
+          watched.before && readAt - (watched.before.readAt ?? 0) < networkWatchLimits.rateMs;
+        if (readAt > 0 && !hasRate) watched.before = watched.report;
+        Object.assign(watched, { access: "open", failure: undefined, report });
+      } catch (error) {
+        client?.close();
+        client = undefined;
+        if (signal.aborted) return;
+        const failure = error instanceof Error ? error.message : String(error);
+        const access = isMosaikError(error) ? accessAfter(error.code) : "silent";
+        Object.assign(watched, { access, failure, report: { peer }, before: undefined });
+      }
+      if (peer === this.#node.peer && !signal.aborted) this.#keepUp();
+      await this.#pause(this.#everyMs, signal).catch(() => {});
+    }
+    client?.close();
+  }
+
+  /**
+   * Keeps memory bounded and the start times of problems exact, however rarely the owner asks. The
+   * first assessment is left to the owner, because an earlier one would remember as problems what
+   * is only missing from the first reports.
+   */
+  #keepUp(): void {
+    if (this.#health === undefined) this.#forget();
+    else this.assess();
+  }
+
+  #open(peer: PeerId, signal: AbortSignal): Promise<DiagnosticsClient> {
+    const key = this.#key === undefined ? {} : { key: this.#key };
+    return this.#node.diagnostics.inspect(peer, { signal, ...key });
+  }
+
+  async #followEvents(client: DiagnosticsClient, watched: WatchedNode): Promise<void> {
+    const { signal } = watched.stop;
+    const { startedAt } = await client.read(NodeSection, { signal });
+    if (startedAt !== watched.startedAt) watched.lastEvent = 0;
+    watched.startedAt = startedAt;
+    const events = client.events({ after: watched.lastEvent, signal });
+    for await (const event of events) {
+      if (event.kind === "missed") continue;
+      const { sequence, name, facts } = event;
+      watched.lastEvent = sequence;
+      const at = Math.min(event.at, this.#clock.now());
+      this.#events.push({ at, peer: client.peer, name, facts });
+    }
+  }
+
+  /** Limits the time of a request. */
+  async #inTime<Value>(
+    signal: AbortSignal,
+    request: (limit: AbortSignal) => Promise<Value>,
+  ): Promise<Value> {
+    const late = new AbortController();
+    const timer = this.#clock.after(networkWatchLimits.answerMs, () =>
+      late.abort(new Error(`no answer in ${networkWatchLimits.answerMs / 1_000} s`)),
+    );
+    try {
+      return await request(AbortSignal.any([signal, late.signal]));
+    } finally {
+      timer.cancel();
+    }
+  }
+
+  #pause(ms: number, signal: AbortSignal): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const timer = this.#clock.after(ms, () => {
+        aborting[Symbol.dispose]();
+        resolve();
+      });
+      const aborting = onAbort(signal, (reason) => {
+        timer.cancel();
+        reject(reason);
+      });
+    });
+  }
+}

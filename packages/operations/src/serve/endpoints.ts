@@ -1,0 +1,46 @@
+import { type HttpRequest, type HttpResponse, type HttpServer, serveHttp } from "./http.ts";
+
+/** The answers of a server, by path. */
+type Endpoints = Readonly<Record<string, () => HttpResponse | Promise<HttpResponse>>>;
+
+/**
+ * Serves read-only endpoints to probes and scrapers, but not to web pages.
+ *
+ * @param release - Frees what the endpoints use. It is called when the server closes.
+ */
+export async function serveEndpoints(
+  listen: string,
+  endpoints: Endpoints,
+  release: () => void = () => {},
+): Promise<HttpServer> {
+  const server = await serveHttp(listen, (request) => {
+    if (isFromWebPage(request, listen)) return text(403, "not available to web pages");
+    if (request.method !== "GET" && request.method !== "HEAD") {
+      return { ...text(405, "GET only"), headers: { allow: "GET, HEAD" } };
+    }
+    const endpoint = Object.hasOwn(endpoints, request.path) ? endpoints[request.path] : undefined;
+    return endpoint?.() ?? text(404, `not found: try ${Object.keys(endpoints).join(" or ")}`);
+  });
+  const close = (): Promise<void> => {
+    release();
+    return server.close();
+  };
+  return { ...server, close, [Symbol.asyncDispose]: close };
+}
+
+/** An answer of one line. */
+export function text(status: number, line: string): HttpResponse {
+  return { status, body: `${line}\n` };
+}
+
+function isFromWebPage({ headers }: HttpRequest, listen: string): boolean {
+  const { origin, host = "" } = headers;
+  if (origin !== undefined || headers["sec-fetch-site"] !== undefined) return true;
+  // A page can make its own host name resolve to 127.0.0.1 (DNS rebinding). Its requests then lack
+  // the headers above, but they still carry that name.
+  return isLoopback(listen) && !isLoopback(String(host));
+}
+
+function isLoopback(address: string): boolean {
+  return /^(127\.[\d.]+|localhost|\[::1\])?(:\d+)?$/.test(address);
+}

@@ -1,0 +1,103 @@
+import { checkType } from "@mosaik/primitives";
+import { TransportError } from "@mosaik/transport";
+
+/** A running HTTP server. It keeps the process alive until it is closed. */
+export interface HttpServer extends AsyncDisposable {
+  /** Its origin, such as `http://127.0.0.1:8080`. */
+  readonly url: string;
+  /** The port that it listens on. Use this after asking for port 0. */
+  readonly port: number;
+  /** Stops listening and closes all connections at once. Calling it again does no harm. */
+  close(): Promise<void>;
+}
+
+/** A request to {@link serveHttp}. Its body is not read. */
+export interface HttpRequest {
+  readonly method: string;
+  /** The path without the query string. */
+  readonly path: string;
+  /** The headers by their lower-case names. */
+  readonly headers: Readonly<Record<string, string | string[] | undefined>>;
+}
+
+/** An answer of {@link serveHttp}. It is plain text and is never cached, unless `headers` say otherwise. */
+export interface HttpResponse {
+  readonly status: number;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: string | Uint8Array;
+}
+
+/**
+ * Starts the small HTTP server on which `serveHealth` and `serveMetrics` are built. It is for tools;
+ * applications have a web framework. If `answer` throws, that request gets status 500.
+ *
+ * @param listen - `host:port`, or `:port` for this machine only. Port 0 picks a free port.
+ * @throws TransportError with `NETWORK_BAD_ADDRESS` if `listen` is not such an address, and with
+ * `NETWORK_LISTEN_FAILED` if the port is in use or the runtime has no HTTP server.
+ */
+export async function serveHttp(
+  listen: string,
+  answer: (request: HttpRequest) => HttpResponse | Promise<HttpResponse>,
+): Promise<HttpServer> {
+  const { host, port } = parseAddress(listen);
+  const failure = (reason: string, cause?: unknown): TransportError =>
+    new TransportError("NETWORK_LISTEN_FAILED", `cannot listen on ${host}:${port}: ${reason}`, {
+      cause,
+    });
+  // An import of node:http would keep browser pages from bundling the rest of this package.
+  const http = globalThis.process?.getBuiltinModule?.("node:http");
+  if (http === undefined) throw failure("this runtime has no HTTP server; Node.js has one");
+
+  const server = http.createServer(async ({ method = "", url = "", headers }, response) => {
+    let answered: HttpResponse;
+    try {
+      answered = await answer({ method, path: url.replace(/\?.*/s, ""), headers });
+    } catch (error) {
+      answered = { status: 500, body: `${error instanceof Error ? error.message : error}\n` };
+    }
+    response.writeHead(answered.status, {
+      "content-type": "text/plain; charset=utf-8",
+      "cache-control": "no-store",
+      ...answered.headers,
+    });
+    response.end(answered.body);
+  });
+  await new Promise<void>((resolve, reject) => {
+    // The listener stays: a later failure to accept one connection must not end the process.
+    server.on("error", (cause: NodeJS.ErrnoException) =>
+      reject(failure(listenFailures[cause.code ?? ""] ?? cause.message, cause)),
+    );
+    server.listen(port, host.replace(/^\[|\]$/g, ""), resolve);
+  });
+
+  const bound = server.address();
+  const boundPort = typeof bound === "object" && bound !== null ? bound.port : port;
+  const close = (): Promise<void> =>
+    new Promise((resolve) => {
+      server.close(() => resolve());
+      server.closeAllConnections();
+    });
+  return {
+    url: `http://${host}:${boundPort}`,
+    port: boundPort,
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}
+
+const listenFailures: Readonly<Record<string, string>> = {
+  EADDRINUSE: "the port is in use: stop the program that uses it, or use another port",
+  EADDRNOTAVAIL: "this machine has no such address",
+  ENOTFOUND: "the host name is unknown",
+  EACCES: "this user may not use the port: use a port above 1023",
+};
+
+function parseAddress(listen: string): { readonly host: string; readonly port: number } {
+  checkType("listen", 'an address such as "127.0.0.1:8080"', listen, typeof listen === "string");
+  const [, host, port] = /^([\w.-]*|\[[\da-f:.]+\]):(\d{1,5})$/i.exec(listen) ?? [];
+  if (port === undefined || Number(port) > 65_535) {
+    const message = `cannot listen on "${listen}": expected host:port, such as 127.0.0.1:8080`;
+    throw new TransportError("NETWORK_BAD_ADDRESS", message, { data: { address: listen } });
+  }
+  return { host: host || "127.0.0.1", port: Number(port) };
+}

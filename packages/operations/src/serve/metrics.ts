@@ -1,0 +1,132 @@
+import { checkOptions, type OptionNames } from "@mosaik/primitives";
+import type { NodeHandle } from "@mosaik/transport";
+import {
+  type DiagnosticsClient,
+  type DiagnosticsService,
+  MetricsSection,
+} from "@mosaik/transport/diagnostics";
+import { defaultAddresses } from "../config.ts";
+import { type WatchingNode, watchNetwork } from "../network-watch.ts";
+import { checkNode } from "../node.ts";
+import { formatMetrics, formatProblems } from "../prometheus.ts";
+import { serveEndpoints, text } from "./endpoints.ts";
+import type { HttpResponse, HttpServer } from "./http.ts";
+
+/** What {@link serveMetrics} needs of a node. Every node from `createNode` has it. */
+export interface MeasuredNode extends Pick<NodeHandle, "peer" | "closing"> {
+  readonly diagnostics: Pick<DiagnosticsService, "inspect">;
+}
+
+/** Options of {@link serveMetrics}. */
+export interface ServeMetricsOptions {
+  /**
+   * The address as `host:port`; port 0 picks a free port. Default: `127.0.0.1:9464`, which only
+   * this machine can reach.
+   */
+  readonly listen?: string | undefined;
+}
+
+const metricsOptionNames: OptionNames<ServeMetricsOptions> = { listen: true };
+
+/**
+ * Serves the metrics of one node at `GET /metrics`, in the Prometheus text format. Once the node is
+ * closing, scrapes get status 503. Requests from web pages are refused.
+ *
+ * **There is no authentication, and the labels name your streams, functions and collections.
+ * Listen only where the scraper alone can connect.**
+ *
+ * @throws TransportError with `NETWORK_BAD_ADDRESS` if `listen` is not `host:port`, and with
+ * `NETWORK_LISTEN_FAILED` if the port is in use.
+ * @example
+ * ```ts
+ * import { createNode } from "mosaik";
+ * import { serveMetrics } from "mosaik/operations";
+ *
+ * await using node = await createNode({ network: "shop" });
+ * await using metrics = await serveMetrics(node, { listen: "127.0.0.1:0" });
+ * console.log(`Let Prometheus scrape ${metrics.url}/metrics`);
+ * ```
+ */
+export async function serveMetrics(
+  node: MeasuredNode,
+  options?: ServeMetricsOptions,
+): Promise<HttpServer> {
+  checkNode("serveMetrics()", node, ["diagnostics"]);
+  checkOptions("serveMetrics()", options, metricsOptionNames);
+  // All scrapes share one client, which is opened now. A node accepts only so many diagnostics
+  // clients, and its metrics matter most when many people are looking at it.
+  const client: DiagnosticsClient = await node.diagnostics.inspect(node.peer);
+  const read = async () => formatMetrics([{ metrics: await client.read(MetricsSection) }]);
+  return serveScrapes(node, options?.listen ?? defaultAddresses.metrics, read, () =>
+    client.close(),
+  );
+}
+
+/** Options of {@link serveVerdict}. */
+export interface ServeVerdictOptions {
+  /**
+   * The address as `host:port`; port 0 picks a free port. Default: `127.0.0.1:9465`, which only
+   * this machine can reach.
+   */
+  readonly listen?: string | undefined;
+  /** The read key of the other nodes. Default: the key in this node's invite, or else its own. */
+  readonly key?: string | undefined;
+}
+
+const verdictOptionNames: OptionNames<ServeVerdictOptions> = { listen: true, key: true };
+
+/**
+ * Watches the whole network and serves its problems at `GET /metrics`, for alerts in Prometheus.
+ * One such server per network is enough; `mosaik status --metrics` runs the same.
+ *
+ * `mosaik_problem` has a sample for each problem, with the labels `severity`, `title` and `remedy`.
+ * `mosaik_problems` counts them by severity. The first scrape may wait a few seconds, until every
+ * node has answered. **There is no authentication: listen only where the scraper alone can connect.**
+ *
+ * @throws TransportError with `NETWORK_BAD_ADDRESS` if `listen` is not `host:port`, and with
+ * `NETWORK_LISTEN_FAILED` if the port is in use.
+ * @example
+ * ```ts
+ * import { createNode } from "mosaik";
+ * import { serveVerdict } from "mosaik/operations";
+ *
+ * await using node = await createNode({ network: "shop" });
+ * await using verdict = await serveVerdict(node, { listen: "127.0.0.1:0" });
+ * console.log(`Let Prometheus scrape ${verdict.url}/metrics`);
+ * ```
+ */
+export async function serveVerdict(
+  node: WatchingNode,
+  options?: ServeVerdictOptions,
+): Promise<HttpServer> {
+  checkNode("serveVerdict()", node, ["discovery", "diagnostics"]);
+  checkOptions("serveVerdict()", options, verdictOptionNames);
+  const watch = watchNetwork(node, { key: options?.key });
+  const settled = watch.settle();
+  settled.catch(() => {}); // It fails only when the watch closes, and no scrape may be waiting.
+  const read = async (): Promise<string> => {
+    await settled;
+    return formatProblems(watch.assess());
+  };
+  return serveScrapes(node, options?.listen ?? defaultAddresses.verdict, read, () => watch.close());
+}
+
+/** Serves `/metrics`, and calls `release` when the server closes or fails to start. */
+async function serveScrapes(
+  { closing }: Pick<NodeHandle, "closing">,
+  listen: string,
+  read: () => Promise<string>,
+  release: () => void,
+): Promise<HttpServer> {
+  const scrape = async (): Promise<HttpResponse> => {
+    if (closing.aborted) return text(503, "the node is closing");
+    const headers = { "content-type": "text/plain; version=0.0.4; charset=utf-8" };
+    return { status: 200, headers, body: await read() };
+  };
+  try {
+    return await serveEndpoints(listen, { "/metrics": scrape }, release);
+  } catch (error) {
+    release();
+    throw error;
+  }
+}

@@ -1,0 +1,33 @@
+import type { ConsumedStream, ProducedStream } from "@mosaik/streams/diagnostics";
+
+const common = { codec: "json/1", version: 1, sensitive: false, online: true };
+
+/** A producer without consumers, as the streams service reports it. The stream's id is its name. */
+export function producedStream(stream: string, differs: object = {}): ProducedStream {
+  return {
+    ...common,
+    name: stream,
+    stream,
+    incarnation: "i",
+    sequence: 0,
+    lag: { policy: "drop-oldest", itemsMax: 32, bytesMax: 1_000 },
+    consumers: {},
+    refused: {},
+    ...differs,
+  };
+}
+
+/** A consumer without producers, as the streams service reports it. The stream's id is its name. */
+export function consumedStream(stream: string, differs: object = {}): ConsumedStream {
+  return {
+    ...common,
+    name: stream,
+    stream,
+    items: 0,
+    bytes: 0,
+    gaps: 0,
+    producers: {},
+    refusals: {},
+    ...differs,
+  };
+}
