@@ -50,7 +50,7 @@ async function run(): Promise<void> {
     console.log(`metrics: ${url}/metrics`);
   }
   const reporter = new Reporter(node);
-  const statuses = node.streams.produce(Statuses, { accept: anyOf(flowOf(Statuses).to) });
+  const statuses = node.streams.produce(Statuses, { allow: anyOf(flowOf(Statuses).to) });
   const running = work[role]({
     node,
     reporter,

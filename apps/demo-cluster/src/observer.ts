@@ -47,9 +47,9 @@ export async function createObserver(init: {
   const view = new ClusterView();
   const reporter = new Reporter(node);
   void followCatalog(node, view);
-  const statuses = node.streams.consume(Statuses, { from: anyOf(flowOf(Statuses).from) });
+  const statuses = node.streams.consume(Statuses, { peers: anyOf(flowOf(Statuses).from) });
   void reporter.follow(statuses, (status, peer) => view.reported(peer, status, performance.now()));
-  const summaries = node.streams.consume(Summaries, { from: anyOf(flowOf(Summaries).from) });
+  const summaries = node.streams.consume(Summaries, { peers: anyOf(flowOf(Summaries).from) });
   void reporter.follow(summaries, (summary, peer, number) =>
     view.summarised(peer, { ...summary, number }),
   );

@@ -34,7 +34,7 @@ const answers: Answers<Calls> = {
   },
   open: async ({ seeds, catalog }) => {
     const node = await start("bench", seeds, catalog);
-    node.discovery.when.discovered({ where: () => true }); // makes a partial catalog follow all
+    node.discovery.when.discovered({ peers: () => true }); // makes a partial catalog follow all
     opened.resolve(node.discovery);
     return node.addresses[0] ?? "";
   },

@@ -109,7 +109,7 @@ async function paused({ quick }: BenchOptions, seats: Seats): Promise<Figures> {
   const alone = [await run(), await run(), await run()];
   const others = seats.start<Calls>(program, "others");
   await others.call("open", { seeds: [address] });
-  const options = { windowBytes: 16 * 1024 };
+  const options = { tuning: { windowBytes: 16 * 1024 } };
   const first = await producer.call("position", stream);
   const before = await producer.call("memory", null);
   await others.call("consume", { stream, count: pausedConsumers, isReading: false, options });

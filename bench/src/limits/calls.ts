@@ -13,7 +13,7 @@ export interface Calls {
       readonly stream: StreamName;
       readonly count: number;
       readonly isReading: boolean;
-      readonly options: Pick<ConsumeOptions, "filter" | "lag" | "windowBytes">;
+      readonly options: Pick<ConsumeOptions, "filter" | "lag" | "tuning">;
     };
     readonly answer: null;
   };

@@ -294,7 +294,7 @@ export async function benchDiscovery(
       const peers = new Set(nodes.map(({ peer }) => peer));
       await Promise.all(
         nodes.map(({ discovery: { when } }) =>
-          when.discovered({ atLeast: count - 1, where: ({ peer }) => peers.has(peer), signal }),
+          when.discovered({ atLeast: count - 1, peers: ({ peer }) => peers.has(peer), signal }),
         ),
       );
       const convergedMs = performance.now() - from;

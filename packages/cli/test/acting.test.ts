@@ -49,7 +49,7 @@ describe("continuous commands", () => {
   });
 
   test("streams sub prints only matching items", async () => {
-    const args = ["streams", "sub", "sensor.reading", "--where", "celsius > 22", "--limit", "3"];
+    const args = ["streams", "sub", "sensor.reading", "--filter", "celsius > 22", "--limit", "3"];
     const { exitCode, out } = await invoke([...args, "-o", "value", ...cluster.join]);
     const celsius = out
       .trim()
@@ -58,7 +58,7 @@ describe("continuous commands", () => {
     expect(exitCode).toBe(0);
     expect(celsius).toHaveLength(3); // 20 to 24 come in turn
     for (const each of celsius) expect(each).toBeGreaterThan(22);
-    const misused = await invoke([...args, "--where", "warm", ...cluster.join]);
+    const misused = await invoke([...args, "--filter", "warm", ...cluster.join]);
     expect(misused).toMatchObject({ exitCode: 2, out: "" });
   });
 

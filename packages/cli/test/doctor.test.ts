@@ -187,10 +187,10 @@ describe("problems are reported", () => {
     const Reading = defineStream("sensor.reading");
     const first = await node();
     const second = await node({ seeds: [at(first)] });
-    first.streams.produce(Reading, { accept: () => false });
+    first.streams.produce(Reading, { allow: () => false });
     const consumer = second.streams.consume(Reading);
     await vi.waitUntil(() => consumer.refusals.size > 0, { timeout: 10_000 });
-    const words = /receives nothing from sensor.reading: .*`accept` predicate rejects/;
+    const words = /receives nothing from sensor.reading: .*`allow` rule rejects/;
     await names(ward(first), { check: "network", level: "fail" }, words);
     const peers = [first.peer.slice(0, 8), second.peer.slice(0, 8)] as const;
     const { out } = await invoke(["peers", "why", ...peers, "--json", ...ward(first)]);

@@ -166,8 +166,8 @@ describe("streams", () => {
     return golden(
       "streams-sub",
       sub,
-      [...sub, "-o", "value", "--where", "celsius >= 21"],
-      [...sub, "--where", "warm"],
+      [...sub, "-o", "value", "--filter", "celsius >= 21"],
+      [...sub, "--filter", "warm"],
       ["streams", "sub", "no.producer", "--timeout", "1500ms"],
     );
   });

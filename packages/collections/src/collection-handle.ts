@@ -84,7 +84,7 @@ export class CollectionHandle<State extends Machine<never>, View, Event>
 
   watch(options: WatchOptions = {}): AsyncIterable<CollectionChange<View, Event>> {
     const { group, collectionState, collection } = this.access;
-    const { from = this.version, signal } = options;
+    const { after: from = this.version, signal } = options;
     return watchChanges<View, Event>({
       collectionState,
       collection,

@@ -87,7 +87,7 @@ export interface CollectionConditions {
 /** Options of `watch()`. */
 export interface WatchOptions extends WaitOptions {
   /** The version after which to start. Default: the current one. */
-  readonly from?: number;
+  readonly after?: number;
 }
 
 /** An event of `watch()`. */
@@ -148,7 +148,7 @@ export interface Collection<View, Event> extends AsyncDisposable {
   read(options?: CollectionReadOptions): Promise<ReadResult<View>>;
   /**
    * Iterates over changes: each one once and in order. A `resync` replaces missing changes. It occurs if this
-   * member was restored from a snapshot, if `from` is too old, or if the watcher is more than 65,536 changes
+   * member was restored from a snapshot, if `after` is too old, or if the watcher is more than 65,536 changes
    * behind. Ends when the collection is closed or `signal` aborts.
    *
    * @throws StoreError with `STORE_HALTED` or `STORE_STORAGE_FAILED` if the member has stopped.

@@ -342,7 +342,7 @@ export class MapMachine<Key extends CollectionKey, Value>
   }
 
   *browse(from?: CollectionKey): Generator<BrowsedItem> {
-    const range = from === undefined ? {} : { from: from as Key }; // only compared with other keys
+    const range = from === undefined ? {} : { start: from as Key }; // only compared with other keys
     for (const [key, stored] of this.#tree.entries(range)) {
       yield { key, value: this.#rules.values.show(stored.bytes) };
     }

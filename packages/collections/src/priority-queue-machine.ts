@@ -115,7 +115,7 @@ export class QueueMachine<Key extends CollectionKey, Value>
   }
 
   *browse(from?: CollectionKey): Generator<BrowsedItem> {
-    const range = from === undefined ? {} : { from: from as Key }; // only compared with other keys
+    const range = from === undefined ? {} : { start: from as Key }; // only compared with other keys
     for (const { priority, key, value } of this.#byKey.values(range)) {
       yield { priority, key, value: this.#rules.values.show(value.bytes) };
     }
@@ -269,7 +269,7 @@ export class QueueMachine<Key extends CollectionKey, Value>
     const place = decodeRange(parts.slice(0, 4));
     const start = Math.max(...[parts[0], parts[2]].map((part) => Number(part ?? lowest)));
     const gone: Key[] = [];
-    for (const { priority, key } of this.#ranked.values({ from: lowestOf(start) })) {
+    for (const { priority, key } of this.#ranked.values({ start: lowestOf(start) })) {
       const where = place(priority);
       if (where === "after") break;
       if (where === "in") gone.push(key);
@@ -325,13 +325,13 @@ function fingerprintOf({
 /** A range of priorities. All limits are optional. */
 export interface PriorityRange {
   /** Lowest priority, inclusive. */
-  readonly from?: number;
+  readonly atLeast?: number;
   /** Highest priority, exclusive. */
   readonly below?: number;
   /** Lowest priority, exclusive. */
   readonly above?: number;
   /** Highest priority, inclusive. */
-  readonly to?: number;
+  readonly atMost?: number;
 }
 
 /** A key with its priority. */

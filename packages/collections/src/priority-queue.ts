@@ -269,8 +269,8 @@ export class QueueOperations<Key extends CollectionKey, Value, Known extends Upd
     return this.#to.many("remove-many", keys, (key) => this.#to.key(key));
   }
 
-  removeRange({ from, below, above, to }: PriorityRange): CollectionOperation<BulkOutcome> {
-    const bounds = [from, below, above, to];
+  removeRange({ atLeast, below, above, atMost }: PriorityRange): CollectionOperation<BulkOutcome> {
+    const bounds = [atLeast, below, above, atMost];
     return this.#to.counted("remove-range", undefined, () =>
       bounds.map((bound) => (bound === undefined ? undefined : finite(bound))),
     );

@@ -120,11 +120,11 @@ class CollectionsService implements Collections {
       throw new StoreError("STORE_CLOSED", "the collections service is closed");
     }
     const { name, durability, collections: parts } = definition;
-    const { key, founders, minVoters, timings, limits, admit, prefer } = options;
+    const { key, founders, minVoters, timings, limits, allow, prefer } = options;
     const machine = machineOf(definition, new CollectionState());
     try {
       const group = await this.#groups.join({
-        ...given({ founders, minVoters, timings, limits, admit, prefer, preference }),
+        ...given({ founders, minVoters, timings, limits, allow, prefer, preference }),
         key,
         storage: this.#storageOf(definition, options),
         machine,
@@ -288,7 +288,7 @@ export interface OpenOptions {
   readonly timings?: Partial<GroupTimings>;
   readonly limits?: Partial<GroupLimits>;
   /** Nodes that may be members in addition to knowing the key. Default: all. */
-  readonly admit?: JoinOptions<never, never, never, never>["admit"];
+  readonly allow?: JoinOptions<never, never, never, never>["allow"];
   /** The members that an observer receives the state from, such as the `nearest` ones. Default: `least-busy`. */
   readonly prefer?: JoinOptions<never, never, never, never>["prefer"];
 }

@@ -219,7 +219,7 @@ export class SetMachine<Value extends CollectionKey> implements Machine<SetEvent
   }
 
   *browse(from?: CollectionKey): Generator<BrowsedItem> {
-    const range = from === undefined ? {} : { from: from as Value }; // only compared with other keys
+    const range = from === undefined ? {} : { start: from as Value }; // only compared with other keys
     for (const key of this.#tree.keys(range)) yield { key };
   }
 

@@ -81,7 +81,7 @@ it("a watch reports each change after a version once and in order", () =>
     await writer.remove("nothing");
     await writer.clear();
     const again: CollectionChange<unknown, unknown>[] = [];
-    for await (const change of writer.watch({ from: version })) {
+    for await (const change of writer.watch({ after: version })) {
       again.push(change);
       if (again.length === 2) break;
     }

@@ -102,7 +102,7 @@ it("a watch has all writes that were made at once and share a version", () =>
     const versions = outcomes.map((outcome) => outcome?.version ?? 0);
     expect(new Set(versions).size).toBe(4);
     const last = Math.max(...versions);
-    for await (const told of two?.watch({ from: 0 }) ?? []) {
+    for await (const told of two?.watch({ after: 0 }) ?? []) {
       copy.take(told);
       if (copy.version === last) break;
     }
@@ -119,7 +119,7 @@ it("a watch from before a snapshot gets a resync with the state", () =>
     const reader = await cluster.reader(Counts, often);
     await cluster.reach(version, reader);
     const copy = new Copy();
-    for await (const told of reader.watch({ from: 0 })) {
+    for await (const told of reader.watch({ after: 0 })) {
       copy.take(told);
       if (copy.version === version) break;
     }

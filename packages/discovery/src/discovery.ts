@@ -161,13 +161,13 @@ export interface Discovery extends Service {
   events(options?: { readonly signal?: AbortSignal }): AsyncIterable<DiscoveryEvent>;
   /**
    * Conditions: `discovered` is true while at least `atLeast` (default: 1) matching peers are known. A partial catalog
-   * follows the peers with the first of `tags` from then on; without `tags`, `where` and `atLeast` make it follow all.
+   * follows the peers with the first of `tags` from then on; without `tags`, `peers` and `atLeast` make it follow all.
    */
   readonly when: {
     discovered(options?: {
       readonly atLeast?: number;
       readonly tags?: readonly string[];
-      readonly where?: (entry: PeerEntry) => boolean;
+      readonly peers?: (entry: PeerEntry) => boolean;
       readonly signal?: AbortSignal;
     }): Condition;
   };

@@ -14,6 +14,15 @@ export type {
   PeerInfo,
 } from "./discovery.ts";
 export { DiscoveryError, type DiscoveryErrorCode } from "./errors.ts";
-export { allRules, isAllowed, PeerDecisions, type PeerRule } from "./peer-decisions.ts";
+export {
+  allRules,
+  checkPolicy,
+  checkRule,
+  isAllowed,
+  PeerDecisions,
+  type PeerPredicate,
+  type PeerRule,
+  safePredicate,
+} from "./peer-decisions.ts";
 export { type PeerPreference, PreferredPeers } from "./preferred-peers.ts";
 export { type DiscoveryOptions, discovery } from "./service.ts";

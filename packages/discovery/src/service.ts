@@ -45,6 +45,7 @@ import { OfferQueries } from "./offer-queries.ts";
 import { CatalogWatcher, fullSeedsRemedy } from "./partial/catalog-watcher.ts";
 import { selectors } from "./partial/selectors.ts";
 import { WatchServer } from "./partial/watch-server.ts";
+import { checkRule } from "./peer-decisions.ts";
 import { Replication } from "./replication.ts";
 import { version } from "./version.ts";
 
@@ -420,9 +421,10 @@ class RunningDiscovery implements Discovery {
   }
 
   #whenDiscovered(wanted: Parameters<Discovery["when"]["discovered"]>[0] = {}): Condition {
-    const { signal, tags: [tag] = [], atLeast = 1, where } = wanted;
+    const { signal, tags: [tag] = [], atLeast = 1, peers } = wanted;
+    checkRule("peers", peers);
     if (tag !== undefined) this.#watcher?.want(selectors.tag(tag));
-    else if (atLeast > 1 || where !== undefined) this.#watcher?.want(selectors.all);
+    else if (atLeast > 1 || peers !== undefined) this.#watcher?.want(selectors.all);
     return condition(this.catalog, (catalog) => hasPeers(catalog, wanted), { signal });
   }
 }

@@ -119,5 +119,5 @@ export const searchedCallsPerMs = 1_000;
 /** Problems with calls that a function logs; others are only counted in the next one. */
 export const loggedCalls = { perSecond: 1, burst: 10 } as const;
 
-/** Interval at which handlers that have calls are checked by `from`, ms: a call ends within a second after a ticket. */
+/** Interval at which handlers that have calls are checked by `peers`, ms: a call ends within a second after a ticket. */
 export const handlerReviewMs = 500;

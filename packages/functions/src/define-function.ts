@@ -109,8 +109,8 @@ export function defineFunction<
     /** Schemas of the data of errors that callers can expect, by their codes. */
     readonly errors?: { readonly [Code in keyof Errors]: Schema<Errors[Code]> };
     /**
-     * Rules for the peers that may serve and call the function, such as `jwtTickets()`. Those of `serve({ accept })` and
-     * `call({ from })` apply as well. Default: all nodes of the network.
+     * Rules for the peers that may serve and call the function, such as `jwtTickets()`. Those of `serve({ allow })` and
+     * `call({ peers })` apply as well. Default: all nodes of the network.
      */
     readonly allow?: FunctionPolicy;
     /** Encoding of all values. Default: superjson. */

@@ -12,7 +12,7 @@ import { frameHeaderBytes, frameKinds, writeFrameHeader } from "@mosaik/transpor
 export const refusals = [
   /** The peer does not serve the function, or no longer does. */
   "not-found",
-  /** The handler's `accept` predicate rejects this node. */
+  /** The handler's `allow` rule rejects this node. */
   "not-allowed",
   /** As many calls run as `maxConcurrent` allows, or this node does not read its answers. */
   "no-capacity",

@@ -1,4 +1,11 @@
-import type { Catalog, Discovery, PeerEntry, PeerInfo } from "@mosaik/discovery";
+import {
+  type Catalog,
+  checkRule,
+  type Discovery,
+  type PeerEntry,
+  type PeerPredicate,
+  safePredicate,
+} from "@mosaik/discovery";
 import {
   type Condition,
   checkDefinition,
@@ -78,7 +85,7 @@ export interface FunctionConditions {
     options?: {
       readonly atLeast?: number;
       /** Counts only handlers that match this filter. */
-      readonly from?: (peer: PeerInfo) => boolean;
+      readonly peers?: PeerPredicate;
       readonly signal?: AbortSignal;
     },
   ): Condition;
@@ -105,11 +112,13 @@ export class Functions implements Service {
     this.call = call as CallFunction; // the definition's schema has checked the answer
     this.#server = context.serve(FunctionProtocol, (link) => this.#accept(link));
     this.when = {
-      available: (definition, { atLeast = 1, from = () => true, signal } = {}) => {
+      available: (definition, { atLeast = 1, peers, signal } = {}) => {
         checkInteger("atLeast", atLeast, 0);
+        checkRule("peers", peers);
+        const matches = peers && safePredicate(peers, context.log);
         const isWanted = (entry: PeerEntry): boolean => {
           const rttMs = entry.peer === context.peer ? 0 : discovery.info(entry.peer)?.rttMs;
-          return from({ ...entry, rttMs }) === true; // a promise would be truthy
+          return matches?.({ ...entry, rttMs }) ?? true;
         };
         const isMet = (catalog: Catalog): boolean =>
           handlerEntries(catalog, definition.id).filter(isWanted).length >= atLeast;

@@ -12,7 +12,7 @@ const bytes = (min: number, max: number) =>
     v.maxLength(max),
   );
 
-/** First message from caller to handler: the caller's signed catalog entry, which `accept` needs. */
+/** First message from caller to handler: the caller's signed catalog entry, which `allow` needs. */
 const Hello = v.object({ kind: v.literal("hello"), entry: bytes(1, 32 * 1024) });
 
 /** The caller's number for a function on this link, from 0 on. Its calls refer to it. */

@@ -21,7 +21,7 @@ describe("a call", () => {
         return { cents: sku.length };
       });
       expect(await cluster.within(1_000, answer)).toEqual({ cents: 2 });
-      await caller.functions.when.available(Quote, { from: ({ tags }) => tags.has("shop") });
+      await caller.functions.when.available(Quote, { peers: ({ tags }) => tags.has("shop") });
     }));
 
   it("gets a declared error as the handler threw it", () =>

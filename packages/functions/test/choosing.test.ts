@@ -74,16 +74,16 @@ describe("calls", () => {
     );
   });
 
-  it("go only to handlers that `from` matches and that accept the caller", () =>
+  it("go only to handlers that `peers` matches and that accept the caller", () =>
     inCluster(async (cluster) => {
       const { caller, handlers } = await start(cluster, 3, Where);
-      const from = { from: ({ tags }: { tags: ReadonlySet<string> }) => tags.has("h1") };
-      const calls = Array.from({ length: 20 }, () => caller.functions.call(Where, "", from));
+      const options = { peers: ({ tags }: { tags: ReadonlySet<string> }) => tags.has("h1") };
+      const calls = Array.from({ length: 20 }, () => caller.functions.call(Where, "", options));
       expect(await tally(calls)).toEqual({ h1: 20 });
 
       const Guarded = defineFunction<string, string>("guarded");
-      const accept = ({ tags }: { tags: ReadonlySet<string> }) => tags.has("admin");
-      const served = handlers.map((node) => node.functions.serve(Guarded, () => "in", { accept }));
+      const allow = ({ tags }: { tags: ReadonlySet<string> }) => tags.has("admin");
+      const served = handlers.map((node) => node.functions.serve(Guarded, () => "in", { allow }));
       await caller.functions.when.available(Guarded, { atLeast: 3 });
       const refused = caller.functions.call(Guarded, "");
       await expect(refused).rejects.toThrow("(not-allowed: 3)");
@@ -100,16 +100,16 @@ describe("calls", () => {
         await cluster.sleep(500);
         return answer;
       };
-      const from = ({ tags }: PeerInfo) => after(tags.has("h1"));
-      expect(await caller.functions.call(Where, "", { from })).toBe("h1");
-      const all = await caller.functions.callAll(Where, "", { from: (peer) => from(peer) });
+      const peers = ({ tags }: PeerInfo) => after(tags.has("h1"));
+      expect(await caller.functions.call(Where, "", { peers })).toBe("h1");
+      const all = await caller.functions.callAll(Where, "", { peers: (peer) => peers(peer) });
       expect(all.map((result) => result.ok && result.value)).toEqual(["h1"]);
 
       let runs = 0;
       const Guarded = defineFunction<string, string>("guarded");
-      const accept = ({ tags }: PeerInfo) => after(tags.has("admin"));
+      const allow = ({ tags }: PeerInfo) => after(tags.has("admin"));
       const run = (input: string): string => `${input} ${++runs}`;
-      for (const node of handlers) node.functions.serve(Guarded, run, { accept });
+      for (const node of handlers) node.functions.serve(Guarded, run, { allow });
       await caller.functions.when.available(Guarded, { atLeast: 3 });
       await expect(caller.functions.call(Guarded, "")).rejects.toThrow("(not-allowed: 3)");
       expect(runs).toBe(0);
@@ -123,8 +123,10 @@ describe("calls", () => {
       const { caller, handlers } = await start(cluster, 1, Where);
       const Long = defineFunction<string, string>("long");
       let asked = 0;
-      const accept = () => ++asked > 0;
-      const served = handlers[0]?.functions.serve(Long, () => new Promise(() => {}), { accept });
+      const allow = () => ++asked > 0;
+      const served = handlers[0]?.functions.serve(Long, () => new Promise(() => {}), {
+        allow,
+      });
       const call = caller.functions.call(Long, "", { timeoutMs: 60_000 });
       call.catch(() => {}); // its handler ignores that it is aborted
       await cluster.until(() => served?.running === 1);
@@ -148,7 +150,7 @@ describe("calls", () => {
         });
         return new Promise<string>(() => {});
       };
-      handlers[0]?.functions.serve(Long, run, { accept: () => ({ until }) });
+      handlers[0]?.functions.serve(Long, run, { allow: () => ({ until }) });
       const call = caller.functions.call(Long, "", { timeoutMs: 60_000 });
       await expect(cluster.within(6_000, call)).rejects.toMatchObject({ code: "FUNCTION_FAILED" });
       expect([aborted, caller.clock.now() >= until]).toEqual([true, true]);
@@ -160,7 +162,7 @@ describe("calls", () => {
       const Long = defineFunction<string, string>("long");
       handlers[0]?.functions.serve(Long, () => new Promise<string>(() => {}));
       const until = caller.clock.now() + 5_000;
-      const options = { timeoutMs: 60_000, from: () => ({ until }) };
+      const options = { timeoutMs: 60_000, peers: () => ({ until }) };
       const call = caller.functions.call(Long, "", options);
       await expect(cluster.within(6_000, call)).rejects.toMatchObject({
         code: "FUNCTION_UNKNOWN_OUTCOME",
@@ -238,8 +240,8 @@ describe("a function whose definition says who may serve and call", () => {
       const { caller } = await start(cluster, 3, Guarded);
       const calls = Array.from({ length: 20 }, () => caller.functions.call(Guarded, ""));
       expect(await tally(calls)).toEqual({ h1: 20 });
-      const from = tagged("h2");
-      const none = caller.functions.call(Guarded, "", { from, timeoutMs: 2_000 });
+      const peers = tagged("h2");
+      const none = caller.functions.call(Guarded, "", { peers, timeoutMs: 2_000 });
       await expect(cluster.within(5_000, none)).rejects.toThrow("not-wanted: 3");
       const stranger = await cluster.node({ tags: ["stranger"] });
       await cluster.within(3_000, stranger.functions.when.available(Guarded, { atLeast: 3 }));

@@ -138,7 +138,7 @@ describe("streamed values", () => {
       const { caller, server } = await start(cluster);
       const other = await cluster.node();
       const sum = async (items: AsyncIterable<number>) => (await collect(items)).length;
-      server.functions.serve(Sum, sum, { accept: () => false });
+      server.functions.serve(Sum, sum, { allow: () => false });
       other.functions.serve(Sum, sum);
       await caller.functions.when.available(Sum, { atLeast: 2 });
       const counts = Array.from({ length: 20 }, () => caller.functions.call(Sum, numbers(10)));

@@ -50,7 +50,7 @@ export interface MachineOptions<Command, Result, Query, Answer> {
   readonly sameResult?: (one: Result, other: Result) => boolean;
   /**
    * Rules for the peers that may read and write the state, such as `jwtTickets()`, beside knowing the key of the group.
-   * That of `join({ admit })` applies as well. Default: all who know the key.
+   * That of `join({ allow })` applies as well. Default: all who know the key.
    */
   readonly allow?: GroupPolicy;
   /**

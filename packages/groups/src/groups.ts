@@ -91,7 +91,7 @@ export interface JoinOptions<Command, Result, Query, Answer> {
    * A rule for peers that know the key: a group has bonds only with those that it allows. Default: all are accepted.
    * With a rule, peers that are not in the catalog are refused.
    */
-  readonly admit?: PeerRule;
+  readonly allow?: PeerRule;
 }
 
 /** A member as listed in the status. */

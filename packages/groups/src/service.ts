@@ -154,9 +154,9 @@ class GroupsService implements Groups {
     limits: RaftLimits,
     preference: Preference,
   ): JoinedGroup {
-    const { storage, machine: definition, admit, prefer } = options;
+    const { storage, machine: definition, allow, prefer } = options;
     const preferred = prefer === undefined ? undefined : new PreferredPeers(prefer);
-    const read = allRules(definition.allow?.read, admit);
+    const read = allRules(definition.allow?.read, allow);
     const context = this.#context;
     const membership: JoinedGroup = new JoinedGroup({
       context,
@@ -176,7 +176,7 @@ class GroupsService implements Groups {
           predecessor,
           joinsOnly,
           limits,
-          admit: { ...definition.allow, ...(read && { read }) },
+          allow: { ...definition.allow, ...(read && { read }) },
           ...(preferred && { preferred }),
           storage: log,
           hash: systemSha256,

@@ -56,7 +56,7 @@ export const GroupProtocol = defineProtocol("groups", {
     duplicate: 301,
     /** The proof was wrong. */
     "not-proven": 302,
-    /** The `admit` option refuses the peer. */
+    /** The `allow` option refuses the peer. */
     "not-allowed": 303,
     /** The member left the group, or stopped. */
     left: 304,

@@ -85,9 +85,9 @@ describe("bonds", () => {
     inCluster(async (cluster) => {
       const nodes = await cluster.nodes(3);
       const admitted = new Set(nodes.slice(0, 2).map(({ peer }) => peer));
-      const admit = ({ peer }: PeerInfo): boolean => admitted.has(peer);
+      const allow = ({ peer }: PeerInfo): boolean => admitted.has(peer);
       const joined = await Promise.all(
-        nodes.map((node, at) => cluster.join(node, at < 2 ? { admit } : {})),
+        nodes.map((node, at) => cluster.join(node, at < 2 ? { allow } : {})),
       );
       const bonds = (): number[] => joined.map(({ status: { value } }) => value.bonds.length);
       await cluster.until(() => bonds()[0] === 1, 8_000);
@@ -99,11 +99,11 @@ describe("bonds", () => {
     inCluster(async (cluster) => {
       const nodes = await cluster.nodes(3);
       const last = nodes.at(-1)?.peer;
-      const admit = async ({ peer }: PeerInfo): Promise<boolean> => {
+      const allow = async ({ peer }: PeerInfo): Promise<boolean> => {
         await cluster.sleep(100);
         return peer !== last;
       };
-      const joined = await Promise.all(nodes.map((node) => cluster.join(node, { admit })));
+      const joined = await Promise.all(nodes.map((node) => cluster.join(node, { allow })));
       const bonds = (): number[] => joined.map(({ status: { value } }) => value.bonds.length);
       await cluster.until(() => bonds()[0] === 1, 8_000);
       await cluster.sleep(3_000);
@@ -115,9 +115,9 @@ describe("bonds", () => {
       const nodes = await cluster.nodes(3);
       const [first, , last] = nodes as [Node, Node, Node];
       const until = first.clock.now() + 10_000;
-      const admit = ({ peer }: PeerInfo) => (peer === last.peer ? { until } : true);
+      const allow = ({ peer }: PeerInfo) => (peer === last.peer ? { until } : true);
       const joined = await Promise.all(
-        nodes.map((node) => cluster.join(node, node === last ? {} : { admit })),
+        nodes.map((node) => cluster.join(node, node === last ? {} : { allow })),
       );
       const bonds = (): number[] => joined.map(({ status: { value } }) => value.bonds.length);
       await cluster.until(() => bonds().every((count) => count === 2), 9_000);

@@ -71,7 +71,7 @@ test("a node with a folder is the same one after a restart, with its collections
   await written.when.online();
   await written.set("nail", 3);
   await before.history.retain(Price);
-  const view = before.views.fold(Latest, { fromSnapshot: false });
+  const view = before.views.fold(Latest, { tuning: { snapshotWaitMs: 0 } });
   const producer = before.streams.produce(Price);
   await producer.send(4);
   await expect.poll(() => view.get("price")).toBe(4);
@@ -84,7 +84,7 @@ test("a node with a folder is the same one after a restart, with its collections
   expect((await read.read({ consistency: "strong" })).view.get("nail")).toBe(3);
   const history = await after.history.retain(Price);
   expect(history.status.value).toMatchObject({ items: 1, durability: "fsync" });
-  const again = after.views.fold(Latest, { fromSnapshot: false });
+  const again = after.views.fold(Latest, { tuning: { snapshotWaitMs: 0 } });
   await expect.poll(() => again.get("price")).toBe(4);
   await after.close();
 });

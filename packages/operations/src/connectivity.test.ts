@@ -149,14 +149,14 @@ const cases: readonly (readonly [
     "the producer's predicate",
     consuming({ refusals: { two: "not-allowed" } }),
     producing({ refused: { one: { at: 1, reason: "not-allowed" } } }),
-    /"reading": the producer's `accept`/,
+    /"reading": the producer's `allow`/,
   ],
   [
     "refused-by-predicate",
     "the consumer's",
     consuming({ refusals: { two: "not-wanted" } }),
     producing(),
-    /`from`/,
+    /`peers`/,
   ],
   [
     "incompatible-stream",

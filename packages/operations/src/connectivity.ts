@@ -149,14 +149,14 @@ const subscriptionCauses: ReadonlyMap<string, ConnectivityCause> = new Map(
     "not-allowed": {
       kind: "refused-by-predicate",
       certainty: "certain",
-      text: "the producer's `accept` predicate rejects the consumer",
-      remedy: "check what `accept` requires: tags, tickets or round-trip time",
+      text: "the producer's `allow` rule rejects the consumer",
+      remedy: "check what `allow` requires: tags, tickets or round-trip time",
     },
     "not-wanted": {
       kind: "refused-by-predicate",
       certainty: "certain",
-      text: "the consumer's `from` predicate rejects the producer",
-      remedy: "check what `from` requires: tags, tickets or round-trip time",
+      text: "the consumer's `peers` rule rejects the producer",
+      remedy: "check what `peers` requires: tags, tickets or round-trip time",
     },
     "no-capacity": {
       kind: "no-capacity",

@@ -8,9 +8,9 @@ const TreeClass = (sorted.default ?? sorted) as typeof sorted.default;
 /** Part of a sorted collection. */
 export interface KeyRange<Key> {
   /** The first key; itself included. */
-  readonly from?: Key;
+  readonly start?: Key;
   /** The end; itself excluded. */
-  readonly to?: Key;
+  readonly end?: Key;
   /** From the last to the first. */
   readonly reverse?: boolean;
 }
@@ -84,15 +84,15 @@ export class SortedTree<Key, Value> {
     return seconds(this.entries(range));
   }
 
-  *#walk({ from, to, reverse = false }: KeyRange<Key>): Generator<[Key, Value]> {
+  *#walk({ start, end, reverse = false }: KeyRange<Key>): Generator<[Key, Value]> {
     if (reverse) {
-      for (const entry of this.#tree.entriesReversed(to, undefined, to !== undefined)) {
-        if (from !== undefined && this.#compare(entry[0], from) < 0) return;
+      for (const entry of this.#tree.entriesReversed(end, undefined, end !== undefined)) {
+        if (start !== undefined && this.#compare(entry[0], start) < 0) return;
         yield entry;
       }
     } else {
-      for (const entry of this.#tree.entries(from)) {
-        if (to !== undefined && this.#compare(entry[0], to) >= 0) return;
+      for (const entry of this.#tree.entries(start)) {
+        if (end !== undefined && this.#compare(entry[0], end) >= 0) return;
         yield entry;
       }
     }

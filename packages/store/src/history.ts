@@ -1,4 +1,4 @@
-import type { Discovery } from "@mosaik/discovery";
+import { checkRule, type Discovery, type PeerPredicate } from "@mosaik/discovery";
 import { checkDefinition, type PeerId, type StreamId } from "@mosaik/primitives";
 import type { Producer, StreamDefinition, StreamIdentity, Streams } from "@mosaik/streams";
 import { encodeItem } from "@mosaik/streams/advanced";
@@ -9,6 +9,7 @@ import { HistoryError } from "./errors.ts";
 import type { BlockStorage } from "./history/block-storage.ts";
 import { HistoryServer } from "./history/history-server.ts";
 import { parseLimits, RetainedHistory, type RetainOptions } from "./history/retained-history.ts";
+import { peersByRole } from "./peers.ts";
 import { type HistoryConsumeOptions, HistoryConsumer } from "./replay/history-consumer.ts";
 import { ownHistory } from "./replay/own-history.ts";
 import { version } from "./version.ts";
@@ -82,6 +83,11 @@ export class History implements Service {
     this.#checkOpen();
     checkDefinition(stream, "defineStream");
     parseLimits(options);
+    checkRule("allow", options.allow);
+    const { context } = this.#environment;
+    const isOwn: PeerPredicate = ({ peer }) => peer === context.peer;
+    const chosenPeers = options.peers === "own" ? { produce: isOwn } : options.peers;
+    const peers = peersByRole(chosenPeers, context.log.child(stream.name));
     if (this.#retained.has(stream.id)) {
       const message = `this node already retains the stream "${stream.name}"; close that history first`;
       throw new HistoryError("STORE_HISTORY_EXISTS", message);
@@ -97,7 +103,7 @@ export class History implements Service {
         this.#environment,
         this.#server,
         stream,
-        { ...options, storage, log },
+        { ...options, peers, storage, log },
         () => {
           this.#retained.delete(stream.id);
           this.#histories.delete(retained);

@@ -9,6 +9,7 @@ export { HistoryError, type HistoryErrorCode } from "./errors.ts";
 export type { BlockHeader, BlockLog, BlockStorage } from "./history/block-storage.ts";
 export type { HistoryStatus, RetainedHistory, RetainOptions } from "./history/retained-history.ts";
 export { type History, type HistoryOptions, history, type InitialState } from "./history.ts";
+export type { PeersByRole } from "./peers.ts";
 export { type Offset, type Position, reaches } from "./position.ts";
 export type {
   HistoryConsumeOptions,

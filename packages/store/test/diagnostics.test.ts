@@ -36,7 +36,7 @@ test("diagnostics report retained streams and views", () =>
     const producer = node.streams.produce(Sale);
     await network.until(() => producer.online);
     for (let n = 0; n < 1_000; n++) await producer.send(n);
-    const fold = other.views.fold(Sum, { fromSnapshot: false });
+    const fold = other.views.fold(Sum, { tuning: { snapshotWaitMs: 0 } });
     const version = new Map([[node.peer, producer.position]]);
     await network.within(20_000, fold.when.reaches(version));
     const read = node.views.read(Sum);

@@ -1,6 +1,5 @@
 // For services that build on streams: encoded items, flow control, and reading from an own inbox.
 export { itemBytesMax, versionsMax } from "./config.ts";
-export { safePredicate } from "./connected-peers.ts";
 export { emptyInbox } from "./consumer/empty-inbox.ts";
 export { InboxReader, type ReadableInbox } from "./consumer/inbox.ts";
 export type { RawListener } from "./consumer/incoming-stream.ts";

@@ -52,7 +52,7 @@ describe("a count of subscriptions", () => {
   it("counts peers that have all tags and match the predicate", () => {
     expect(isMet({ atLeast: 2, tags: ["hub"] }, [near, far])).toBe(true);
     expect(isMet({ atLeast: 2, tags: ["hub", "far"] }, [near, far])).toBe(false);
-    expect(isMet({ where: ({ rttMs = 0 }) => rttMs > 50 }, [near])).toBe(false);
-    expect(isMet({ where: ({ rttMs = 0 }) => rttMs > 50 }, [near, far])).toBe(true);
+    expect(isMet({ peers: ({ rttMs = 0 }) => rttMs > 50 }, [near])).toBe(false);
+    expect(isMet({ peers: ({ rttMs = 0 }) => rttMs > 50 }, [near, far])).toBe(true);
   });
 });

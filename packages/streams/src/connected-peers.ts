@@ -1,4 +1,10 @@
-import type { PeerEntry, PeerInfo } from "@mosaik/discovery";
+import {
+  checkRule,
+  type PeerEntry,
+  type PeerInfo,
+  type PeerPredicate,
+  safePredicate,
+} from "@mosaik/discovery";
 import {
   type Condition,
   checkInteger,
@@ -9,9 +15,6 @@ import {
   WatchSource,
 } from "@mosaik/primitives";
 
-/** A filter for peers. Evaluated again whenever the catalog entry of the peer changes. */
-export type PeerPredicate = (peer: PeerInfo) => boolean;
-
 /** A required number of subscriptions, optionally only of certain peers. */
 export interface SubscriptionCount {
   /** Smallest number of subscriptions. Default: 1. */
@@ -19,7 +22,7 @@ export interface SubscriptionCount {
   /** Counts only peers that have all of these tags. */
   readonly tags?: readonly string[];
   /** Counts only peers that match this filter. */
-  readonly where?: PeerPredicate;
+  readonly peers?: PeerPredicate;
 }
 
 /** The state of one subscription, as one of its two ends sees it. */
@@ -108,37 +111,21 @@ export class ConnectedPeers {
 
 /** True if enough of the peers match. */
 export function isMet(wanted: SubscriptionCount, peers: readonly PeerInfo[]): boolean {
-  const { atLeast = 1, tags = [], where } = wanted;
+  const { atLeast = 1, tags = [], peers: matches } = wanted;
   let count = 0;
   for (const peer of peers) {
     if (count >= atLeast) return true;
-    if (tags.every((tag) => peer.tags.has(tag)) && (where === undefined || where(peer))) count++;
+    if (tags.every((tag) => peer.tags.has(tag)) && (matches === undefined || matches(peer)))
+      count++;
   }
   return count >= atLeast;
 }
 
 function checkedCount(count: SubscriptionCount, log: () => Logger): SubscriptionCount {
   checkInteger("atLeast", count.atLeast ?? 1, 0);
-  const { where } = count;
-  return where === undefined ? count : { ...count, where: safePredicate(where, log()) };
-}
-
-/**
- * Wraps a user's predicate: a peer matches only if it returns `true`. If it throws, the error is logged and the peer
- * does not match.
- */
-export function safePredicate(predicate: PeerPredicate, log: Logger): PeerPredicate {
-  return (peer) => {
-    try {
-      return predicate(peer) === true; // a promise would be truthy
-    } catch (error) {
-      log.error("a peer predicate threw an error, so the peer does not match", {
-        peer: peer.peer,
-        error,
-      });
-      return false;
-    }
-  };
+  const { peers } = count;
+  checkRule("peers", peers);
+  return peers === undefined ? count : { ...count, peers: safePredicate(peers, log()) };
 }
 
 /** Combines a catalog entry with a measured round-trip time. */

@@ -46,7 +46,7 @@ export interface StreamIdentity {
  * Functions that bridge an earlier version of a stream. One of the two is enough: `read` at consumers of the new
  * release, or `write` at its producers. Neither should throw: consumers get a gap in place of the item.
  */
-export interface EarlierVersion<Item> {
+export interface PreviousVersion<Item> {
   /** Converts an item of the earlier version, for consumers. The schema validates the result. */
   readonly read?: (item: never) => Item;
   /** Converts an item to the earlier version, for producers with consumers that only read that one. */
@@ -59,7 +59,7 @@ export interface StreamDefinition<Item> extends StreamIdentity {
   /** Schema that validates items on both sides. If undefined, items are what the codec returns. */
   readonly schema: Schema<Item> | undefined;
   /** Earlier versions that can be exchanged too, by their numbers. */
-  readonly earlier: ReadonlyMap<number, EarlierVersion<Item>>;
+  readonly previous: ReadonlyMap<number, PreviousVersion<Item>>;
   partitionBy?(item: Item): string | number;
 }
 
@@ -93,15 +93,15 @@ export function defineStream<Item = unknown>(
      * Earlier versions that this definition reads or writes too, by their numbers, so that peers of both
      * releases exchange items. Each must be below `version`; at most 64.
      */
-    readonly earlier?: Readonly<Record<number, EarlierVersion<Item>>>;
+    readonly previous?: Readonly<Record<number, PreviousVersion<Item>>>;
     /**
      * Key of an item. In a consumer group, items with the same key go to the same member, in order. Producers
      * call it. Default: none, and items go to the least busy member.
      */
     readonly partitionBy?: (item: Item) => string | number;
     /**
-     * Rules for the peers that may produce and consume the stream, such as `jwtTickets()`. Those of `produce({ accept })`
-     * and `consume({ from })` apply as well. Default: all nodes of the network.
+     * Rules for the peers that may produce and consume the stream, such as `jwtTickets()`. Those of `produce({ allow })`
+     * and `consume({ peers })` apply as well. Default: all nodes of the network.
      */
     readonly allow?: StreamPolicy;
     /** Hides the content of items from diagnostics. Default: false. */
@@ -116,16 +116,18 @@ export function defineStream<Item = unknown>(
   const version = options.version ?? 1;
   checkInteger("version", version, 0, 0xffff);
   checkRepeatable(`the stream "${name}"`, options.schema);
-  const earlier = Object.entries(options.earlier ?? {}).map(([key, each]) => [+key, each] as const);
-  checkInteger("the number of earlier versions", earlier.length, 0, versionsMax);
-  for (const [each] of earlier) checkInteger("an earlier version", each, 0, version - 1);
+  const previous = Object.entries(options.previous ?? {}).map(
+    ([key, each]) => [+key, each] as const,
+  );
+  checkInteger("the number of earlier versions", previous.length, 0, versionsMax);
+  for (const [each] of previous) checkInteger("an earlier version", each, 0, version - 1);
   return {
     name,
     id: streamId(name),
     version,
     codec: options.codec ?? (superjsonCodec as Codec<Item>), // the schema, if any, checks the rest
     schema: options.schema,
-    earlier: new Map(earlier),
+    previous: new Map(previous),
     ...(options.partitionBy && { partitionBy: options.partitionBy }),
     ...(options.allow && { allow: options.allow }),
     sensitive: options.sensitive ?? false,
@@ -194,7 +196,7 @@ export function decodeItem<Item>(
   const { codec, schema } = definition;
   const decoded = codec.decode(bytes);
   if (!decoded.ok) throw decoded.error;
-  const read = version === definition.version ? undefined : definition.earlier.get(version)?.read;
+  const read = version === definition.version ? undefined : definition.previous.get(version)?.read;
   const item = read === undefined ? decoded.value : read(decoded.value as never); // it has that version
   return schema === undefined ? item : parse(schema, item);
 }
@@ -222,11 +224,11 @@ export function translationOf<Item>(
   definition: StreamDefinition<Item>,
   log: () => Logger,
 ): Translation {
-  const { codec, earlier } = definition;
+  const { codec, previous } = definition;
   const convert = (item: Uint8Array, version: number): Uint8Array => {
     const decoded = codec.decode(item);
     if (!decoded.ok) throw decoded.error;
-    const written = earlier.get(version)?.write?.(decoded.value);
+    const written = previous.get(version)?.write?.(decoded.value);
     const bytes = codec.encode(written as Item); // an item of another version, in the same codec
     if (bytes.byteLength <= itemBytesMax) return bytes;
     throw new RangeError(
@@ -247,7 +249,7 @@ export function translationOf<Item>(
     }
   };
   return {
-    versions: [...earlier].flatMap(([version, { write }]) => (write === undefined ? [] : version)),
+    versions: [...previous].flatMap(([version, { write }]) => (write === undefined ? [] : version)),
     translate: (item, version) => {
       try {
         return convert(item, version);
@@ -294,12 +296,12 @@ export function translateFrames(
 
 /** True for a whole definition, which can convert items: not only the identity of a stream. */
 export function isDefinition(stream: StreamIdentity): stream is StreamDefinition<unknown> {
-  return "earlier" in stream;
+  return "previous" in stream;
 }
 
 /** The earlier versions of a stream that a consumer with its definition reads. */
-export function versionsRead({ earlier }: Pick<StreamDefinition<unknown>, "earlier">): number[] {
-  return [...earlier].flatMap(([version, { read }]) => (read === undefined ? [] : version));
+export function versionsRead({ previous }: Pick<StreamDefinition<unknown>, "previous">): number[] {
+  return [...previous].flatMap(([version, { read }]) => (read === undefined ? [] : version));
 }
 
 function parse<Item>(schema: Schema<Item>, value: unknown): Item {

@@ -1,6 +1,5 @@
 export type { RetryOptions, StreamsOptions } from "./config.ts";
 export type {
-  PeerPredicate,
   StreamConditions,
   SubscriptionCount,
   SubscriptionInfo,

@@ -1,5 +1,5 @@
 import type { Catalog, Discovery, PeerInfo } from "@mosaik/discovery";
-import { checkDefinition, checkType, decodeId, type StreamId } from "@mosaik/primitives";
+import { checkDefinition, decodeId, type StreamId } from "@mosaik/primitives";
 import type { LinkListener, Service, ServiceFactory } from "@mosaik/transport";
 import {
   batchBytes,
@@ -167,8 +167,6 @@ export class Streams implements Service {
     options: ConsumeOptions<NoInfer<Item>> = {},
   ): Consumer<Item> {
     checkDefinition(definition, "defineStream");
-    const { from } = options;
-    checkType("from", "a function", from, from === undefined || typeof from === "function");
     const { filter, lag, ...others } = options;
     const choices = { ...(filter && { filter }), ...(lag && { lag }) } as ConsumeOptions; // checked as data
     const { context, closeDeadlineMs } = this.#environment;

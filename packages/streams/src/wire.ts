@@ -220,7 +220,7 @@ export type StreamLink = Link<StreamMessage, (typeof StreamProtocol)["reasons"]>
 export type StreamReason =
   /** The peer does not produce the stream, or no longer does. */
   | "not-found"
-  /** The producer's `accept` predicate rejects this node. */
+  /** The producer's `allow` rule rejects this node. */
   | "not-allowed"
   /** The producer has reached `maxConsumers`. */
   | "no-capacity"
@@ -234,5 +234,5 @@ export type RefusalReason =
   | StreamReason
   /** The connection could not be established, or was lost. */
   | "unreachable"
-  /** The consumer's own `from` predicate rejects the producer. */
+  /** The consumer's own `peers` rule rejects the producer. */
   | "not-wanted";

@@ -35,7 +35,7 @@ describe("a stream", () => {
         cluster.nodeWith({ tags: ["tag1", "tag2"], seededWith: "none" }),
         cluster.nodeWith({ tags: ["hub"], seededWith: "none" }),
       ]);
-      const producer = n0.streams.produce(Text, { accept: (peer) => peer.tags.has("hub") });
+      const producer = n0.streams.produce(Text, { allow: (peer) => peer.tags.has("hub") });
       const consumer = n1.streams.consume(Text);
       expect(n0.discovery.catalog.value.peers.size).toBe(0);
       n1.discovery.addEntry(n0.discovery.signedEntry);
@@ -107,7 +107,7 @@ describe("a stream", () => {
     inCluster(async (cluster) => {
       const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
       const producer = n0.streams.produce(Bytes);
-      const consumer = n1.streams.consume(Bytes, { windowBytes: 1024 });
+      const consumer = n1.streams.consume(Bytes, { tuning: { windowBytes: 1024 } });
       const large = new Uint8Array(4 * 1024 * 1024).fill(7);
       await cluster.within(3_000, producer.send(large));
       await producer.send(Uint8Array.of(1));

@@ -1,8 +1,8 @@
-import type { PeerInfo } from "@mosaik/discovery";
+import type { PeerInfo, PeerPredicate } from "@mosaik/discovery";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { warnings } from "../../discovery/test/cluster.ts";
-import { type Consumer, defineStream, type PeerPredicate } from "../src/index.ts";
+import { type Consumer, defineStream } from "../src/index.ts";
 import { inCluster } from "./cluster.ts";
 
 const Text = defineStream<string>("text");
@@ -21,7 +21,7 @@ describe("a consumer", () => {
         cluster.node("tag3"),
       ]);
       for (const { streams } of [both, one, other]) streams.produce(Text);
-      const consumer = n0.streams.consume(Text, { from: tagged("tag1", "tag2") });
+      const consumer = n0.streams.consume(Text, { peers: tagged("tag1", "tag2") });
       await cluster.within(3_000, consumer.when.subscribed());
       await cluster.sleep(2_000);
       expect(consumer.producers.map(({ peer }) => peer)).toEqual([both.peer]);
@@ -41,7 +41,7 @@ describe("a consumer", () => {
         cluster.node("tag4", "tag5"),
       ]);
       const [p1, p2] = [n1.streams.produce(Text), n2.streams.produce(Text)];
-      const picky = n0.streams.consume(Text, { from: tagged("tag2") });
+      const picky = n0.streams.consume(Text, { peers: tagged("tag2") });
       const open = n0.streams.consume(Text);
       await cluster.within(3_000, open.when.subscribed({ atLeast: 2 }));
       await cluster.within(3_000, picky.when.subscribed());
@@ -58,7 +58,7 @@ describe("a consumer", () => {
         cluster.node("follower"),
       ]);
       for (const { streams } of [n1, n2]) streams.produce(Text);
-      const consumer = n0.streams.consume(Text, { from: tagged("leader") });
+      const consumer = n0.streams.consume(Text, { peers: tagged("leader") });
       await cluster.within(3_000, consumer.when.subscribed());
       expect(consumer.producers.map(({ peer }) => peer)).toEqual([n1.peer]);
       n1.discovery.removeTags("leader");
@@ -74,7 +74,7 @@ describe("a consumer", () => {
       const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
       const producer = n1.streams.produce(Text);
       const near = n0.streams.consume(Text, {
-        from: ({ rttMs }) => rttMs !== undefined && rttMs < 5_000,
+        peers: ({ rttMs }) => rttMs !== undefined && rttMs < 5_000,
       });
       await cluster.within(5_000, producer.send("hello"));
       expect(await near.receive()).toBe("hello");
@@ -84,7 +84,7 @@ describe("a consumer", () => {
     inCluster(async (cluster) => {
       const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
       const producer = n1.streams.produce(Text);
-      const far = n0.streams.consume(Text, { from: ({ rttMs = 1e9 }) => rttMs < 1e-6 });
+      const far = n0.streams.consume(Text, { peers: ({ rttMs = 1e9 }) => rttMs < 1e-6 });
       let subscribed = false;
       far.when.subscribed().then(() => {
         subscribed = true;
@@ -99,7 +99,7 @@ describe("a consumer", () => {
       const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
       n1.streams.produce(Text);
       const consumer = n0.streams.consume(Text, {
-        from: () => {
+        peers: () => {
           throw new Error("a bug of the user's");
         },
       });
@@ -117,7 +117,7 @@ describe("a producer", () => {
         cluster.node("tag1"),
         cluster.node("tag3"),
       ]);
-      const producer = n0.streams.produce(Text, { accept: tagged("tag1", "tag2") });
+      const producer = n0.streams.produce(Text, { allow: tagged("tag1", "tag2") });
       const consumers = [both, one, other].map(({ streams }) => streams.consume(Text));
       await cluster.within(3_000, producer.when.subscribed());
       await cluster.sleep(2_000);
@@ -131,12 +131,12 @@ describe("a producer", () => {
       const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
       const answers = [false, true, "yes", undefined, new Error("no")].map((answer) => {
         const stream = defineStream<string>(`answered with ${answer}`);
-        const accept = async (): Promise<boolean> => {
+        const allow = async (): Promise<boolean> => {
           await cluster.sleep(2_000);
           if (answer instanceof Error) throw answer;
           return answer as boolean; // callers in JavaScript return anything
         };
-        return [n0.streams.produce(stream, { accept }), n1.streams.consume(stream)] as const;
+        return [n0.streams.produce(stream, { allow }), n1.streams.consume(stream)] as const;
       });
       const producers = () => answers.map(([, consumer]) => consumer.producers.length);
       await cluster.sleep(1_500);
@@ -153,8 +153,8 @@ describe("a producer", () => {
       const isValid = ({ tickets }: PeerInfo, now: number): boolean =>
         tickets.some((expiry) => now < Number(expiry));
       for (const { discovery } of [n0, n1]) discovery.addTicket(ticket(5_000));
-      const producer = n0.streams.produce(Text, { accept: isValid });
-      const consumer = n1.streams.consume(Text, { from: isValid });
+      const producer = n0.streams.produce(Text, { allow: isValid });
+      const consumer = n1.streams.consume(Text, { peers: isValid });
       await cluster.within(3_000, consumer.when.subscribed());
       const subscribedAt = n0.clock.now();
       await cluster.sleep(1_000);
@@ -170,7 +170,7 @@ describe("a producer", () => {
       const n0 = await cluster.nodeWith({ options: { closeDeadlineMs: 60_000 } });
       const n1 = await cluster.node();
       const until = n0.clock.now() + 5_000;
-      const producer = n0.streams.produce(Text, { accept: () => ({ until }) });
+      const producer = n0.streams.produce(Text, { allow: () => ({ until }) });
       n1.streams.consume(Text); // and reads nothing
       await cluster.within(3_000, producer.when.subscribed());
       for (let count = 0; count < 100; count++) producer.trySend("x".repeat(50_000));
@@ -182,12 +182,12 @@ describe("a producer", () => {
   it("keeps a consumer while its rule is asked again", () =>
     inCluster(async (cluster) => {
       const [n0, n1] = await Promise.all([cluster.node(), cluster.node("trusted")]);
-      const accept = async ({ tags }: PeerInfo): Promise<boolean> => {
+      const allow = async ({ tags }: PeerInfo): Promise<boolean> => {
         await cluster.sleep(500);
         return tags.has("trusted");
       };
-      const producer = n0.streams.produce(Text, { accept });
-      const consumer = n1.streams.consume(Text, { from: async () => true });
+      const producer = n0.streams.produce(Text, { allow });
+      const consumer = n1.streams.consume(Text, { peers: async () => true });
       await cluster.within(3_000, consumer.when.subscribed());
       n1.discovery.addTags("another");
       await cluster.sleep(40_000); // it announces itself every 15 seconds
@@ -204,7 +204,7 @@ describe("a producer", () => {
         cluster.node("tag1", "tag2"),
         cluster.node("tag3", "tag4"),
       ]);
-      const picky = n1.streams.produce(Text, { accept: tagged("tag2") });
+      const picky = n1.streams.produce(Text, { allow: tagged("tag2") });
       const open = n2.streams.produce(Text);
       const [c3, c4] = [n3.streams.consume(Text), n4.streams.consume(Text)];
       await cluster.within(3_000, open.when.subscribed({ atLeast: 2 }));
@@ -217,7 +217,7 @@ describe("a producer", () => {
   it("evaluates its predicate again when tags change, and accepts consumers it had refused", () =>
     inCluster(async (cluster) => {
       const [n0, n1] = await Promise.all([cluster.node(), cluster.node("trusted")]);
-      const producer = n0.streams.produce(Text, { accept: tagged("trusted") });
+      const producer = n0.streams.produce(Text, { allow: tagged("trusted") });
       const consumer = n1.streams.consume(Text);
       await cluster.within(3_000, consumer.when.subscribed());
       n1.discovery.removeTags("trusted");
@@ -231,8 +231,8 @@ describe("a producer", () => {
   it("knows the round-trip time when it decides", () =>
     inCluster(async (cluster) => {
       const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
-      const accept: PeerPredicate = ({ rttMs }) => rttMs !== undefined && rttMs < 5_000;
-      const producer = n0.streams.produce(Text, { accept });
+      const allow: PeerPredicate = ({ rttMs }) => rttMs !== undefined && rttMs < 5_000;
+      const producer = n0.streams.produce(Text, { allow });
       const consumer = n1.streams.consume(Text);
       await cluster.within(3_000, producer.send("hello"));
       expect(await consumer.receive()).toBe("hello");
@@ -241,7 +241,7 @@ describe("a producer", () => {
   it("refuses consumers with a round-trip time above its limit", () =>
     inCluster(async (cluster) => {
       const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
-      const producer = n0.streams.produce(Text, { accept: ({ rttMs = 1e9 }) => rttMs < 1e-6 });
+      const producer = n0.streams.produce(Text, { allow: ({ rttMs = 1e9 }) => rttMs < 1e-6 });
       const consumer = n1.streams.consume(Text);
       await cluster.sleep(3_000);
       expect([producer.consumers.length, consumer.producers.length]).toEqual([0, 0]);
@@ -308,8 +308,8 @@ describe("a producer", () => {
   it("exists once per stream and node: the error for a second one contains the first", () =>
     inCluster(async (cluster) => {
       const n0 = await cluster.node();
-      const first = n0.streams.produce(Text, { accept: tagged("a") });
-      const again = () => n0.streams.produce(Text, { accept: tagged("b") });
+      const first = n0.streams.produce(Text, { allow: tagged("a") });
+      const again = () => n0.streams.produce(Text, { allow: tagged("b") });
       expect(again).toThrow(
         expect.objectContaining({ code: "STREAM_EXISTS", data: { producer: first } }),
       );
@@ -401,7 +401,7 @@ describe("a stream whose definition says who may produce and consume", () => {
   it("also asks the rules of the producer and the consumer", () =>
     inCluster(async (cluster) => {
       const [p, c] = await Promise.all([cluster.node("producer"), cluster.node("consumer")]);
-      const producer = p.streams.produce(Guarded, { accept: tagged("vip") });
+      const producer = p.streams.produce(Guarded, { allow: tagged("vip") });
       const consumer = c.streams.consume(Guarded);
       await cluster.sleep(2_000);
       expect(producer.consumers).toEqual([]);

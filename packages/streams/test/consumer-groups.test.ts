@@ -221,7 +221,10 @@ describe("the members of a consumer group", () => {
       const [hub, node] = await Promise.all([cluster.node(), cluster.node()]);
       const Texts = defineStream<string>("texts");
       const producer = hub.streams.produce(Texts);
-      const consumer = node.streams.consume(Texts, { group: "workers", windowBytes: 1_024 });
+      const consumer = node.streams.consume(Texts, {
+        group: "workers",
+        tuning: { windowBytes: 1_024 },
+      });
       const texts = numbers(8).map((number) => `${number}`.repeat(300));
       for (const text of texts) await cluster.within(5_000, producer.send(text));
       for (let round = 0; round < 8; round++) {

@@ -176,10 +176,10 @@ test("diagnostics show the catalog, subscriptions, refusals with reasons, and ev
     const station = await start(2, "station");
     const stranger = await start(3, "stranger");
     const producer = station.streams.produce(Text, {
-      accept: (peer) => peer.tags.has("hub"),
+      allow: (peer) => peer.tags.has("hub"),
       lag: { policy: "drop-oldest", itemsMax: 8 },
     });
-    const consumer = hub.streams.consume(Text, { windowBytes: 4_096 });
+    const consumer = hub.streams.consume(Text, { tuning: { windowBytes: 4_096 } });
     const refused = stranger.streams.consume(Text);
     await world.within(5_000, producer.when.subscribed());
     while (refused.refusals.size === 0) await world.sleep(100);

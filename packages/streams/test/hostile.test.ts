@@ -131,7 +131,7 @@ describe("a producer", () => {
       const good = await cluster.nodeWith({ seededWith: "none" });
       const node = await cluster.manual();
       const other = await cluster.nodeWith({ seededWith: "none", tags: ["trusted"] });
-      const producer = good.streams.produce(Text, { accept: ({ tags }) => tags.has("trusted") });
+      const producer = good.streams.produce(Text, { allow: ({ tags }) => tags.has("trusted") });
       node.discovery.addEntry(good.discovery.signedEntry);
       const noted = new Noted(await node.context.open(StreamProtocol, good.peer));
       noted.link.send({ ...subscribe(node), entry: other.discovery.signedEntry });

@@ -20,7 +20,7 @@ async function pair(cluster: Cluster, lag: LagOptions, windowBytes = 10_000) {
   const [n0, n1, n2] = await Promise.all([cluster.node(), cluster.node(), cluster.node()]);
   const producer = n0.streams.produce(Bytes, { lag });
   const reading = n1.streams.consume(Bytes);
-  const stuck = n2.streams.consume(Bytes, { windowBytes });
+  const stuck = n2.streams.consume(Bytes, { tuning: { windowBytes } });
   await cluster.within(3_000, producer.when.subscribed({ atLeast: 2 }));
   return { producer, reading, stuck, n1, n2 };
 }
@@ -81,7 +81,7 @@ describe("a consumer that does not read", () => {
       const { log, lines } = warnings();
       const [n0, n1] = await Promise.all([cluster.nodeWith({ log }), cluster.node()]);
       const producer = n0.streams.produce(Bytes, { lag: { itemsMax: 50 } });
-      const consumer = n1.streams.consume(Bytes, { windowBytes: 10_000 });
+      const consumer = n1.streams.consume(Bytes, { tuning: { windowBytes: 10_000 } });
       await cluster.within(3_000, consumer.when.subscribed());
       const room = Math.floor(10_000 / (itemBytes + 32)) + 25;
       expect(await flood(cluster, producer, 1_000)).toBe(room);
@@ -99,7 +99,7 @@ describe("a consumer that does not read", () => {
     inCluster(async (cluster) => {
       const [n0, n1, n2] = await Promise.all([cluster.node(), cluster.node(), cluster.node()]);
       const producer = n0.streams.produce(Bytes, { lag: { itemsMax: 50 } });
-      const stuck = n1.streams.consume(Bytes, { windowBytes: 10_000 });
+      const stuck = n1.streams.consume(Bytes, { tuning: { windowBytes: 10_000 } });
       await cluster.within(3_000, stuck.when.subscribed());
       await flood(cluster, producer, 1_000);
       const got = readAll(n2.streams.consume(Bytes));
@@ -117,7 +117,7 @@ describe("a consumer that does not read", () => {
       const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
       const options = { lag: { itemsMax: 200 }, onlineWhen: { atLeast: 0 } };
       const producer = n0.streams.produce(Bytes, options);
-      const consumer = n1.streams.consume(Bytes, { windowBytes: 10_000 });
+      const consumer = n1.streams.consume(Bytes, { tuning: { windowBytes: 10_000 } });
       await cluster.within(3_000, consumer.when.subscribed());
       for (let sent = 1; producer.trySend(numbered(0)) === "sent"; sent++) {
         if (sent % together === 0) await cluster.sleep(1);
@@ -136,7 +136,7 @@ describe("a consumer that does not read", () => {
     inCluster(async (cluster) => {
       const [n0, n1, n2] = await Promise.all([cluster.node(), cluster.node(), cluster.node()]);
       const producer = n0.streams.produce(Bytes, { lag: { itemsMax: 50 } });
-      n1.streams.consume(Bytes, { windowBytes: 10_000 });
+      n1.streams.consume(Bytes, { tuning: { windowBytes: 10_000 } });
       const got = readAll(n2.streams.consume(Bytes, { group: "workers" }));
       await cluster.within(3_000, producer.when.subscribed({ atLeast: 2 }));
       for (let number = 0; number < 200; number++) void producer.send(numbered(number));
@@ -147,8 +147,8 @@ describe("a consumer that does not read", () => {
     inCluster(async (cluster) => {
       const [n0, n1, n2] = await Promise.all([cluster.node(), cluster.node(), cluster.node()]);
       const producer = n0.streams.produce(Bytes, { lag: { itemsMax: 100 } });
-      const consumer = n1.streams.consume(Bytes, { windowBytes: 10_000 });
-      n2.streams.consume(Bytes, { group: "workers", windowBytes: 2_000 });
+      const consumer = n1.streams.consume(Bytes, { tuning: { windowBytes: 10_000 } });
+      n2.streams.consume(Bytes, { group: "workers", tuning: { windowBytes: 2_000 } });
       await cluster.within(3_000, producer.when.subscribed({ atLeast: 2 }));
       let sent = await flood(cluster, producer, 1_000);
       await cluster.sleep(2_000);
@@ -177,7 +177,7 @@ describe("a consumer that does not read", () => {
       const options = { egress: { bytesPerSecond: 10_000_000 }, lag: { bytesMax: 100_000 } };
       const producer = n0.streams.produce(Bytes, options);
       readAll(n1.streams.consume(Bytes));
-      const stuck = n2.streams.consume(Bytes, { windowBytes: 200_000 });
+      const stuck = n2.streams.consume(Bytes, { tuning: { windowBytes: 200_000 } });
       await cluster.within(3_000, producer.when.subscribed({ atLeast: 2 }));
       for (let number = 0; number < 20; number++) await producer.send(numbered(number, 100_000));
       expect([...stuck.refusals.values()]).toEqual(["too-slow"]);
@@ -187,8 +187,8 @@ describe("a consumer that does not read", () => {
     inCluster(async (cluster) => {
       const [n0, n1, n2] = await Promise.all([cluster.node(), cluster.node(), cluster.node()]);
       const producer = n0.streams.produce(Bytes, { lag: { bytesMax: 100_000 } });
-      const reading = n1.streams.consume(Bytes, { windowBytes: 200_000 });
-      const stuck = n2.streams.consume(Bytes, { windowBytes: 200_000 });
+      const reading = n1.streams.consume(Bytes, { tuning: { windowBytes: 200_000 } });
+      const stuck = n2.streams.consume(Bytes, { tuning: { windowBytes: 200_000 } });
       await cluster.within(3_000, producer.when.subscribed({ atLeast: 2 }));
       for (let round = 0; round < 20; round++) {
         while (producer.trySend(numbered(0, 100_000)) === "sent") await cluster.sleep(20);
@@ -205,7 +205,10 @@ describe("a consumer that does not read", () => {
       const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
       const lag = { policy: "drop-oldest", itemsMax: 500 } as const;
       const producer = n0.streams.produce(Bytes, { lag });
-      const consumer = n1.streams.consume(Bytes, { windowBytes: 10_000, lag: "disconnect" });
+      const consumer = n1.streams.consume(Bytes, {
+        tuning: { windowBytes: 10_000 },
+        lag: "disconnect",
+      });
       await cluster.within(3_000, consumer.when.subscribed());
       const room = Math.floor(10_000 / (itemBytes + 32)) + 500;
       expect(await flood(cluster, producer, 1_000)).toBeGreaterThan(room);
@@ -216,7 +219,7 @@ describe("a consumer that does not read", () => {
     inCluster(async (cluster) => {
       const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
       const producer = n0.streams.produce(Bytes, { lag: { itemsMax: 50 } });
-      const consumer = n1.streams.consume(Bytes, { windowBytes: 10_000 });
+      const consumer = n1.streams.consume(Bytes, { tuning: { windowBytes: 10_000 } });
       const sending = (async () => {
         for (let number = 0; number < 500; number++) await producer.send(numbered(number));
       })();
@@ -253,7 +256,7 @@ describe("a consumer that does not read", () => {
       ]);
       const producer = n0.streams.produce(Bytes, { lag: { itemsMax: 100 } });
       readAll(n1.streams.consume(Bytes));
-      const slow = n2.streams.consume(Bytes, { windowBytes: 10_000 });
+      const slow = n2.streams.consume(Bytes, { tuning: { windowBytes: 10_000 } });
       for (let round = 0; round < 2; round++) {
         await cluster.within(30_000, producer.when.subscribed({ atLeast: 2 }));
         await flood(cluster, producer, 2_000);
@@ -332,7 +335,7 @@ describe("a producer that closes before a consumer has read", () => {
       const { log, lines } = warnings();
       const [n0, n1] = await Promise.all([cluster.nodeWith({ log }), cluster.node()]);
       const producer = n0.streams.produce(Bytes, { lag });
-      const options = { windowBytes: 10_000, ...(choice && { lag: choice }) };
+      const options = { tuning: { windowBytes: 10_000 }, ...(choice && { lag: choice }) };
       const consumer = n1.streams.consume(Bytes, options);
       await cluster.within(3_000, consumer.when.subscribed());
       expect(await flood(cluster, producer, 200)).toBe(200);
@@ -351,7 +354,7 @@ describe("a producer that closes before a consumer has read", () => {
   );
 
   it.each([
-    ["a member of a group", { group: "workers", windowBytes: 2_000 }, undefined],
+    ["a member of a group", { group: "workers", tuning: { windowBytes: 2_000 } }, undefined],
     ["items that are still on a slow link", {}, { bytesPerSecond: 20_000 }],
   ])("warns also for %s", (_, options, network) =>
     inCluster(async (cluster) => {
@@ -371,7 +374,7 @@ describe("a producer that closes before a consumer has read", () => {
     inCluster(async (cluster) => {
       const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
       const producer = n0.streams.produce(Bytes);
-      const consumer = n1.streams.consume(Bytes, { windowBytes: 10_000 });
+      const consumer = n1.streams.consume(Bytes, { tuning: { windowBytes: 10_000 } });
       await cluster.within(3_000, consumer.when.subscribed());
       await flood(cluster, producer, 400);
       const closed = producer.flush().then(() => producer.close());
@@ -451,7 +454,7 @@ it("many consumers that do not read share the memory that a node has for queues"
     const item = new Uint8Array(10_000);
     const producers = Array.from({ length: 8 }, (_, index) => {
       const definition = defineStream<Uint8Array>(`stuck-${index}`, { codec: rawCodec });
-      other.streams.consume(definition, { windowBytes: 10_000 });
+      other.streams.consume(definition, { tuning: { windowBytes: 10_000 } });
       return node.streams.produce(definition, { lag: { policy: "wait" } });
     });
     for (const producer of producers) await cluster.within(3_000, producer.when.subscribed());

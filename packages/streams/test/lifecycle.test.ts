@@ -40,7 +40,7 @@ describe("a program that sends and exits", () => {
   it("waits for consumers without room, up to a deadline", () =>
     inCluster(async (cluster) => {
       const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
-      n1.streams.consume(Bytes, { windowBytes: 1024 });
+      n1.streams.consume(Bytes, { tuning: { windowBytes: 1024 } });
       const producer = n0.streams.produce(Bytes);
       for (let number = 0; number < 100; number++) await producer.send(new Uint8Array(100));
       const before = cluster.world.elapsedMs;
@@ -51,7 +51,7 @@ describe("a program that sends and exits", () => {
   it("can wait until all items were passed to the network", () =>
     inCluster(async (cluster) => {
       const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
-      const consumer = n1.streams.consume(Bytes, { windowBytes: 1024 });
+      const consumer = n1.streams.consume(Bytes, { tuning: { windowBytes: 1024 } });
       const producer = n0.streams.produce(Bytes);
       await producer.flush();
       for (let number = 0; number < 100; number++) await producer.send(new Uint8Array(100));
@@ -119,7 +119,7 @@ describe("a producer that is closed", () => {
   it("can be used while it is closing", () =>
     inCluster(async (cluster) => {
       const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
-      n1.streams.consume(Bytes, { windowBytes: 1024 });
+      n1.streams.consume(Bytes, { tuning: { windowBytes: 1024 } });
       const producer = n0.streams.produce(Bytes);
       for (let number = 0; number < 100; number++) await producer.send(new Uint8Array(100));
       const closing = producer.close();
@@ -230,12 +230,12 @@ describe("options out of range", () => {
         () => streams.produce(Text, { lag: { itemsMax: 0 } }),
         () => streams.produce(Text, { lag: { bytesMax: 1.5 } }),
         () => streams.produce(Text, { onlineWhen: { atLeast: -1 } }),
-        () => streams.consume(Text, { windowBytes: 1023 }),
+        () => streams.consume(Text, { tuning: { windowBytes: 1023 } }),
         () => streams.consume(Text, { onlineWhen: { atLeast: 0.5 } }),
         () => streams.consume(Text).batches({ max: 0 }),
         () => streams.consume(Text).when.subscribed({ atLeast: -1 }),
-        () => defineStream("a", { version: 2, earlier: { 2: {} } }),
-        () => defineStream("a", { version: 99, earlier: Array.from({ length: 65 }, () => ({})) }),
+        () => defineStream("a", { version: 2, previous: { 2: {} } }),
+        () => defineStream("a", { version: 99, previous: Array.from({ length: 65 }, () => ({})) }),
         () => streamsService({ closeDeadlineMs: -1 }),
         () => streamsService({ retry: { firstMs: Number.NaN } }),
       ];
@@ -316,7 +316,7 @@ describe("an item that does not match the consumer's schema", () => {
       const Loose = defineStream<unknown>("text");
       const Strict = defineStream("text", { schema: z.string() });
       const producer = n0.streams.produce(Loose);
-      const consumer = n1.streams.consume(Strict, { windowBytes: 4_096 });
+      const consumer = n1.streams.consume(Strict, { tuning: { windowBytes: 4_096 } });
       for (const item of ["good", 42, "next"]) await cluster.within(3_000, producer.send(item));
       const deliveries = consumer.deliveries()[Symbol.asyncIterator]();
       const seen = [];
@@ -346,7 +346,7 @@ describe("two versions of a stream", () => {
     return { ...order, customer: name, city: "unknown" };
   };
   const write = ({ id, customer }: Order) => ({ id, name: customer });
-  const New = defineStream("order", { version: 2, schema, earlier: { 1: { read, write } } });
+  const New = defineStream("order", { version: 2, schema, previous: { 1: { read, write } } });
 
   it("are exchanged both ways if the later definition reads and writes the earlier one", () =>
     inCluster(async (cluster) => {
@@ -378,7 +378,7 @@ describe("two versions of a stream", () => {
       const Failing = defineStream("order", {
         version: 2,
         schema,
-        earlier: { 1: { write: failing } },
+        previous: { 1: { write: failing } },
       });
       const producer = (await cluster.nodeWith({ log })).streams.produce(Failing);
       const consumer = (await cluster.node()).streams.consume(Old);
@@ -392,7 +392,7 @@ describe("two versions of a stream", () => {
   it("are not exchanged without a function for it", () =>
     inCluster(async (cluster) => {
       const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
-      n0.streams.produce(defineStream("order", { version: 2, schema, earlier: { 1: { read } } }));
+      n0.streams.produce(defineStream("order", { version: 2, schema, previous: { 1: { read } } }));
       const consumer = n1.streams.consume(Old);
       await cluster.until(() => consumer.refusals.get(n0.peer) === "incompatible");
     }));

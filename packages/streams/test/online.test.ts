@@ -75,7 +75,7 @@ describe("conditions on a producer's consumers", () => {
       const { when } = n0.streams.produce(Text);
       const hub = when.subscribed({ tags: ["hub"] });
       const two = when.subscribed({ atLeast: 2 });
-      const n2There = when.subscribed({ where: ({ peer }) => peer === n2.peer });
+      const n2There = when.subscribed({ peers: ({ peer }) => peer === n2.peer });
       const c2 = n2.streams.consume(Text);
       await cluster.within(3_000, n2There);
       expect([hub.met, two.met]).toEqual([false, false]);

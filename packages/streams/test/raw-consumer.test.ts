@@ -99,7 +99,7 @@ describe("a consumer of encoded items", () => {
       const [a, b] = [await cluster.node(), await cluster.node()];
       const producer = a.streams.produce(Bytes, { lag: { policy: "wait", itemsMax: 10 } });
       const noted = new Noted();
-      b.streams.consumeRaw(Bytes, { listener: noted, windowBytes: 2_000 });
+      b.streams.consumeRaw(Bytes, { listener: noted, tuning: { windowBytes: 2_000 } });
       await producer.when.subscribed();
       let sent = 0;
       const sending = (async () => {
@@ -136,7 +136,7 @@ describe("a consumer of encoded items", () => {
       const producer = a.streams.produce(Bytes);
       let wanted = false;
       const noted = new Noted();
-      const consumer = b.streams.consumeRaw(Bytes, { listener: noted, from: () => wanted });
+      const consumer = b.streams.consumeRaw(Bytes, { listener: noted, peers: () => wanted });
       await cluster.sleep(2_000);
       expect(producer.consumers).toEqual([]);
       wanted = true;

@@ -91,7 +91,7 @@ describe("a filter", () => {
       const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
       const Next = defineStream<{ readonly pair: string }>("quotes", {
         version: 2,
-        earlier: { 1: { read: ({ symbol }: Quote) => ({ pair: symbol }) } },
+        previous: { 1: { read: ({ symbol }: Quote) => ({ pair: symbol }) } },
       });
       const producer = n0.streams.produce(Quotes);
       const consumer = n1.streams.consume(Next, { filter: { pair: "GBPUSD" } });

@@ -39,7 +39,7 @@ it("consumers of encoded items and of another version get them without trace con
     const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
     const Next = defineStream<{ readonly number: number }>("orders", {
       version: 2,
-      earlier: { 1: { write: ({ number }) => ({ id: number }) } },
+      previous: { 1: { write: ({ number }) => ({ id: number }) } },
     });
     const producer = n0.streams.produce(Next, { traces: true });
     const earlier = n1.streams.consume(Orders);

@@ -113,7 +113,7 @@ describe("a producer that feeds its consumers through a tree", () => {
       const source = await cluster.node();
       const producer = source.streams.produce(Bytes, {
         fanout: "tree",
-        accept: ({ tags }) => !tags.has("banned"),
+        allow: ({ tags }) => !tags.has("banned"),
       });
       const nodes: Node[] = [];
       for (let index = 0; index < 14; index++) nodes.push(await cluster.node());

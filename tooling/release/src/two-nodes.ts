@@ -21,7 +21,7 @@ const hub = await start(["hub"], []);
 const station = await start(["station"], hub.addresses);
 
 const readings = hub.streams.consume(Reading);
-const out = station.streams.produce(Reading, { accept: (peer) => peer.tags.has("hub") });
+const out = station.streams.produce(Reading, { allow: (peer) => peer.tags.has("hub") });
 await out.when.subscribed({ atLeast: 1, tags: ["hub"], signal });
 for (const temp of [20, 21, 22]) await out.send({ id: "a", temp, at: new Date(temp) }, { signal });
 

@@ -25,14 +25,14 @@ const entriesMax = 256;
 export function aggregator({ node, name, reporter, key }: RoleContext): Work {
   const window = new SummaryWindow();
   const bookkeeper = new Bookkeeper(node.peer);
-  const readings = node.streams.consume(Telemetry, { from: anyOf(flowOf(Telemetry).from) });
+  const readings = node.streams.consume(Telemetry, { peers: anyOf(flowOf(Telemetry).from) });
   void reporter.follow(readings, (reading, sensor) => {
     window.add(sensor, reading);
     bookkeeper.add();
   });
-  const summaries = node.streams.produce(Summaries, { accept: anyOf(flowOf(Summaries).to) });
+  const summaries = node.streams.produce(Summaries, { allow: anyOf(flowOf(Summaries).to) });
   reporter.produces(summaries);
-  void node.history.retain(Summaries, { producers: "own" });
+  void node.history.retain(Summaries, { peers: "own" });
   let latest: MapWriter<string, Summary> | undefined;
   let reports: QueueWriter<Span, Report> | undefined;
   const timers = [

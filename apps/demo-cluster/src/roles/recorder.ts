@@ -16,14 +16,14 @@ const writingMs = 1_500;
 export function recorder({ node, name, reporter, key }: RoleContext): Work {
   const readings: Reading[] = [];
   const summaries: Summary[] = [];
-  const raw = node.streams.consume(Telemetry, { from: anyOf(flowOf(Telemetry).from) });
+  const raw = node.streams.consume(Telemetry, { peers: anyOf(flowOf(Telemetry).from) });
   const gist = node.streams.consume(Summaries, {
-    from: anyOf(flowOf(Summaries).from),
+    peers: anyOf(flowOf(Summaries).from),
     group: "recorders",
   });
   void reporter.follow(raw, (reading) => keep(readings, reading));
   void reporter.record(gist, (summary) => keep(summaries, summary));
-  void node.history.retain(Summaries, { producers: anyOf(flowOf(Summaries).from) });
+  void node.history.retain(Summaries, { peers: { produce: anyOf(flowOf(Summaries).from) } });
   reporter.folds(node.views.fold(Totals));
   void joinLedger(node, key, "observer").then((group) => reporter.keeps(group));
   void readLatest(node, key).then((latest) => reporter.shares(latest));

@@ -12,7 +12,7 @@ const calibrationMs = 2_000;
 /** Streams readings of this machine, once its clock is calibrated. */
 export function sensor({ node, reporter }: RoleContext): Work {
   const readings = node.streams.produce(Telemetry, {
-    accept: anyOf(flowOf(Telemetry).to),
+    allow: anyOf(flowOf(Telemetry).to),
     lag: { policy: "drop-oldest", itemsMax: waitingReadingsMax },
   });
   reporter.produces(readings);

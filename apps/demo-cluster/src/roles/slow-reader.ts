@@ -12,8 +12,8 @@ const windowBytes = 4_096;
 export function slowReader({ node, reporter }: RoleContext): Work {
   const awake = new AbortController();
   const readings = node.streams.consume(Telemetry, {
-    from: anyOf(flowOf(Telemetry).from),
-    windowBytes,
+    peers: anyOf(flowOf(Telemetry).from),
+    tuning: { windowBytes },
   });
   void reporter.follow(readings, async () => {
     if (awake.signal.aborted) return;

@@ -123,7 +123,7 @@ const work: Readonly<Record<string, (node: Node, name: string) => Promise<void>>
   },
   async "slow-reader"(node) {
     const filter = { celsius: { $gt: 0 } };
-    const readings = node.streams.consume(Readings, { from: ofRole("sensor"), filter });
+    const readings = node.streams.consume(Readings, { peers: ofRole("sensor"), filter });
     void each(readings, () => sleep(1_000));
   },
 };

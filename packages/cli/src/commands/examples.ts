@@ -5,8 +5,8 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   "peers ls": ["mosaik peers ls", "mosaik peers ls --with-tag sensor --watch"],
   "peers why": ["mosaik peers why sensor-1 recorder-1"],
   "streams sub": [
-    "mosaik streams sub sensor.reading --where 'celsius >= 21'",
-    "mosaik streams sub sensor.reading --from sensor-1 --limit 10",
+    "mosaik streams sub sensor.reading --filter 'celsius >= 21'",
+    "mosaik streams sub sensor.reading --peer sensor-1 --limit 10",
   ],
   "streams pub": ['mosaik streams pub sensor.command \'{"do":"reset"}\''],
   "functions call": ['mosaik functions call pricing.quote \'{"sku":"A1"}\''],

@@ -31,7 +31,7 @@ function ls(environment: Environment) {
 /** Adds the options of commands that call a function. */
 function calling(command: Command) {
   return inspecting(command)
-    .option("--from <id>", "only on the node with this name or id, or the start of the id")
+    .option("--peer <id>", "only on the node with this name or id, or the start of the id")
     .option("--with-tag <tag>", "only on nodes with this tag; repeatable", collect)
     .option(
       "--function-version <number>",

@@ -89,7 +89,7 @@ function log(environment: Environment) {
     .description("print decoded entries of a group's log")
     .argument("<group>", groupText)
     .option(
-      "--from <position>",
+      "--start <position>",
       "first position to print (default: the newest entries)",
       parseCount,
     )

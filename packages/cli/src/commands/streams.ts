@@ -51,10 +51,10 @@ function sub(environment: Environment) {
   return inspecting(createCommand("sub"))
     .description("subscribe to a stream and print its items")
     .argument("<name>", "name of the stream")
-    .option("--from <id>", "only from the peer with this name or id, or the start of the id")
+    .option("--peer <id>", "only from the peer with this name or id, or the start of the id")
     .option("--with-tag <tag>", "only from peers with this tag; repeatable", collect)
     .option(
-      "--where <condition>",
+      "--filter <condition>",
       "only items that match, such as 'celsius >= 21'; repeatable",
       collect,
     )

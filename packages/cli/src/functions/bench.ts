@@ -43,7 +43,7 @@ export async function benchFunction(
     const input = await inputOf(environment, definition, given);
     const call = async (): Promise<void> => {
       const from = (peer: PeerInfo): boolean => isWanted(peer, options);
-      const output = await node.functions.call(definition, input, { signal, from });
+      const output = await node.functions.call(definition, input, { signal, peers: from });
       if (isIterable(output)) for await (const _ of output);
     };
     await call().catch(explained); // opens the connections, and fails early

@@ -22,7 +22,7 @@ import { readFunctions } from "./list.ts";
 /** Options of `functions call`. */
 export type CallFlags = InspectFlags & {
   readonly all?: true | undefined;
-  readonly from?: string | undefined;
+  readonly peer?: string | undefined;
   readonly withTag?: readonly string[] | undefined;
   readonly functionVersion?: number | undefined;
 };
@@ -53,7 +53,7 @@ export async function callFunction(
     const call = {
       signal: session.deadline,
       timeoutMs: Number.POSITIVE_INFINITY,
-      from: (peer: PeerInfo) => isWanted(peer, options),
+      peers: (peer: PeerInfo) => isWanted(peer, options),
     };
     if (options.all) {
       const results = await session.node.functions.callAll(definition, input, call);
@@ -73,9 +73,9 @@ export async function callFunction(
 /** True if the options select a node. */
 export function isWanted(
   { peer, tags }: Pick<PeerInfo, "peer" | "tags">,
-  { from = "", withTag = [] }: CallFlags,
+  { peer: wanted = "", withTag = [] }: CallFlags,
 ): boolean {
-  return isCalled({ peer, tags }, from) && withTag.every((tag) => tags.has(tag));
+  return isCalled({ peer, tags }, wanted) && withTag.every((tag) => tags.has(tag));
 }
 
 function print(printer: Printer, output: unknown): void {
@@ -115,8 +115,8 @@ export async function findDefinition(
     .sort((a, b) => b.version - a.version);
   if (newest === undefined) {
     const which = functionVersion === undefined ? "" : ` version ${functionVersion}`;
-    const isFiltered = options.from !== undefined || options.withTag !== undefined;
-    const selected = isFiltered ? " among those that --from and --with-tag select" : "";
+    const isFiltered = options.peer !== undefined || options.withTag !== undefined;
+    const selected = isFiltered ? " among those that --peer and --with-tag select" : "";
     const unseen = silent === 0 ? "" : `; nodes that could not be inspected: ${silent}`;
     const message = `no node serves the function '${name}'${which}${selected}${unseen}`;
     const hint = silent === 0 ? "mosaik functions ls" : "add the read key: --read-key-file";

@@ -192,7 +192,7 @@ export async function printLog(
   environment: Environment,
   nameOrId: string,
   options: InspectFlags & {
-    readonly from?: number | undefined;
+    readonly start?: number | undefined;
     readonly limit?: number | undefined;
   },
 ): Promise<void> {
@@ -204,7 +204,7 @@ export async function printLog(
     const signal = session.deadline;
     await using inspection = await inspectToRead(environment, options, session, peer);
     const entries: GroupLogEntry[] = [];
-    let from = options.from ?? Math.max(1, view.lastIndex - limit + 1);
+    let from = options.start ?? Math.max(1, view.lastIndex - limit + 1);
     while (entries.length < limit) {
       const query = { group: group.id, from };
       const page = await inspection.read(GroupLogSection, { query, signal });

@@ -1,9 +1,9 @@
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
-import type { PeerInfo } from "@mosaik/discovery";
+import type { PeerInfo, PeerPredicate } from "@mosaik/discovery";
 import { roleFrom } from "@mosaik/operations";
 import { type PeerId, type Schema, validate } from "@mosaik/primitives";
-import type { Consumer, Delivery, PeerPredicate } from "@mosaik/streams";
+import type { Consumer, Delivery } from "@mosaik/streams";
 import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
@@ -12,16 +12,16 @@ import { isCalled, peerLabel } from "../output/peer-label.ts";
 import { type Facts, jsonOf, notice, Printer } from "../output/printer.ts";
 import { pause } from "../output/repeat.ts";
 import { definitionOf, type StreamFormat, startStreamNode } from "./definition.ts";
+import { parseFilter } from "./filter.ts";
 import { readStreams } from "./list.ts";
-import { parseWhere } from "./where.ts";
 
 /** Options of `streams sub`. */
 export type SubOptions = InspectFlags &
   StreamFormat & {
-    readonly from?: string | undefined;
+    readonly peer?: string | undefined;
     readonly withTag?: readonly string[] | undefined;
     readonly limit?: number | undefined;
-    readonly where?: readonly string[] | undefined;
+    readonly filter?: readonly string[] | undefined;
     readonly schema?: string | undefined;
   };
 
@@ -32,12 +32,12 @@ export async function subscribe(
   options: SubOptions,
 ): Promise<void> {
   const printer = new Printer(environment, options, "ndjson");
-  const conditions = (options.where ?? []).map(parseWhere);
+  const conditions = (options.filter ?? []).map(parseFilter);
   const schema = options.schema === undefined ? undefined : schemaOf(environment, options.schema);
   await withCustomNode(environment, options, startStreamNode, async (session) => {
     const { node, signal } = session;
     const definition = await definitionOf(environment, name, options, session);
-    await using consumer = node.streams.consume(definition, { from: filterOf(options) });
+    await using consumer = node.streams.consume(definition, { peers: filterOf(options) });
     await Promise.race([
       consumer.when.subscribed({ signal: session.deadline }),
       whenRefused(consumer, session.deadline, () =>
@@ -122,9 +122,9 @@ function schemaErrorOf(item: unknown, schema: Schema | undefined): string | unde
   return fitting?.ok === false ? fitting.error.message : undefined;
 }
 
-function filterOf({ from, withTag = [] }: SubOptions): PeerPredicate {
+function filterOf({ peer: wanted, withTag = [] }: SubOptions): PeerPredicate {
   return (peer: PeerInfo) =>
-    (from === undefined || isCalled(peer, from)) && withTag.every((tag) => peer.tags.has(tag));
+    (wanted === undefined || isCalled(peer, wanted)) && withTag.every((tag) => peer.tags.has(tag));
 }
 
 function print(printer: Printer, delivery: Delivery<unknown>): void {

@@ -144,7 +144,7 @@ export class Plant extends SimulatedNetwork {
     stream: typeof Reading,
     isArchive: boolean,
   ): Promise<void> {
-    for await (const _ of streams.consume(stream, { windowBytes: 1_024 })) {
+    for await (const _ of streams.consume(stream, { tuning: { windowBytes: 1_024 } })) {
       if (isArchive) this.archived++;
       const ms = isArchive ? this.archiveMs : 0;
       if (ms > 0) await new Promise<void>((done) => clock.after(ms, done));

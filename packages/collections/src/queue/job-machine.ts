@@ -160,7 +160,7 @@ export class JobMachine implements Machine<JobEvent> {
 
   /** The jobs that a worker runs. */
   runBy(worker: string): IterableIterator<StoredJob> {
-    return this.#in("running").values({ from: [worker, 0], to: [worker, Number.MAX_VALUE] });
+    return this.#in("running").values({ start: [worker, 0], end: [worker, Number.MAX_VALUE] });
   }
 
   worker(id: string): WorkerFields | undefined {
@@ -176,7 +176,7 @@ export class JobMachine implements Machine<JobEvent> {
   }
 
   *browse(from?: CollectionKey): Generator<BrowsedItem> {
-    const range = typeof from === "string" ? { from } : {};
+    const range = typeof from === "string" ? { start: from } : {};
     for (const { fields } of this.#jobs.values(range)) {
       const { key, value, priority } = fields;
       yield { key, value: this.#codecs.values.show(value), priority };

@@ -44,7 +44,7 @@ export const mapKind: Kind<MapMachine<Key, Item>, MapEvent<Key, Item>> = {
   content: (machine) => ({
     entries: [...machine.entries()],
     backwards: [...machine.entries({ reverse: true })].reverse(),
-    middle: [...machine.entries({ from: 0, to: "b" })],
+    middle: [...machine.entries({ start: 0, end: "b" })],
     gets: [...machine.entries()].map(([k]) => [machine.has(k), machine.get(k)]),
     size: machine.size,
   }),

@@ -112,9 +112,9 @@ const scenarios: Record<string, Scenario<Writer>> = {
     steps: [
       [(w) => many(w, ...tens(1, 2, 3, 4, 5)), tens(1, 2, 3, 4, 5)],
       [(w) => w.removeRange({ below: 25 }), tens(3, 4, 5)],
-      [(w) => w.removeRange({ from: 45 }), tens(3, 4)],
+      [(w) => w.removeRange({ atLeast: 45 }), tens(3, 4)],
       [(w) => many(w, ...tens(1, 2, 5)), tens(1, 2, 3, 4, 5)],
-      [(w) => w.removeRange({ above: 10, to: 40 }), tens(1, 5)],
+      [(w) => w.removeRange({ above: 10, atMost: 40 }), tens(1, 5)],
       [(w) => w.removeRange({}), []],
     ],
   },

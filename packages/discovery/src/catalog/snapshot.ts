@@ -119,20 +119,21 @@ export interface PeerCount {
   readonly atLeast?: number;
   /** Only those with all of these. */
   readonly tags?: readonly string[];
-  readonly where?: (entry: PeerEntry) => boolean;
+  readonly peers?: (entry: PeerEntry) => boolean;
 }
 
 /** True where the catalog has enough peers that match. */
 export function hasPeers(
   { peers }: Catalog,
-  { atLeast = 1, tags = [], where }: PeerCount,
+  { atLeast = 1, tags = [], peers: matches }: PeerCount,
 ): boolean {
   if (peers.size < atLeast) return false;
   let count = 0;
   for (const entry of peers.values()) {
     if (count >= atLeast) break;
     const fits =
-      tags.every((tag) => entry.tags.has(tag)) && (where === undefined || where(entry) === true);
+      tags.every((tag) => entry.tags.has(tag)) &&
+      (matches === undefined || matches(entry) === true);
     if (fits) count += 1;
   }
   return count >= atLeast;

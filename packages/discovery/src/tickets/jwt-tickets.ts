@@ -49,7 +49,7 @@ export interface JwtTicketsOptions {
  * const { ticket, issuer } = await issueTicket({ secretKey, peer, class: "orders" });
  * console.log(ticket.split(".").length); // 3
  *
- * const accept = jwtTickets({ issuer, class: "orders" }); // for streams.produce(Orders, { accept })
+ * const accept = jwtTickets({ issuer, class: "orders" }); // for streams.produce(Orders, { allow: accept })
  * console.log(typeof accept); // function
  * ```
  */

@@ -376,7 +376,7 @@ test("waiting for peers ends when they are there", async () => {
   const n0 = await cluster.start("n0");
   const two = n0.discovery.when.discovered({ atLeast: 2 });
   const hub = n0.discovery.when.discovered({ tags: ["hub"] });
-  const never = n0.discovery.when.discovered({ where: () => false });
+  const never = n0.discovery.when.discovered({ peers: () => false });
   expect([two.met, hub.met, hub.inverse().met]).toEqual([false, false, true]);
   const both = Promise.all([two, hub]);
   await cluster.start("n1", { tags: ["hub"] });

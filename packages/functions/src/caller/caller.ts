@@ -43,8 +43,8 @@ export interface CallOptions {
   readonly timeoutMs?: number;
   /** Ends the call. The `signal` of its handler then aborts as well. */
   readonly signal?: AbortSignal;
-  /** Filter for handlers. Default: all that serve the function. */
-  readonly from?: PeerRule;
+  /** Decides which handlers may get the call, among those that `allow.serve` of the definition allows. Default: all. */
+  readonly peers?: PeerRule;
   /**
    * Which of these handlers get the call. `nearest`: the one with the shortest round-trip time, and those that are
    * hardly farther share the calls. Others get it when these cannot take it. Default: `least-busy`. `shardBy` of the
@@ -91,12 +91,12 @@ export class Caller implements CallerContext {
   /** Calls that no handler has. */
   readonly #waiting = new Set<PendingCall>();
   readonly #catalogListener: Disposable;
-  /** The decisions of the rules that calls were given as `from`. */
+  /** The decisions of the rules that calls were given as `peers`. */
   readonly #decisions = new WeakMap<PeerRule, PeerDecisions>();
   readonly #rules = new WeakMap<PeerRule, { readonly serve: PeerRule; readonly rule: PeerRule }>();
   #isReviewScheduled = false;
   #sweep: Timer | undefined;
-  /** The next review of the handlers that have calls with a `from`. */
+  /** The next review of the handlers that have calls with a `peers`. */
   #handlerReview: Timer | undefined;
   #isClosed = false;
 
@@ -235,7 +235,7 @@ export class Caller implements CallerContext {
 
   #request(definition: AnyFunction, input: unknown, options: CallOptions): CallRequest {
     const { timeoutMs = defaultTimeoutMs(definition), signal, trace, prefer } = options;
-    const from = this.#ruleOf(definition, options.from);
+    const from = this.#ruleOf(definition, options.peers);
     if (this.#isClosed)
       throw new FunctionError("FUNCTION_CLOSED", "the functions service is closed");
     signal?.throwIfAborted();
@@ -292,7 +292,7 @@ export class Caller implements CallerContext {
     });
   }
 
-  /** Time passes without an event: what `from` allowed may have expired. */
+  /** Time passes without an event: what `peers` allowed may have expired. */
   #scheduleHandlerReview(): void {
     this.#handlerReview ??= this.#environment.context.clock.after(handlerReviewMs, () => {
       this.#handlerReview = undefined;

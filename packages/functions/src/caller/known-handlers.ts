@@ -25,7 +25,7 @@ export const handlerOffer = "function.handler";
 /** Reason why a call could not be sent to a handler, or was refused by it. */
 export type HandlerRefusal =
   | CallRefusal
-  /** The caller's `from` predicate rejects the handler. */
+  /** The caller's `peers` rule rejects the handler. */
   | "not-wanted"
   /** The handler failed several calls in a row; it is tried again soon. */
   | "circuit-open"
@@ -151,7 +151,7 @@ export class KnownHandlers {
     return reasons;
   }
 
-  /** True if `from` allows a handler now. @throws what it throws. */
+  /** True if `peers` allows a handler now. @throws what it throws. */
   isWanted({ peer, entry, link }: KnownHandler, { from }: HandlerFilter): boolean {
     if (from === undefined) return true;
     const current = this.all.find((handler) => handler.peer === peer)?.entry ?? entry;

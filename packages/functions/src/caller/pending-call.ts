@@ -89,7 +89,7 @@ export class PendingCall implements OutgoingCall {
     try {
       choice = this.handlers.choose(this.request, this.#refused);
     } catch (error) {
-      return this.#fail(error); // of the `from` predicate
+      return this.#fail(error); // of the `peers` rule
     }
     if (choice === "waiting") return this.#context.wait(this);
     if (choice === "refused") return this.#fail(this.#unavailable(false));
@@ -99,7 +99,7 @@ export class PendingCall implements OutgoingCall {
     this.#number = choice.link.start(this, this.request, Math.max(0, leftMs));
   }
 
-  /** Ends the call if `from` no longer allows the handler that has it. */
+  /** Ends the call if `peers` no longer allows the handler that has it. */
   review(): void {
     const handler = this.#handler;
     if (handler === undefined) return;
@@ -108,7 +108,7 @@ export class PendingCall implements OutgoingCall {
     } catch (error) {
       return this.#end(handler, error);
     }
-    const message = "`from` no longer allows the handler that had the call";
+    const message = "`peers` no longer allows the handler that had the call";
     this.#end(handler, this.#unknownOutcome("not-wanted", message));
   }
 

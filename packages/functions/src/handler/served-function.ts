@@ -28,8 +28,8 @@ import type { CallContext, RunningCall } from "./running-call.ts";
 
 /** Options of a function that is served. */
 export interface ServeOptions {
-  /** Filter for callers. Others are refused. Default: all nodes of the network may call. */
-  readonly accept?: PeerRule;
+  /** Decides which peers may call, in addition to `allow.call` of the definition. Default: all nodes of the network. */
+  readonly allow?: PeerRule;
   /**
    * Calls that may run at the same time. More are refused immediately, and go to another handler.
    * Default: 4,096.
@@ -60,8 +60,8 @@ export class FunctionServer implements ServedFunction {
   readonly definition: AnyFunction;
   readonly #environment: FunctionsEnvironment;
   readonly #handler: Handler<unknown, unknown>;
-  readonly #accept: PeerDecisions | undefined;
-  /** Calls for which `accept` has not decided about the caller. */
+  readonly #allow: PeerDecisions | undefined;
+  /** Calls for which `allow` has not decided about the caller. */
   #deciding = 0;
   readonly #maxConcurrent: number;
   readonly #log: Logger;
@@ -83,7 +83,7 @@ export class FunctionServer implements ServedFunction {
     environment: FunctionsEnvironment,
     definition: AnyFunction,
     handler: Handler<unknown, unknown>,
-    { accept: given, maxConcurrent = maxConcurrentDefault }: ServeOptions,
+    { allow: given, maxConcurrent = maxConcurrentDefault }: ServeOptions,
     onClose: (closing: Promise<void>) => void,
   ) {
     checkInteger("maxConcurrent", maxConcurrent, 1);
@@ -95,10 +95,10 @@ export class FunctionServer implements ServedFunction {
     this.#log = environment.context.log.child(definition.name);
     const nowMs = environment.context.clock.monotonic();
     this.#logLimit = new TokenBucket({ ...loggedCalls, nowMs });
-    const accept = allRules(definition.allow?.call, given);
-    this.#accept =
-      accept &&
-      new PeerDecisions(accept, {
+    const rule = allRules(definition.allow?.call, given);
+    this.#allow =
+      rule &&
+      new PeerDecisions(rule, {
         clock: environment.context.clock,
         review: () => this.#endRefused(),
         log: { error: (message, facts = {}) => this.#report(message, facts) },
@@ -124,7 +124,7 @@ export class FunctionServer implements ServedFunction {
   }
 
   /**
-   * Runs a call and sends its answer, or returns the reason why it does not run. Returns a promise if `accept` has not
+   * Runs a call and sends its answer, or returns the reason why it does not run. Returns a promise if `allow` has not
    * decided about the caller: try again when it resolves.
    */
   run(
@@ -133,7 +133,7 @@ export class FunctionServer implements ServedFunction {
     send: (frame: HandlerFrame) => void,
   ): CallRefusal | Promise<void> | undefined {
     const refusal = this.#refusalOf(call);
-    const deciding = refusal === "not-allowed" && this.#accept?.pending(call.caller.peer);
+    const deciding = refusal === "not-allowed" && this.#allow?.pending(call.caller.peer);
     if (deciding) {
       if (this.#deciding >= this.#maxConcurrent) return this.#refuse("no-capacity");
       this.#deciding++;
@@ -183,7 +183,7 @@ export class FunctionServer implements ServedFunction {
   async #close(): Promise<void> {
     this.#offer[Symbol.dispose]();
     if (this.#running.size > 0) await this.#finish();
-    this.#accept?.close();
+    this.#allow?.close();
   }
 
   /** Waits for the calls that run, and aborts those that take too long. */
@@ -201,15 +201,15 @@ export class FunctionServer implements ServedFunction {
 
   #refusalOf(call: RunningCall): CallRefusal | undefined {
     if (this.#closing !== undefined) return "not-found";
-    if (this.#accept?.allows(call.caller) === false) return "not-allowed";
+    if (this.#allow?.allows(call.caller) === false) return "not-allowed";
     return this.#running.size >= this.#maxConcurrent ? "no-capacity" : undefined;
   }
 
-  /** Ends the calls of nodes that `accept` no longer allows. */
+  /** Ends the calls of nodes that `allow` no longer allows. */
   #endRefused(): void {
     for (const [call, send] of [...this.#running]) {
-      if (this.#accept?.allows(call.caller) !== false) continue;
-      const message = "ended a call, because `accept` no longer allows its caller";
+      if (this.#allow?.allows(call.caller) !== false) continue;
+      const message = "ended a call, because `allow` no longer allows its caller";
       this.#report(message, { caller: call.caller.peer }, "warn");
       call.abort("its caller is no longer allowed to make it");
       this.#end(call, send, { kind: "failed" });

@@ -180,7 +180,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       identity,
       incarnation: storage.incarnation,
       memberKind: kind,
-      admit: init.admit,
+      allow: init.allow,
       preferred: init.preferred,
       listener: this,
     });
@@ -592,7 +592,7 @@ export interface GroupNodeInit<Command, Result, Query, Answer> extends RaftNodeI
   readonly discovery: Discovery;
   readonly identity: GroupIdentity;
   readonly definition: MachineDefinition<Command, Result, Query, Answer>;
-  readonly admit: GroupPolicy;
+  readonly allow: GroupPolicy;
   /** Scores of the members that an observer can have bonds with. Default: any. */
   readonly preferred?: PreferredPeers;
   readonly predecessor: Predecessor | undefined;

@@ -43,7 +43,7 @@ export interface PeerLinksInit {
   readonly incarnation: string;
   readonly memberKind: MemberKind;
   /** Rules for peers that know the key. Default: all are accepted, and may write. */
-  readonly admit: GroupPolicy;
+  readonly allow: GroupPolicy;
   /** Scores of the members that an observer can have bonds with. Default: any. */
   readonly preferred?: PreferredPeers | undefined;
   readonly listener: PeerLinksListener;
@@ -99,8 +99,8 @@ export class PeerLinks {
     }
     const decisionsOf = (rule: PeerRule | undefined) =>
       rule && new PeerDecisions(rule, { clock, log, review: () => this.review() });
-    this.#admitted = decisionsOf(init.admit.read);
-    this.#writers = decisionsOf(init.admit.write);
+    this.#admitted = decisionsOf(init.allow.read);
+    this.#writers = decisionsOf(init.allow.write);
     if (!isObserver) {
       const [offer, earlier] = announcedIds(identity).map((id) =>
         discovery.offer("group.member", id),

@@ -49,7 +49,7 @@ for (const [at, member] of members.entries()) {
 
 first.functions.serve(Double, (number) => number * 2);
 first.functions.serve(DoubleAtCaller, (number, { caller, call }) =>
-  call(Double, number, { from: ({ peer }) => peer === caller.peer }),
+  call(Double, number, { peers: ({ peer }) => peer === caller.peer }),
 );
 
 const notesKey = createGroupKey();

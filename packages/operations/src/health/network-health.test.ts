@@ -249,7 +249,7 @@ test("refusals are a problem only for a consumer that no producer is left for", 
   expect(look([...producers, starved]).problems).toMatchObject([
     {
       title: "reader-1 receives nothing from readings",
-      evidence: expect.stringMatching(/^no subscription to 2 producers: .*`accept` predicate/),
+      evidence: expect.stringMatching(/^no subscription to 2 producers: .*`allow` rule/),
     },
   ]);
 });

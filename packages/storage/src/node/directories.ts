@@ -140,8 +140,8 @@ export async function archiveDirectory(path: string, label: string): Promise<str
 }
 
 /**
- * The path at which a directory is: `earlier` if it exists only there. A link at `path` says so from then on,
- * also when `earlier` is not given any more.
+ * The path at which a directory is: `previous` if it exists only there. A link at `path` says so from then on,
+ * also when `previous` is not given any more.
  */
 export async function followLink(path: string, earlier?: string): Promise<string> {
   const target = await readlink(path).catch(() => undefined); // mostly there is none

@@ -121,7 +121,7 @@ export class HistoryServer {
     });
   }
 
-  /** Disconnects readers that `accept` no longer allows, by their last catalog entries. */
+  /** Disconnects readers that `allow` no longer allows, by their last catalog entries. */
   #review(): void {
     for (const { accept, links } of this.#streams.values()) {
       if (accept === undefined) continue;
@@ -141,7 +141,7 @@ export class HistoryServer {
     const isWhole = isDefinition(definition);
     const stream = {
       definition,
-      earlier: isWhole ? [...definition.earlier.keys()] : [],
+      earlier: isWhole ? [...definition.previous.keys()] : [],
       translation: isWhole ? translationOf(definition, () => log) : undefined,
       history: undefined,
       accept: undefined,
@@ -170,7 +170,7 @@ export class HistoryServer {
     };
   }
 
-  /** Accepts or refuses a reader, once `accept` has decided about it. */
+  /** Accepts or refuses a reader, once `allow` has decided about it. */
   #admit(link: HistoryLink, message: OpenReplay, opened: (reader: ServedReader) => void): void {
     if (link.closed) return;
     const stream = this.#streams.get(decodeId<StreamId>(message.stream));

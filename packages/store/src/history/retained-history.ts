@@ -1,4 +1,4 @@
-import type { PeerRule } from "@mosaik/discovery";
+import type { PeerPredicate, PeerRule } from "@mosaik/discovery";
 import {
   type Condition,
   condition,
@@ -6,7 +6,7 @@ import {
   type Watch,
   WatchSource,
 } from "@mosaik/primitives";
-import type { PeerPredicate, StreamIdentity } from "@mosaik/streams";
+import type { StreamIdentity } from "@mosaik/streams";
 import { framesCost, isDefinition } from "@mosaik/streams/advanced";
 import {
   type HistoryEnvironment,
@@ -18,6 +18,7 @@ import {
 } from "../config.ts";
 import { historyMetrics, type RetainedStream } from "../diagnostics.ts";
 import type { Frames } from "../frames.ts";
+import type { PeersByRole } from "../peers.ts";
 import { type Position, reaches } from "../position.ts";
 import type { ItemOrigin } from "../replay/replay-inbox.ts";
 import { ReplayReader } from "../replay/replay-reader.ts";
@@ -30,10 +31,11 @@ import { StoredHistory } from "./stored-history.ts";
 /** Options of `history.retain()`. */
 export interface RetainOptions {
   /**
-   * Producers whose items are retained: `own` for those of this node, `all`, or a predicate. Default:
-   * `all`, including this node's own.
+   * The peers whose items are retained. `"own"`: only the items of this node. A single predicate must match both the
+   * producers and the nodes from which missing items are copied; `{ produce, serve }` chooses them separately.
+   * Default: all, including this node.
    */
-  readonly producers?: "own" | "all" | PeerPredicate;
+  readonly peers?: "own" | PeerPredicate | PeersByRole;
   /** Largest number of items. Default: 1,000,000. */
   readonly items?: number;
   /** Largest size in bytes, counting 4 bytes per item in addition to its content. Default: 64 MiB. */
@@ -48,10 +50,8 @@ export interface RetainOptions {
    * is on disk if `createNode` of `mosaik` was given a `dir`, and in memory otherwise.
    */
   readonly storage?: BlockStorage | "memory";
-  /** Nodes that may read the history. Default: all. */
-  readonly accept?: PeerRule;
-  /** True to fill gaps from other nodes that retain the stream. Default: true. */
-  readonly backfills?: boolean;
+  /** Decides which peers may read the history, in addition to `allow.consume` of the definition. Default: all. */
+  readonly allow?: PeerRule;
 }
 
 /** State and size of a {@link RetainedHistory}. */
@@ -91,7 +91,8 @@ export class RetainedHistory {
     environment: HistoryEnvironment,
     server: HistoryServer,
     stream: StreamIdentity,
-    options: Omit<RetainOptions, "storage"> & {
+    options: Omit<RetainOptions, "storage" | "peers"> & {
+      readonly peers: PeersByRole;
       readonly storage: BlockStorage | undefined;
       readonly log: BlockLog | undefined;
     },
@@ -121,14 +122,14 @@ export class RetainedHistory {
     this.#reader = new ReplayReader({
       environment,
       definition: stream,
-      alsoReads: isDefinition(stream) ? [...stream.earlier.keys()] : [], // readers convert them
+      alsoReads: isDefinition(stream) ? [...stream.previous.keys()] : [], // readers convert them
       start: (producer) => {
         const offset = retained.get(producer);
         return offset === undefined ? first : { kind: "at", offset };
       },
-      producers: predicateOf(options.producers ?? "all", context.peer),
+      producers: options.peers.produce,
       own: true,
-      servers: () => options.backfills !== false,
+      servers: options.peers.serve ?? (() => true),
       readsOwnHistory: false,
       sinceMs: first.kind === "since" ? first.sinceMs : undefined,
       gapTimeoutMs: retainGapTimeoutMs,
@@ -141,7 +142,7 @@ export class RetainedHistory {
         onLiveChanged: () => {},
       },
     });
-    this.#offer = server.serveHistory(stream, this.#history, options.accept);
+    this.#offer = server.serveHistory(stream, this.#history, options.allow);
     this.#countDamaged();
   }
 
@@ -275,12 +276,4 @@ function backfillStart({ items, ageMs }: Partial<HistoryLimits>, now: number): S
   if (items !== undefined) return { kind: "last", items };
   if (ageMs !== undefined) return { kind: "since", sinceMs: now - ageMs };
   return { kind: "first" };
-}
-
-function predicateOf(
-  producers: "own" | "all" | PeerPredicate,
-  self: PeerId,
-): PeerPredicate | undefined {
-  if (producers === "all") return undefined;
-  return producers === "own" ? ({ peer }) => peer === self : producers;
 }

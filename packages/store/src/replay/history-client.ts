@@ -1,3 +1,4 @@
+import type { PeerPredicate } from "@mosaik/discovery";
 import {
   decodeHex,
   decodeId,
@@ -6,7 +7,7 @@ import {
   type PeerId,
   type Timer,
 } from "@mosaik/primitives";
-import type { PeerPredicate, StreamIdentity } from "@mosaik/streams";
+import type { StreamIdentity } from "@mosaik/streams";
 import { framesCost, itemBytesMax, ReceiveCredit } from "@mosaik/streams/advanced";
 import type { LinkListener } from "@mosaik/transport";
 import {

@@ -1,3 +1,4 @@
+import type { PeerPredicate } from "@mosaik/discovery";
 import {
   type Condition,
   checkInteger,
@@ -5,15 +6,10 @@ import {
   type PeerId,
   WatchSource,
 } from "@mosaik/primitives";
-import type { PeerPredicate, StreamDefinition } from "@mosaik/streams";
-import {
-  decodeItem,
-  emptyInbox,
-  InboxReader,
-  safePredicate,
-  versionsRead,
-} from "@mosaik/streams/advanced";
+import type { StreamDefinition } from "@mosaik/streams";
+import { decodeItem, emptyInbox, InboxReader, versionsRead } from "@mosaik/streams/advanced";
 import { fetchWindowBytes, gapTimeoutMsDefault, type HistoryEnvironment } from "../config.ts";
+import { type PeersByRole, peersByRole } from "../peers.ts";
 import type { Position } from "../position.ts";
 import { type HistoryDelivery, ReplayInbox } from "./replay-inbox.ts";
 import { ReplayReader } from "./replay-reader.ts";
@@ -48,21 +44,22 @@ export interface HistoryConsumeOptions {
   /** Where to start reading. Default: `"first"`. */
   readonly start?: HistoryStart;
   /**
-   * Producers to read. Default: all, including those that left the network. With a predicate, only
-   * producers in the catalog.
+   * The peers to read from. A single predicate must match both the producers and the nodes that retain their items;
+   * `{ produce, serve }` chooses them separately. Default: all.
    */
-  readonly producers?: PeerPredicate;
-  /** Nodes whose history is trusted: they can alter the items of any producer. Default: all. */
-  readonly servers?: PeerPredicate;
+  readonly peers?: PeerPredicate | PeersByRole;
   /** True to include the items of this node. Default: false. */
   readonly own?: boolean;
-  /**
-   * Time in milliseconds to wait for nodes that do not answer or do not have a missing item yet, before it
-   * is reported as a gap. Default: 2,000.
-   */
-  readonly gapTimeoutMs?: number;
-  /** Bytes in flight from each producer and each history. Default: 4 MiB. */
-  readonly windowBytes?: number;
+  /** Settings for experts. */
+  readonly tuning?: {
+    /**
+     * Time in milliseconds to wait for nodes that do not answer or do not have a missing item yet, before it
+     * is reported as a gap. Default: 2,000.
+     */
+    readonly gapTimeoutMs?: number;
+    /** Bytes in flight from each producer and each history. Default: 4 MiB. */
+    readonly windowBytes?: number;
+  };
 }
 
 /**
@@ -87,13 +84,17 @@ export class HistoryConsumer<Item> implements AsyncIterable<Item> {
     options: HistoryConsumeOptions,
     onClose: () => void,
   ) {
-    const { start = "first", producers, servers = () => true, own = false } = options;
-    const { gapTimeoutMs = gapTimeoutMsDefault, windowBytes = fetchWindowBytes } = options;
+    const { start = "first", own = false } = options;
+    const { gapTimeoutMs = gapTimeoutMsDefault, windowBytes = fetchWindowBytes } =
+      options.tuning ?? {};
     const positionOf = startOf(start);
     if (!(gapTimeoutMs >= 0)) {
-      throw new RangeError(`gapTimeoutMs must be a number of at least 0, got ${gapTimeoutMs}`);
+      throw new RangeError(
+        `tuning.gapTimeoutMs must be a number of at least 0, got ${gapTimeoutMs}`,
+      );
     }
     const log = environment.context.log.child(definition.name);
+    const { produce, serve = () => true } = peersByRole(options.peers, log);
     this.definition = definition;
     this.#onClose = onClose;
     this.#inbox = new ReplayInbox(
@@ -109,8 +110,8 @@ export class HistoryConsumer<Item> implements AsyncIterable<Item> {
       definition,
       alsoReads: versionsRead(definition),
       start: positionOf,
-      producers: producers && safePredicate(producers, log),
-      servers: safePredicate(servers, log),
+      producers: produce,
+      servers: serve,
       own,
       readsOwnHistory: true,
       sinceMs: typeof start === "object" && "sinceMs" in start ? start.sinceMs : undefined,

@@ -1,5 +1,6 @@
+import type { PeerPredicate } from "@mosaik/discovery";
 import type { PeerId, Timer } from "@mosaik/primitives";
-import type { PeerPredicate, StreamIdentity } from "@mosaik/streams";
+import type { StreamIdentity } from "@mosaik/streams";
 import {
   framesCost,
   type RawConsumer,
@@ -89,15 +90,15 @@ export class ReplayReader implements RawListener {
       listener: this,
       own: init.own,
       alsoReads,
-      windowBytes,
+      tuning: { windowBytes },
       latestRun: (producer) => this.#cursorOf(producer).cursor.latestRun(this.#histories.holdings),
-      from: (info) =>
+      peers: (info) =>
         (init.producers === undefined || init.producers(info) === true) &&
         this.#cursorOf(info.peer).cursor.wantsLive &&
         !this.#closed,
     });
     this.#catalogListener = discovery.catalog.subscribe(() => this.#scheduleReview());
-    // `from` was called for all producers in the catalog, so each one has a cursor now.
+    // `peers` was called for all producers in the catalog, so each one has a cursor now.
     context.clock.soon(() => this.#advanceAll());
   }
 

@@ -1,8 +1,8 @@
-import type { PeerRule } from "@mosaik/discovery";
+import type { PeerPredicate, PeerRule } from "@mosaik/discovery";
 import type { Digest, StreamId } from "@mosaik/primitives";
-import type { PeerPredicate } from "@mosaik/streams";
 import { type NodeEnvironment, repairGapTimeoutMs, snapshotWaitMs } from "../config.ts";
 import type { History } from "../history.ts";
+import type { PeersByRole } from "../peers.ts";
 import { reaches } from "../position.ts";
 import type { HistoryConsumer } from "../replay/history-consumer.ts";
 import type { CheckpointStorage } from "./checkpoint-storage.ts";
@@ -22,15 +22,15 @@ export interface FoldEnvironment extends NodeEnvironment {
 /** Options of `views.fold()`. */
 export interface FoldOptions {
   /**
-   * True to serve the view to other nodes, or a predicate for the allowed ones. Other nodes that fold the view
-   * can then start with this state. Default: true.
+   * Decides which peers may read the view from this node, or start their own fold with its state. `false`: the view
+   * is not served at all. Default: all.
    */
-  readonly serve?: boolean | PeerRule;
+  readonly allow?: PeerRule | false;
   /**
-   * True to start with the state of a node that serves the view, or a predicate for the trusted ones. The same
-   * nodes are asked when items are missing. Default: true.
+   * The peers that the fold uses. A single predicate must match both the producers and the nodes whose history or
+   * state of the view is taken; `{ produce, serve }` chooses them separately. Default: all, including this node.
    */
-  readonly fromSnapshot?: boolean | PeerPredicate;
+  readonly peers?: PeerPredicate | PeersByRole;
   /**
    * Storage for checkpoints, which are written some seconds after a change and when the view is closed. The
    * next fold of the same definition continues from there. If the storage fails, this is logged, and the view
@@ -38,9 +38,18 @@ export interface FoldOptions {
    * was given a `dir`, and none otherwise.
    */
   readonly storage?: CheckpointStorage | "memory";
-  /** Producers whose items are folded. Default: all, including this node. */
-  readonly producers?: PeerPredicate;
+  /** Settings for experts. */
+  readonly tuning?: {
+    /**
+     * How long a new fold waits for the state of a node that serves the view, in milliseconds, before it starts with
+     * the first retained item. With 0 it does not ask. Default: 2,000.
+     */
+    readonly snapshotWaitMs?: number;
+  };
 }
+
+/** The options of a fold after they were checked. */
+type FoldSettings = Omit<FoldOptions, "peers"> & { readonly peers: PeersByRole };
 
 /** A view that this node folds. */
 export class FoldedView<Item, Value> extends View<Value> {
@@ -48,7 +57,7 @@ export class FoldedView<Item, Value> extends View<Value> {
   readonly #environment: FoldEnvironment;
   readonly #server: ViewServer;
   readonly #definition: ViewDefinition<Item, Value>;
-  readonly #options: FoldOptions;
+  readonly #options: FoldSettings;
   readonly #fold: Fold<Item, Value>;
   readonly #onClose: () => void;
   #replay: HistoryConsumer<Item> | undefined;
@@ -66,7 +75,7 @@ export class FoldedView<Item, Value> extends View<Value> {
     environment: FoldEnvironment,
     server: ViewServer,
     definition: ViewDefinition<Item, Value>,
-    options: FoldOptions,
+    options: FoldSettings,
     onClose: () => void,
   ) {
     super(definition);
@@ -117,7 +126,8 @@ export class FoldedView<Item, Value> extends View<Value> {
 
   /** Waits a short time for the state of another node, then starts to fold. */
   #start(): void {
-    if (this.#options.fromSnapshot === false) return this.#run();
+    const waitMs = this.#options.tuning?.snapshotWaitMs ?? snapshotWaitMs;
+    if (waitMs === 0) return this.#run();
     let isOver = false;
     const start = (state?: ViewState<Value>): void => {
       if (isOver || this.#closed) return;
@@ -135,12 +145,11 @@ export class FoldedView<Item, Value> extends View<Value> {
       onState: (state) => start(state),
     });
     this.#client = client;
-    const timer = this.#environment.context.clock.after(snapshotWaitMs, () => start());
+    const timer = this.#environment.context.clock.after(waitMs, () => start());
   }
 
   get #trustedServers(): PeerPredicate {
-    const { fromSnapshot } = this.#options;
-    return typeof fromSnapshot === "function" ? fromSnapshot : () => true;
+    return this.#options.peers.serve ?? (() => true);
   }
 
   #replaceState(state: ViewState<Value>): void {
@@ -151,18 +160,17 @@ export class FoldedView<Item, Value> extends View<Value> {
 
   /** Folds the stream from the current version on. */
   #run(): void {
-    const { producers, serve = true } = this.#options;
+    const { peers, allow = () => true } = this.#options;
     const replay = this.#environment.history.consume(this.#definition.from, {
       start: { position: this.#fold.snapshot().version },
       own: true,
-      ...(producers !== undefined && { producers }),
+      peers: { ...peers, serve: this.#trustedServers },
     });
     this.#replay = replay;
     void this.#read(replay);
     void this.#setReadyWhenLive(replay, () => {
-      if (serve === false) return;
-      const accept = serve === true ? () => true : serve;
-      this.#offer = this.#server.serve(this.#definition.id, this.#served(), accept);
+      if (allow === false) return;
+      this.#offer = this.#server.serve(this.#definition.id, this.#served(), allow);
     });
   }
 
@@ -239,7 +247,7 @@ export class FoldedView<Item, Value> extends View<Value> {
     this.#repair ??= new ViewRepair({
       environment: this.#environment,
       definition: this.#definition,
-      producers: this.#options.producers,
+      producers: this.#options.peers.produce,
       servers: this.#trustedServers,
       missed: () => this.#fold.missed,
       onState: (state) => this.#considerState(state),
@@ -352,15 +360,15 @@ class ViewRepair<Item, Value> {
   }
 
   async #foldAgain(): Promise<void> {
-    const { environment, definition, producers, missed, onState } = this.#init;
+    const { environment, definition, producers, servers, missed, onState } = this.#init;
     await this.#replay?.close();
     if (this.#closed) return;
     const fold = new Fold(definition, () => {}); // errors were logged by the first fold
     const replay = environment.history.consume(definition.from, {
       start: "first",
       own: true,
-      gapTimeoutMs: repairGapTimeoutMs,
-      ...(producers !== undefined && { producers }),
+      tuning: { gapTimeoutMs: repairGapTimeoutMs },
+      peers: { ...(producers && { produce: producers }), serve: servers },
     });
     this.#replay = replay;
     const offerState = (): void => {

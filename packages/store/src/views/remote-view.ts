@@ -1,3 +1,4 @@
+import type { PeerPredicate } from "@mosaik/discovery";
 import {
   type Codec,
   type Digest,
@@ -7,7 +8,6 @@ import {
   type PeerId,
   type Timer,
 } from "@mosaik/primitives";
-import type { PeerPredicate } from "@mosaik/streams";
 import { framesCost, itemBytesMax, ReceiveCredit } from "@mosaik/streams/advanced";
 import type { LinkListener } from "@mosaik/transport";
 import {
@@ -30,7 +30,7 @@ import { decodeViewEntries, newEntries, type ViewState } from "./view-state.ts";
 /** Options of `views.read()`. */
 export interface ViewReadOptions {
   /** Nodes whose state of the view is trusted. Default: all. */
-  readonly servers?: PeerPredicate;
+  readonly peers?: PeerPredicate;
 }
 
 /** A view that another node folds. */
@@ -49,7 +49,7 @@ export class RemoteView<Item, Value> extends View<Value> {
   constructor(
     environment: NodeEnvironment,
     definition: ViewDefinition<Item, Value>,
-    { servers = () => true }: ViewReadOptions,
+    { peers: servers = () => true }: ViewReadOptions,
     onClose: () => void,
   ) {
     super(definition);

@@ -97,7 +97,7 @@ export class ViewServer {
     });
   }
 
-  /** Disconnects readers that `accept` no longer allows, by their last catalog entries. */
+  /** Disconnects readers that `allow` no longer allows, by their last catalog entries. */
   #review(): void {
     for (const { accept, connections } of this.#views.values()) {
       for (const [connection, last] of [...connections]) {
@@ -108,7 +108,7 @@ export class ViewServer {
     }
   }
 
-  /** Accepts or refuses a reader, once `accept` has decided about it. */
+  /** Accepts or refuses a reader, once `allow` has decided about it. */
   #admit(link: ViewLink, message: OpenView, opened: (connection: ViewConnection) => void): void {
     if (link.closed) return;
     const registered = this.#views.get(decodeId(message.view));

@@ -1,10 +1,10 @@
-import type { Discovery } from "@mosaik/discovery";
+import { checkRule, type Discovery, safePredicate } from "@mosaik/discovery";
 import { checkDefinition, type Digest } from "@mosaik/primitives";
-import { safePredicate } from "@mosaik/streams/advanced";
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import { ViewsSection } from "../diagnostics.ts";
 import { HistoryError } from "../errors.ts";
 import type { History } from "../history.ts";
+import { peersByRole } from "../peers.ts";
 import { version } from "../version.ts";
 import type { CheckpointStorage } from "./checkpoint-storage.ts";
 import type { ViewDefinition } from "./define-view.ts";
@@ -76,14 +76,10 @@ export class Views implements Service {
       const message = `this node already folds the view "${name}"; use that one or close it first`;
       throw new HistoryError("STORE_VIEW_EXISTS", message);
     }
+    if (options.allow !== false) checkRule("allow", options.allow);
+    const peers = peersByRole(options.peers, this.#environment.context.log.child(name));
+    const safe = { ...this.#options, ...options, peers };
     this.#folded.add(id);
-    const { fromSnapshot } = options;
-    const log = this.#environment.context.log.child(name);
-    const safe = {
-      ...this.#options,
-      ...options,
-      ...(typeof fromSnapshot === "function" && { fromSnapshot: safePredicate(fromSnapshot, log) }),
-    };
     const view = new FoldedView(this.#environment, this.#server, definition, safe, () => {
       this.#folded.delete(id);
       this.#open.delete(view);
@@ -104,9 +100,10 @@ export class Views implements Service {
   ): View<Value> {
     this.#checkOpen();
     checkDefinition(definition, "defineView");
-    const { servers } = options;
+    const { peers } = options;
+    checkRule("peers", peers);
     const log = this.#environment.context.log.child(definition.name);
-    const safe = servers === undefined ? {} : { servers: safePredicate(servers, log) };
+    const safe = peers === undefined ? {} : { peers: safePredicate(peers, log) };
     const view = new RemoteView(this.#environment, definition, safe, () => this.#open.delete(view));
     this.#open.add(view);
     return view;

@@ -54,7 +54,7 @@ async function open() {
   });
   const store = await node.history.retain(Count, { storage: indexedDbBlocks() });
   const storage = counted(indexedDbCheckpoints());
-  const fold = node.views.fold(view, { storage, fromSnapshot: false });
+  const fold = node.views.fold(view, { storage, tuning: { snapshotWaitMs: 0 } });
   const producer = node.streams.produce(Count);
   await producer.when.subscribed();
   return { node, store, fold, producer };

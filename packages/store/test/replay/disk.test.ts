@@ -179,7 +179,7 @@ describe("a history in files, over sockets", () => {
     storeNode = await start([invite]);
     store = await storeNode.history.retain(Bytes, {
       storage: blockFiles(folder),
-      backfills: false,
+      peers: { serve: () => false },
     });
     const later = new Account(second.history.consume(Bytes));
     await wait(() => later.next(source.peer) === 5_500);

@@ -119,7 +119,7 @@ describe("a node that retains a stream", () => {
   ])("disconnects a reader that %s refuses after a change of its tags", (_, rule) =>
     inNetwork(async (network) => {
       const good = await network.start(services());
-      await good.history.retain(Bytes, { accept: rule });
+      await good.history.retain(Bytes, { allow: rule });
       const node = await network.manual();
       await network.until(() => node.discovery.catalog.value.peers.size === 1);
       const recorded = new RecordedLink(await node.context.open(HistoryProtocol, good.peer));

@@ -12,7 +12,7 @@ const Named = defineStream("order", { schema: z.object({ id: z.number(), name: z
 const Order = defineStream("order", {
   version: 2,
   schema: z.object({ id: z.number(), customer: z.string() }),
-  earlier: {
+  previous: {
     1: {
       read: ({ id, name }: z.infer<typeof named>) => ({ id, customer: name }),
       write: ({ id, customer }) => ({ id, name: customer }),
@@ -24,7 +24,7 @@ const named = z.object({ id: z.number(), name: z.string() });
 const ReadsOnly = defineStream("order", {
   version: 2,
   schema: z.object({ id: z.number(), customer: z.string() }),
-  earlier: { 1: { read: ({ id, name }: z.infer<typeof named>) => ({ id, customer: name }) } },
+  previous: { 1: { read: ({ id, name }: z.infer<typeof named>) => ({ id, customer: name }) } },
 });
 
 const sha256 = (bytes: Uint8Array): Uint8Array => createHash("sha256").update(bytes).digest();

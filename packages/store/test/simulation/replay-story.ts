@@ -68,8 +68,7 @@ class ReplayStory {
     for (let n = 0; n < 2; n++) {
       const node = await this.#cluster.node();
       const itemsMax = this.#isCalm ? 1_000 : 20 + this.#below(400);
-      if (this.#random.next() < 0.4)
-        await node.history.retain(Bytes, { ...keeping, producers: "own" });
+      if (this.#random.next() < 0.4) await node.history.retain(Bytes, { ...keeping, peers: "own" });
       this.#talkers.push(new Talker(node, { policy, itemsMax }));
     }
     await this.#cluster.until(() =>
@@ -95,7 +94,7 @@ class ReplayStory {
       const node = await this.#cluster.node();
       const replay = node.history.consume(Bytes, {
         start: this.#startOfReader(),
-        windowBytes: 4_096 + this.#below(100_000),
+        tuning: { windowBytes: 4_096 + this.#below(100_000) },
       });
       const account = new Account(replay);
       this.#readers.push({ replay, account });

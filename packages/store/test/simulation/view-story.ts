@@ -109,7 +109,9 @@ class ViewStory {
       const view =
         n > 2 && n % 2 === 1
           ? views.read(Tallies)
-          : views.fold(Tallies, { fromSnapshot: this.#random.next() < 0.7 });
+          : views.fold(Tallies, {
+              tuning: { snapshotWaitMs: this.#random.next() < 0.7 ? 2_000 : 0 },
+            });
       this.#views.set(node, view);
     }
   }

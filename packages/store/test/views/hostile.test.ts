@@ -38,7 +38,7 @@ function inNetwork(test: (network: SimulatedNetwork) => Promise<void>): Promise<
 async function server(network: SimulatedNetwork, count = 100, bytes = 10) {
   const good = await network.start(services());
   const producer = good.streams.produce(Word, { onlineWhen: { atLeast: 0 } });
-  const view = good.views.fold(Words, { serve: ({ tags }) => !tags.has("banned") });
+  const view = good.views.fold(Words, { allow: ({ tags }) => !tags.has("banned") });
   await view.when.ready();
   for (let n = 0; n < count; n++) await producer.send(`word ${n} `.padEnd(bytes, "x"));
   await view.when.reaches(new Map([[good.peer, producer.position]]));
@@ -131,7 +131,7 @@ describe("a node that serves a view", () => {
       await expectServing(network, serving);
     }));
 
-  it("disconnects a reader that accept() rejects after a change of its tags", () =>
+  it("disconnects a reader that `allow` rejects after a change of its tags", () =>
     inNetwork(async (network) => {
       const { node, connect, open } = await start(network);
       const recorded = await connect();

@@ -38,7 +38,7 @@ it(
         void (async () => {
           for await (const n of replay) seen[at]?.push(n);
         })();
-        return node.views.fold(Sums, { fromSnapshot: false });
+        return node.views.fold(Sums, { tuning: { snapshotWaitMs: 0 } });
       });
       for (let to = 10_100; to <= 11_000; to += 100) {
         await send(to);

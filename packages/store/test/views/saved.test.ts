@@ -21,7 +21,7 @@ async function killed(cluster: Cluster, disk: MemoryDisk, crash?: "dropped" | "t
   const producer = source.streams.produce(Count, { onlineWhen: { atLeast: 0 } });
   const node = await cluster.node({ secretKey });
   const { view, folded } = sums();
-  const fold = node.views.fold(view, { storage: on(disk), fromSnapshot: false });
+  const fold = node.views.fold(view, { storage: on(disk), tuning: { snapshotWaitMs: 0 } });
   await fold.when.ready();
   await send(producer, 2_000);
   const version = () => new Map([[source.peer, producer.position]]);
@@ -58,7 +58,7 @@ describe("a fold with checkpoints", () => {
       inCluster(async (cluster) => {
         const disk = new MemoryDisk();
         const { version } = await killed(cluster, disk, crash);
-        const { fold, folded } = await again(cluster, disk, { fromSnapshot: false });
+        const { fold, folded } = await again(cluster, disk, { tuning: { snapshotWaitMs: 0 } });
         await fold.when.reaches(version());
         expect(folded[0]).toBe(2_000);
         expect(folded).toHaveLength(200);
@@ -85,7 +85,7 @@ describe("a fold with checkpoints", () => {
     inCluster(async (cluster) => {
       const disk = new MemoryDisk();
       const { version } = await killed(cluster, disk);
-      const { fold, folded } = await again(cluster, disk, { fromSnapshot: false }, 2);
+      const { fold, folded } = await again(cluster, disk, { tuning: { snapshotWaitMs: 0 } }, 2);
       await fold.when.reaches(version());
       expect(folded.length).toBeLessThanOrEqual(500);
       expect(fold.missed + folded.length).toBe(2_200);
@@ -99,7 +99,7 @@ describe("a fold with checkpoints", () => {
       const files = disk.files(id).map(({ name }) => name);
       expect(files).toEqual(["checkpoint"]);
       disk.flip(id, "checkpoint", 10_000);
-      const { fold, folded } = await again(cluster, disk, { fromSnapshot: false });
+      const { fold, folded } = await again(cluster, disk, { tuning: { snapshotWaitMs: 0 } });
       await fold.when.reaches(version());
       expect(fold.missed + folded.length).toBe(2_200);
       expect(fold.partial).toBe(true);

@@ -52,7 +52,7 @@ describe("a view", () => {
       const early = b.views.fold(Turnover);
       for (const producer of producers) await sell(producer, 50);
       await cluster.sleep(1_000);
-      const late = (await cluster.node()).views.fold(Turnover, { fromSnapshot: false });
+      const late = (await cluster.node()).views.fold(Turnover, { tuning: { snapshotWaitMs: 0 } });
       for (const producer of producers) await sell(producer, 50);
       const own = a.views.fold(Turnover);
       await Promise.all([early, late, own].map((view) => view.when.reaches(version())));
@@ -210,7 +210,7 @@ describe("a view in which items are missing", () => {
       const source = await cluster.node();
       const producer = source.streams.produce(Sale, { onlineWhen: { atLeast: 0 } });
       let isOpen = false;
-      const whole = (await cluster.node()).views.fold(Turnover, { serve: () => isOpen });
+      const whole = (await cluster.node()).views.fold(Turnover, { allow: () => isOpen });
       await cluster.until(() => producer.consumers.length === 1);
       await sell(producer, 50);
       const late = (await cluster.node()).views.fold(Turnover);
@@ -245,7 +245,7 @@ describe("a view in which items are missing", () => {
       await store.when.reaches(new Map([[source.peer, producer.position]]));
       await store.close();
       await cluster.sleep(500);
-      const late = (await cluster.node()).views.fold(Turnover, { fromSnapshot: false });
+      const late = (await cluster.node()).views.fold(Turnover, { tuning: { snapshotWaitMs: 0 } });
       await cluster.until(() => late.partial);
       await storeNode.history.retain(Sale, { storage });
       await cluster.until(() => late.when.complete().met, 60_000);
@@ -272,7 +272,7 @@ describe("a view in which items are missing", () => {
       await sell(producer, 10);
       const node = await cluster.node();
       const stall = cluster.memory.stall(node.peer, storeNode.peer);
-      const late = node.views.fold(Turnover, { fromSnapshot: false });
+      const late = node.views.fold(Turnover, { tuning: { snapshotWaitMs: 0 } });
       await late.when.reaches(new Map([[source.peer, producer.position]]));
       stall[Symbol.dispose]();
       const sales = () => Object.values(plain(late)).reduce((all, { sales }) => all + sales, 0);

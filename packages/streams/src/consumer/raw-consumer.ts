@@ -43,16 +43,10 @@ import { type SubscribingConsumer, Subscription } from "./subscription.ts";
 
 /** Options of a consumer. */
 export interface ConsumeOptions<Item = unknown> {
-  /** Filter for producers. Default: subscribes to all. */
-  readonly from?: PeerRule;
+  /** Decides which producers to subscribe to, among those that `allow.produce` of the definition allows. Default: all. */
+  readonly peers?: PeerRule;
   /** Condition for being online. Default: always, even without a producer. */
   readonly onlineWhen?: SubscriptionCount;
-  /**
-   * Largest amount of data that one producer may have in flight to this consumer or waiting in it,
-   * bytes; this limits the consumer's memory. Each item counts 32 bytes more than its encoded size.
-   * From 1 KiB to 1 GiB; default: 4 MiB.
-   */
-  readonly windowBytes?: number;
   /** Filter for items. Producers evaluate it, and send only items that match. Default: all items. */
   readonly filter?: StreamFilter<Item>;
   /** Policy while this consumer is slower than a producer. Default: that of the producer's `lag`. */
@@ -65,13 +59,22 @@ export interface ConsumeOptions<Item = unknown> {
    */
   readonly group?: string;
   /**
-   * Subscribes to this many of the producers that match `from`: to those that it prefers. Others replace them when
+   * Subscribes to this many of the producers that match `peers`: to those that it prefers. Others replace them when
    * they fail, or when they are a fifth worse. Default: all. Not possible with `group`, whose members need all
    * producers.
    */
   readonly best?: number;
   /** Decides which producers are the `best` ones; `least-busy` are those with the fewest consumers. Default: `nearest`. */
   readonly prefer?: PeerPreference;
+  /** Settings for experts. */
+  readonly tuning?: {
+    /**
+     * Largest amount of data that one producer may have in flight to this consumer or waiting in it, in
+     * bytes; this limits the consumer's memory. Each item counts 32 bytes more than its encoded size.
+     * From 1 KiB to 1 GiB. Default: 4 MiB.
+     */
+    readonly windowBytes?: number;
+  };
 }
 
 /** Options of a raw consumer. */
@@ -113,7 +116,7 @@ export class RawConsumer {
   readonly definition: StreamIdentity;
   readonly #consumer: SubscribingConsumer;
   readonly #connected: ConnectedPeers;
-  readonly #from: PeerDecisions | undefined;
+  readonly #peers: PeerDecisions | undefined;
   readonly #best: BestProducers | undefined;
   readonly #own: boolean;
   readonly #offer: Disposable;
@@ -141,14 +144,11 @@ export class RawConsumer {
     number: number,
     onClose: () => void,
   ) {
-    const from = allRules(definition.allow?.produce, options.from);
+    const rule = allRules(definition.allow?.produce, options.peers);
     const { onlineWhen = { atLeast: 0 }, own = false, listener } = options;
-    const {
-      windowBytes = windowBytesDefault,
-      latestRun = () => undefined,
-      alsoReads = [],
-    } = options;
-    checkInteger("windowBytes", windowBytes, windowBytesMin, windowBytesMax);
+    const { windowBytes = windowBytesDefault } = options.tuning ?? {};
+    const { latestRun = () => undefined, alsoReads = [] } = options;
+    checkInteger("tuning.windowBytes", windowBytes, windowBytesMin, windowBytesMax);
     const { group } = options;
     checkInteger("the length of the group's name", group?.length ?? 1, 1, 128);
     if (group !== undefined && options.lag !== undefined) {
@@ -172,7 +172,7 @@ export class RawConsumer {
     this.#onClose = onClose;
     this.#ownEntry = discovery.catalog.value.me;
     const review = (): void => this.review();
-    this.#from = from && new PeerDecisions(from, { clock: context.clock, log, review });
+    this.#peers = rule && new PeerDecisions(rule, { clock: context.clock, log, review });
     this.#consumer = {
       environment,
       log,
@@ -191,7 +191,7 @@ export class RawConsumer {
         ...(options.filter && { filter: encodeFilter(options.filter) }),
         ...(options.lag && { lag: encodeLagChoice(options.lag) }),
       },
-      from: this.#from?.allows ?? (() => true),
+      matchesPeers: this.#peers?.allows ?? (() => true),
       asksLoad: this.#best?.needsLoads === true,
       onLoad: (producer, consumers, isSubscribed) => {
         this.#best?.setLoad(producer, consumers, isSubscribed);
@@ -268,7 +268,7 @@ export class RawConsumer {
   }
 
   /**
-   * Evaluates `from` again for all producers. This happens by itself when the catalog changes, and twice a second;
+   * Evaluates `peers` again for all producers. This happens by itself when the catalog changes, and twice a second;
    * call it to apply at once what else has changed.
    */
   review(): void {
@@ -293,7 +293,8 @@ export class RawConsumer {
     }
     for (const peer of gone) {
       const subscription = this.#subscriptions.get(peer);
-      if (subscription?.stream && !this.#consumer.from(subscription.info)) subscription.close();
+      if (subscription?.stream && !this.#consumer.matchesPeers(subscription.info))
+        subscription.close();
       else subscription?.withdraw();
       this.#settled(peer);
     }
@@ -312,7 +313,7 @@ export class RawConsumer {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#measuring?.cancel();
-    this.#from?.close();
+    this.#peers?.close();
     this.#onClose();
     this.#offer[Symbol.dispose]();
     this.sampler.close();
@@ -394,7 +395,7 @@ export class RawConsumer {
   #candidates(offering: readonly PeerEntry[]): ProducerCandidate[] {
     return offering.flatMap(({ peer }) => {
       const subscription = this.#subscriptions.get(peer);
-      if (subscription === undefined || !this.#consumer.from(subscription.info)) return [];
+      if (subscription === undefined || !this.#consumer.matchesPeers(subscription.info)) return [];
       const { info, isFailing, stream } = subscription;
       return { info, isFailing, isSubscribed: stream !== undefined };
     });

@@ -1,6 +1,6 @@
-import type { PeerEntry, PeerInfo } from "@mosaik/discovery";
+import type { PeerEntry, PeerInfo, PeerPredicate } from "@mosaik/discovery";
 import type { PeerId, Timer } from "@mosaik/primitives";
-import { hasSameContent, type PeerPredicate, withRoundTrip } from "../connected-peers.ts";
+import { hasSameContent, withRoundTrip } from "../connected-peers.ts";
 import { remainingWindow } from "../credit.ts";
 import type { RefusalReason } from "../wire.ts";
 import {
@@ -14,7 +14,7 @@ import { SubscribeRetry } from "./subscribe-retry.ts";
 /** The consumer that a {@link Subscription} belongs to. */
 export interface SubscribingConsumer extends ConsumerContext {
   /** Filter for producers. */
-  readonly from: PeerPredicate;
+  readonly matchesPeers: PeerPredicate;
   /** True if a producer that matches is among the best, or if there is no such choice. */
   isChosen(producer: PeerInfo, isSubscribed: boolean): boolean;
   /** Called when a producer has told how many consumers it has. */
@@ -37,7 +37,7 @@ export class Subscription implements IncomingStreamEvents {
   #entry: PeerEntry;
   /** True while the producer is in the catalog. */
   #isOffered = false;
-  /** Result of the `from` predicate before there was a link. */
+  /** Result of the `peers` rule before there was a link. */
   #isWanted = false;
   #stream: IncomingStream | undefined;
   /** Former streams with items that the application has not taken. */
@@ -97,15 +97,16 @@ export class Subscription implements IncomingStreamEvents {
     this.#entry = entry;
     this.#isOffered = true;
     const { info } = this;
-    const { from } = this.#consumer;
+    const { matchesPeers } = this.#consumer;
     if (this.#stream?.rttMs !== undefined) {
       const isSubscribed = this.stream !== undefined;
-      const isWanted = from(info) && this.#consumer.isChosen(info, isSubscribed);
+      const isWanted = matchesPeers(info) && this.#consumer.isChosen(info, isSubscribed);
       if (!isWanted) this.#stream.close("not-wanted");
       return;
     }
     // While the round-trip time is unknown, a peer that matches with the best possible one is tried.
-    const isPossible = from(info) || (info.rttMs === undefined && from(withRoundTrip(entry, 0)));
+    const isPossible =
+      matchesPeers(info) || (info.rttMs === undefined && matchesPeers(withRoundTrip(entry, 0)));
     this.#isWanted = isPossible && this.#consumer.isChosen(info, false);
     if (this.#isWanted) this.#subscribe(isChanged || !wasWanted);
     else this.#stream?.close("not-wanted");
@@ -133,7 +134,7 @@ export class Subscription implements IncomingStreamEvents {
 
   onOpen(): boolean {
     const { info } = this;
-    return this.#consumer.from(info) && this.#consumer.isChosen(info, false);
+    return this.#consumer.matchesPeers(info) && this.#consumer.isChosen(info, false);
   }
 
   onSubscribed(stream: IncomingStream, sequence: number): void {

@@ -167,7 +167,7 @@ export function subscribeRefusal(facts: {
   readonly offered: OfferedVersions & { readonly codec: string };
   /** Codec and version of the consumer. */
   readonly requested: RequestedVersions & { readonly codec: string };
-  /** The consumer's catalog entry. `accept` is not called if there is none. */
+  /** The consumer's catalog entry. `allow` is not called if there is none. */
   readonly consumer: PeerInfo | undefined;
   readonly accept: (peer: PeerInfo) => boolean;
   readonly consumers: number;

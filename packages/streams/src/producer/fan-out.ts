@@ -227,7 +227,7 @@ export class FanOut {
   }
 
   /**
-   * Accepts or refuses a consumer, once `accept` has decided about it. Returns the listener of its link, if it is
+   * Accepts or refuses a consumer, once `allow` has decided about it. Returns the listener of its link, if it is
    * accepted.
    */
   subscribe(
@@ -257,7 +257,7 @@ export class FanOut {
     return this.#subscribers.subscribe(link, message, info);
   }
 
-  /** Evaluates `accept` again, because the catalog has changed. */
+  /** Evaluates `allow` again, because the catalog has changed. */
   review(): void {
     this.#subscribers?.review();
   }

@@ -7,7 +7,7 @@ import { ItemForms } from "./item-forms.ts";
 
 const Orders = defineStream<{ readonly id: number }>("orders", {
   version: 2,
-  earlier: { 1: { write: ({ id }) => ({ number: id }) } },
+  previous: { 1: { write: ({ id }) => ({ number: id }) } },
   partitionBy: ({ id }) => id % 2,
 });
 const trace = { traceparent: `00-${"ab".repeat(16)}-${"cd".repeat(8)}-01` };

@@ -42,8 +42,8 @@ export interface LagOptions {
 
 /** Options of a producer. */
 export interface ProduceOptions {
-  /** Filter for consumers. Default: accepts all. */
-  readonly accept?: PeerRule;
+  /** Decides which consumers may subscribe, in addition to `allow.consume` of the definition. Default: all. */
+  readonly allow?: PeerRule;
   /** Largest number of consumers. More are refused with `no-capacity`. Default: 1,024. */
   readonly maxConsumers?: number;
   /** Condition for being online. Default: one consumer. */
@@ -70,7 +70,7 @@ export interface ProduceOptions {
 
 /** The options of a producer, checked, with their defaults. */
 export interface ProducerSettings {
-  readonly accept: PeerRule | undefined;
+  readonly allow: PeerRule | undefined;
   readonly consumersMax: number;
   readonly lag: Lag;
   /** True if consumers may choose that the producer waits for them. */
@@ -98,7 +98,7 @@ export function producerSettings(options: ProduceOptions, clock: Clock): Produce
   const checked = checkedLag(lag);
   const isLow = isLowPriority(options.priority);
   return {
-    accept: options.accept,
+    allow: options.allow,
     consumersMax: maxConsumers,
     lag: checked,
     allowsWait: lag.allowWait ?? checked.policy === "wait",

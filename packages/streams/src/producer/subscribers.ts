@@ -84,7 +84,7 @@ export class Subscribers {
     this.#admission = new ConsumerAdmission({
       ...settings,
       offered: { codec: codec.id, version, writes: translation.versions },
-      rule: allRules(allow?.consume, settings.accept),
+      rule: allRules(allow?.consume, settings.allow),
       own,
       clock,
       log: log.child(definition.name),
@@ -121,7 +121,7 @@ export class Subscribers {
   }
 
   /**
-   * Accepts or refuses a consumer, once `accept` has decided about it. Returns the listener of its link, if it is
+   * Accepts or refuses a consumer, once `allow` has decided about it. Returns the listener of its link, if it is
    * accepted.
    */
   subscribe(
@@ -169,7 +169,7 @@ export class Subscribers {
     return stream;
   }
 
-  /** Evaluates `accept` again, because the catalog has changed or time has passed. */
+  /** Evaluates `allow` again, because the catalog has changed or time has passed. */
   review(): void {
     const { all } = this;
     if (all.length === 0) return;

@@ -53,7 +53,7 @@ async function story(
   );
   const consumers: Consumer<Uint8Array>[] = rest.map((node) =>
     node.streams.consume(Bytes, {
-      windowBytes: 1_024 + Math.floor(next() * 50_000),
+      tuning: { windowBytes: 1_024 + Math.floor(next() * 50_000) },
       ...(choice && { lag: choice }),
     }),
   );

@@ -29,10 +29,10 @@ function gated<
     inCluster(async (cluster) => {
       const nodes = [await cluster.node(), await cluster.node(), await cluster.node()] as const;
       const invited = new Set(nodes.slice(0, 2).map(({ peer }) => peer));
-      const admit = ({ peer }: PeerInfo): boolean => invited.has(peer);
-      const writer = await cluster.writer(definition, { admit }, nodes[0]);
+      const allow = ({ peer }: PeerInfo): boolean => invited.has(peer);
+      const writer = await cluster.writer(definition, { allow }, nodes[0]);
       await cluster.online(writer);
-      const guest = await cluster.reader(definition, { admit }, nodes[1]);
+      const guest = await cluster.reader(definition, { allow }, nodes[1]);
       const stranger = await cluster.reader(definition, {}, nodes[2]);
       const nothing = content(stranger);
       await cluster.online(guest);
@@ -76,16 +76,16 @@ gated(
   (reader) => [...reader],
 );
 
-it("all members must admit a node", () =>
+it("all members must allow a node", () =>
   inCluster(async (cluster) => {
     const nodes = [await cluster.node(), await cluster.node(), await cluster.node()] as const;
     const [first, second] = [nodes, nodes.slice(0, 2)].map((of) => new Set(of.map((n) => n.peer)));
-    const admit = ({ peer }: PeerInfo): boolean =>
+    const allow = ({ peer }: PeerInfo): boolean =>
       first?.has(peer) === true && second?.has(peer) === true;
-    const writer = await cluster.writer(defineMap("gated", keyed), { admit }, nodes[0]);
+    const writer = await cluster.writer(defineMap("gated", keyed), { allow }, nodes[0]);
     await cluster.online(writer);
     const [both, one] = [
-      await cluster.reader(defineMap("gated", keyed), { admit }, nodes[1]),
+      await cluster.reader(defineMap("gated", keyed), { allow }, nodes[1]),
       await cluster.reader(defineMap("gated", keyed), {}, nodes[2]),
     ];
     const { version } = await writer.set(1, 100);
@@ -94,12 +94,12 @@ it("all members must admit a node", () =>
     expect([[...both], [...one]]).toEqual([[[1, 100]], []]);
   }));
 
-it("collections with equal names, versions and keys are the same collection, regardless of admit()", () =>
+it("collections with equal names, versions and keys are the same collection, regardless of `allow`", () =>
   inCluster(async (cluster) => {
     const open = async (options: Opening = {}, { name = "gated", version = 1 } = {}) =>
       (await cluster.reader(defineMap(name, { ...keyed, version }), options)).group;
     const plain = await open();
-    expect(await open({ admit: () => false })).toBe(plain);
+    expect(await open({ allow: () => false })).toBe(plain);
     const others = [
       await open({}, { version: 2 }),
       await open({}, { name: "gated by another" }),
@@ -111,16 +111,16 @@ it("collections with equal names, versions and keys are the same collection, reg
 const isLeader = ({ status }: Pick<Collection<unknown, unknown>, "status">): boolean =>
   status.value.role === "leader";
 
-it("a leader without admit() serves all nodes that know the key, until another member becomes leader", () =>
+it("a leader without `allow` serves all nodes that know the key, until another member becomes leader", () =>
   inCluster(async (cluster) => {
     const nodes = await Promise.all(Array.from({ length: 4 }, () => cluster.node()));
     const [first, second, third, last] = nodes as [Node, Node, Node, Node];
     const invited = new Set([first, second, third].map(({ peer }) => peer));
-    const admit = ({ peer }: PeerInfo): boolean => invited.has(peer);
+    const allow = ({ peer }: PeerInfo): boolean => invited.has(peer);
     const careless = await cluster.writer(defineMap("gated", keyed), {}, first);
     await cluster.online(careless);
-    const writer = await cluster.writer(defineMap("gated", keyed), { admit }, second);
-    const other = await cluster.writer(defineMap("gated", keyed), { admit }, third);
+    const writer = await cluster.writer(defineMap("gated", keyed), { allow }, second);
+    const other = await cluster.writer(defineMap("gated", keyed), { allow }, third);
     const stranger = await cluster.reader(defineMap("gated", keyed), {}, last);
     await cluster.online(writer, other, stranger);
     expect(isLeader(careless)).toBe(true);
@@ -138,12 +138,12 @@ it("a leader without admit() serves all nodes that know the key, until another m
     expect([[...stranger], stranger.status.value.online]).toEqual([[[1, 100]], false]);
   }));
 
-it("a member without admit() does not give access to the others", () =>
+it("a member without `allow` does not give access to the others", () =>
   inCluster(async (cluster) => {
     const nodes = [await cluster.node(), await cluster.node(), await cluster.node()] as const;
     const invited = new Set(nodes.slice(0, 2).map(({ peer }) => peer));
-    const admit = ({ peer }: PeerInfo): boolean => invited.has(peer);
-    const writer = await cluster.writer(defineMap("gated", keyed), { admit }, nodes[0]);
+    const allow = ({ peer }: PeerInfo): boolean => invited.has(peer);
+    const writer = await cluster.writer(defineMap("gated", keyed), { allow }, nodes[0]);
     await cluster.online(writer);
     const careless = await cluster.reader(defineMap("gated", keyed), {}, nodes[1]);
     const stranger = await cluster.reader(defineMap("gated", keyed), {}, nodes[2]);

@@ -12,10 +12,10 @@ const form = /^\s*(\.|[\w$-]+(?:\.[\w$-]+)*)\s*(==|!=|>=|<=|>|<)\s*(.+?)\s*$/s;
  *
  * @throws CliError with `CLI_USAGE` if the text is not a condition.
  */
-export function parseWhere(text: string): Where {
+export function parseFilter(text: string): Where {
   const [, path, comparison, value] = form.exec(text) ?? [];
   if (path === undefined || comparison === undefined || value === undefined) {
-    const hint = "--where 'celsius >= 21'";
+    const hint = "--filter 'celsius >= 21'";
     throw new CliError(
       "CLI_USAGE",
       `'${text}' is not a condition: expected PATH COMPARISON VALUE`,

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { parseWhere } from "./where.ts";
+import { parseFilter } from "./filter.ts";
 
 const item = { celsius: 21.5, sensor: { id: "a", rooms: [1] }, at: null };
 
@@ -24,23 +24,23 @@ describe("a condition on items", () => {
     ["celsius > a", false],
     ["constructor.name == Object", false],
   ])("%s: %s", (text, isWanted) => {
-    expect(parseWhere(text)(item)).toBe(isWanted);
+    expect(parseFilter(text)(item)).toBe(isWanted);
   });
 
   test("of the item itself", () => {
-    expect([1, 2, 3].filter(parseWhere(". >= 2"))).toEqual([2, 3]);
+    expect([1, 2, 3].filter(parseFilter(". >= 2"))).toEqual([2, 3]);
   });
 
   test("that is not valid is refused", () => {
     for (const text of ["", "celsius", "> 3", "celsius >", "a b == 3", "celsius = 3"]) {
-      expect(() => parseWhere(text)).toThrow(/is not a condition/);
+      expect(() => parseFilter(text)).toThrow(/is not a condition/);
     }
   });
 
   test("returns a boolean for any value", () => {
     fc.assert(
       fc.property(fc.anything(), fc.constantFrom("==", "!=", ">", "<", ">=", "<="), (any, how) => {
-        expect(parseWhere(`a.b ${how} 3`)(any)).toBeTypeOf("boolean");
+        expect(parseFilter(`a.b ${how} 3`)(any)).toBeTypeOf("boolean");
       }),
     );
   });
