@@ -7,7 +7,7 @@ export {
   type SequentialModel,
 } from "./linearizability.ts";
 export { type Command, type RunCommand, runScenario } from "./scenario.ts";
-export { Trace, type TraceOptions, type TraceRecord } from "./trace.ts";
+export type { Trace, TraceRecord } from "./trace.ts";
 export type { VirtualClock, VirtualClockOptions } from "./world.ts";
 export {
   type WaitForOptions,

@@ -153,12 +153,13 @@ describe("a world", () => {
 
 describe("the clock of a node", () => {
   it("may be ahead or behind, and be set", async () => {
-    const world = new World({ seed: 1, startMs: 1000 });
+    const world = new World({ seed: 1 });
+    const start = Date.UTC(2026, 0, 1);
     const [right, wrong] = [world.clock(), world.clock({ skewMs: -400 })];
     await world.run(10.5);
-    expect([right.now(), wrong.now()]).toEqual([1010, 610]);
+    expect([right.now(), wrong.now()]).toEqual([start + 10, start - 390]);
     wrong.step(5000);
-    expect([wrong.now(), wrong.monotonic()]).toEqual([5610, 10.5]);
+    expect([wrong.now(), wrong.monotonic()]).toEqual([start + 4610, 10.5]);
   });
 
   it("fires nothing while it is paused, and what was due afterwards, in order", async () => {
@@ -194,4 +195,17 @@ describe("the clock of a node", () => {
     await world.run(5);
     expect(fired).toBe(1);
   });
+});
+
+it("unknown and missing options are refused", async () => {
+  const world = new World({ seed: 1 });
+  const clock = world.clock();
+  const within = { within: 5 } as never;
+  expect(() => new World({ sead: 1 } as never)).toThrow('did you mean "seed"?');
+  expect(() => new World({} as never)).toThrow("seed must be a number, got undefined");
+  expect(() => world.clock({ skew: 1 } as never)).toThrow('did you mean "skewMs"?');
+  await expect(world.runUntil(() => true, within)).rejects.toThrow('did you mean "withinMs"?');
+  await expect(world.settle(Promise.resolve(), within)).rejects.toThrow("world.settle() has no");
+  await expect(waitFor(() => true, within)).rejects.toThrow('did you mean "withinMs"?');
+  await expect(waitFor(() => true, { clock } as never)).rejects.toThrow("withinMs must be");
 });

@@ -1,4 +1,13 @@
-import { type Clock, hashText, type Random, seededRandom, type Timer } from "@mosaik/primitives";
+import {
+  type Clock,
+  checkOptions,
+  checkType,
+  hashText,
+  type OptionNames,
+  type Random,
+  seededRandom,
+  type Timer,
+} from "@mosaik/primitives";
 import { EventQueue } from "./event-queue.ts";
 import { macrotask } from "./macrotask.ts";
 import { Trace, type TraceOptions } from "./trace.ts";
@@ -7,15 +16,20 @@ import { Trace, type TraceOptions } from "./trace.ts";
 export interface WorldOptions extends Pick<TraceOptions, "keep" | "onRecord"> {
   /** The seed of all randomness. An integer. */
   readonly seed: number;
-  /** The wall-clock time at the beginning, milliseconds since 1970. Default: the start of 2026. */
-  readonly startMs?: number;
 }
+
+const worldOptionNames: OptionNames<WorldOptions> = { seed: true, keep: true, onRecord: true };
+
+/** The wall-clock time at which every world begins. Use `skewMs` for a clock that shows another date. */
+const startMs = Date.UTC(2026, 0, 1);
 
 /** Options of a wait. */
 export interface WithinOptions {
   /** Virtual milliseconds. Default: a minute. */
   readonly withinMs?: number;
 }
+
+const withinOptionNames: OptionNames<WithinOptions> = { withinMs: true };
 
 /**
  * A deterministic simulation of time and randomness for real, asynchronous programs. Time stands still
@@ -44,6 +58,8 @@ export class World {
   #eventsAtInstant = 0;
 
   constructor(options: WorldOptions) {
+    checkOptions("new World()", options, worldOptionNames);
+    checkType("seed", "a number", options?.seed, typeof options?.seed === "number");
     this.seed = options.seed;
     this.trace = new Trace({ ...options, now: () => this.#elapsedMs });
     const elapsedMs = (): number => this.#elapsedMs;
@@ -51,7 +67,6 @@ export class World {
       get elapsedMs() {
         return elapsedMs();
       },
-      startMs: options.startMs ?? Date.UTC(2026, 0, 1),
       schedule: (ms, run) => this.#schedule(ms, run),
     };
   }
@@ -66,8 +81,9 @@ export class World {
     return this.#events;
   }
 
-  /** Creates a clock of this world for one node. Each can be wrong or stopped on its own. */
+  /** Creates a clock of this world for one node. It starts on 1 January 2026 (UTC), and can be wrong or stopped on its own. */
   clock(options?: VirtualClockOptions): VirtualClock {
+    checkOptions("world.clock()", options, clockOptionNames);
     return new VirtualClock(this.#time, options);
   }
 
@@ -99,6 +115,7 @@ export class World {
    * @throws `Error` where it does not become true in time; the error of an event.
    */
   async runUntil(holds: () => boolean, options: WithinOptions = {}): Promise<number> {
+    checkOptions("world.runUntil()", options, withinOptionNames);
     const startedAt = this.#elapsedMs;
     const withinMs = options.withinMs ?? defaultWithinMs;
     if (!(await this.#drive(startedAt + withinMs, holds))) {
@@ -120,6 +137,7 @@ export class World {
       settled = true;
     };
     work.then(mark, mark);
+    checkOptions("world.settle()", options, withinOptionNames);
     await this.runUntil(() => settled, options);
     return work;
   }
@@ -232,12 +250,12 @@ export interface VirtualClockOptions {
   readonly skewMs?: number;
 }
 
+const clockOptionNames: OptionNames<VirtualClockOptions> = { skewMs: true };
+
 /** The time of a world, as its clocks use it. */
 export interface TimeSource {
   /** Virtual milliseconds since the world began. */
   readonly elapsedMs: number;
-  /** The wall-clock time at which the world began. */
-  readonly startMs: number;
   /** Runs a function once, `ms` later. */
   schedule(ms: number, run: () => void): Timer;
 }
@@ -255,7 +273,7 @@ export class VirtualClock implements Clock {
   }
 
   now(): number {
-    return Math.floor(this.#time.startMs + this.#time.elapsedMs + this.#skewMs);
+    return Math.floor(startMs + this.#time.elapsedMs + this.#skewMs);
   }
 
   monotonic(): number {
@@ -313,6 +331,13 @@ export interface WaitForOptions {
   readonly everyMs?: number;
 }
 
+const waitForOptionNames: OptionNames<WaitForOptions> = {
+  clock: true,
+  withinMs: true,
+  what: true,
+  everyMs: true,
+};
+
 /**
  * Waits until a condition is true, by polling: for tests with real sockets. In a {@link World} use its
  * `runUntil`, or this within `settle`.
@@ -320,7 +345,9 @@ export interface WaitForOptions {
  * @throws `Error` where it does not become true in time; errors of the condition.
  */
 export async function waitFor(holds: () => boolean, options: WaitForOptions): Promise<void> {
+  checkOptions("waitFor()", options, waitForOptionNames);
   const { clock, withinMs, what = "the condition", everyMs = 5 } = options;
+  checkType("withinMs", "a number", withinMs, typeof withinMs === "number"); // or it would wait for ever
   const endsAt = clock.monotonic() + withinMs;
   while (!holds()) {
     if (clock.monotonic() >= endsAt) {
