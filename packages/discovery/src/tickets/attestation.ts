@@ -1,4 +1,13 @@
-import { decodeUtf8, encodeUtf8, MosaikError, type PeerId } from "@mosaik/primitives";
+import {
+  checkOptions,
+  checkStrings,
+  checkType,
+  decodeUtf8,
+  encodeUtf8,
+  MosaikError,
+  type OptionNames,
+  type PeerId,
+} from "@mosaik/primitives";
 import { base64url, createLocalJWKSet, jwtVerify } from "jose";
 import type { PeerRule } from "../peer-decisions.ts";
 import { issuerKeySet, issueTicket, type TicketContent } from "./issue-ticket.ts";
@@ -44,6 +53,10 @@ export interface EvidenceVerifier {
  * If a peer shows only evidence that is refused, the rule throws the reason, and the node logs it.
  */
 export function attestedPeers(...verifiers: readonly EvidenceVerifier[]): PeerRule {
+  for (const verifier of verifiers) {
+    const isVerifier = typeof verifier?.verify === "function";
+    checkType("each argument of attestedPeers()", "a verifier", verifier, isVerifier);
+  }
   const endOf = async (ticket: string, peer: PeerId, now: number): Promise<number> => {
     const [format, evidence = ""] = ticket.split(":");
     const verifier = verifiers.find((each) => each.format === format);
@@ -80,6 +93,13 @@ export async function softwareEvidence(
     readonly measurement: string;
   },
 ): Promise<string> {
+  const names: OptionNames<typeof content> = {
+    secretKey: true,
+    lifetimeMs: true,
+    peer: true,
+    measurement: true,
+  };
+  checkOptions("softwareEvidence()", content, names);
   const { measurement, ...rest } = content;
   const { ticket } = await issueTicket({ ...rest, class: measurement, audience: software });
   return evidenceTicket(software, encodeUtf8(ticket));
@@ -95,7 +115,10 @@ export function softwareVerifier(options: {
   /** Names of what peers may run. */
   readonly measurements: readonly string[];
 }): EvidenceVerifier {
+  const names: OptionNames<typeof options> = { issuer: true, measurements: true };
+  checkOptions("softwareVerifier()", options, names);
   const { issuer, measurements } = options;
+  checkStrings("measurements", measurements); // a single string would match all its substrings
   const key = createLocalJWKSet(issuerKeySet(issuer));
   return {
     format: software,

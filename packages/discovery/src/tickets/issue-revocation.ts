@@ -1,4 +1,11 @@
-import { type Digest, isId, networkId, type PeerId } from "@mosaik/primitives";
+import {
+  checkOptions,
+  type Digest,
+  isId,
+  networkId,
+  type OptionNames,
+  type PeerId,
+} from "@mosaik/primitives";
 import { ed25519, systemClock } from "@mosaik/primitives/system";
 import { signRevocation, ticketId } from "@mosaik/transport/advanced";
 
@@ -20,6 +27,15 @@ export type RevocationContent = {
   | { /** The ticket, or its id. */ readonly ticket: string }
 );
 
+const contentNames: OptionNames<RevocationContent> = {
+  secretKey: true,
+  network: true,
+  lifetimeMs: true,
+  lift: true,
+  peer: true,
+  ticket: true,
+};
+
 const lifetimeMsDefault = 365 * 86_400_000;
 
 /**
@@ -28,6 +44,7 @@ const lifetimeMsDefault = 365 * 86_400_000;
  * **A peer that knows the secret of the network can come back with a new key**, unless nodes also ask for tickets
  * (`createNode({ admit })`).
  *
+ * @throws `TypeError` if an option is unknown, or if both or neither of `peer` and `ticket` are given.
  * @throws `RangeError` if `lifetimeMs` is not a finite number of at least 0.
  * @example
  * ```ts
@@ -45,6 +62,10 @@ const lifetimeMsDefault = 365 * 86_400_000;
  * ```
  */
 export function issueRevocation(content: RevocationContent): string {
+  checkOptions("issueRevocation()", content, contentNames);
+  if ("peer" in content === "ticket" in content) {
+    throw new TypeError('issueRevocation() takes either "peer" or "ticket": revoke one at a time');
+  }
   const { secretKey, network, lifetimeMs = lifetimeMsDefault, lift = false } = content;
   if (!(lifetimeMs >= 0 && Number.isFinite(lifetimeMs))) {
     throw new RangeError(`lifetimeMs must be a finite number of at least 0, got ${lifetimeMs}`);

@@ -1,4 +1,11 @@
-import { type Digest, decodeHex, type PeerId } from "@mosaik/primitives";
+import {
+  checkOptions,
+  type Digest,
+  decodeHex,
+  isId,
+  type OptionNames,
+  type PeerId,
+} from "@mosaik/primitives";
 import { ed25519, systemClock } from "@mosaik/primitives/system";
 import { ticketId } from "@mosaik/transport/advanced";
 import { base64url, importJWK, type JSONWebKeySet, SignJWT } from "jose";
@@ -22,6 +29,15 @@ export interface TicketContent {
   readonly claims?: Readonly<Record<string, unknown>>;
 }
 
+const contentNames: OptionNames<TicketContent> = {
+  secretKey: true,
+  peer: true,
+  class: true,
+  audience: true,
+  lifetimeMs: true,
+  claims: true,
+};
+
 /** A ticket with what its holder should know of it. */
 export interface IssuedTicket {
   /** The ticket, a JWT: pass it to `discovery.addTicket()` of the peer. */
@@ -41,10 +57,16 @@ const lifetimeMsDefault = 3_600_000;
  * Issues a ticket for `jwtTickets()`: a JWT, signed with Ed25519. Let it expire soon and renew it: add the next ticket
  * before the last one expires. `issueRevocation()` ends it earlier.
  *
+ * @throws `TypeError` if an option is unknown, or `peer` is neither a peer id nor `any`.
  * @throws `RangeError` if `lifetimeMs` is not a finite number of at least 0.
  */
 export async function issueTicket(content: TicketContent): Promise<IssuedTicket> {
+  checkOptions("issueTicket()", content, contentNames);
   const { secretKey, peer, audience, claims, lifetimeMs = lifetimeMsDefault } = content;
+  // A ticket without a subject is valid for every peer, which must never happen by omission.
+  if (peer !== "any" && !isId(peer)) {
+    throw new TypeError(`peer must be a peer id or "any", got ${JSON.stringify(peer)}`);
+  }
   if (!(lifetimeMs >= 0 && Number.isFinite(lifetimeMs))) {
     throw new RangeError(`lifetimeMs must be a finite number of at least 0, got ${lifetimeMs}`);
   }

@@ -1,4 +1,4 @@
-import { isId, type PeerId } from "@mosaik/primitives";
+import { checkOptions, checkType, isId, type OptionNames, type PeerId } from "@mosaik/primitives";
 import type { TicketRule } from "@mosaik/transport";
 import {
   createLocalJWKSet,
@@ -33,6 +33,14 @@ export interface JwtTicketsOptions {
   readonly anyPeer?: boolean;
 }
 
+const optionNames: OptionNames<JwtTicketsOptions> = {
+  issuer: true,
+  keys: true,
+  audience: true,
+  class: true,
+  anyPeer: true,
+};
+
 /**
  * A rule that allows the peers with a valid ticket until it expires: a JWT signed by an issuer with EdDSA, ES256 or
  * RS256. For `accept`, `from`, `admit` and `serve`, and `createNode({ admit })`. Peers show their tickets with `discovery.addTicket()`.
@@ -54,7 +62,11 @@ export interface JwtTicketsOptions {
  * ```
  */
 export function jwtTickets(options: JwtTicketsOptions): TicketRule {
+  checkOptions("jwtTickets()", options, optionNames);
   const { issuer, audience, anyPeer = false } = options;
+  // Without an issuer, jose would accept the tickets of every issuer that shares the keys.
+  checkType("issuer", "a string", issuer, typeof issuer === "string");
+  checkType("anyPeer", "a boolean", anyPeer, typeof anyPeer === "boolean");
   const { key, algorithms } = keysOf(options);
   const rules = {
     issuer,

@@ -1,4 +1,13 @@
-import { decodeHex, digest, encodeHex, equalBytes, type PeerId } from "@mosaik/primitives";
+import {
+  checkOptions,
+  checkStrings,
+  decodeHex,
+  digest,
+  encodeHex,
+  equalBytes,
+  type OptionNames,
+  type PeerId,
+} from "@mosaik/primitives";
 import type { TDReport10 } from "@phala/dcap-qvl";
 import type { Certificate } from "pkijs";
 import * as v from "valibot";
@@ -66,6 +75,22 @@ export interface TdxVerifierOptions {
   readonly root?: Uint8Array;
 }
 
+const optionNames: OptionNames<TdxVerifierOptions> = {
+  measurements: true,
+  collateral: true,
+  statuses: true,
+  reportData: true,
+  root: true,
+};
+
+const registerNames: OptionNames<TdxMeasurements> = {
+  mrtd: true,
+  rtmr0: true,
+  rtmr1: true,
+  rtmr2: true,
+  rtmr3: true,
+};
+
 /** The data with which a peer requests its quote, so that no other peer can use it: 64 bytes. */
 export function tdxReportData(peer: PeerId): Uint8Array {
   const data = new Uint8Array(64);
@@ -81,10 +106,13 @@ export function tdxReportData(peer: PeerId): Uint8Array {
  * A quote says what ran when it was made. It does not say that the peer's key is still only there: create the key
  * inside the virtual machine, and never store it elsewhere.
  *
+ * @throws `TypeError` if an option or a register is unknown.
  * @throws `RangeError` if a measurement does not have 96 hexadecimal digits.
  */
 export function tdxVerifier(options: TdxVerifierOptions): EvidenceVerifier {
+  checkOptions("tdxVerifier()", options, optionNames);
   const { collateral, statuses = ["UpToDate"], reportData = tdxReportData } = options;
+  checkStrings("statuses", statuses); // a single string would match all its substrings
   const expected = [options.measurements].flat().map(checkMeasurements);
   return {
     format: "tdx",
@@ -116,6 +144,8 @@ export function tdxVerifier(options: TdxVerifierOptions): EvidenceVerifier {
 const registers = ["mrtd", "rtmr0", "rtmr1", "rtmr2", "rtmr3"] as const;
 
 function checkMeasurements(measurements: TdxMeasurements): TdxMeasurements {
+  // A register that is left out may have any value, so a misspelt name would switch its check off.
+  checkOptions("measurements", measurements, registerNames);
   for (const register of registers) {
     const value = measurements[register];
     if (value === undefined && register !== "mrtd") continue;
