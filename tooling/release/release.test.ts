@@ -50,9 +50,8 @@ describe.each([...packages.keys()])("%s as it is published", (name) => {
 
   it("holds what was built, its licence and its README, and no test", () => {
     const { paths } = tarball(name);
-    expect(paths).toEqual(
-      expect.arrayContaining(["LICENSE", "README.md", "dist/index.js", "dist/index.d.ts"]),
-    );
+    const built = name === "@mosaik/cli" ? ["dist/bin.js"] : ["dist/index.js", "dist/index.d.ts"];
+    expect(paths).toEqual(expect.arrayContaining(["LICENSE", "README.md", ...built]));
     const others = paths.filter(
       (path) => !/^(dist\/|LICENSE$|README\.md$|package\.json$)/.test(path),
     );

@@ -2,9 +2,10 @@ import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PassThrough, Readable } from "node:stream";
-import { type Host, run } from "@mosaik/cli";
+import type { Environment } from "../src/environment.ts";
 import { Interrupted } from "../src/errors.ts";
 import type { KeptNodes } from "../src/network/kept-nodes.ts";
+import { run } from "../src/program.ts";
 
 /** The result of a command. */
 export interface Invoked {
@@ -51,7 +52,7 @@ export async function invoke(
     if (until?.test(out.text())) stop.abort(end);
   });
   const err = sink(options.columns);
-  const environment: Host = {
+  const environment: Environment = {
     stdin: Readable.from(options.input === undefined ? [] : [Buffer.from(options.input)]),
     stdout: out.stream,
     stderr: err.stream,
@@ -65,7 +66,7 @@ export async function invoke(
 }
 
 interface TestSink {
-  readonly stream: Host["stdout"];
+  readonly stream: Environment["stdout"];
   readonly text: () => string;
 }
 

@@ -9,7 +9,8 @@ export const packageShape: Rule = ({ files, packages }) => {
   const found: Violation[] = [];
   for (const { folder, manifest } of packages.values()) {
     if (!folder.startsWith("packages/")) continue;
-    for (const name of ["README.md", "LICENSE", "src/index.ts", "tsconfig.json"]) {
+    const entry = "bin" in manifest ? "src/bin.ts" : "src/index.ts";
+    for (const name of ["README.md", "LICENSE", entry, "tsconfig.json"]) {
       if (files.has(`${folder}/${name}`)) continue;
       const problem = `${manifest.name} has no ${name}`;
       found.push({ rule, file: `${folder}/package.json`, line: 1, problem, fix: "write it" });

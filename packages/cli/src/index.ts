@@ -1,2 +1,0 @@
-export type { Environment as Host } from "./environment.ts";
-export { run } from "./program.ts";
