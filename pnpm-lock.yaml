@@ -558,9 +558,6 @@ importers:
       '@standard-schema/spec':
         specifier: ^1.1.0
         version: 1.1.0
-      cborg:
-        specifier: ^6.1.5
-        version: 6.1.5
       croner:
         specifier: ^11.2.0
         version: 11.2.0
@@ -571,6 +568,9 @@ importers:
       arktype:
         specifier: 2.2.9
         version: 2.2.9
+      cborg:
+        specifier: 6.1.5
+        version: 6.1.5
       msgpackr:
         specifier: 2.1.3
         version: 2.1.3
@@ -681,18 +681,12 @@ importers:
       idb:
         specifier: ^8.0.4
         version: 8.0.4
-      multicast-dns:
-        specifier: ^7.2.5
-        version: 7.2.5
       valibot:
         specifier: ^1.5.0
         version: 1.5.0(typescript@6.0.3)
       vitest:
         specifier: ^5.1.1
         version: 5.1.1(@opentelemetry/api@1.10.0)(@types/node@24.10.1)(@vitest/browser-playwright@5.1.1)(@vitest/coverage-v8@5.1.1)(@vitest/ui@5.1.1)(vite@8.3.8(@types/node@24.10.1)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
-      ws:
-        specifier: ^8.23.0
-        version: 8.23.0
     devDependencies:
       '@libp2p/circuit-relay-v2':
         specifier: 4.2.13
@@ -760,12 +754,18 @@ importers:
       libp2p:
         specifier: 3.3.11
         version: 3.3.11
+      multicast-dns:
+        specifier: 7.2.5
+        version: 7.2.5
       prom-client:
         specifier: 15.1.3
         version: 15.1.3
       uint8arraylist:
         specifier: 3.0.2
         version: 3.0.2
+      ws:
+        specifier: 8.23.0
+        version: 8.23.0
 
   packages/zones:
     dependencies:

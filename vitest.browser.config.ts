@@ -1,6 +1,6 @@
 import { playwright } from "@vitest/browser-playwright";
 import { defineConfig, mergeConfig } from "vitest/config";
-import { withoutUnreachable } from "./packages/transport/unreachable.ts";
+import { unreachable } from "./packages/transport/unreachable.ts";
 import { chromiumFlags, findChromium } from "./scripts/browser/chromium.ts";
 import * as nodes from "./scripts/browser/nodes.ts";
 import * as tabs from "./scripts/browser/tabs.ts";
@@ -13,7 +13,7 @@ const path = findChromium();
 const inPages = mergeConfig(
   shared,
   defineConfig({
-    optimizeDeps: { rolldownOptions: { plugins: [withoutUnreachable] } }, // as in what is published
+    optimizeDeps: { rolldownOptions: { plugins: [unreachable.browser] } }, // as in what is published
     test: {
       name: "browser",
       include: browserTests,

@@ -13,13 +13,20 @@ const entries = {
   "system-browser": "src/system/browser.ts",
 };
 
+/** Libraries that are published inside this package, because users could not depend on them. */
+const builtIn = [
+  // It exports only for `import`, and tsx turns our imports into `require` in a CommonJS project.
+  "cborg",
+  // Its optional native part has an install script, for which pnpm would refuse the installation.
+  "msgpackr",
+];
+
 export default defineConfig({
   ...library(entries),
-  // Its optional native part, which nothing here uses, has an install script: pnpm would refuse the
-  // installation of whatever depends on it.
-  noExternal: ["msgpackr"],
+  noExternal: builtIn,
   async onSuccess() {
     await buildTypes(entries);
-    await copyFile("node_modules/msgpackr/LICENSE", "dist/LICENSE.msgpackr");
+    for (const name of builtIn)
+      await copyFile(`node_modules/${name}/LICENSE`, `dist/LICENSE.${name}`);
   },
 });

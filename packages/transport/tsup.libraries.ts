@@ -1,9 +1,11 @@
 import { globSync, readFileSync, writeFileSync } from "node:fs";
+import { builtinModules } from "node:module";
 import { join } from "node:path";
-import { type Plugin as RolldownPlugin, rolldown } from "rolldown";
+import { rolldown } from "rolldown";
+import { esmExternalRequirePlugin } from "rolldown/plugins";
 import type { Options } from "tsup";
 import manifest from "./package.json" with { type: "json" };
-import { isUnreachable, withoutUnreachable } from "./unreachable.ts";
+import { unreachable } from "./unreachable.ts";
 
 type Plugin = NonNullable<Options["esbuildPlugins"]>[number];
 
@@ -42,16 +44,20 @@ export async function bundleLibraries(): Promise<void> {
   const entries = entriesOf(globSync("dist/*.js").map((file) => readFileSync(file, "utf8")));
   const licences = new Map<string, string>();
   for (const platform of ["node", "browser"] as const) {
-    const isReplaced = platform === "node" ? isCurveOfKeys : isUnreachable;
     const bundle = await rolldown({
       input: Object.fromEntries(
         [...entries.keys()].map((entry) => [entry.slice(prefix.length), entry]),
       ),
       platform,
-      external: (id, importer) => isInstalled(id) && !isReplaced(id, importer),
+      transform: { define: withoutAddons },
       logLevel: "silent",
       plugins: [
-        platform === "node" ? curvesOnUse : withoutUnreachable,
+        unreachable[platform],
+        ...(platform === "node" ? [requireAsImport] : []),
+        {
+          name: "installed",
+          resolveId: (id) => (isInstalled(id) ? { id, external: true } : undefined),
+        },
         {
           name: "entries",
           resolveId(id, importer) {
@@ -81,26 +87,18 @@ export async function bundleLibraries(): Promise<void> {
 }
 
 /**
- * Loads curves when they are used first, not when a node starts: Node itself verifies Ed25519, and peers with keys of
- * another kind are refused.
+ * Turns each `require` of a CommonJS library into an import. Otherwise the bundle would need
+ * `createRequire(import.meta.url)`, which fails when an application bundles it as CommonJS.
  */
-const curvesOnUse: RolldownPlugin = {
-  name: "curves-on-use",
-  resolveId: (id, importer) => (isCurveOfKeys(id, importer) ? `\0${id}` : undefined),
-  load(id) {
-    const [, path, curve] = /^\0(@noble\/curves\/(.*)\.js)$/.exec(id) ?? [];
-    if (path === undefined) return undefined;
-    return `import { createRequire } from "node:module";
-      const require = createRequire(import.meta.url);
-      export const ${curve} = new Proxy({}, { get: (_, name) => require("${path}").${curve}[name] });`;
-  },
-};
+const requireAsImport = esmExternalRequirePlugin({
+  external: [...builtinModules, /^node:/, "asn1js"],
+});
 
-function isCurveOfKeys(id: string, importer = ""): boolean {
-  return (
-    /^@noble\/curves\/(ed25519|secp256k1)\.js$/.test(id) && importer.includes("/@libp2p/crypto/")
-  );
-}
+/** Settings of `ws` that keep it from looking for its optional native addons. */
+const withoutAddons = {
+  "process.env.WS_NO_BUFFER_UTIL": "true",
+  "process.env.WS_NO_UTF_8_VALIDATE": "true",
+};
 
 /** A module per library with the names that are imported from it. */
 function entriesOf(built: readonly string[]): ReadonlyMap<string, string> {
@@ -110,6 +108,9 @@ function entriesOf(built: readonly string[]): ReadonlyMap<string, string> {
       /import \{([^}]*)\} from "#libraries\/([^"]+)"/g,
     )) {
       for (const one of list.split(",")) names.get(name)?.add(one.replace(/ as .*/s, "").trim());
+    }
+    for (const [, name = ""] of code.matchAll(/import \w+ from "#libraries\/([^"]+)"/g)) {
+      names.get(name)?.add("default");
     }
     for (const [, name = ""] of code.matchAll(/import\("#libraries\/([^"]+)"\)/g)) {
       names.get(name)?.add("*");

@@ -1,9 +1,15 @@
-/** Libraries that libp2p imports for what a page never does: the names it imports of them, and the reason. */
-const unreachable: Readonly<Record<string, { readonly names: readonly string[]; why: string }>> = {
+/** Modules that libp2p imports but never uses for us, with the names it imports and the reason. */
+type Unreachable = Readonly<Record<string, { readonly names: readonly string[]; why: string }>>;
+
+const everywhere: Unreachable = {
   "@noble/curves/secp256k1.js": {
     names: ["secp256k1"],
     why: "keys of peers are of the type Ed25519, not secp256k1",
   },
+};
+
+const inPages: Unreachable = {
+  ...everywhere,
   // two parts of @libp2p/crypto, as it imports them
   "./ecdsa/utils.js": {
     names: [
@@ -36,29 +42,43 @@ const unreachable: Readonly<Record<string, { readonly names: readonly string[]; 
   },
 };
 
+const inNode: Unreachable = {
+  ...everywhere,
+  // Node signs and verifies by itself. libp2p needs the curve only to derive a missing public key.
+  "@noble/curves/ed25519.js": {
+    names: ["ed25519"],
+    why: "libp2p is always given a private key together with its public key",
+  },
+};
+
 const prefix = "\0unreachable:";
 
 /**
- * A plugin of Rolldown and Vite that leaves these libraries out of pages: 17 kB compressed. Where libp2p uses one after
- * all, an error says why it is not there.
+ * Creates a plugin for Rolldown and Vite that leaves modules out. If libp2p uses one after all, an
+ * error says why it is not there.
  */
-export const withoutUnreachable = {
-  // Vite keeps the dependencies that it has prepared until the name of a plugin changes.
-  name: `without ${Object.keys(unreachable).join(", ")}` as string,
-  enforce: "pre",
-  resolveId: (id: string, importer?: string): string | undefined =>
-    isUnreachable(id, importer) ? `${prefix}${id}` : undefined,
-  load(id: string): string | undefined {
-    const library = id.startsWith(prefix) ? unreachable[id.slice(prefix.length)] : undefined;
-    if (library === undefined) return undefined;
-    const { names, why } = library;
-    return `const refuse = () => { throw new Error(${JSON.stringify(why)}); };
-      const absent = new Proxy(refuse, { get: refuse });
-      export { ${names.map((name) => `absent as ${name}`).join(", ")} };`;
-  },
-} as const;
-
-/** True for an import of a module that is left out of pages. */
-export function isUnreachable(id: string, importer = ""): boolean {
-  return Object.hasOwn(unreachable, id) && /\/node_modules\/(@libp2p|libp2p)\//.test(importer);
+function leaveOut(modules: Unreachable, importers: RegExp) {
+  const isLeftOut = (id: string, importer = ""): boolean =>
+    Object.hasOwn(modules, id) && importers.test(importer);
+  return {
+    // Vite keeps the dependencies that it has prepared until the name of a plugin changes.
+    name: `without ${Object.keys(modules).join(", ")}` as string,
+    enforce: "pre",
+    resolveId: (id: string, importer?: string): string | undefined =>
+      isLeftOut(id, importer) ? `${prefix}${id}` : undefined,
+    load(id: string): string | undefined {
+      const library = id.startsWith(prefix) ? modules[id.slice(prefix.length)] : undefined;
+      if (library === undefined) return undefined;
+      const { names, why } = library;
+      return `const refuse = () => { throw new Error(${JSON.stringify(why)}); };
+        const absent = new Proxy(refuse, { get: refuse });
+        export { ${names.map((name) => `absent as ${name}`).join(", ")} };`;
+    },
+  } as const;
 }
+
+/** What each platform does without. Pages save 17 kB compressed, and processes start sooner. */
+export const unreachable = {
+  browser: leaveOut(inPages, /\/node_modules\/(@libp2p|libp2p)\//),
+  node: leaveOut(inNode, /\/node_modules\/@libp2p\/crypto\//),
+};

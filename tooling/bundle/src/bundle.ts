@@ -1,7 +1,7 @@
 import { isBuiltin } from "node:module";
 import { gzipSync } from "node:zlib";
 import { build, type InlineConfig, type Plugin } from "vite";
-import { withoutUnreachable } from "../../../packages/transport/unreachable.ts";
+import { unreachable } from "../../../packages/transport/unreachable.ts";
 
 /** The result of bundling an entry for browsers from its sources. */
 export interface Bundle {
@@ -44,7 +44,7 @@ export function configOf(entry: string, ...plugins: readonly Plugin[]): InlineCo
     configFile: false,
     resolve: { conditions: ["mosaik-source", "module", "browser", "import"] },
     logLevel: "error",
-    plugins: [exporting, ...plugins, withoutUnreachable], // as in the published transport
+    plugins: [exporting, ...plugins, unreachable.browser], // as in the published transport
     build: {
       write: false,
       target: "es2024",

@@ -329,7 +329,11 @@ function moduleStatus(report: TDReport10, { tcb_info: text }: TdxCollateral): st
 /** Loads what only this verifier needs, when it is needed. */
 async function load(): Promise<[typeof import("@phala/dcap-qvl"), typeof import("pkijs")]> {
   try {
-    return await Promise.all([import("@phala/dcap-qvl"), import("pkijs")]);
+    // The comments keep bundlers from failing over optional packages that are not installed.
+    return [
+      await import(/* webpackIgnore: true */ "@phala/dcap-qvl"),
+      await import(/* webpackIgnore: true */ "pkijs"),
+    ];
   } catch (cause) {
     const message =
       "verifying TDX quotes needs packages that are not installed: npm install @phala/dcap-qvl pkijs asn1js";

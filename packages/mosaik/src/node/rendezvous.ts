@@ -63,14 +63,7 @@ export class Rendezvous {
 
   /** Starts it. @throws TypeError where the package `bittorrent-dht` is not installed. */
   static async open(init: { node: NodeHandle; secret: string; log: Logger }): Promise<Rendezvous> {
-    const { default: Dht } = await import("bittorrent-dht").catch((cause: unknown) => {
-      throw new TypeError(
-        'seeds: "dht" needs the package bittorrent-dht: npm install bittorrent-dht',
-        {
-          cause,
-        },
-      );
-    });
+    const Dht = await loadDht();
     const bootstrap = process.env["MOSAIK_DHT"]?.split(",");
     const verify = (signature: Uint8Array, bytes: Uint8Array, publicKey: Uint8Array): boolean =>
       ed25519.verify(peerId(publicKey), bytes, signature);
@@ -173,4 +166,15 @@ function fitting(addresses: readonly string[]): readonly string[] {
     bytes += address.length + 3;
     return bytes <= addressBytesMax;
   });
+}
+
+/** Loads the optional package `bittorrent-dht`. */
+async function loadDht(): Promise<typeof DHT> {
+  try {
+    // Without the comment, Next.js and webpack fail to build every application that lacks the package.
+    return (await import(/* webpackIgnore: true */ "bittorrent-dht")).default;
+  } catch (cause) {
+    const message = 'seeds: "dht" needs the package bittorrent-dht: npm install bittorrent-dht';
+    throw new TypeError(message, { cause });
+  }
 }
