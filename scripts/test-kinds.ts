@@ -31,6 +31,8 @@ export const longTests: readonly string[] = globSync(
     // builds: of the last release, and of the site
     "tooling/release/upgrade/upgrade.test.ts",
     "tooling/site/site.test.ts",
+    // the packed packages in tsx, esbuild, Next.js, NestJS and jest
+    "tooling/release/loading.test.ts",
   ],
   { cwd: join(import.meta.dirname, ".."), exclude: ["examples/hello-stream.test.ts"] },
 );

@@ -18,7 +18,11 @@ export class CommandError extends Error {
 export function run(
   command: string,
   args: readonly string[],
-  options: { readonly cwd?: string; readonly timeoutMs?: number } = {},
+  options: {
+    readonly cwd?: string;
+    readonly env?: Readonly<Record<string, string>>;
+    readonly timeoutMs?: number;
+  } = {},
 ): Promise<string> {
   const { PATH } = process.env;
   const env = {
@@ -26,6 +30,7 @@ export function run(
     PATH: [join(root, "node_modules", ".bin"), PATH].join(delimiter),
     TURBO_TELEMETRY_DISABLED: "1",
     NO_COLOR: "1",
+    ...options.env,
   };
   const { cwd = root, timeoutMs = 0 } = options;
   return new Promise((resolve, reject) => {

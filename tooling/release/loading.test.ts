@@ -1,0 +1,141 @@
+// Installs the packed packages into the projects of `projects/` and runs one scenario in each.
+// None of the projects has any configuration for mosaik.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { copyFile, cp, mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { freePort } from "@mosaik/testing/processes";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { pnpm, run } from "./src/run.ts";
+import { packAll } from "./src/tarball.ts";
+import { publishedPackages, withNeeds } from "./src/workspace.ts";
+
+/** These only end a step that hangs. */
+const timeout = 600_000;
+const runMs = 180_000;
+
+/** The result of the scenario if everything arrived as it was sent. */
+const expected = "1970 bytes true hello 7";
+
+const env = {
+  EXPECTED: expected,
+  MOSAIK_MDNS: "45356", // a port of its own, so that nodes of other tests are not found
+  NEXT_TELEMETRY_DISABLED: "1",
+};
+const types = ["typescript@6.0.3", "@types/node@24.10.1"];
+
+let folder = "";
+let tarballs: readonly string[] = [];
+
+beforeAll(async () => {
+  folder = await mkdtemp(join(tmpdir(), "mosaik-loading-"));
+  await pnpm(["run", "build", "--filter=./packages/*"]);
+  const needed = withNeeds(await publishedPackages(), "mosaik");
+  const packed = await packAll(folder);
+  tarballs = packed.filter(({ name }) => needed.has(name)).map(({ file }) => file);
+}, timeout);
+
+afterAll(() => rm(folder, { recursive: true, force: true }), timeout);
+
+/** Sets up a project as a user would, with `npm init -y` and `npm install`, and returns its folder. */
+async function install(project: string, packages: readonly string[]): Promise<string> {
+  const cwd = join(folder, project);
+  const projects = join(import.meta.dirname, "projects");
+  await cp(join(projects, project), cwd, { recursive: true });
+  await copyFile(join(projects, "scenario.ts"), join(cwd, "scenario.ts"));
+  await run("npm", ["init", "-y"], { cwd });
+  const quiet = ["--no-audit", "--no-fund", "--prefer-offline"];
+  await run("npm", ["install", ...quiet, ...tarballs, "zod@4.6.7", ...packages], { cwd });
+  return cwd;
+}
+
+const command = (cwd: string, name: string): string => join(cwd, "node_modules", ".bin", name);
+
+/** Starts a web server, which is told its port in `PORT`, and returns its answer to `GET /check`. */
+async function askServer(cwd: string, args: readonly string[]): Promise<string> {
+  const port = await freePort();
+  const server = spawn(process.execPath, args, {
+    cwd,
+    // Vitest sets NODE_ENV to "test", which Next.js would take for its mode.
+    env: { ...process.env, ...env, NODE_ENV: undefined, PORT: String(port) },
+  });
+  const ended = once(server, "exit");
+  let output = "";
+  for (const stream of [server.stdout, server.stderr])
+    stream.on("data", (text) => (output += text));
+  onTestFinished(async () => {
+    server.kill();
+    await ended;
+  });
+  await expect.poll(() => output, { timeout: runMs }).toMatch(/Ready in|successfully started/);
+  const response = await fetch(`http://127.0.0.1:${port}/check`);
+  expect(response.status, output).toBe(200);
+  return response.text();
+}
+
+it("runs with tsx in a CommonJS project", { timeout }, async () => {
+  const cwd = await install("tsx", ["tsx@4.23.16"]);
+  const printed = await run(command(cwd, "tsx"), ["main.ts"], { cwd, env, timeoutMs: runMs });
+  expect(printed.trim()).toBe(expected);
+});
+
+describe("bundled by esbuild", () => {
+  let cwd = "";
+  beforeAll(async () => {
+    cwd = await install("esbuild", ["esbuild@0.28.2"]);
+  }, timeout);
+
+  it.each([
+    ["esm", "main.mjs"],
+    ["cjs", "main.cjs"],
+  ])("runs in the format %s, without node_modules", { timeout }, async (format, name) => {
+    const bundle = join(folder, "bundles", name);
+    const args = ["--bundle", "--minify", "--platform=node", `--format=${format}`];
+    await run(command(cwd, "esbuild"), ["main.ts", ...args, `--outfile=${bundle}`], { cwd });
+    const printed = await run(process.execPath, [bundle], { cwd: folder, env, timeoutMs: runMs });
+    expect(printed.trim()).toBe(expected);
+  });
+});
+
+describe("in a route handler of Next.js", () => {
+  let cwd = "";
+  let next = "";
+  beforeAll(async () => {
+    const react = ["react@19.3.1", "react-dom@19.3.1", "@types/react@19"];
+    cwd = await install("next", ["next@16.5.3", ...react, ...types]);
+    // `npm init -y` writes "commonjs" here, while create-next-app leaves the field out.
+    await run("npm", ["pkg", "delete", "type"], { cwd });
+    next = command(cwd, "next");
+  }, timeout);
+
+  it("runs with next dev", { timeout }, async () => {
+    expect(await askServer(cwd, [next, "dev", "--hostname", "127.0.0.1"])).toBe(expected);
+  });
+
+  it.each(["--turbopack", "--webpack"])(
+    "runs after next build %s",
+    { timeout },
+    async (bundler) => {
+      await run(next, ["build", bundler], { cwd, env: { ...env, NODE_ENV: "production" } });
+      expect(await askServer(cwd, [next, "start", "--hostname", "127.0.0.1"])).toBe(expected);
+    },
+  );
+});
+
+it("compiles and runs in a controller of NestJS", { timeout }, async () => {
+  const nest = ["@nestjs/common@12.7.2", "@nestjs/core@12.7.0", "@nestjs/platform-express@12.6.3"];
+  const cwd = await install("nest", [...nest, "reflect-metadata@0.2.2", "rxjs@7.8.2", ...types]);
+  await run(command(cwd, "tsc"), [], { cwd }); // which is what `nest build` runs
+  expect(await askServer(cwd, ["dist/main.js"])).toBe(expected);
+});
+
+it("runs in jest, with the flag that jest needs for every ES module", { timeout }, async () => {
+  const cwd = await install("jest", ["jest@30.5.2", "ts-jest@29.4.15", ...types]);
+  const printed = await run(command(cwd, "jest"), ["--preset=ts-jest", "--json"], {
+    cwd,
+    env: { ...env, NODE_OPTIONS: "--experimental-vm-modules" },
+    timeoutMs: runMs,
+  });
+  expect(JSON.parse(printed)).toMatchObject({ numPassedTests: 1, success: true });
+});

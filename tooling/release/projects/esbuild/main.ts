@@ -1,0 +1,3 @@
+import { runScenario } from "./scenario";
+
+void runScenario().then(console.log);

@@ -1,0 +1,5 @@
+import { runScenario } from "../../scenario";
+
+export async function GET(): Promise<Response> {
+  return new Response(await runScenario());
+}

@@ -1,0 +1,49 @@
+// The program that every project in this folder runs. It touches each part of mosaik that is loaded
+// on first use, because those are the parts that bundlers and test runners break.
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createGroupKey, createNode, defineFunction, defineMap, defineStream } from "mosaik";
+import { z } from "zod";
+
+const Upload = z.object({ at: z.date(), data: z.instanceof(Buffer), tags: z.set(z.string()) });
+const Echo = defineFunction("echo", { input: Upload, output: Upload });
+const Words = defineStream("words", { schema: z.object({ word: z.string() }) });
+const Stock = defineMap("stock", { schema: z.number(), durability: "fsync" });
+
+/** Starts three nodes, uses them, and describes what arrived. */
+export async function runScenario(): Promise<string> {
+  const dir = await mkdtemp(join(tmpdir(), "mosaik-scenario-"));
+  const network = `loading-${process.pid}`;
+  const server = await createNode({
+    network,
+    dir,
+    mdns: true,
+    listen: ["127.0.0.1:0", "/ip4/127.0.0.1/tcp/0/ws"],
+  });
+  // One client has no seed and finds the server by mDNS, and the other dials a WebSocket.
+  const byMdns = await createNode({ network });
+  const byWebSocket = await createNode({
+    network,
+    listen: [],
+    seeds: server.addresses.filter((address) => address.includes("/ws")),
+  });
+  try {
+    server.functions.serve(Echo, (upload) => upload);
+    const upload = { at: new Date(0), data: Buffer.from("bytes"), tags: new Set(["tag"]) };
+    const { at, data, tags } = await byMdns.functions.call(Echo, upload, { timeoutMs: 60_000 });
+
+    const words = byWebSocket.streams.consume(Words);
+    await server.streams.produce(Words).send({ word: "hello" });
+    const item = await words.receive();
+
+    const stock = await server.collections.writer(Stock, { key: createGroupKey(), founders: 1 });
+    await stock.when.online();
+    await stock.set("nails", 7);
+
+    return `${at.getUTCFullYear()} ${data.toString()} ${tags.has("tag")} ${item?.word} ${stock.get("nails")}`;
+  } finally {
+    await Promise.all([byWebSocket.close(), byMdns.close(), server.close()]);
+    await rm(dir, { recursive: true });
+  }
+}
