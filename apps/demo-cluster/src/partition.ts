@@ -1,4 +1,5 @@
-import { TransportError, type TransportFactory } from "mosaik/advanced";
+import { MosaikError } from "mosaik";
+import type { TransportFactory } from "mosaik/advanced";
 import { PartitionedTransport } from "./partitioned-transport.ts";
 
 /**
@@ -55,10 +56,10 @@ export class Partition {
   /**
    * Refuses while the node is cut off.
    *
-   * @throws TransportError with `NETWORK_UNREACHABLE`.
+   * @throws `UNAVAILABLE`.
    */
   check(): void {
     if (!this.#cut) return;
-    throw new TransportError("NETWORK_UNREACHABLE", "the node is cut off", { retryable: true });
+    throw new MosaikError("UNAVAILABLE", "the node is cut off", { detail: "unreachable" });
   }
 }

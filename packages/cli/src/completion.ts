@@ -38,7 +38,7 @@ const shells: Readonly<Record<string, (commands: readonly CompletedCommand[]) =>
 export function printCompletion(environment: Environment, shell: string, program: Command): void {
   const write = shells[shell];
   if (write === undefined)
-    throw new CliError("CLI_USAGE", `unknown shell '${shell}': expected bash, zsh or fish`);
+    throw new CliError("USAGE", `unknown shell '${shell}': expected bash, zsh or fish`);
   environment.stdout.write(write(completed(program, "")));
 }
 

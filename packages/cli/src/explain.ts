@@ -20,7 +20,7 @@ export function explain(
   }
   const page = errorPages.get(code.toUpperCase());
   if (page === undefined) {
-    throw new CliError("CLI_NOT_FOUND", `unknown error code '${code}'`, { hint: "mosaik explain" });
+    throw new CliError("NOT_FOUND", `unknown error code '${code}'`, { hint: "mosaik explain" });
   }
   const facts = { code: code.toUpperCase(), ...page };
   printer.one(facts, () => [

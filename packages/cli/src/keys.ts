@@ -12,12 +12,12 @@ import { Printer } from "./output/printer.ts";
 /**
  * Reads a node's secret key of 32 bytes from a file written by `keygen`.
  *
- * @throws CliError with `CLI_FILE` or `CLI_USAGE`. The errors do not contain the key.
+ * @throws `FILE_ERROR` or `USAGE`. The errors do not contain the key.
  */
 export function readSecretKey(environment: Environment, file: string): Uint8Array {
   const key = parseSecretKey(readText(environment, file));
   if (key !== undefined) return key;
-  throw new CliError("CLI_USAGE", `${file} is not a node key: expected 32 bytes in hex or base64`);
+  throw new CliError("USAGE", `${file} is not a node key: expected 32 bytes in hex or base64`);
 }
 
 /** Text format of a node's key. `libp2p` is the format of other libp2p programs. */
@@ -102,7 +102,7 @@ function writeNew(file: string, text: string): void {
   } catch (cause) {
     const exists = cause instanceof Error && "code" in cause && cause.code === "EEXIST";
     const reason = exists ? "the file exists already, and keys are not overwritten" : String(cause);
-    throw new CliError("CLI_FILE", `${file} cannot be written: ${reason}`, { cause });
+    throw new CliError("FILE_ERROR", `${file} cannot be written: ${reason}`, { cause });
   }
 }
 
@@ -120,12 +120,12 @@ async function idOf(environment: Environment, kind: string, name: string): Promi
   if (kind === "network") return networkId(name);
   if (kind === "stream") return streamId(name);
   if (kind !== "peer")
-    throw new CliError("CLI_USAGE", `unknown kind '${kind}': expected network, stream or peer`);
+    throw new CliError("USAGE", `unknown kind '${kind}': expected network, stream or peer`);
   if (name !== "-") return ed25519.identity(readSecretKey(environment, name)).peer;
   const key = parseSecretKey(await readInput(environment));
   if (key === undefined)
     throw new CliError(
-      "CLI_USAGE",
+      "USAGE",
       "standard input is not a node key: expected 32 bytes in hex or base64",
     );
   return ed25519.identity(key).peer;

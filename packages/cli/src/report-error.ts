@@ -1,46 +1,39 @@
 import { CommanderError } from "@commander-js/extra-typings";
-import { isMosaikError, sanitizeJson, sanitizeText } from "@mosaik/primitives";
+import {
+  type ErrorCode,
+  type ErrorDetail,
+  isMosaikError,
+  sanitizeJson,
+  sanitizeText,
+} from "@mosaik/primitives";
 import type { PrintFlags } from "./config/options.ts";
 import type { Environment } from "./environment.ts";
-import { errorPages } from "./error-pages.ts";
-import { CliError, type CliErrorCode, Exit, exitCodes, Interrupted } from "./errors.ts";
+import { hintFor } from "./error-pages.ts";
+import { CliError, Exit, exitCodes, Interrupted } from "./errors.ts";
 
-const byCode: Readonly<Record<string, number>> = {
-  ...({
-    CLI_USAGE: exitCodes.usage,
-    CLI_BAD_CONFIG: exitCodes.usage,
-    CLI_NO_NETWORK: exitCodes.usage,
-    CLI_NO_SEED: exitCodes.usage,
-    CLI_AMBIGUOUS: exitCodes.usage,
-    CLI_NOT_CONFIRMED: exitCodes.usage,
-    CLI_FILE: exitCodes.failed,
-    CLI_FAILED: exitCodes.failed,
-    CLI_NOT_FOUND: exitCodes.notFound,
-    CLI_NO_LEADER: exitCodes.noQuorum,
-    CLI_LEADERSHIP_LOST: exitCodes.noQuorum,
-    CLI_BAD_TICKET: exitCodes.refused,
-    CLI_REFUSED: exitCodes.refused,
-    CLI_UNHEALTHY: exitCodes.unhealthy,
-    CLI_UNREACHABLE: exitCodes.unreachable,
-    CLI_TIMEOUT: exitCodes.timedOut,
-  } satisfies Record<CliErrorCode, number>),
-  NETWORK_BAD_ADDRESS: exitCodes.usage,
-  NETWORK_BAD_INVITE: exitCodes.usage,
-  GROUP_BAD_KEY: exitCodes.usage,
-  NETWORK_UNREACHABLE: exitCodes.unreachable,
-  NETWORK_UNKNOWN_PEER: exitCodes.unreachable,
-  NETWORK_HANDSHAKE_TIMEOUT: exitCodes.unreachable,
-  NETWORK_NO_CAPACITY: exitCodes.unreachable,
-  CHANNEL_CLOSED: exitCodes.unreachable,
-  FUNCTION_UNAVAILABLE: exitCodes.unreachable,
-  GROUP_NO_QUORUM: exitCodes.noQuorum,
-  NETWORK_DIFFERENT: exitCodes.refused,
-  NETWORK_WRONG_SECRET: exitCodes.refused,
-  NETWORK_NOT_ADMITTED: exitCodes.refused,
-  NETWORK_BAD_REVOCATION: exitCodes.refused,
-  NETWORK_INCOMPATIBLE: exitCodes.refused,
-  DIAGNOSTICS_REFUSED: exitCodes.refused,
-  CHANNEL_UNSUPPORTED_PROTOCOL: exitCodes.refused,
+const exitCodeByCode: Readonly<Partial<Record<ErrorCode, number>>> = {
+  USAGE: exitCodes.usage,
+  INVALID_CONFIG: exitCodes.usage,
+  NOT_FOUND: exitCodes.notFound,
+  UNAVAILABLE: exitCodes.unreachable,
+  OVERLOADED: exitCodes.unreachable,
+  NO_QUORUM: exitCodes.noQuorum,
+  LEASE_LOST: exitCodes.noQuorum,
+  NOT_ALLOWED: exitCodes.refused,
+  WRONG_NETWORK: exitCodes.refused,
+  VERIFICATION_FAILED: exitCodes.refused,
+  INCOMPATIBLE: exitCodes.refused,
+  UNSUPPORTED: exitCodes.refused,
+  UNHEALTHY: exitCodes.unhealthy,
+  TIMEOUT: exitCodes.timedOut,
+};
+
+/** The cases whose exit code differs from the exit code of their error code. */
+const exitCodeByDetail: Readonly<Partial<Record<ErrorDetail, number>>> = {
+  settings: exitCodes.failed, // 124 is kept for --timeout
+  runtime: exitCodes.failed, // no peer has refused anything
+  section: exitCodes.failed,
+  witness: exitCodes.failed,
 };
 
 /** The exit code for an error that ended a command. */
@@ -50,7 +43,10 @@ export function exitCodeOf(error: unknown): number {
     const isHelp = error.code === "commander.helpDisplayed" || error.code === "commander.version";
     return isHelp ? exitCodes.ok : exitCodes.usage;
   }
-  if (isMosaikError(error)) return byCode[error.code] ?? exitCodes.failed;
+  if (isMosaikError(error)) {
+    const { code, detail } = error;
+    return (detail && exitCodeByDetail[detail]) ?? exitCodeByCode[code] ?? exitCodes.failed;
+  }
   if (error instanceof RangeError) return exitCodes.usage;
   return exitCodes.failed;
 }
@@ -62,15 +58,15 @@ export async function reportError(
   invocation: { readonly args: readonly string[]; readonly options: FormatFlags | undefined },
 ): Promise<void> {
   if (error instanceof Exit || error instanceof Interrupted) return;
-  const { code, message, hint } = describe(error);
+  const { code, detail, message, hint } = describe(error);
   if (isJson(environment, invocation)) {
-    const output = { v: 1, error: { code, message, ...(hint === undefined ? {} : { try: hint }) } };
+    const output = { v: 1, error: { code, message, detail, try: hint } };
     environment.stderr.write(`${sanitizeJson(JSON.stringify(output))}\n`);
     return;
   }
   environment.stderr.write(`error[${code}]: ${sanitizeText(message)}\n`);
-  if (hint !== undefined) environment.stderr.write(`try: ${sanitizeText(hint)}\n`);
-  if (errorPages.has(code)) environment.stderr.write(`docs: mosaik explain ${code}\n`);
+  environment.stderr.write(`try: ${sanitizeText(hint)}\n`);
+  environment.stderr.write(`docs: mosaik explain ${code}\n`);
 }
 
 /** The options that select the output format. */
@@ -102,9 +98,10 @@ function isJson(
 }
 
 interface Described {
-  readonly code: string;
+  readonly code: ErrorCode;
+  readonly detail?: ErrorDetail | undefined;
   readonly message: string;
-  readonly hint: string | undefined;
+  readonly hint: string;
 }
 
 function describe(error: unknown): Described {
@@ -112,19 +109,20 @@ function describe(error: unknown): Described {
     const message = /^\(outputHelp\)$/.test(error.message)
       ? "missing command"
       : error.message.replace(/^error: /, "").replaceAll("\n", " ");
-    return { code: "CLI_USAGE", message, hint: "run the command with --help" };
+    return { code: "USAGE", message, hint: "run the command with --help" };
   }
   if (isMosaikError(error)) {
     const own = error instanceof CliError ? error.hint : undefined;
     return {
       code: error.code,
+      detail: error.detail,
       message: error.message,
-      hint: own ?? errorPages.get(error.code)?.hint,
+      hint: own ?? hintFor(error),
     };
   }
   if (error instanceof RangeError) {
-    return { code: "CLI_USAGE", message: error.message, hint: "run the command with --help" };
+    return { code: "USAGE", message: error.message, hint: "run the command with --help" };
   }
   const message = error instanceof Error ? error.message : String(error);
-  return { code: "CLI_FAILED", message, hint: errorPages.get("CLI_FAILED")?.hint };
+  return { code: "INTERNAL", message, hint: hintFor({ code: "INTERNAL", detail: undefined }) };
 }

@@ -45,7 +45,9 @@ export async function revokeTicket(
 ): Promise<void> {
   const ticket = given === "-" ? (await readInput(environment)).trim() : given;
   if (!isId(ticket) && ticket.split(".").length !== 3) {
-    throw new CliError("CLI_BAD_TICKET", "the text is neither a ticket nor the id of one");
+    throw new CliError("VERIFICATION_FAILED", "the text is neither a ticket nor the id of one", {
+      hint: "decode it: mosaik ticket inspect TOKEN",
+    });
   }
   const done = options.lift ? "the ticket is valid again" : "the ticket is revoked";
   await revoke(environment, options, async () => ({ of: { ticket }, done }));
@@ -77,7 +79,7 @@ async function revoke(
     if (obeying.length === 0) {
       const message = "no connected node obeys this key, so nothing has changed";
       const hint = `start all nodes with --authority ${authority}, or \`authorities\``;
-      throw new CliError("CLI_REFUSED", message, { hint });
+      throw new CliError("NOT_ALLOWED", message, { hint });
     }
     const others = answers.filter(([, obeys]) => !obeys).map(([peer]) => peer);
     const warning = others.length === 0 ? "" : `, but not at ${others.map(peerLabel).join(", ")}`;

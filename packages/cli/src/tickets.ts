@@ -34,14 +34,14 @@ async function secretKeyOf(environment: Environment, file: string): Promise<Uint
   const bytes = parseSecretKey(text);
   if (bytes !== undefined) return bytes;
   const message = `${file} is not a node key: expected 32 bytes in hex or base64`;
-  throw new CliError("CLI_USAGE", message);
+  throw new CliError("USAGE", message);
 }
 
 /** The public key of an issuer, from its peer id or a file with it. */
 export async function issuerKey(environment: Environment, named: string): Promise<CryptoKey> {
   const peer = isId(named) ? named : readText(environment, named).trim();
   if (isId(peer)) return imported(publicJwk(peer));
-  throw new CliError("CLI_USAGE", `'${named}' is neither a peer id nor a file with one`);
+  throw new CliError("USAGE", `'${named}' is neither a peer id nor a file with one`);
 }
 
 function publicJwk(peer: string): JWK {
@@ -50,7 +50,7 @@ function publicJwk(peer: string): JWK {
 
 async function imported(jwk: JWK): Promise<CryptoKey> {
   const key = await importJWK(jwk, algorithm);
-  if (key instanceof Uint8Array) throw new CliError("CLI_USAGE", "not a valid node key");
+  if (key instanceof Uint8Array) throw new CliError("USAGE", "not a valid node key");
   return key;
 }
 
@@ -77,9 +77,9 @@ export async function printNewTicket(
 ): Promise<void> {
   const { sub, any, ttl } = options;
   if ((sub === undefined) === (any === undefined)) {
-    throw new CliError("CLI_USAGE", "expected either --sub PEER or --any");
+    throw new CliError("USAGE", "expected either --sub PEER or --any");
   }
-  if (sub !== undefined && !isId(sub)) throw new CliError("CLI_USAGE", `'${sub}' is not a peer id`);
+  if (sub !== undefined && !isId(sub)) throw new CliError("USAGE", `'${sub}' is not a peer id`);
   const permission = requireOption(options.class, "--class");
   const file = requireOption(options.issuerKey, "--issuer-key");
   const issued = await issueTicket({
@@ -99,13 +99,13 @@ function claimsOf(text: string | undefined): Readonly<Record<string, unknown>> {
   try {
     claims = JSON.parse(text);
   } catch (cause) {
-    throw new CliError("CLI_USAGE", "the claims are not JSON", { cause });
+    throw new CliError("USAGE", "the claims are not JSON", { cause });
   }
   if (typeof claims !== "object" || claims === null || Array.isArray(claims)) {
-    throw new CliError("CLI_USAGE", "the claims are not a JSON object");
+    throw new CliError("USAGE", "the claims are not a JSON object");
   }
   const taken = Object.keys(claims).find((name) => reserved.includes(name));
-  if (taken !== undefined) throw new CliError("CLI_USAGE", `the claim '${taken}' is reserved`);
+  if (taken !== undefined) throw new CliError("USAGE", `the claim '${taken}' is reserved`);
   return { ...claims };
 }
 
@@ -121,7 +121,7 @@ export type VerifyOptions = PrintFlags & {
 /**
  * Verifies a ticket and prints its claims.
  *
- * @throws CliError with `CLI_BAD_TICKET`.
+ * @throws `VERIFICATION_FAILED`.
  */
 export async function verifyTicket(
   environment: Environment,
@@ -158,7 +158,10 @@ export async function inspectTicket(
     const facts = { header: decodeProtectedHeader(token), claims: decodeJwt(token) };
     print(environment, options, { kind: "ticket", ...facts });
   } catch (cause) {
-    throw new CliError("CLI_BAD_TICKET", "the text is neither a ticket nor an invite", { cause });
+    throw new CliError("VERIFICATION_FAILED", "the text is neither a ticket nor an invite", {
+      cause,
+      hint: "decode it: mosaik ticket inspect TOKEN",
+    });
   }
 }
 
@@ -168,23 +171,26 @@ async function checked(
   { key, jwks, timeout = timeoutDefaultMs }: VerifyOptions,
 ): Promise<JWTPayload> {
   if ((key === undefined) === (jwks === undefined)) {
-    throw new CliError("CLI_USAGE", "expected either --key or --jwks");
+    throw new CliError("USAGE", "expected either --key or --jwks");
   }
   const rules = { algorithms: [algorithm], requiredClaims: ["exp", "class"] };
   try {
     if (key !== undefined)
       return (await jwtVerify(token, await issuerKey(environment, key), rules)).payload;
     const url = URL.parse(jwks ?? "");
-    if (url === null) throw new CliError("CLI_USAGE", `'${jwks}' is not a URL`);
+    if (url === null) throw new CliError("USAGE", `'${jwks}' is not a URL`);
     const keys = createRemoteJWKSet(url, { timeoutDuration: timeout });
     return (await jwtVerify(token, keys, rules)).payload;
   } catch (cause) {
     if (cause instanceof errors.JWKSTimeout) {
       const message = `no JWK set received after ${timeout / 1_000} s`;
-      throw new CliError("CLI_TIMEOUT", message, { cause });
+      throw new CliError("TIMEOUT", message, { cause });
     }
     if (jwks !== undefined && cause instanceof TypeError) {
-      throw new CliError("CLI_UNREACHABLE", `no answer from ${jwks}`, { cause });
+      throw new CliError("UNAVAILABLE", `no answer from ${jwks}`, {
+        cause,
+        hint: "check its address and that it is running",
+      });
     }
     if (!(cause instanceof errors.JOSEError)) throw cause;
     throw bad(reasonOf(cause), cause);
@@ -199,7 +205,10 @@ function reasonOf(error: errors.JOSEError): string {
 }
 
 function bad(reason: string, cause?: unknown): CliError {
-  return new CliError("CLI_BAD_TICKET", reason, { cause });
+  return new CliError("VERIFICATION_FAILED", reason, {
+    cause,
+    hint: "decode it: mosaik ticket inspect TOKEN",
+  });
 }
 
 async function tokenOf(environment: Environment, given: string): Promise<string> {
@@ -235,19 +244,24 @@ export async function writeInvite(
 ): Promise<void> {
   const { network, seed = [], secret: text, secretFile: file, secretEnv: env } = options;
   if (network === undefined || isInvite(network)) {
-    throw new CliError("CLI_NO_NETWORK", "no network name given for the invite");
+    throw new CliError("INVALID_CONFIG", "no network name given for the invite", {
+      hint: "add --network NAME, or an invite",
+    });
   }
   const seeds = seed.flatMap((each) => (isInvite(each) ? parseInvite(each).seeds : [each]));
-  if (seeds.length === 0) throw new CliError("CLI_NO_SEED", "an invite needs at least one seed");
+  if (seeds.length === 0)
+    throw new CliError("INVALID_CONFIG", "an invite needs at least one seed", {
+      hint: "check the name of the network, or add --seed ADDRESS or the invite that a node prints",
+    });
   const secret = options.withSecret
     ? await readSecret(environment, { text, file, env })
     : undefined;
   if (options.withSecret && secret === undefined) {
-    throw new CliError("CLI_USAGE", "--with-secret needs the secret: add --secret-file");
+    throw new CliError("USAGE", "--with-secret needs the secret: add --secret-file");
   }
   const readKey = options.withReadKey ? await readKeyOf(environment, options) : undefined;
   if (options.withReadKey && readKey === undefined) {
-    throw new CliError("CLI_USAGE", "--with-read-key needs the key: add --read-key-file");
+    throw new CliError("USAGE", "--with-read-key needs the key: add --read-key-file");
   }
   const invite = formatInvite({
     ...{ network, seeds },

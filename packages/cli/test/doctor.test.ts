@@ -121,7 +121,7 @@ describe("problems are reported", () => {
   test("a wrong network", async () => {
     const first = await node();
     const args = ["--network", "board", "--seed", at(first)];
-    await names(args, { check: "seed", level: "fail" }, /NETWORK_DIFFERENT/);
+    await names(args, { check: "seed", level: "fail" }, /WRONG_NETWORK/);
   });
 
   test("a wrong secret", async () => {
@@ -131,17 +131,13 @@ describe("problems are reported", () => {
       env: { OTHER: "0f".repeat(16) },
     });
     expect(exitCode).toBe(7);
-    expect(out).toContain("NETWORK_WRONG_SECRET");
-    await names(ward(first), { check: "seed", level: "fail" }, /NETWORK_WRONG_SECRET/);
+    expect(out).toContain("WRONG_NETWORK");
+    await names(ward(first), { check: "seed", level: "fail" }, /WRONG_NETWORK/);
   });
 
   test("a seed that does not answer", async () => {
     const args = ["--network", "ward", "--seed", "127.0.0.1:1", "--timeout", "5s"];
-    await names(
-      args,
-      { check: "seed", level: "fail" },
-      /nothing listens there.*NETWORK_UNREACHABLE/,
-    );
+    await names(args, { check: "seed", level: "fail" }, /nothing listens there.*UNAVAILABLE/);
   });
 
   test("a clock that is an hour off", async () => {

@@ -75,7 +75,7 @@ test("inspect serves its page under a secret URL and stops cleanly on Ctrl-C", a
 test("inspect serves only this machine", async () => {
   const screen = open("inspect", "--port", "0.0.0.0:4181", "--page", page);
   expect(await screen.ended).toBe(2);
-  await screen.shows(/error\[CLI_USAGE\]: cannot serve on '0\.0\.0\.0:4181'/);
+  await screen.shows(/error\[USAGE\]: cannot serve on '0\.0\.0\.0:4181'/);
 });
 
 test("waiting commands exit with 130 on Ctrl-C, and with 124 after their timeout", async () => {
@@ -86,6 +86,6 @@ test("waiting commands exit with 130 on Ctrl-C, and with 124 after their timeout
   expect(await waiting.ended).toBe(130);
   const late = open("streams", "sub", "no.producer", "--timeout", "2s");
   expect(await late.ended).toBe(124);
-  await late.shows(/error\[CLI_TIMEOUT\]: not finished after 2 s/);
+  await late.shows(/error\[TIMEOUT\]: not finished after 2 s/);
   await vi.waitUntil(() => present() === 0, { timeout: 10_000 });
 });

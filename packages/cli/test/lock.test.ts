@@ -36,9 +36,7 @@ test("the command of a lock is stopped when the lock is lost", async () => {
   other.kill("SIGKILL"); // only one of two members is left, without notice
   const { exitCode, err } = await running;
   expect(readFileSync(ended, "utf8")).toBe("SIGTERM");
-  expect(err).toContain(
-    "error[CLI_LEADERSHIP_LOST]: the lock was lost while the command was running",
-  );
+  expect(err).toContain("error[LEASE_LOST]: the lock was lost while the command was running");
   expect(exitCode).toBe(5);
   await node.close();
 });

@@ -36,7 +36,7 @@ describe("keys and ids", () => {
     expect(await output(["id", "peer", "fresh"])).toBe(`${printed.peer}\n`);
     const again = await invoke(["keygen", "--out", "fresh"], { cwd });
     expect(again).toMatchObject({ exitCode: 1, out: "" });
-    expect(again.err).toContain("error[CLI_FILE]");
+    expect(again.err).toContain("error[FILE_ERROR]");
   });
 
   test("a key in the format of libp2p is the same key", async () => {
@@ -102,14 +102,14 @@ describe("tickets", () => {
     const slow = await invoke([...verify, `${url}/slow`, "--timeout", "50ms"]);
     expect({ exitCode: slow.exitCode, err: slow.err }).toEqual({
       exitCode: 124,
-      err: expect.stringContaining("error[CLI_TIMEOUT]"),
+      err: expect.stringContaining("error[TIMEOUT]"),
     });
     server.closeAllConnections();
     await new Promise((resolve) => server.close(resolve));
     const gone = await invoke([...verify, `${url}/keys`]);
     expect({ exitCode: gone.exitCode, err: gone.err }).toEqual({
       exitCode: 4,
-      err: expect.stringContaining("error[CLI_UNREACHABLE]"),
+      err: expect.stringContaining("error[UNAVAILABLE]"),
     });
     expect(await invoke([...verify, "nonsense"])).toMatchObject({ exitCode: 2, out: "" });
   });
@@ -177,7 +177,7 @@ describe("help", () => {
   test("misuse is an error with a hint, as JSON if requested", async () => {
     const { exitCode, err } = await invoke(["peers", "list", "--json"]);
     expect(exitCode).toBe(2);
-    expect(JSON.parse(err)).toMatchObject({ v: 1, error: { code: "CLI_USAGE" } });
+    expect(JSON.parse(err)).toMatchObject({ v: 1, error: { code: "USAGE" } });
     for (const args of [[], ["peers"], ["peers", "ls", "--nothing"], ["explain", "NO_SUCH_CODE"]]) {
       const misused = await invoke(args);
       expect([2, 3]).toContain(misused.exitCode);

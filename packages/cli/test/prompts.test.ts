@@ -58,7 +58,7 @@ describe("a confirmation", () => {
       await screen.shows(/field.*\[y\/N\]/);
       screen.process.write(answer);
       expect({ answer, exitCode: await screen.ended }).toEqual({ answer, exitCode });
-      if (exitCode === 2) await screen.shows(/error\[CLI_NOT_CONFIRMED\]: not confirmed/);
+      if (exitCode === 2) await screen.shows(/error\[USAGE\]: not confirmed/);
     }
     expect(existsSync(kept)).toBe(false);
   });

@@ -59,7 +59,7 @@ describe("sources of settings", () => {
     const { exitCode, err } = await invoke(["config", "show"], { env });
     expect(exitCode).toBe(2);
     expect(err).toContain(
-      "error[CLI_BAD_CONFIG]: invalid value 'soon' for --timeout in MOSAIK_TIMEOUT",
+      "error[INVALID_CONFIG]: invalid value 'soon' for --timeout in MOSAIK_TIMEOUT",
     );
   });
 
@@ -69,7 +69,7 @@ describe("sources of settings", () => {
     const issued = await invoke(["ticket", "issue", "--any"], { cwd, env });
     expect(issued).toMatchObject({ exitCode: 0, err: "" });
     const missing = await invoke(["ticket", "issue", "--any", "--class", "a"], { cwd });
-    expect(missing.err).toContain("error[CLI_USAGE]: missing required option --issuer-key");
+    expect(missing.err).toContain("error[USAGE]: missing required option --issuer-key");
   });
 
   test("errors are JSON if any source requests it", async () => {
@@ -82,12 +82,12 @@ describe("sources of settings", () => {
       { cwd: asJson },
     ]) {
       const { err } = await invoke(args, options);
-      expect(JSON.parse(err)).toMatchObject({ v: 1, error: { code: "CLI_NOT_FOUND" } });
+      expect(JSON.parse(err)).toMatchObject({ v: 1, error: { code: "NOT_FOUND" } });
     }
     const table = await invoke([...args, "--output", "table"], { env: { MOSAIK_OUTPUT: "json" } });
-    expect(table.err).toContain("error[CLI_NOT_FOUND]: ");
+    expect(table.err).toContain("error[NOT_FOUND]: ");
     const early = await invoke(["nothing"], { env: { MOSAIK_JSON: "1" } });
-    expect(JSON.parse(early.err)).toMatchObject({ error: { code: "CLI_USAGE" } });
+    expect(JSON.parse(early.err)).toMatchObject({ error: { code: "USAGE" } });
   });
 
   test("a repeatable flag is a number in the environment", async () => {

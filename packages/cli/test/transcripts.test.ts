@@ -122,7 +122,7 @@ describe("setup and explanations", () => {
       ["completion", "tcsh"],
     ));
   test("explain", () =>
-    golden("explain", ["explain", "CLI_TIMEOUT"], ["explain"], ["explain", "NOTHING"]));
+    golden("explain", ["explain", "TIMEOUT"], ["explain"], ["explain", "NOTHING"]));
   test("version", () => golden("version", ["version"], ["version", "two"]));
 });
 

@@ -284,7 +284,7 @@ export interface OnceReader<Value>
   /**
    * Waits until there is a value.
    *
-   * @throws the reason of `signal` if it aborts; MosaikError with `CONDITION_CLOSED` if the collection is closed.
+   * @throws the reason of `signal` if it aborts; `CLOSED` if the collection is closed.
    */
   settled(options?: WaitOptions): Promise<Value>;
 }

@@ -46,7 +46,7 @@ export type CollectionsWriter<Parts extends CollectionDefinitions> = AsyncDispos
   /**
    * Executes changes of several collections atomically: all of them or, if one is refused, none.
    *
-   * @throws StoreError as for every write; `STORE_CHANGE_TOO_LARGE` from 512 KiB on.
+   * @throws MosaikError as for every write; `TOO_LARGE` from 512 KiB on.
    */
   batch<const Operations extends readonly CollectionOperation<unknown>[]>(
     build: (to: BatchOf<Parts>) => Operations,

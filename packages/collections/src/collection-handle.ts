@@ -3,6 +3,7 @@ import {
   type Condition,
   condition,
   type GroupId,
+  MosaikError,
   type Watch,
   WatchSource,
 } from "@mosaik/primitives";
@@ -16,10 +17,9 @@ import type {
   WaitOptions,
   WatchOptions,
 } from "./collection.ts";
-import { StoreError } from "./errors.ts";
 import { formatFingerprint } from "./fingerprint.ts";
 import type { Machine } from "./machine.ts";
-import { type CollectionAccess, storeError } from "./operations.ts";
+import type { CollectionAccess } from "./operations.ts";
 import type { CollectionState } from "./state.ts";
 
 /** The handle of a collection. `State` is the machine of its kind, which is also its view. */
@@ -74,12 +74,8 @@ export class CollectionHandle<State extends Machine<never>, View, Event>
   }
 
   async read(options: CollectionReadOptions = {}): Promise<ReadResult<View>> {
-    try {
-      const { staleMs } = await this.access.group.query("state", options);
-      return { view: this.view(), version: this.version, staleMs };
-    } catch (error) {
-      throw storeError(error, options.signal);
-    }
+    const { staleMs } = await this.access.group.query("state", options);
+    return { view: this.view(), version: this.version, staleMs };
   }
 
   watch(options: WatchOptions = {}): AsyncIterable<CollectionChange<View, Event>> {
@@ -102,19 +98,11 @@ export class CollectionHandle<State extends Machine<never>, View, Event>
     settings: Partial<GroupSettings>,
     options: { readonly signal?: AbortSignal } = {},
   ): Promise<void> {
-    try {
-      await this.access.group.configure(settings, options);
-    } catch (error) {
-      throw storeError(error, options.signal);
-    }
+    await this.access.group.configure(settings, options);
   }
 
   async leave(): Promise<void> {
-    try {
-      await this.access.group.leave();
-    } catch (error) {
-      throw storeError(error);
-    }
+    await this.access.group.leave();
   }
 
   close(): Promise<void> {
@@ -148,11 +136,11 @@ export class CollectionHandle<State extends Machine<never>, View, Event>
 }
 
 /** The reason why a member has stopped; `undefined` if it is running. */
-export function stopped({ state, reason }: GroupStatus): StoreError | "closed" | undefined {
+export function stopped({ state, reason }: GroupStatus): MosaikError | "closed" | undefined {
   if (state === "running") return undefined;
   if (state === "closed") return "closed";
-  const code = reason?.startsWith("the storage failed") ? "STORE_STORAGE_FAILED" : "STORE_HALTED";
-  return new StoreError(code, `this member has stopped: ${reason}`, { data: { reason } });
+  const code = reason?.startsWith("the storage failed") ? "STORAGE_FAILED" : "HALTED";
+  return new MosaikError(code, `this member has stopped: ${reason}`, { data: { reason } });
 }
 
 /** The current status of a collection. */
@@ -190,7 +178,7 @@ interface WatcherInit {
   readonly from: number;
   readonly signal: AbortSignal | undefined;
   /** Returns `closed` or an error if the watch is over. */
-  readonly over: () => StoreError | "closed" | undefined;
+  readonly over: () => MosaikError | "closed" | undefined;
   /** Calls `look` when the result of `over` may have changed. */
   readonly whenOver: (look: () => void) => Disposable;
 }

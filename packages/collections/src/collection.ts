@@ -67,7 +67,7 @@ export interface WaitOptions {
 /** Options of all writes. An abort ends the wait, but does not cancel a change that was sent. */
 export type WriteOptions = WaitOptions;
 
-/** Conditions of a collection. They reject with `CONDITION_CLOSED` when the collection is closed. */
+/** Conditions of a collection. They reject with `CLOSED` when the collection is closed. */
 export interface CollectionConditions {
   /**
    * Met while this member is the leader or follows one, so that writes succeed. The local state then has
@@ -142,8 +142,8 @@ export interface Collection<View, Event> extends AsyncDisposable {
   /**
    * Reads the state. A strong read contains everything that was acknowledged before.
    *
-   * @throws StoreError with `STORE_NO_QUORUM`, `STORE_FULL`, `STORE_HALTED`, `STORE_STORAGE_FAILED` or
-   * `STORE_CLOSED`; the reason of `signal` if it aborts.
+   * @throws `NO_QUORUM`, `OVERLOADED`, `HALTED`, `STORAGE_FAILED` or
+   * `CLOSED`; the reason of `signal` if it aborts.
    */
   read(options?: CollectionReadOptions): Promise<ReadResult<View>>;
   /**
@@ -151,15 +151,15 @@ export interface Collection<View, Event> extends AsyncDisposable {
    * member was restored from a snapshot, if `after` is too old, or if the watcher is more than 65,536 changes
    * behind. Ends when the collection is closed or `signal` aborts.
    *
-   * @throws StoreError with `STORE_HALTED` or `STORE_STORAGE_FAILED` if the member has stopped.
+   * @throws `HALTED` or `STORAGE_FAILED` if the member has stopped.
    */
   watch(options?: WatchOptions): AsyncIterable<CollectionChange<View, Event>>;
   /**
    * Changes settings of the group that replicates the collection, for all members at once: its timings,
    * `minVoters`, and `votersMax`, the number of writers that vote. Resolves when the change is committed.
    *
-   * @throws `RangeError` where a group cannot work with them; StoreError with `STORE_NOT_CONFIGURED`,
-   * `STORE_HALTED` or `STORE_CLOSED`; the reason of `signal` if it aborts.
+   * @throws `RangeError` where a group cannot work with them; `TIMEOUT`,
+   * `HALTED` or `CLOSED`; the reason of `signal` if it aborts.
    */
   configure(
     settings: Partial<GroupSettings>,
@@ -168,7 +168,7 @@ export interface Collection<View, Event> extends AsyncDisposable {
   /**
    * Removes this node from the collection permanently, and closes all handles.
    *
-   * @throws StoreError with `STORE_LEAVE_REFUSED` if the other writers would have no majority without it.
+   * @throws `NO_QUORUM` if the other writers would have no majority without it.
    */
   leave(): Promise<void>;
   /**

@@ -46,7 +46,6 @@ export {
   EditCollectionAction,
   type ReportedCollection,
 } from "./diagnostics.ts";
-export { StoreError, type StoreErrorCode } from "./errors.ts";
 export {
   defineList,
   type ListEvent,

@@ -54,7 +54,7 @@ export interface ListView<Value> extends Iterable<Value> {
 
 /**
  * The write methods of a list, for immediate use or in a batch. An index refers to the list at the time when
- * the change is applied. A change with an index that does not exist is refused with `STORE_REJECTED`.
+ * the change is applied. A change with an index that does not exist is refused with `REJECTED`.
  */
 export interface ListWrites<Value, Known extends Updates<Value>, Mode extends WriteVariant> {
   /** Adds a value at the end. */
@@ -127,7 +127,7 @@ export interface ListWriter<Value, Known extends Updates<Value> = Updates<Value>
   /**
    * Executes several changes atomically: all of them or, if one is refused, none.
    *
-   * @throws as every write; `STORE_CHANGE_TOO_LARGE` from 512 KiB on.
+   * @throws as every write; `TOO_LARGE` from 512 KiB on.
    */
   batch<const Operations extends readonly CollectionOperation<unknown>[]>(
     build: (to: ListWrites<Value, Known, "batch">) => Operations,

@@ -124,7 +124,7 @@ export interface MapWriter<Key, Value, Known extends Updates<Value> = Updates<Va
   /**
    * Executes several changes atomically: all of them or, if one is refused, none.
    *
-   * @throws as every write; `STORE_CHANGE_TOO_LARGE` from 512 KiB on.
+   * @throws as every write; `TOO_LARGE` from 512 KiB on.
    */
   batch<const Operations extends readonly CollectionOperation<unknown>[]>(
     build: (to: MapWrites<Key, Value, Known, "batch">) => Operations,

@@ -1,6 +1,6 @@
 import type { Catalog } from "@mosaik/discovery";
 import type { Group } from "@mosaik/groups";
-import { invariant, isMosaikError, type Schema, type Watch } from "@mosaik/primitives";
+import { invariant, isMosaikError, MosaikError, type Schema, type Watch } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import type {
   BulkOutcome,
@@ -10,7 +10,6 @@ import type {
   WriteOutcome,
 } from "./collection.ts";
 import { chunkBytesMax, chunkItemsMax, chunksInFlightMax } from "./config.ts";
-import { StoreError, type StoreErrorCode } from "./errors.ts";
 import type { ChangeOutcome, EncodedChange } from "./machine.ts";
 import type { CollectionCommand, CollectionResult, CollectionState } from "./state.ts";
 import {
@@ -113,14 +112,14 @@ export function countOutcome({ more }: ChangeOutcome, version: number): BulkOutc
 /**
  * Runs a function that validates and encodes arguments.
  *
- * @throws StoreError with `STORE_VALUE_INVALID` if the function throws.
+ * @throws `INVALID_VALUE` if the function throws.
  */
 export function encoding<Encoded>(value: unknown, encode: () => Encoded): Encoded {
   try {
     return encode();
   } catch (cause) {
     const message = "a key or value does not match the schema or codec of the collection";
-    throw new StoreError("STORE_VALUE_INVALID", message, { cause, data: { value } });
+    throw new MosaikError("INVALID_VALUE", message, { cause, data: { value } });
   }
 }
 
@@ -186,7 +185,7 @@ export class OperationEncoder<Key extends CollectionKey, Value> {
   /**
    * An operation with its own decoder.
    *
-   * @throws StoreError with `STORE_VALUE_INVALID`
+   * @throws `INVALID_VALUE`
    */
   make<Result>(
     name: string,
@@ -263,7 +262,7 @@ function commandOf(
 /**
  * Executes operations atomically.
  *
- * @throws StoreError; `RangeError` if there are none; the reason of the signal if it aborts.
+ * @throws MosaikError; `RangeError` if there are none; the reason of the signal if it aborts.
  */
 export async function executeOperations<
   const Operations extends readonly CollectionOperation<unknown>[],
@@ -285,7 +284,7 @@ export async function executeOperations<
     return results as ResultsOf<Operations>; // each result was decoded by its operation
   } catch (error) {
     const values = operations.map(({ value }) => value);
-    throw storeError(error, options.signal, values.length === 1 ? values[0] : values);
+    throw withValue(error, values.length === 1 ? values[0] : values, options.signal);
   }
 }
 
@@ -368,7 +367,7 @@ function checkSize(access: CollectionAccess, part: CollectionOperation<BulkOutco
   try {
     access.group.check(commandOf(access, [part]));
   } catch (error) {
-    throw storeError(error, undefined, part.value);
+    throw withValue(error, part.value);
   }
 }
 
@@ -400,29 +399,13 @@ function* halved<Item>(
   }
 }
 
-/** Converts errors of a group to those of a collection. Returns other errors unchanged. */
-export function storeError(error: unknown, signal?: AbortSignal, value?: unknown): unknown {
+/**
+ * Adds the value that was to be written to the error of a failed write, as `data.value`. The error is
+ * copied, because a group fails all of its pending commands with the same object.
+ */
+export function withValue(error: unknown, value: unknown, signal?: AbortSignal): unknown {
   if (signal?.aborted && error === signal.reason) return error;
-  if (!isMosaikError(error) || error instanceof StoreError) return error;
-  const code = codes[error.code];
-  if (code === undefined) return error;
-  const data = value === undefined ? error.data : { ...error.data, value };
-  const { retryable, message } = error;
-  return new StoreError(code, message, { cause: error, retryable, data });
+  if (!isMosaikError(error) || value === undefined || "value" in error.data) return error;
+  const { code, message, detail, cause } = error;
+  return new MosaikError(code, message, { detail, cause, data: { ...error.data, value } });
 }
-
-const codes: Readonly<Record<string, StoreErrorCode>> = {
-  GROUP_NO_QUORUM: "STORE_NO_QUORUM",
-  GROUP_UNKNOWN_OUTCOME: "STORE_UNKNOWN_OUTCOME",
-  GROUP_REJECTED: "STORE_REJECTED",
-  GROUP_COMMAND_INVALID: "STORE_VALUE_INVALID",
-  GROUP_COMMAND_TOO_LARGE: "STORE_CHANGE_TOO_LARGE",
-  GROUP_FULL: "STORE_FULL",
-  GROUP_JOINED_OTHERWISE: "STORE_OPENED_OTHERWISE",
-  GROUP_NOT_ALLOWED: "STORE_NOT_ALLOWED",
-  GROUP_STORAGE_FAILED: "STORE_STORAGE_FAILED",
-  GROUP_HALTED: "STORE_HALTED",
-  GROUP_CLOSED: "STORE_CLOSED",
-  GROUP_LEAVE_REFUSED: "STORE_LEAVE_REFUSED",
-  GROUP_NOT_CONFIGURED: "STORE_NOT_CONFIGURED",
-};

@@ -138,7 +138,7 @@ export interface PriorityQueueWriter<Key, Value, Known extends Updates<Value> = 
   /**
    * Executes several changes atomically: all of them or, if one is refused, none.
    *
-   * @throws as every write; `STORE_CHANGE_TOO_LARGE` from 512 KiB on.
+   * @throws as every write; `TOO_LARGE` from 512 KiB on.
    */
   batch<const Operations extends readonly CollectionOperation<unknown>[]>(
     build: (to: PriorityQueueWrites<Key, Value, Known, "batch">) => Operations,

@@ -11,12 +11,11 @@ import {
   type Preference,
 } from "@mosaik/groups";
 import { memoryStorage } from "@mosaik/groups/memory";
-import { checkDefinition, checkType, digest, encodeHex } from "@mosaik/primitives";
+import { checkDefinition, checkType, digest, encodeHex, MosaikError } from "@mosaik/primitives";
 import type { Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
 import type { CollectionDefinition, CollectionVersions } from "./definition.ts";
 import { collectionsMetrics, describeCollections, type OpenCollections } from "./diagnostics.ts";
-import { StoreError } from "./errors.ts";
-import { type CollectionAccess, storeError } from "./operations.ts";
+import type { CollectionAccess } from "./operations.ts";
 import {
   type CollectionCommand,
   type CollectionResult,
@@ -82,7 +81,7 @@ class CollectionsService implements Collections {
     const me = { ...this.#discovery.catalog.value.me, rttMs: 0 };
     if (write !== undefined && !(await isAllowed(write, me, this.#context))) {
       const message = `this node may not write "${name}": it lacks what \`allow.write\` asks for, such as a ticket`;
-      throw new StoreError("STORE_NOT_ALLOWED", message, { retryable: true });
+      throw new MosaikError("NOT_ALLOWED", message);
     }
     const access = await this.#join(definition, options, options.preference, false);
     return definition.writer(access);
@@ -117,42 +116,38 @@ class CollectionsService implements Collections {
     isReader: boolean,
   ): Promise<CollectionAccess> {
     if (this.#closing !== undefined) {
-      throw new StoreError("STORE_CLOSED", "the collections service is closed");
+      throw new MosaikError("CLOSED", "the collections service is closed");
     }
     const { name, durability, collections: parts } = definition;
     const { key, founders, minVoters, timings, limits, allow, prefer } = options;
     const machine = machineOf(definition, new CollectionState());
-    try {
-      const group = await this.#groups.join({
-        ...given({ founders, minVoters, timings, limits, allow, prefer, preference }),
-        key,
-        storage: this.#storageOf(definition, options),
-        machine,
-      });
-      // If this node already is a member of the group, its state machine uses an earlier state object.
-      const { value: collectionState } = await group.query("state");
-      const node = {
-        context: this.#context,
-        catalog: this.#discovery.catalog,
-        process: this.#process,
-      };
-      const beforeClose = new Set<() => Promise<void>>();
-      const beforeWrite = new Set<() => void>();
-      const close = async (): Promise<void> => {
-        if (beforeClose.size > 0) await Promise.all([...beforeClose].map((each) => each()));
-        await group.close();
-      };
-      const handle = { group, collectionState, collection: 0, beforeWrite, beforeClose, close };
-      const access = { name, durability, isReader, ...handle, ...node };
-      const open = { access, parts };
-      this.#open.add(open);
-      const measure = meterOf(this.#context, open);
-      measure();
-      group.status.subscribe(measure, () => this.#open.delete(open));
-      return access;
-    } catch (error) {
-      throw storeError(error);
-    }
+    const group = await this.#groups.join({
+      ...given({ founders, minVoters, timings, limits, allow, prefer, preference }),
+      key,
+      storage: this.#storageOf(definition, options),
+      machine,
+    });
+    // If this node already is a member of the group, its state machine uses an earlier state object.
+    const { value: collectionState } = await group.query("state");
+    const node = {
+      context: this.#context,
+      catalog: this.#discovery.catalog,
+      process: this.#process,
+    };
+    const beforeClose = new Set<() => Promise<void>>();
+    const beforeWrite = new Set<() => void>();
+    const close = async (): Promise<void> => {
+      if (beforeClose.size > 0) await Promise.all([...beforeClose].map((each) => each()));
+      await group.close();
+    };
+    const handle = { group, collectionState, collection: 0, beforeWrite, beforeClose, close };
+    const access = { name, durability, isReader, ...handle, ...node };
+    const open = { access, parts };
+    this.#open.add(open);
+    const measure = meterOf(this.#context, open);
+    measure();
+    group.status.subscribe(measure, () => this.#open.delete(open));
+    return access;
   }
 }
 
@@ -233,7 +228,7 @@ export interface Collections extends Service {
    * none. Opening a collection again returns another handle. Resolves when the storage is open; use `when.online`
    * to wait for a leader.
    *
-   * @throws StoreError with `STORE_CLOSED`, `STORE_OPENED_OTHERWISE` or `STORE_STORAGE_FAILED`; `TypeError`
+   * @throws `CLOSED`, `ALREADY_EXISTS` or `STORAGE_FAILED`; `TypeError`
    * if the storage does not match the durability of the definition; `RangeError` if an option is out of
    * range.
    */

@@ -86,7 +86,7 @@ export interface SetWriter<Value> extends SetReader<Value>, SetWrites<Value, "no
   /**
    * Executes several changes atomically: all of them or, if one is refused, none.
    *
-   * @throws as every write; `STORE_CHANGE_TOO_LARGE` from 512 KiB on.
+   * @throws as every write; `TOO_LARGE` from 512 KiB on.
    */
   batch<const Operations extends readonly CollectionOperation<unknown>[]>(
     build: (to: SetWrites<Value, "batch">) => Operations,

@@ -1,7 +1,6 @@
 import { type ApplyContext, Rejection, type StateMachine } from "@mosaik/groups";
 import {
   type Codec,
-  type CodecErrorCode,
   digest,
   encodeId,
   fail,
@@ -12,7 +11,7 @@ import {
 } from "@mosaik/primitives";
 import { msgpackCodec } from "@mosaik/primitives/msgpack";
 import { watchChangesMax } from "./config.ts";
-import { RefusedChange, StoreError } from "./errors.ts";
+import { RefusedChange } from "./errors.ts";
 import { formatFingerprint } from "./fingerprint.ts";
 import type { ChangeOutcome, CollectionMachines, EncodedChange, Machine } from "./machine.ts";
 import { SnapshotReader, snapshotChunks } from "./snapshot.ts";
@@ -124,7 +123,7 @@ export class CollectionStateMachine
     const state = this.#reader.take(chunk);
     if (state === "corrupt") {
       const message = "a snapshot is damaged: its content does not match its hash";
-      throw new StoreError("STORE_SNAPSHOT_CORRUPT", message);
+      throw new MosaikError("CORRUPT_DATA", message);
     }
     if (state === "more") return;
     for (const [at, version] of state.entries()) this.versions[at] = version;
@@ -331,6 +330,10 @@ function isCommand(value: unknown): value is CollectionCommand {
   );
 }
 
-function malformed(what: string): Result<never, MosaikError<CodecErrorCode>> {
-  return fail(new MosaikError("CODEC_MALFORMED", `${what} of a collection is malformed`));
+function malformed(what: string): Result<never, MosaikError<"INVALID_VALUE">> {
+  return fail(
+    new MosaikError("INVALID_VALUE", `${what} of a collection is malformed`, {
+      detail: "malformed",
+    }),
+  );
 }

@@ -2,12 +2,13 @@ import {
   type Codec,
   encodeUtf8,
   equalBytes,
+  MosaikError,
   type Schema,
   superjsonCodec,
   superjsonText,
   validate,
 } from "@mosaik/primitives";
-import { RefusedChange, StoreError } from "./errors.ts";
+import { RefusedChange } from "./errors.ts";
 
 /**
  * A committed value. Its bytes are equal on all members, whatever their schemas are: members apply changes
@@ -124,7 +125,7 @@ export class Values<Value> {
   /**
    * The value as the schema of this node reads it, frozen. It is shared with other readers.
    *
-   * @throws StoreError with `STORE_VALUE_UNREADABLE`
+   * @throws `UNREADABLE_VALUE`
    */
   read(stored: Stored<Value>, key?: CollectionKey): Value {
     stored.value ??= freezeDeep(this.decode(stored.bytes, key));
@@ -134,7 +135,7 @@ export class Values<Value> {
   /**
    * A new copy of the value as the schema of this node reads it.
    *
-   * @throws StoreError with `STORE_VALUE_UNREADABLE`
+   * @throws `UNREADABLE_VALUE`
    */
   decode(bytes: Uint8Array, key?: CollectionKey): Value {
     const decoded = this.#codec.decode(bytes);
@@ -184,7 +185,7 @@ export function decodeKey<Key extends CollectionKey>(part: unknown): Key {
 /**
  * A committed key, if the schema of this node accepts it.
  *
- * @throws StoreError with `STORE_VALUE_UNREADABLE`
+ * @throws `UNREADABLE_VALUE`
  */
 export function readKey<Key extends CollectionKey>(key: Key, schema: Schema<Key>): Key {
   const validated = validate(schema, key);
@@ -205,12 +206,12 @@ function unreadable(
   what: "key" | "value",
   key: CollectionKey | undefined,
   cause: Error,
-): StoreError {
+): MosaikError {
   const where =
     key === undefined ? "" : what === "key" ? ` ${formatKey(key)}` : ` of ${formatKey(key)}`;
   const message = `the schema of this node cannot read the ${what}${where}: ${cause.message}; another release wrote it, and the collection still has it`;
   const data = key === undefined ? {} : { key };
-  return new StoreError("STORE_VALUE_UNREADABLE", message, { cause, data });
+  return new MosaikError("UNREADABLE_VALUE", message, { cause, data });
 }
 
 /**

@@ -58,7 +58,7 @@ it("a batch over two collections is atomic", () =>
     expect(put.version).toBe(pushed.version);
     const refused = shop.batch((to) => [to.counts.set("nails", 0), to.orders.set(7, "screws")]);
     await expect(refused).rejects.toMatchObject({
-      code: "STORE_REJECTED",
+      code: "REJECTED",
       data: { reason: "the index must be from 0 to 0, got 7", value: [0, "screws"] },
     });
     expect([counts.get("nails"), [...orders]]).toEqual([10, ["nails"]]);
@@ -103,7 +103,7 @@ it("errors contain an invalid value, and the storage must match the durability",
     const writer = await cluster.writer(Counts);
     await cluster.online(writer);
     await expect(writer.set("a", "one" as never)).rejects.toMatchObject({
-      code: "STORE_VALUE_INVALID",
+      code: "INVALID_VALUE",
       data: { value: "one" },
     });
     const node = await cluster.node();
@@ -162,7 +162,7 @@ it("a bulk change with an item that is too large writes nothing", () =>
       at === 900 ? "z".repeat(600_000) : "x",
     ]);
     await expect(writer.setMany(entries)).rejects.toMatchObject({
-      code: "STORE_CHANGE_TOO_LARGE",
+      code: "TOO_LARGE",
       data: { value: [entries[900]] },
     });
     expect(writer.size).toBe(0);
@@ -178,5 +178,5 @@ it("changes the settings of its group for all members", () =>
       "minVoters and votersMax must be from 1 to 7, minVoters the lower one: they are 2 and 1",
     );
     await one.close();
-    await expect(one.configure({ votersMax: 3 })).rejects.toMatchObject({ code: "STORE_CLOSED" });
+    await expect(one.configure({ votersMax: 3 })).rejects.toMatchObject({ code: "CLOSED" });
   }));

@@ -137,7 +137,7 @@ test("diagnostics list, browse and edit the collections of another node", () =>
       },
     ]);
     expect((await page({ key: "screw" })).items).toEqual([]);
-    await expect(page({ limit: 257 })).rejects.toMatchObject({ code: "DIAGNOSTICS_MALFORMED" });
+    await expect(page({ limit: 257 })).rejects.toMatchObject({ code: "INVALID_VALUE" });
 
     const edit = (name: string, input: object) =>
       inspection.act(EditCollectionAction, { collection: ids(name), kind: "put", ...input });
@@ -182,7 +182,7 @@ test("diagnostics list, browse and edit the collections of another node", () =>
       ["jobs", { key: "k", value: '"no priority"' }],
       ["none", { key: "k" }],
     ] as const) {
-      await expect(edit(name, wrong)).rejects.toMatchObject({ code: "DIAGNOSTICS_FAILED" });
+      await expect(edit(name, wrong)).rejects.toMatchObject({ code: "HANDLER_FAILED" });
     }
     const own = await other.diagnostics.inspect(other.peer, grant);
     expect((await own.read(CollectionsSection))[collection]).toMatchObject({
@@ -191,13 +191,13 @@ test("diagnostics list, browse and edit the collections of another node", () =>
     });
     await expect(
       own.act(EditCollectionAction, { collection, kind: "remove", key: "bolt" }),
-    ).rejects.toMatchObject({ code: "DIAGNOSTICS_FAILED" });
+    ).rejects.toMatchObject({ code: "HANDLER_FAILED" });
     await expect(
       (await other.diagnostics.inspect(node.peer)).act(EditCollectionAction, {
         collection,
         kind: "remove",
       }),
-    ).rejects.toMatchObject({ code: "DIAGNOSTICS_REFUSED" });
+    ).rejects.toMatchObject({ code: "NOT_ALLOWED", detail: "diagnostics-key" });
   }));
 
 test("subscribers of items are notified when they change", () =>

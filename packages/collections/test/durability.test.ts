@@ -1,7 +1,8 @@
 import { MemoryDisk, memoryStorage } from "@mosaik/groups/memory";
+import type { MosaikError } from "@mosaik/primitives";
 import { expect, it } from "vitest";
 import { z } from "zod";
-import { defineMap, type MapWriter, type StoreError } from "../src/index.ts";
+import { defineMap, type MapWriter } from "../src/index.ts";
 import { type Cluster, inCluster, type Node } from "./cluster.ts";
 import { range } from "./scenarios/play.ts";
 
@@ -92,13 +93,13 @@ it("a full disk stops its member with a clear error, and no acknowledged write i
     const victim = await trio.open();
     const acknowledged = await victim.set(1, 10);
     isFull = true;
-    const error = await victim.set(2, 20).catch((failure: StoreError) => failure);
-    expect(error).toMatchObject({ code: "STORE_STORAGE_FAILED", data: { value: 20 } });
+    const error = await victim.set(2, 20).catch((failure: MosaikError) => failure);
+    expect(error).toMatchObject({ code: "STORAGE_FAILED", data: { value: 20 } });
     expect(victim.status.value.state).toBe("halted");
     const watching = (async () => {
       for await (const _ of victim.watch()) break;
     })();
-    await expect(watching).rejects.toMatchObject({ code: "STORE_STORAGE_FAILED" });
+    await expect(watching).rejects.toMatchObject({ code: "STORAGE_FAILED" });
     const others = [trio.at(1), trio.at(2)];
     await cluster.until(() => others.some(({ status }) => status.value.role === "leader"), 20_000);
     const { version } = await trio.at(1).set(3, 30);

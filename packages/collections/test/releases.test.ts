@@ -54,7 +54,7 @@ it("a release with a wider schema runs beside members of the old one, and only t
     expect(old.get("b")).toEqual({ state: "paid" });
 
     const unreadable = expect.objectContaining({
-      code: "STORE_VALUE_UNREADABLE",
+      code: "UNREADABLE_VALUE",
       message: expect.stringMatching(/cannot read the value of "a": .*state/),
       data: { key: "a" },
     });
@@ -142,7 +142,7 @@ it("a new version of the updates applies once all members have it, and the data 
     await cluster.reach(version, a, b, old);
     expect([a, b, old].map((each) => each.get("x"))).toEqual([2, 2, 2]);
     await expect(a.update("x", "reset", undefined)).rejects.toMatchObject({
-      code: "STORE_REJECTED",
+      code: "REJECTED",
     });
 
     await old.close();

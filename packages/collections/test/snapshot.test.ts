@@ -89,7 +89,7 @@ it("changed, missing and repeated chunks are detected", () => {
         failure = error;
       }
       if (failure !== undefined) {
-        expect(failure).toMatchObject({ code: "STORE_SNAPSHOT_CORRUPT" });
+        expect(failure).toMatchObject({ code: "CORRUPT_DATA" });
       }
       // All of it or nothing: entries that come twice are the same, and a number has two forms.
       if (map().size === 0) expect(failure !== undefined || how === "drop").toBe(true);

@@ -1,4 +1,10 @@
-import { isMosaikError, type PeerId, type Random, type Timer } from "@mosaik/primitives";
+import {
+  type ErrorDetail,
+  isMosaikError,
+  type PeerId,
+  type Random,
+  type Timer,
+} from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { bootstrapLimits } from "./config.ts";
 import { backoffMs } from "./timing.ts";
@@ -35,7 +41,7 @@ interface SeedFailures {
   /** The time of the first one, monotonic milliseconds. */
   readonly sinceMs: number;
   /** The code that is in the status of the node. */
-  code: string | undefined;
+  kind: string | undefined;
   problem: Disposable | undefined;
 }
 
@@ -197,7 +203,7 @@ export class Bootstrap {
     const [name = ""] = contact.addresses;
     contact.isDialling = true;
     contact.attempts += 1;
-    contact.failures ??= { sinceMs: clock.monotonic(), code: undefined, problem: undefined };
+    contact.failures ??= { sinceMs: clock.monotonic(), kind: undefined, problem: undefined };
     const found = await this.#context.resolve(name).catch((error: unknown) => {
       if (!this.#closed) this.#failed(contact, name, error);
       return [];
@@ -248,7 +254,7 @@ export class Bootstrap {
     const { clock, connections, log } = this.#context;
     const { peer } = contact;
     if (peer !== undefined && connections.value.has(peer)) return peer; // it had no time to compare catalogs
-    contact.failures ??= { sinceMs: clock.monotonic(), code: undefined, problem: undefined };
+    contact.failures ??= { sinceMs: clock.monotonic(), kind: undefined, problem: undefined };
     const deadline = new AbortController();
     const timer = clock.after(bootstrapLimits.dialTimeoutMs, () => deadline.abort());
     try {
@@ -270,19 +276,21 @@ export class Bootstrap {
   #failed({ failures }: Contact, address: string, error: unknown): void {
     const { clock, connections, diagnostics, log } = this.#context;
     if (failures === undefined) return;
-    const code = isMosaikError(error) ? error.code : "";
-    const remedy = refusals[code];
+    const { code = "", detail } = isMosaikError(error) ? error : {};
+    const kind = detail ?? code;
+    const remedy = detail && refusals[detail];
     const isAlone = connections.value.size === 0;
     if (remedy === undefined && !isAlone) failures.problem?.[Symbol.dispose]();
     const isLong = clock.monotonic() - failures.sinceMs >= bootstrapLimits.reportAfterMs;
-    if (failures.code === code || (remedy === undefined && !(isAlone && isLong))) return;
+    if (failures.kind === kind || (remedy === undefined && !(isAlone && isLong))) return;
     failures.problem?.[Symbol.dispose]();
     const name = remedy === undefined ? "seed.unreachable" : "seed.refused";
-    const advice = remedy ?? hindrances[code] ?? "check that a node listens there, still trying";
+    const advice =
+      remedy ?? (detail && hindrances[detail]) ?? "check that a node listens there, still trying";
     const message = `cannot join through the seed ${address}: ${advice}`;
     log.warn(message, { error });
-    failures.code = code;
-    failures.problem = diagnostics.addProblem(name, message, { address, code, error });
+    failures.kind = kind;
+    failures.problem = diagnostics.addProblem(name, message, { address, code, detail, error });
   }
 }
 
@@ -300,17 +308,17 @@ function sample(addresses: readonly string[], count: number, random: Random): re
   return ranked.slice(0, count).map(({ address }) => address);
 }
 
-/** The remedies for a seed that refuses this node, by the code of the error. */
-const refusals: Readonly<Record<string, string>> = {
-  NETWORK_DIFFERENT: "use the same `network` on all nodes, or another seed",
-  NETWORK_WRONG_SECRET: "use the same `secret` on all nodes",
-  NETWORK_NOT_ADMITTED: "pass a valid ticket as `tickets`, unless this node was shut out",
-  NETWORK_INCOMPATIBLE: "use releases that work together",
+/** The remedies for a seed that refuses this node, by the detail of the error. */
+const refusals: Readonly<Partial<Record<ErrorDetail, string>>> = {
+  "different-network": "use the same `network` on all nodes, or another seed",
+  "wrong-secret": "use the same `secret` on all nodes",
+  "not-admitted": "pass a valid ticket as `tickets`, unless this node was shut out",
+  "peer-version": "use releases that work together",
 };
 
-/** The remedies for errors that may pass, by their code. */
-const hindrances: Readonly<Record<string, string>> = {
-  NETWORK_NO_CAPACITY: "it has as many connections as it may, still trying: use more seeds",
+/** The remedies for errors that may pass, by their detail. */
+const hindrances: Readonly<Partial<Record<ErrorDetail, string>>> = {
+  "no-capacity": "it has as many connections as it may, still trying: use more seeds",
 };
 
 /** Ends the failures of a contact, and what was reported of them. */

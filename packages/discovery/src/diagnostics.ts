@@ -125,9 +125,9 @@ export const discoveryMetrics = {
   }),
   refused: defineMetric("mosaik_discovery_entries_refused_total", {
     kind: "counter",
-    help: "Entries that were refused, by code.",
+    help: "Entries that were refused, by reason.",
     unit: "entries",
-    label: "code",
+    label: "reason",
   }),
   duplicates: defineMetric("mosaik_discovery_duplicates", {
     kind: "gauge",

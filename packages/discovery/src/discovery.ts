@@ -1,14 +1,6 @@
-import type {
-  Condition,
-  Digest,
-  MosaikError,
-  NetworkId,
-  PeerId,
-  Result,
-  Watch,
-} from "@mosaik/primitives";
+import type { Condition, Digest, NetworkId, PeerId, Result, Watch } from "@mosaik/primitives";
 import type { Service } from "@mosaik/transport";
-import type { DiscoveryErrorCode } from "./errors.ts";
+import type { EntryRefusal } from "./catalog/entry.ts";
 
 /** The entry of a peer: its description of itself, signed by it. */
 export interface PeerEntry {
@@ -146,7 +138,7 @@ export interface Discovery extends Service {
    * As `info`, but a node with a partial catalog first asks for a peer that it lacks. It then follows the peer for a
    * minute, and as long as the two are connected.
    *
-   * @throws MosaikError with `CONDITION_CLOSED` when the service closes first; the reason of `signal` when it aborts.
+   * @throws `CLOSED` when the service closes first; the reason of `signal` when it aborts.
    */
   find(peer: PeerId, options?: { readonly signal?: AbortSignal }): Promise<PeerInfo | undefined>;
   /**
@@ -176,13 +168,13 @@ export interface Discovery extends Service {
    * removes the id. Changes of one turn are announced together, at once. A node can offer 65,536 ids of 16
    * kinds.
    *
-   * @throws DiscoveryError with `DISCOVERY_ENTRY_TOO_LARGE`.
+   * @throws `TOO_LARGE`.
    */
   offer(kind: string, id: Digest): Disposable;
   /**
    * Adds tags.
    *
-   * @throws DiscoveryError with `DISCOVERY_BAD_TAG` or `DISCOVERY_ENTRY_TOO_LARGE`.
+   * @throws `RangeError` if a tag is not valid; `TOO_LARGE`.
    */
   addTags(...tags: readonly string[]): void;
   /** Removes tags; those it does not have are ignored. */
@@ -190,18 +182,18 @@ export interface Discovery extends Service {
   /**
    * Adds a bearer token to the entry, until disposed of.
    *
-   * @throws DiscoveryError with `DISCOVERY_ENTRY_TOO_LARGE`.
+   * @throws `TOO_LARGE`.
    */
   addTicket(ticket: string): Disposable;
   /**
    * Adds a signed entry that came in another way than gossip. Never throws: returns the reason where
    * it is refused.
    */
-  addEntry(signedEntry: Uint8Array): Result<PeerEntry, MosaikError<DiscoveryErrorCode>>;
+  addEntry(signedEntry: Uint8Array): Result<PeerEntry, EntryRefusal>;
   /**
    * Synchronises the catalog with that of a peer now. Where one of the two is partial, they only exchange their entries.
    *
-   * @throws DiscoveryError with `DISCOVERY_SYNC_FAILED`; the reason of `signal` when it aborts.
+   * @throws `UNAVAILABLE`; the reason of `signal` when it aborts.
    */
   sync(peer: PeerId, options?: { readonly signal?: AbortSignal }): Promise<void>;
 }

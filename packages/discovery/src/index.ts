@@ -1,5 +1,6 @@
 export type { PeerDecision, TicketHolder, TicketRule } from "@mosaik/transport";
 export type { AddressBook } from "./address-book.ts";
+export type { EntryRefusal } from "./catalog/entry.ts";
 export { type DiscoveryTuning, entryLimits } from "./config.ts";
 export type {
   Catalog,
@@ -13,7 +14,6 @@ export type {
   PeerEntry,
   PeerInfo,
 } from "./discovery.ts";
-export { DiscoveryError, type DiscoveryErrorCode } from "./errors.ts";
 export {
   allRules,
   checkPolicy,

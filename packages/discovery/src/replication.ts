@@ -88,7 +88,7 @@ export class Replication {
     this.#sync.want(peer);
   }
 
-  /** Synchronises the catalog with that of a peer now. @throws DiscoveryError with `DISCOVERY_SYNC_FAILED`. */
+  /** Synchronises the catalog with that of a peer now. @throws `UNAVAILABLE`. */
   sync(peer: PeerId): Promise<void> {
     return this.#sync.sync(peer);
   }

@@ -7,9 +7,9 @@ import {
   type Ed25519,
   EventStream,
   every,
-  fail,
   type Infer,
   invariant,
+  MosaikError,
   type OptionNames,
   type PeerId,
   type Result,
@@ -19,7 +19,7 @@ import {
 import type { ServiceContext, ServiceFactory } from "@mosaik/transport";
 import { type AddressBook, PeerMemory } from "./address-book.ts";
 import { Bootstrap } from "./bootstrap.ts";
-import { openEntry } from "./catalog/entry.ts";
+import { type EntryRefusal, openEntry } from "./catalog/entry.ts";
 import { hasPeers } from "./catalog/snapshot.ts";
 import { CatalogStore } from "./catalog/store.ts";
 import { ClockWatch } from "./clock-watch.ts";
@@ -40,7 +40,6 @@ import {
 } from "./diagnostics.ts";
 import { DisappearedPeers } from "./disappeared.ts";
 import type { Catalog, Discovery, DiscoveryEvent, PeerEntry, PeerInfo } from "./discovery.ts";
-import { DiscoveryError, entryRefused } from "./errors.ts";
 import { OfferQueries } from "./offer-queries.ts";
 import { CatalogWatcher, fullSeedsRemedy } from "./partial/catalog-watcher.ts";
 import { selectors } from "./partial/selectors.ts";
@@ -268,22 +267,21 @@ class RunningDiscovery implements Discovery {
     return once(() => this.#changeTickets((own) => own.removeTicket(ticket)));
   }
 
-  addEntry(signedEntry: Uint8Array): Result<PeerEntry, DiscoveryError> {
+  addEntry(signedEntry: Uint8Array): Result<PeerEntry, EntryRefusal> {
     const source = this.#context.peer;
     const [ingested] = this.#store.ingest([signedEntry], source);
     invariant(ingested !== undefined, "an entry that is ingested has an outcome");
     this.#replication.ingested(ingested, source);
     const { id, result } = ingested;
     if (id !== undefined && id.peer !== source) this.#watcher?.wantPeer(id.peer);
-    if (result.ok) return result;
-    return fail(entryRefused(result.error));
+    return result;
   }
 
   async sync(peer: PeerId, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
     const { signal } = options;
     signal?.throwIfAborted();
     if (this.#cleanup.closed) {
-      throw new DiscoveryError("DISCOVERY_SYNC_FAILED", "discovery was closed");
+      throw new MosaikError("CLOSED", "the discovery service is closed");
     }
     if (this.#watcher?.hasSource === true) await this.find(peer, options);
     const aborted = Promise.withResolvers<never>();

@@ -43,7 +43,7 @@ test("it can be disposed of while it is in use", async () => {
   expect(kept.catalog.value.me.tags).toEqual(new Set(["hub", "late"]));
   const offer = kept.offer("x", digest("test"));
   offer[Symbol.dispose]();
-  await expect(kept.sync(network0())).rejects.toMatchObject({ code: "DISCOVERY_SYNC_FAILED" });
+  await expect(kept.sync(network0())).rejects.toMatchObject({ code: "CLOSED" });
   for await (const event of kept.events()) throw new Error(event.kind);
 });
 
@@ -73,12 +73,8 @@ test("what does not fit is refused, and nothing changes", async () => {
   const { discovery } = network;
   const { value } = discovery.catalog;
   const many = Array.from({ length: 100 }, (_, n) => `t${n}`);
-  expect(() => discovery.addTags("a\u0000")).toThrow(
-    expect.objectContaining({ code: "DISCOVERY_BAD_TAG" }),
-  );
-  expect(() => discovery.addTags(...many)).toThrow(
-    expect.objectContaining({ code: "DISCOVERY_ENTRY_TOO_LARGE" }),
-  );
+  expect(() => discovery.addTags("a\u0000")).toThrow(RangeError);
+  expect(() => discovery.addTags(...many)).toThrow(expect.objectContaining({ code: "TOO_LARGE" }));
   expect(discovery.catalog.value).toBe(value);
 });
 
@@ -95,7 +91,7 @@ test("a node with a bad tag does not start", async () => {
       transport: createMemoryNetwork({ clock: systemClock, random: seededRandom(1) }).transport(),
       services: { discovery: discovery() },
     }),
-  ).rejects.toMatchObject({ cause: { code: "DISCOVERY_BAD_TAG" } });
+  ).rejects.toThrow("invalid tag");
 });
 
 test("a reader that is too slow is told how much it missed", async () => {

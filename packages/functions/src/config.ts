@@ -49,7 +49,7 @@ export const timeoutMsMax = 0xffff_fffe;
 /** Largest input, output, item or error, bytes as encoded. All nodes must agree on it. */
 export const valueBytesMax = 4 * 1024 * 1024;
 
-/** Calls of a node that may be pending; more are rejected with `FUNCTION_FULL`. */
+/** Calls of a node that may be pending; more are rejected with `OVERLOADED`. */
 export const pendingCallsMax = 65_536;
 
 /** Default of `maxConcurrent`: more calls than a process handles well, few enough for its memory. */

@@ -7,18 +7,13 @@ import {
   type Digest,
   digest,
   isMosaikError,
+  MosaikError,
   type Schema,
   superjsonCodec,
   validate,
 } from "@mosaik/primitives";
 import { valueBytesMax } from "./config.ts";
-import {
-  DeclaredError,
-  type ErrorData,
-  FunctionError,
-  type FunctionErrorCode,
-  isDeclaredError,
-} from "./errors.ts";
+import { DeclaredError, type ErrorData, isDeclaredError } from "./errors.ts";
 import { itemSchemaOf } from "./items.ts";
 
 /** The id of one version of a function. */
@@ -157,17 +152,20 @@ export function defineFunction<
   };
 }
 
+/** The code of a value that does not fit: an input was not sent, but an output means that the call ran. */
+type ValueErrorCode = "INVALID_VALUE" | "UNREADABLE_VALUE";
+
 /**
  * Encodes a value after validating it.
  *
- * @throws FunctionError with `code` if it does not fit the schema or the codec, or with
- * `FUNCTION_TOO_LARGE`.
+ * @throws MosaikError with `code` if it does not fit the schema or the codec, or with
+ * `TOO_LARGE`.
  */
 export function encodeValue(
   { name, codec }: Pick<AnyFunction, "name" | "codec">,
   schema: Schema | undefined,
   value: unknown,
-  code: FunctionErrorCode,
+  code: ValueErrorCode,
 ): Uint8Array {
   let bytes: Uint8Array;
   try {
@@ -178,19 +176,19 @@ export function encodeValue(
   if (bytes.byteLength <= valueBytesMax) return bytes;
   const data = { bytes: bytes.byteLength };
   const message = `a value of "${name}" has ${data.bytes} bytes; at most ${valueBytesMax} are allowed`;
-  throw new FunctionError("FUNCTION_TOO_LARGE", message, { data });
+  throw new MosaikError("TOO_LARGE", message, { data });
 }
 
 /**
  * Encodes the input of a call. Streamed items are sent later, when a handler has accepted the call.
  *
- * @throws FunctionError with `FUNCTION_INPUT_INVALID` or `FUNCTION_TOO_LARGE`.
+ * @throws `INVALID_VALUE` or `TOO_LARGE`.
  */
 export function encodeInput(
   definition: AnyFunction,
   input: unknown,
 ): { readonly value: Uint8Array; readonly items: AsyncIterable<unknown> | undefined } {
-  const code = "FUNCTION_INPUT_INVALID";
+  const code = "INVALID_VALUE";
   if (itemSchemaOf(definition.input) === undefined) {
     return { value: encodeValue(definition, definition.input, input, code), items: undefined };
   }
@@ -200,13 +198,13 @@ export function encodeInput(
 /**
  * The items of a streamed input or output.
  *
- * @throws FunctionError with `code` if the value is not an async iterable.
+ * @throws MosaikError with `code` if the value is not an async iterable.
  */
 export function itemsIn(
   { name }: Pick<AnyFunction, "name">,
   schema: Schema | undefined,
   value: unknown,
-  code: FunctionErrorCode,
+  code: ValueErrorCode,
 ): AsyncIterable<unknown> {
   const result = validate(schema as Schema<AsyncIterable<unknown>>, value); // that of `itemsOf`
   if (!result.ok) throw invalid(name, code, result.error);
@@ -216,13 +214,13 @@ export function itemsIn(
 /**
  * Decodes a value and validates it.
  *
- * @throws FunctionError with `code` if it does not fit the schema or the codec.
+ * @throws MosaikError with `code` if it does not fit the schema or the codec.
  */
 export function decodeValue(
   { name, codec }: Pick<AnyFunction, "name" | "codec">,
   schema: Schema | undefined,
   bytes: Uint8Array,
-  code: FunctionErrorCode,
+  code: ValueErrorCode,
 ): unknown {
   const decoded = codec.decode(bytes);
   if (!decoded.ok) throw invalid(name, code, decoded.error);
@@ -240,8 +238,8 @@ function parse(schema: Schema, value: unknown): unknown {
   return result.value;
 }
 
-function invalid(name: string, code: FunctionErrorCode, cause: unknown): FunctionError {
-  const which = code === "FUNCTION_INPUT_INVALID" ? "input" : "output";
+function invalid(name: string, code: ValueErrorCode, cause: unknown): MosaikError {
+  const which = code === "INVALID_VALUE" ? "input" : "output";
   const why = isMosaikError(cause) ? `: ${cause.message}` : "";
-  return new FunctionError(code, `invalid ${which} of the function "${name}"${why}`, { cause });
+  return new MosaikError(code, `invalid ${which} of the function "${name}"${why}`, { cause });
 }

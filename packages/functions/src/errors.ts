@@ -1,37 +1,4 @@
-import { isMosaikError, MosaikError } from "@mosaik/primitives";
-
-/** Codes of the errors that `@mosaik/functions` throws. */
-export type FunctionErrorCode =
-  /**
-   * No node took the call, so it did not run: none serves the function, all refused, or none could be
-   * reached. `data.refusals` has the reasons by peer. Retryable.
-   */
-  | "FUNCTION_UNAVAILABLE"
-  /**
-   * A node got the call and did not answer: the deadline passed (`data.reason` is `timeout`), the
-   * connection was lost (`lost`) or this node closed (`closed`). **The call may or may not have run.**
-   * `data.peer`.
-   */
-  | "FUNCTION_UNKNOWN_OUTCOME"
-  /** The handler threw an error that the function does not declare; `data.peer`. Its node has logged it. */
-  | "FUNCTION_FAILED"
-  /** The input does not match the schema or the codec, so the call was not made; `cause`. */
-  | "FUNCTION_INPUT_INVALID"
-  /** The call ran, but its answer does not match the schema or the codec; `cause`. */
-  | "FUNCTION_OUTPUT_INVALID"
-  /** An encoded value exceeds 4 MiB; `data.bytes`. */
-  | "FUNCTION_TOO_LARGE"
-  /** Too many calls are pending on this node. Retryable: await some of them. */
-  | "FUNCTION_FULL"
-  /** This node already serves the function; `data.served` is what serves it. */
-  | "FUNCTION_EXISTS"
-  /** The functions service is closed. */
-  | "FUNCTION_CLOSED";
-
-/** An error of a call, or of a function that is served. */
-export class FunctionError extends MosaikError<FunctionErrorCode> {
-  override readonly name: string = "FunctionError";
-}
+const brand = Symbol.for("mosaik.declared-error");
 
 /** The data of an error that a function declares. */
 export type ErrorData = Readonly<Record<string, unknown>>;
@@ -39,23 +6,33 @@ export type ErrorData = Readonly<Record<string, unknown>>;
 /**
  * An error that a function declares. Its handler throws it, and the caller gets it as it is: `code` is
  * the declared name. Created by `definition.error()`, recognised by `definition.isError()`.
+ *
+ * It is not a `MosaikError`. An application may well declare `UNAVAILABLE` or `NOT_FOUND`, and its
+ * callers must not take that for mosaik's statement that the call did not run.
  */
 export class DeclaredError<
   Code extends string = string,
   Data extends ErrorData = ErrorData,
-> extends MosaikError<Code> {
+> extends Error {
   override readonly name: string = "DeclaredError";
-  declare readonly data: Data;
+  /** The name under which the function declares the error. */
+  readonly code: Code;
+  /** The facts that the handler attached. They match the declared schema. */
+  readonly data: Data;
   /** The name of the function. */
   readonly function: string;
 
   constructor(name: string, code: Code, data: Data) {
-    super(code, `${name} answered with the error ${code}`, { data });
+    super(`${name} answered with the error ${code}`);
+    this.code = code;
+    this.data = data;
     this.function = name;
+    Object.defineProperty(this, brand, { value: true });
   }
 }
 
 /** True for an error that the function of that name declares, also of another copy of this package. */
 export function isDeclaredError(error: unknown, name: string): error is DeclaredError {
-  return isMosaikError(error) && "function" in error && error.function === name;
+  if (typeof error !== "object" || error === null || !(brand in error)) return false;
+  return "function" in error && error.function === name;
 }

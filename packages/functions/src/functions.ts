@@ -12,6 +12,7 @@ import {
   checkInteger,
   checkType,
   condition,
+  MosaikError,
 } from "@mosaik/primitives";
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import { Caller, type CallFunction, type CallOptions, type PeerResult } from "./caller/caller.ts";
@@ -31,7 +32,6 @@ import type {
   FunctionIdentity,
 } from "./define-function.ts";
 import { FunctionsSection } from "./diagnostics.ts";
-import { FunctionError } from "./errors.ts";
 import { CallerLink } from "./handler/caller-link.ts";
 import {
   FunctionServer,
@@ -135,8 +135,8 @@ export class Functions implements Service {
    * Starts to serve a function: runs `handler` for each call. Any number of nodes can serve the same
    * function.
    *
-   * @throws FunctionError with `FUNCTION_EXISTS` if this node already serves this version of it
-   * (`data.served`), or `FUNCTION_CLOSED` if the service is closed. `RangeError` if an option is out of
+   * @throws `ALREADY_EXISTS` if this node already serves this version of it
+   * (`data.served`), or `CLOSED` if the service is closed. `RangeError` if an option is out of
    * range.
    */
   serve<Input, Output, Errors extends DeclaredErrors>(
@@ -148,12 +148,12 @@ export class Functions implements Service {
     const { id, name } = definition;
     checkType(`the handler of "${name}"`, "a function", handler, typeof handler === "function");
     if (this.#closing !== undefined) {
-      throw new FunctionError("FUNCTION_CLOSED", "the functions service is closed");
+      throw new MosaikError("CLOSED", "the functions service is closed");
     }
     const existing = this.#served.get(id);
     if (existing !== undefined) {
       const message = `this node already serves "${name}" version ${definition.version}; close error.data.served first`;
-      throw new FunctionError("FUNCTION_EXISTS", message, { data: { served: existing } });
+      throw new MosaikError("ALREADY_EXISTS", message, { data: { served: existing } });
     }
     const run = handler as Handler<unknown, unknown>; // the definition's schema checks its input
     const served = new FunctionServer(this.#environment, definition, run, options, (closing) => {
@@ -171,7 +171,7 @@ export class Functions implements Service {
    * A call runs at most once, unless the function is `idempotent`: it goes to another node only if the
    * first refused it or never got it.
    *
-   * @throws DeclaredError as the handler threw it; FunctionError, see {@link FunctionErrorCode}; the
+   * @throws DeclaredError as the handler threw it; MosaikError, see {@link ErrorCode}; the
    * reason of `signal` if it aborts.
    */
   readonly call: CallFunction;
@@ -180,8 +180,8 @@ export class Functions implements Service {
    * Calls a function on all nodes that serve it now, this one included. Returns their answers and errors
    * when the last is there, at the latest at the deadline.
    *
-   * @throws FunctionError with `FUNCTION_INPUT_INVALID`, `FUNCTION_TOO_LARGE` or `FUNCTION_CLOSED`; with
-   * `FUNCTION_UNAVAILABLE` where peers that must be asked for the nodes, such as the source of a partial catalog, do not
+   * @throws `INVALID_VALUE`, `TOO_LARGE` or `CLOSED`; with
+   * `UNAVAILABLE` where peers that must be asked for the nodes, such as the source of a partial catalog, do not
    * answer in time.
    */
   callAll<Input, Output, Errors extends DeclaredErrors>(

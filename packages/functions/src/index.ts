@@ -9,7 +9,7 @@ export {
   type FunctionId,
   type FunctionIdentity,
 } from "./define-function.ts";
-export { DeclaredError, type ErrorData, FunctionError, type FunctionErrorCode } from "./errors.ts";
+export { DeclaredError, type ErrorData } from "./errors.ts";
 export type { CallRefusal } from "./frames.ts";
 export { type FunctionConditions, type Functions, functions } from "./functions.ts";
 export type { CallContext } from "./handler/running-call.ts";

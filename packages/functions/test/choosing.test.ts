@@ -152,7 +152,7 @@ describe("calls", () => {
       };
       handlers[0]?.functions.serve(Long, run, { allow: () => ({ until }) });
       const call = caller.functions.call(Long, "", { timeoutMs: 60_000 });
-      await expect(cluster.within(6_000, call)).rejects.toMatchObject({ code: "FUNCTION_FAILED" });
+      await expect(cluster.within(6_000, call)).rejects.toMatchObject({ code: "HANDLER_FAILED" });
       expect([aborted, caller.clock.now() >= until]).toEqual([true, true]);
     }));
 
@@ -165,7 +165,7 @@ describe("calls", () => {
       const options = { timeoutMs: 60_000, peers: () => ({ until }) };
       const call = caller.functions.call(Long, "", options);
       await expect(cluster.within(6_000, call)).rejects.toMatchObject({
-        code: "FUNCTION_UNKNOWN_OUTCOME",
+        code: "UNKNOWN_OUTCOME",
         data: { reason: "not-wanted" },
       });
       expect(caller.clock.now()).toBeGreaterThanOrEqual(until);
@@ -198,7 +198,7 @@ describe("calls", () => {
       expect(Object.fromEntries(answers)).toEqual({
         [handlers[0]?.peer ?? ""]: "h0",
         [handlers[1]?.peer ?? ""]: "h1",
-        [broken.peer]: expect.objectContaining({ code: "FUNCTION_FAILED" }),
+        [broken.peer]: expect.objectContaining({ code: "HANDLER_FAILED" }),
       });
     }));
 
@@ -213,7 +213,7 @@ describe("calls", () => {
       const results = await caller.functions.callAll(Where, "");
       expect(results.filter((it) => it.ok)).toHaveLength(1);
       const [full] = results.filter((it) => !it.ok);
-      expect(full).toMatchObject({ error: { code: "FUNCTION_FULL" } });
+      expect(full).toMatchObject({ error: { code: "OVERLOADED" } });
       await caller.close();
       await Promise.all(pending);
     }));

@@ -39,7 +39,7 @@ test("diagnostics show calls with their outcomes and open no links, and metrics 
     expect((await own.read(FunctionsSection)).called[Half.id]).toMatchObject({
       name: "half",
       pending: 0,
-      outcomes: { ok: 1, FUNCTION_FAILED: 1 },
+      outcomes: { ok: 1, HANDLER_FAILED: 1 },
       handlers: { [server.peer]: { pending: 0, state: "connected" } },
     });
     const inspection = await server.diagnostics.inspect(server.peer);

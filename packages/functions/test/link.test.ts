@@ -144,7 +144,7 @@ describe("the link between a caller and a handler", () => {
       });
       const caller = await cluster.node();
       const outcome = cluster.within(1_000, caller.functions.call(Echo, "no stream"));
-      await expect(outcome).rejects.toMatchObject({ code: "FUNCTION_OUTPUT_INVALID" });
+      await expect(outcome).rejects.toMatchObject({ code: "UNREADABLE_VALUE" });
     }));
 
   it("tells the handler who called, even after the caller has left the catalog", () =>
@@ -220,6 +220,6 @@ describe("the link between a caller and a handler", () => {
       const calls = Array.from({ length: 6 }, () => caller.functions.call(Echo, large));
       for (const answer of await Promise.all(calls)) expect(answer === large).toBe(true);
       const tooLarge = caller.functions.call(Echo, `${large}${"x".repeat(64)}`);
-      await expect(tooLarge).rejects.toMatchObject({ code: "FUNCTION_TOO_LARGE" });
+      await expect(tooLarge).rejects.toMatchObject({ code: "TOO_LARGE" });
     }));
 });

@@ -1,6 +1,6 @@
-import type { LogFacts, Logger } from "@mosaik/primitives";
+import { isMosaikError, type LogFacts, type Logger, type MosaikError } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
-import { type CallContext, defineFunction, FunctionError } from "../src/index.ts";
+import { type CallContext, defineFunction } from "../src/index.ts";
 import { type Cluster, inCluster, type Node } from "./cluster.ts";
 
 const Charge = defineFunction<string, string>("charge");
@@ -8,9 +8,9 @@ const Look = defineFunction<string, string>("look", { idempotent: true });
 const Outer = defineFunction<string, string>("outer");
 
 /** The error that a call fails with. */
-async function errorOf(call: Promise<unknown>): Promise<FunctionError> {
+async function errorOf(call: Promise<unknown>): Promise<MosaikError> {
   const outcome = await call.catch((error: unknown) => error);
-  if (!(outcome instanceof FunctionError)) throw outcome;
+  if (!isMosaikError(outcome)) throw outcome;
   return outcome;
 }
 
@@ -59,7 +59,7 @@ describe("a call that a handler got", () => {
       const [victim] = ran;
       if (victim !== undefined) cluster.kill(victim);
       const error = await cluster.within(10_000, call);
-      expect(error).toMatchObject({ code: "FUNCTION_UNKNOWN_OUTCOME", retryable: false });
+      expect(error).toMatchObject({ code: "UNKNOWN_OUTCOME", retryable: false });
       expect(error.data).toEqual({ peer: victim?.peer, reason: "lost" });
       expect(ran).toHaveLength(1);
     }));
@@ -88,7 +88,7 @@ describe("a call that a handler got", () => {
       });
       const error = await errorOf(caller.functions.call(Charge, "card", { timeoutMs: 2_000 }));
       expect(error).toMatchObject({
-        code: "FUNCTION_UNKNOWN_OUTCOME",
+        code: "UNKNOWN_OUTCOME",
         data: { reason: "timeout" },
       });
       await cluster.until(() => context?.signal.aborted === true, 100);
@@ -122,7 +122,7 @@ describe("a call that a handler got", () => {
         });
       }
       const error = await errorOf(caller.functions.call(Look, "card"));
-      expect(error.code).toBe("FUNCTION_FAILED");
+      expect(error.code).toBe("HANDLER_FAILED");
       expect(error.message).not.toContain("password");
       expect(ran).toBe(1);
     }));
@@ -144,7 +144,7 @@ describe("a nested call", () => {
       expect(nested?.remainingMs).toBeLessThan(3_000);
       expect(nested?.trace).toEqual(trace);
       expect(nested?.signal.aborted).toBe(false);
-      expect((await call).code).toBe("FUNCTION_UNKNOWN_OUTCOME");
+      expect((await call).code).toBe("UNKNOWN_OUTCOME");
       await cluster.until(() => nested?.signal.aborted === true, 100);
     }));
 });
@@ -160,17 +160,17 @@ describe("a call that did not run", () => {
       const calls = Array.from({ length: 4 }, () => errorOf(caller.functions.call(Charge, "card")));
       await cluster.until(() => served.every(({ running }) => running === 2));
       const error = await cluster.within(50, errorOf(caller.functions.call(Charge, "one more")));
-      expect(error).toMatchObject({ code: "FUNCTION_UNAVAILABLE", retryable: true });
+      expect(error).toMatchObject({ code: "UNAVAILABLE", retryable: true });
       const refusals = Object.fromEntries(handlers.map(({ peer }) => [peer, "no-capacity"]));
       expect(error.data).toEqual({ refusals });
-      for (const call of calls) expect((await call).code).toBe("FUNCTION_UNKNOWN_OUTCOME");
+      for (const call of calls) expect((await call).code).toBe("UNKNOWN_OUTCOME");
     }));
 
   it("says at its deadline that no node serves the function", () =>
     inCluster(async (cluster) => {
       const [caller] = await start(cluster, 0);
       const error = await errorOf(caller.functions.call(Charge, "card", { timeoutMs: 500 }));
-      expect(error.code).toBe("FUNCTION_UNAVAILABLE");
+      expect(error.code).toBe("UNAVAILABLE");
       expect(error.message).toContain('no node serves "charge" version 1');
     }));
 
@@ -212,7 +212,7 @@ describe("a handler that fails", () => {
       });
       const call = () => caller.functions.call(Charge, "card");
       for (let count = 0; count < 5; count++)
-        expect((await errorOf(call())).code).toBe("FUNCTION_FAILED");
+        expect((await errorOf(call())).code).toBe("HANDLER_FAILED");
       const refused = await errorOf(call());
       expect(refused.data).toEqual({ refusals: { [shop?.peer ?? ""]: "circuit-open" } });
       expect(ran).toBe(5);

@@ -97,7 +97,7 @@ describe("streamed values", () => {
       const items = await caller.functions.call(Count, 1);
       await cluster.sleep(100);
       cluster.kill(server);
-      const code = "FUNCTION_UNKNOWN_OUTCOME";
+      const code = "UNKNOWN_OUTCOME";
       await expect(cluster.within(10_000, collect(items))).rejects.toMatchObject({ code });
     }));
 
@@ -129,7 +129,7 @@ describe("streamed values", () => {
         }
       });
       const items = collect(await caller.functions.call(Count, 1));
-      await expect(items).rejects.toMatchObject({ code: "FUNCTION_FAILED" });
+      await expect(items).rejects.toMatchObject({ code: "HANDLER_FAILED" });
       expect(isClosed).toBe(true);
     }));
 

@@ -54,7 +54,7 @@ export const lowPriorityFactor = 3;
 /**
  * Time limit for a command, in election timeouts: enough for one election that fails and one that
  * succeeds, and never under `requestTimeoutMinMs`. A command that no leader accepted in time fails with
- * `GROUP_NO_QUORUM`, one without a known outcome with `GROUP_UNKNOWN_OUTCOME`. Strong queries have
+ * `NO_QUORUM`, one without a known outcome with `UNKNOWN_OUTCOME`. Strong queries have
  * the same limit.
  */
 export const requestTimeoutElections = 4;

@@ -7,6 +7,7 @@ import {
   digest,
   encodeId,
   encodeUtf8,
+  MosaikError,
   type NetworkId,
   onAbort,
   type Timer,
@@ -22,7 +23,6 @@ import {
   scheduleWaitMaxMs,
 } from "./config.ts";
 import { defineMachine, noMachine } from "./define-machine.ts";
-import { GroupError } from "./errors.ts";
 import { GroupKey } from "./group-key.ts";
 import type { Group, GroupStatus, Groups, JoinOptions } from "./groups.ts";
 import type { MachineDefinition } from "./state-machine.ts";
@@ -61,7 +61,7 @@ export interface Elections extends Service {
    * **With the default of one founder, nodes that cannot see each other may both lead (split brain).** With
    * `founders: n`, a majority must be connected; use at most 2 n - 1 nodes.
    *
-   * @throws `RangeError` if this node already takes part; GroupError with `GROUP_CLOSED`; the reason of `signal`.
+   * @throws `RangeError` if this node already takes part; `CLOSED`; the reason of `signal`.
    */
   <Result>(
     name: string,
@@ -179,7 +179,7 @@ class Campaigns {
 
   /** Ends all participations, and waits until others can lead, but not for functions that do not end. */
   async close(): Promise<void> {
-    this.#closed.abort(new GroupError("GROUP_CLOSED", "the node is closed"));
+    this.#closed.abort(new MosaikError("CLOSED", "the node is closed"));
     const late = Promise.withResolvers<void>();
     const timer = this.#context.clock.after(electedStopMs, () => late.resolve());
     await Promise.race([Promise.allSettled(this.#running.values()), late.promise]);
@@ -329,8 +329,7 @@ async function whileLeading<Joined extends AnyGroup, Returned>(
     await condition(group.status, isLeading, { signal: ended });
     const { term: token } = group.status.value;
     const lost = new AbortController();
-    const lose = (): void =>
-      lost.abort(new GroupError("GROUP_LEADERSHIP_LOST", "another node may lead now"));
+    const lose = (): void => lost.abort(new MosaikError("LEASE_LOST", "another node may lead now"));
     using _ = group.status.subscribe((now) => {
       if (!isLeading(now) || now.term !== token) lose();
     }, lose);

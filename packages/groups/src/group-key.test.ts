@@ -32,7 +32,7 @@ describe("a group key", () => {
         parseGroupKey(text);
         expect.unreachable();
       } catch (error) {
-        expect(error).toMatchObject({ code: "GROUP_BAD_KEY" });
+        expect(error).toMatchObject({ code: "INVALID_CONFIG", detail: "group-key" });
         expect(String(error)).not.toContain("abab");
       }
     }

@@ -8,10 +8,10 @@ import {
   encodeHex,
   equalBytes,
   type GroupId,
+  MosaikError,
   stretchKey,
 } from "@mosaik/primitives";
 import type { GroupTimings } from "./config.ts";
-import { GroupError } from "./errors.ts";
 
 /** Length of a new key: 128 random bits cannot be guessed. */
 const keyBytes = 16;
@@ -116,14 +116,16 @@ export function formatGroupKey(key: GroupKey): string {
 /**
  * The key from the text of {@link formatGroupKey}.
  *
- * @throws GroupError with `GROUP_BAD_KEY`; the error does not contain the text.
+ * @throws `INVALID_CONFIG`; the error does not contain the text.
  */
 export function parseGroupKey(text: string): GroupKey {
   const trimmed = text.trim();
   const [, secret, , origin] =
     /^mosaik-key:(([0-9a-f]{2}){16,64})(?:\.([0-9a-f]{128}))?$/.exec(trimmed) ?? [];
   if (secret === undefined) {
-    throw new GroupError("GROUP_BAD_KEY", "this is not a group key, or a part of it is missing");
+    throw new MosaikError("INVALID_CONFIG", "this is not a group key, or a part of it is missing", {
+      detail: "group-key",
+    });
   }
   return GroupKey.of(decodeHex(secret), origin === undefined ? undefined : decodeHex(origin));
 }

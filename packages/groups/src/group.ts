@@ -2,13 +2,13 @@ import {
   abortable,
   condition,
   type GroupId,
+  MosaikError,
   validate,
   type Watch,
   WatchSource,
 } from "@mosaik/primitives";
 import type { ClientSession, PendingCommand } from "./client/client-sessions.ts";
 import { batchCommandsMax } from "./config.ts";
-import { GroupError } from "./errors.ts";
 import type { Answered, Group, GroupConditions, GroupStatus, QueryOptions } from "./groups.ts";
 import { MachineUpgrade, VersionCommand } from "./machine-versions.ts";
 import type { GroupNode } from "./member/group-node.ts";
@@ -111,7 +111,7 @@ export class GroupHandle<Command, Result, Query, Answer>
     try {
       return { value: shown.replica.query(query), position: shown.position, staleMs };
     } catch (cause) {
-      throw new GroupError("GROUP_QUERY_FAILED", "the machine threw at a query", { cause });
+      throw new MosaikError("HANDLER_FAILED", "the machine threw at a query", { cause });
     }
   }
 
@@ -222,7 +222,7 @@ export class GroupHandle<Command, Result, Query, Answer>
     const bytes = commandFrameSize(encoded);
     if (bytes <= this.#init.commandBytesMax) return encoded;
     const message = `the commands have ${bytes} bytes, at most ${this.#init.commandBytesMax} are allowed`;
-    throw new GroupError("GROUP_COMMAND_TOO_LARGE", message, { data: { bytes } });
+    throw new MosaikError("TOO_LARGE", message, { data: { bytes } });
   }
 
   #encode(command: Command): Uint8Array {
@@ -241,7 +241,7 @@ export class GroupHandle<Command, Result, Query, Answer>
         ? `version ${rules.version} of '${name}', which applies until all members have the new release`
         : `'${name}'`;
       const message = `the command does not match the schema or codec of ${which}`;
-      throw new GroupError("GROUP_COMMAND_INVALID", message, { cause, data: { command } });
+      throw new MosaikError("INVALID_VALUE", message, { cause, data: { command } });
     }
   }
 
@@ -255,14 +255,14 @@ export class GroupHandle<Command, Result, Query, Answer>
 /** The callbacks of a call, which settle its promise. */
 type Awaits<Result, Value> = (
   resolve: (value: Value) => void,
-  failed: (error: GroupError) => void,
+  failed: (error: MosaikError) => void,
 ) => PendingCommand<Result>;
 
 const ignore = (): void => {};
 
 function awaitOutcomes<Result>(
   applied: (outcomes: readonly Outcome<Result>[]) => void,
-  failed: (error: GroupError) => void,
+  failed: (error: MosaikError) => void,
 ): PendingCommand<Result> {
   return { accepted: ignore, applied, failed };
 }
@@ -273,8 +273,8 @@ const awaitPosition: Awaits<unknown, number> = (accepted, failed) => ({
   failed,
 });
 
-function rejected(data: { readonly reason: string; readonly outcomes?: unknown }): GroupError {
-  return new GroupError("GROUP_REJECTED", `the command was rejected: ${data.reason}`, { data });
+function rejected(data: { readonly reason: string; readonly outcomes?: unknown }): MosaikError {
+  return new MosaikError("REJECTED", `the command was rejected: ${data.reason}`, { data });
 }
 
 function conditions(status: Watch<GroupStatus>): GroupConditions {
@@ -308,10 +308,12 @@ function conditions(status: Watch<GroupStatus>): GroupConditions {
   };
 }
 
-function closed(): GroupError {
-  return new GroupError("GROUP_CLOSED", "the group is closed");
+function closed(): MosaikError {
+  return new MosaikError("CLOSED", "the group is closed");
 }
 
-function noState(): GroupError {
-  return new GroupError("GROUP_NO_STATE", "a witness keeps no state: query another member");
+function noState(): MosaikError {
+  return new MosaikError("UNSUPPORTED", "a witness keeps no state: query another member", {
+    detail: "witness",
+  });
 }

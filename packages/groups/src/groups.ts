@@ -16,7 +16,7 @@ export interface Groups extends Service {
    * another handle to the same member, which stays until its last handle is closed. Resolves when
    * the storage is open: await `when.online()` before you rely on a leader.
    *
-   * @throws GroupError with `GROUP_CLOSED`, `GROUP_JOINED_OTHERWISE` or `GROUP_STORAGE_FAILED`;
+   * @throws `CLOSED`, `ALREADY_EXISTS` or `STORAGE_FAILED`;
    * `RangeError` where an option is out of range.
    */
   join<Command, Result, Query, Answer>(
@@ -222,7 +222,7 @@ export interface Answered<Answer> {
  * A handle to a group that this node has joined. Its commands are applied in the order of the
  * calls, each once, even if the leader changes.
  *
- * Every call ends: without a leader it fails with `GROUP_NO_QUORUM` after a few election timeouts
+ * Every call ends: without a leader it fails with `NO_QUORUM` after a few election timeouts
  * at the latest.
  */
 export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
@@ -236,16 +236,16 @@ export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
    * majority and applied here. Aborting `signal` ends the wait, not a command that was already
    * sent.
    *
-   * @throws GroupError with `GROUP_REJECTED`, `GROUP_NO_QUORUM`, `GROUP_UNKNOWN_OUTCOME`,
-   * `GROUP_COMMAND_INVALID`, `GROUP_COMMAND_TOO_LARGE`, `GROUP_FULL`, `GROUP_NO_STATE`,
-   * `GROUP_STORAGE_FAILED`, `GROUP_HALTED` or `GROUP_CLOSED`; the reason of `signal`.
+   * @throws `REJECTED`, `NO_QUORUM`, `UNKNOWN_OUTCOME`,
+   * `INVALID_VALUE`, `TOO_LARGE`, `OVERLOADED`, `UNSUPPORTED`,
+   * `STORAGE_FAILED`, `HALTED` or `CLOSED`; the reason of `signal`.
    */
   execute(command: Command, options?: { readonly signal?: AbortSignal }): Promise<Result>;
   /**
    * Executes up to 1,024 commands as one log entry: in this order, with no other command between
    * them, and all or none committed. The machine may still reject single ones.
    *
-   * @throws as `execute`; `GROUP_REJECTED` where the machine rejected any, with all outcomes in
+   * @throws as `execute`; `REJECTED` where the machine rejected any, with all outcomes in
    * `data`.
    */
   executeMany(
@@ -255,7 +255,7 @@ export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
   /**
    * Checks a command without sending it.
    *
-   * @throws GroupError with `GROUP_COMMAND_INVALID` or `GROUP_COMMAND_TOO_LARGE`.
+   * @throws `INVALID_VALUE` or `TOO_LARGE`.
    */
   check(command: Command): void;
   /**
@@ -263,7 +263,7 @@ export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
    * appended it. It is not committed yet. If that leader is lost, the command is proposed again and
    * gets another position.
    *
-   * @throws as `execute`, except `GROUP_REJECTED`.
+   * @throws as `execute`, except `REJECTED`.
    */
   feed(command: Command, options?: { readonly signal?: AbortSignal }): Promise<number>;
   /** Like `feed`, with several commands in one log entry. */
@@ -274,8 +274,8 @@ export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
   /**
    * Queries the state.
    *
-   * @throws GroupError with `GROUP_QUERY_FAILED`, `GROUP_NO_STATE`, `GROUP_HALTED`, `GROUP_CLOSED`
-   * or `GROUP_FULL`; a strong query also with `GROUP_NO_QUORUM`; the reason of `signal`.
+   * @throws `HANDLER_FAILED`, `UNSUPPORTED`, `HALTED`, `CLOSED`
+   * or `OVERLOADED`; a strong query also with `NO_QUORUM`; the reason of `signal`.
    */
   query(query: Query, options?: QueryOptions): Promise<Answered<Answer>>;
   /**
@@ -287,8 +287,8 @@ export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
    * the number of members that vote (at first the number of founders, and 3 at least). Others stay as
    * they are. Resolves when the change is committed.
    *
-   * @throws `RangeError` where the group cannot work with them; GroupError with `GROUP_NOT_CONFIGURED`,
-   * `GROUP_HALTED` or `GROUP_CLOSED`; the reason of `signal`.
+   * @throws `RangeError` where the group cannot work with them; `TIMEOUT`,
+   * `HALTED` or `CLOSED`; the reason of `signal`.
    * @example
    * ```ts
    * // not run: needs a group
@@ -305,7 +305,7 @@ export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
    * Removes this node from the group for good, after a transfer of leadership if it leads, and
    * closes all its handles. The data in the storage stays there.
    *
-   * @throws GroupError with `GROUP_LEAVE_REFUSED` where the group would lose its majority: the
+   * @throws `NO_QUORUM` where the group would lose its majority: the
    * member stays.
    */
   leave(): Promise<void>;
@@ -321,7 +321,7 @@ interface Wait {
   readonly signal?: AbortSignal;
 }
 
-/** Conditions to wait for. Each rejects with `CONDITION_CLOSED` once the group is closed. */
+/** Conditions to wait for. Each rejects with `CLOSED` once the group is closed. */
 export interface GroupConditions {
   leaderElected(options?: Wait): Condition;
   /** A leader other than the present one; without a leader, any. */

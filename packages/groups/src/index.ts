@@ -28,7 +28,6 @@ export {
   type Schedules,
   schedules,
 } from "./elections.ts";
-export { GroupError, type GroupErrorCode } from "./errors.ts";
 export {
   createGroupKey,
   formatGroupKey,
@@ -74,13 +73,11 @@ export {
 } from "./state-machine.ts";
 export {
   type GroupLog,
-  GroupStorageError,
   type LogBatch,
   type LogOpening,
   type LogStorage,
   type SnapshotSource,
   type SnapshotStage,
-  type StorageFailure,
   snapshotChunkBytesMax,
   snapshotStagesMax,
 } from "./storage/port.ts";

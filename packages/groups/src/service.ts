@@ -7,12 +7,12 @@ import {
   encodeHex,
   encodeId,
   type GroupId,
+  MosaikError,
 } from "@mosaik/primitives";
 import { systemSha256 } from "@mosaik/primitives/system";
 import type { ServiceContext, ServiceFactory } from "@mosaik/transport";
 import { groupTimings, lowPriorityFactor } from "./config.ts";
 import { describeGroups } from "./diagnostics.ts";
-import { GroupError } from "./errors.ts";
 import { GroupHandle } from "./group.ts";
 import { announcedIds, type GroupIdentity, groupIdentity } from "./group-key.ts";
 import type { Group, Groups, JoinOptions, Preference } from "./groups.ts";
@@ -113,7 +113,7 @@ class GroupsService implements Groups {
       if (present === undefined) break;
       if (present.storage !== storage || present.preference !== preference) {
         const message = "this node has already joined the group with another storage or preference";
-        throw new GroupError("GROUP_JOINED_OTHERWISE", message);
+        throw new MosaikError("ALREADY_EXISTS", message);
       }
       if (!present.isEnding) return this.#handle(present, options, identity, limits);
       await present.ended;
@@ -144,7 +144,7 @@ class GroupsService implements Groups {
       if (await isAllowed(rule, me, this.#context)) continue;
       const remedy = right === "write" ? "; join as an observer to read only" : "";
       const message = `this node may not ${right} the group of "${name}": it lacks what \`allow.${right}\` asks for, such as a ticket${remedy}`;
-      throw new GroupError("GROUP_NOT_ALLOWED", message, { retryable: true });
+      throw new MosaikError("NOT_ALLOWED", message);
     }
   }
 
@@ -224,7 +224,7 @@ class GroupsService implements Groups {
 
   #checkOpen(): void {
     if (this.#closing === undefined) return;
-    throw new GroupError("GROUP_CLOSED", "the groups service is closed");
+    throw new MosaikError("CLOSED", "the groups service is closed");
   }
 }
 

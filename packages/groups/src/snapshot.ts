@@ -1,8 +1,7 @@
-import { encodeHex, equalBytes, type GroupId } from "@mosaik/primitives";
+import { encodeHex, equalBytes, type GroupId, MosaikError } from "@mosaik/primitives";
 import { systemSha256 } from "@mosaik/primitives/system";
 import type { DiagnosticsClient } from "@mosaik/transport/diagnostics";
 import { GroupSnapshotSection, RestoreAction } from "./diagnostics.ts";
-import { GroupError } from "./errors.ts";
 import { SnapshotRestore } from "./member/replica.ts";
 import {
   decodeHead,
@@ -19,8 +18,8 @@ import type { MachineDefinition, StateMachine } from "./state-machine.ts";
  * The present state of a group at an inspected node, as the bytes of a file for
  * {@link readSnapshot}: chunk by chunk, at the rate that the node allows.
  *
- * @throws GroupError with `GROUP_BAD_SNAPSHOT` where the chunks do not match their hash;
- * TransportError as `DiagnosticsClient.read` does: with `DIAGNOSTICS_FAILED` where the node keeps
+ * @throws `CORRUPT_DATA` where the chunks do not match their hash;
+ * MosaikError as `DiagnosticsClient.read` does: with `HANDLER_FAILED` where the node keeps
  * no state of the group, or two other clients are reading it; the reason of `signal`. Discard the
  * file after an error.
  */
@@ -65,8 +64,8 @@ export interface UploadOptions {
  * join that one with {@link JoinInstanceAction}; new ones do so by themselves.
  *
  * @param file - its bytes, in parts of any size.
- * @throws GroupError with `GROUP_BAD_SNAPSHOT` where the file is not a snapshot, or damaged;
- * TransportError with `DIAGNOSTICS_FAILED` where the member refuses it: another machine, or more was
+ * @throws `CORRUPT_DATA` where the file is not a snapshot, or damaged;
+ * `HANDLER_FAILED` where the member refuses it: another machine, or more was
  * committed than `discards`.
  */
 export async function uploadSnapshot(
@@ -108,7 +107,7 @@ export interface ReadSnapshot<Machine> {
  * examine the state or to copy it into another group by commands.
  *
  * @param file - its bytes, in parts of any size, for example from `createReadStream` of `node:fs`.
- * @throws GroupError with `GROUP_BAD_SNAPSHOT` where the file is not a snapshot, is damaged or
+ * @throws `CORRUPT_DATA` where the file is not a snapshot, is damaged or
  * incomplete, or belongs to a machine with another signature; errors of the machine's `restore`.
  */
 export async function readSnapshot<Command, Result, Query, Answer>(
@@ -161,6 +160,6 @@ function incomplete(): never {
   throw bad("the file is incomplete");
 }
 
-function bad(message: string): GroupError {
-  return new GroupError("GROUP_BAD_SNAPSHOT", message);
+function bad(message: string): MosaikError {
+  return new MosaikError("CORRUPT_DATA", message);
 }

@@ -1,4 +1,4 @@
-import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
+import { decodeUtf8, encodeUtf8, type MosaikError } from "@mosaik/primitives";
 import {
   type ClientOperation,
   checkLinearizable,
@@ -7,7 +7,7 @@ import {
 } from "@mosaik/testing";
 import { describe, expect, inject, it } from "vitest";
 import { z } from "zod";
-import { defineMachine, type GroupError, type LogStorage, lanTimings } from "../src/index.ts";
+import { defineMachine, type LogStorage, lanTimings } from "../src/index.ts";
 import { MemoryDisk, memoryStorage } from "../src/storage/memory/index.ts";
 import {
   at,
@@ -41,13 +41,13 @@ describe("a storage that fails", () => {
       const victim = at(members, 0);
       await at(members, 1).execute({ add: 1 });
       isBroken = true;
-      const onItsWay = victim.execute({ add: 10 }).catch((error: GroupError) => error.code);
+      const onItsWay = victim.execute({ add: 10 }).catch((error: MosaikError) => error.code);
       await cluster.until(() => victim.status.value.state === "halted");
       const reason = `the storage failed: the log of group ${victim.id} cannot be read or written (EIO)`;
       expect(victim.status.value).toMatchObject({ online: false, reason });
-      expect(await onItsWay).toBe("GROUP_STORAGE_FAILED");
+      expect(await onItsWay).toBe("STORAGE_FAILED");
       await expect(victim.execute({ add: 1 })).rejects.toMatchObject({
-        code: "GROUP_STORAGE_FAILED",
+        code: "STORAGE_FAILED",
       });
       const rest = members.slice(1);
       await cluster.until(
@@ -68,7 +68,7 @@ describe("a storage that fails", () => {
       const disk = new MemoryDisk({ onCall: () => (isBroken ? "failed" : "done") });
       const storage = memoryStorage({ disk });
       await expect(cluster.join(node, { storage })).rejects.toMatchObject({
-        code: "GROUP_STORAGE_FAILED",
+        code: "STORAGE_FAILED",
       });
       isBroken = false;
       const group = await cluster.join(node, { storage });
@@ -297,9 +297,9 @@ describe("under partitions, stalls, lost connections and slow links", () => {
                   output,
                 });
               } catch (error) {
-                const { code } = error as GroupError; // nothing else is thrown
-                if (code === "GROUP_UNKNOWN_OUTCOME") history.push({ client, input, calledAt });
-                else expect(code).toBe("GROUP_NO_QUORUM");
+                const { code } = error as MosaikError; // nothing else is thrown
+                if (code === "UNKNOWN_OUTCOME") history.push({ client, input, calledAt });
+                else expect(code).toBe("NO_QUORUM");
               }
               await cluster.sleep(random.next() * 60);
             }

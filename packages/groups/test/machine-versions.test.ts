@@ -77,7 +77,7 @@ it("the previous version applies until all members know the next one; then all s
     expect(await old.execute({ add: 2 })).toBe(2);
     expect(await a.execute({ add: 3 })).toBe(5);
     await expect(a.execute({ times: 2 })).rejects.toMatchObject({
-      code: "GROUP_COMMAND_INVALID",
+      code: "INVALID_VALUE",
       message: expect.stringContaining("version 1 of 'sum'"),
     });
     for (let n = 0; n < 300; n++) await old.execute({ add: 1 });

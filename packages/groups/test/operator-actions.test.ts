@@ -222,7 +222,7 @@ test.each([1, 2, 3].slice(0, inject("casesMax")))(
       await restored.execute({ add: 100 });
 
       const damaged = [...file.slice(0, -1), encodeUtf8("damaged")];
-      const bad = { code: "GROUP_BAD_SNAPSHOT" };
+      const bad = { code: "CORRUPT_DATA" };
       await expect(uploadSnapshot(client, group, damaged)).rejects.toMatchObject(bad);
       await expect(uploadSnapshot(client, group, file)).rejects.toThrow("the group is in use");
       expect(await totalsOf(members)).toEqual([107, 107, 107]);

@@ -229,7 +229,7 @@ describe("joining", () => {
       await cluster.within(20_000, second.when.online());
       await first.close();
       expect(await second.execute({ add: 1 })).toBe(1);
-      await expect(first.execute({ add: 1 })).rejects.toMatchObject({ code: "GROUP_CLOSED" });
+      await expect(first.execute({ add: 1 })).rejects.toMatchObject({ code: "CLOSED" });
       await second.close();
       expect(node.groups.joined).toEqual([one.id]);
     }));
@@ -239,7 +239,7 @@ describe("joining", () => {
       const [node] = await cluster.nodes(1);
       if (!node) throw new Error("too few nodes");
       await cluster.join(node);
-      await expect(cluster.join(node)).rejects.toMatchObject({ code: "GROUP_JOINED_OTHERWISE" });
+      await expect(cluster.join(node)).rejects.toMatchObject({ code: "ALREADY_EXISTS" });
     }));
 
   it("with options out of range is refused at once", () =>
@@ -260,7 +260,6 @@ describe("joining", () => {
       const joining: Promise<CounterGroup> = cluster.join(node);
       await node.close();
       const group = await joining.catch(() => undefined);
-      if (group)
-        await expect(group.execute({ add: 1 })).rejects.toMatchObject({ code: "GROUP_CLOSED" });
+      if (group) await expect(group.execute({ add: 1 })).rejects.toMatchObject({ code: "CLOSED" });
     }));
 });

@@ -1,5 +1,5 @@
+import type { MosaikError } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
-import type { GroupError } from "../src/index.ts";
 import { memoryStorage } from "../src/storage/memory/index.ts";
 import {
   Counter,
@@ -76,7 +76,7 @@ describe("executing", () => {
         }),
       );
       for (const [first, [high = 0, low = 0], after] of outcomes) {
-        expect(first[7]).toMatchObject({ reason: { code: "GROUP_REJECTED" } });
+        expect(first[7]).toMatchObject({ reason: { code: "REJECTED" } });
         const results = first.flatMap((one) => (one.status === "fulfilled" ? [one.value] : []));
         expect(results.length).toBe(39);
         expect(results).toEqual([...results].sort((a, b) => a - b));
@@ -97,11 +97,11 @@ describe("executing", () => {
       const [one, two] = members;
       if (!one || !two) throw new Error("too few nodes");
       await expect(one.execute({ fail: "x" })).rejects.toMatchObject({
-        code: "GROUP_REJECTED",
+        code: "REJECTED",
         data: { reason: "the machine threw" },
       });
       await expect(two.executeMany([{ add: 1 }, { fail: "x" }, { add: 1 }])).rejects.toMatchObject({
-        code: "GROUP_REJECTED",
+        code: "REJECTED",
         data: {
           outcomes: [
             { kind: "result", result: 1 },
@@ -117,9 +117,9 @@ describe("executing", () => {
       const { members } = await cluster.group(1, { minVoters: 1 });
       const group = leaderOf(members);
       const wrong = { add: "1" } as unknown as { add: number };
-      await expect(group.execute(wrong)).rejects.toMatchObject({ code: "GROUP_COMMAND_INVALID" });
+      await expect(group.execute(wrong)).rejects.toMatchObject({ code: "INVALID_VALUE" });
       await expect(group.execute({ fail: "x".repeat(600_000) })).rejects.toMatchObject({
-        code: "GROUP_COMMAND_TOO_LARGE",
+        code: "TOO_LARGE",
       });
       await expect(group.executeMany([])).rejects.toThrow(RangeError);
     }));
@@ -162,11 +162,11 @@ describe("executing", () => {
               try {
                 acknowledged.push(await member.execute({ add: 1 }));
               } catch (error) {
-                const { code } = error as GroupError; // nothing else is thrown
-                if (code === "GROUP_UNKNOWN_OUTCOME") unknown++;
-                else if (code === "GROUP_NO_QUORUM") refused++;
-                else if (code !== "GROUP_CLOSED") throw error;
-                if (code === "GROUP_CLOSED") return;
+                const { code } = error as MosaikError; // nothing else is thrown
+                if (code === "UNKNOWN_OUTCOME") unknown++;
+                else if (code === "NO_QUORUM") refused++;
+                else if (code !== "CLOSED") throw error;
+                if (code === "CLOSED") return;
               }
               await cluster.sleep(20);
             }
@@ -257,21 +257,21 @@ describe("without a quorum", () => {
       if (!near) throw new Error("too few nodes");
       expect(await leader.execute({ add: 1 })).toBe(1);
       cluster.memory.partition(peersOf([leader, near]), peersOf(rest));
-      const onItsWay = leader.execute({ add: 100 }).catch((error: GroupError) => error.code);
+      const onItsWay = leader.execute({ add: 100 }).catch((error: MosaikError) => error.code);
       await cluster.until(() => leader.status.value.role !== "leader");
       for (const member of [leader, near]) {
         const began = cluster.world.elapsedMs;
         await expect(member.execute({ add: 1_000 })).rejects.toMatchObject({
-          code: "GROUP_NO_QUORUM",
+          code: "NO_QUORUM",
           retryable: true,
         });
         await expect(member.query("total", { consistency: "strong" })).rejects.toMatchObject({
-          code: "GROUP_NO_QUORUM",
+          code: "NO_QUORUM",
         });
         expect(cluster.world.elapsedMs - began).toBeLessThan(11_000);
         expect((await member.query("total")).value).toBe(1);
       }
-      expect(await onItsWay).toBe("GROUP_UNKNOWN_OUTCOME");
+      expect(await onItsWay).toBe("UNKNOWN_OUTCOME");
       const [far] = rest;
       if (!far) throw new Error("too few nodes");
       await cluster.within(5_000, far.when.online());

@@ -249,7 +249,7 @@ describe("leaving", () => {
         10_000,
       );
       expect(await at(rest, 0).execute({ add: 1 })).toBe(2);
-      await expect(leader.execute({ add: 1 })).rejects.toMatchObject({ code: "GROUP_CLOSED" });
+      await expect(leader.execute({ add: 1 })).rejects.toMatchObject({ code: "CLOSED" });
       await expect(Promise.resolve(leader.when.online())).rejects.toBeDefined();
     }));
 

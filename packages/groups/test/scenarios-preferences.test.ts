@@ -18,7 +18,7 @@ describe("members that are not full voters", () => {
       await cluster.until(() => !observer.status.value.online, 10_000);
       await cluster.sleep(20_000);
       expect(observer.status.value.leader).toBeUndefined();
-      await expect(observer.execute({ add: 1 })).rejects.toMatchObject({ code: "GROUP_NO_QUORUM" });
+      await expect(observer.execute({ add: 1 })).rejects.toMatchObject({ code: "NO_QUORUM" });
     }));
 
   it.each([
@@ -73,8 +73,14 @@ describe("members that are not full voters", () => {
         at(members, 0).status.value.members.filter(({ voting }) => voting).length;
       await cluster.until(() => voters() === 3, 30_000);
       const witness = at(members, 2);
-      await expect(witness.query("total")).rejects.toMatchObject({ code: "GROUP_NO_STATE" });
-      await expect(witness.execute({ add: 1 })).rejects.toMatchObject({ code: "GROUP_NO_STATE" });
+      await expect(witness.query("total")).rejects.toMatchObject({
+        code: "UNSUPPORTED",
+        detail: "witness",
+      });
+      await expect(witness.execute({ add: 1 })).rejects.toMatchObject({
+        code: "UNSUPPORTED",
+        detail: "witness",
+      });
       await at(members, 0).execute({ add: 3 });
       const leader = leaderOf(members);
       // Until they know that the last promotion is committed, the voters before it must agree too.

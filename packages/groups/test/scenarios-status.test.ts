@@ -56,7 +56,7 @@ describe("a condition of a group", () => {
       await member.close();
       await offline;
       for (const error of await Promise.all(waits)) {
-        expect(error).toMatchObject({ code: "CONDITION_CLOSED" });
+        expect(error).toMatchObject({ code: "CLOSED" });
       }
     }));
 });

@@ -157,7 +157,8 @@ describe("the settings of a group", () => {
       await agreed(cluster, members);
       cluster.kill(at(nodes, 1));
       await expect(at(members, 0).configure({ promoteAfterMs: 400 })).rejects.toMatchObject({
-        code: "GROUP_NOT_CONFIGURED",
+        code: "TIMEOUT",
+        detail: "settings",
         message: "the settings of the group were not changed: it has no leader",
       });
     }));

@@ -86,7 +86,7 @@ test("a file that is truncated, changed, from another machine or not a snapshot 
     const file = await collect(downloadSnapshot(inspection, group.id));
     const changed = Uint8Array.from(file);
     changed[200_000] = 0;
-    const wrong = { code: "GROUP_BAD_SNAPSHOT" };
+    const wrong = { code: "CORRUPT_DATA" };
     for (const cut of [0, 3, 100, 300_000, file.byteLength - 36, file.byteLength - 1]) {
       await expect(readSnapshot(Notes, [file.subarray(0, cut)])).rejects.toMatchObject(wrong);
     }

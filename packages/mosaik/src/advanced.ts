@@ -39,8 +39,6 @@ export {
   type PriorityQueueWriter,
   type SetReader,
   type SetWriter,
-  StoreError,
-  type StoreErrorCode,
   type WriteOutcome,
 } from "@mosaik/collections";
 export {
@@ -48,8 +46,6 @@ export {
   type Catalog,
   type DepartureReason,
   type Discovery,
-  DiscoveryError,
-  type DiscoveryErrorCode,
   type DiscoveryEvent,
   type DiscoveryOptions,
   type DiscoveryTuning,
@@ -62,8 +58,6 @@ export {
   type TicketRule,
 } from "@mosaik/discovery";
 export {
-  FunctionError,
-  type FunctionErrorCode,
   type Functions,
   type FunctionsOptions,
   functions,
@@ -76,11 +70,8 @@ export {
   type Elections,
   elections,
   type GroupConditions,
-  GroupError,
-  type GroupErrorCode,
   type GroupMember,
   type GroupSettings,
-  GroupStorageError,
   type Groups,
   type GroupTimings,
   groups,
@@ -99,6 +90,7 @@ export {
   type Clock,
   type Digest,
   defineMessage,
+  type ErrorDetail,
   type GroupId,
   InvariantError,
   type LogFacts,
@@ -127,8 +119,6 @@ export {
   type LagChoice,
   type LagOptions,
   type SendOutcome,
-  StreamError,
-  type StreamErrorCode,
   type StreamFilter,
   type StreamReason,
   type Streams,
@@ -159,8 +149,6 @@ export {
   type Service,
   type ServiceContext,
   type ServiceFactory,
-  TransportError,
-  type TransportErrorCode,
   type TransportFactory,
 } from "@mosaik/transport";
 export { browserIdentity } from "@mosaik/transport/browser";

@@ -60,7 +60,7 @@ test("a node with a folder still refuses a peer that was shut out before a resta
     ...options,
     ...{ secretKey: shutOut, seeds: after.addresses, joinWithinMs: 3_000 },
   });
-  await expect(joining).rejects.toMatchObject({ code: "NETWORK_NOT_ADMITTED" });
+  await expect(joining).rejects.toMatchObject({ code: "NOT_ALLOWED", detail: "not-admitted" });
 });
 
 test("a node with a folder is the same one after a restart, with its collections, history and views", async () => {
@@ -104,7 +104,7 @@ test("a folder is refused with the secret key of another node, and the error nam
   await node.close();
   const secretKey = new Uint8Array(32).fill(7);
   const refused = start(secretKey);
-  await expect(refused).rejects.toMatchObject({ code: "STORAGE_IDENTITY" });
+  await expect(refused).rejects.toMatchObject({ code: "STORAGE_FAILED", detail: "identity" });
   await expect(refused).rejects.toThrow(node.peer);
   await expect(refused).rejects.toThrow(ed25519.identity(secretKey).peer);
 });
@@ -113,7 +113,7 @@ test("a folder whose key file is damaged is refused, and the file stays", async 
   const file = join(dir, "new", "data", "node.key");
   await (await start()).close();
   await writeFile(file, "garbage");
-  await expect(start()).rejects.toMatchObject({ code: "STORAGE_IDENTITY" });
+  await expect(start()).rejects.toMatchObject({ code: "STORAGE_FAILED", detail: "identity" });
   expect(await readFile(file, "utf8")).toBe("garbage");
 });
 
@@ -135,7 +135,7 @@ test("a collection on disk is refused to a node with another identity, and is th
   await before.node.close();
 
   const other = await open();
-  await expect(other.collection).rejects.toMatchObject({ code: "STORE_STORAGE_FAILED" });
+  await expect(other.collection).rejects.toMatchObject({ code: "STORAGE_FAILED" });
   await expect(other.collection).rejects.toThrow(before.node.peer);
   await expect(other.collection).rejects.toThrow(other.node.peer);
   await other.node.close();

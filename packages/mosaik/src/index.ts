@@ -80,6 +80,7 @@ export {
   type Codec,
   type Condition,
   createLogger,
+  type ErrorCode,
   isMosaikError,
   jsonCodec,
   type Logger,

@@ -1,6 +1,4 @@
 export {
-  AttestationError,
-  type AttestationErrorCode,
   attestedPeers,
   type EvidenceVerifier,
   evidenceTicket,

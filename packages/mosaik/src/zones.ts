@@ -2,8 +2,6 @@ export {
   defineZone,
   Zone,
   type ZoneDefinition,
-  ZoneError,
-  type ZoneErrorCode,
   type ZoneRules,
   type ZoneServices,
   Zones,

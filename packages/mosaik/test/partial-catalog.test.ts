@@ -58,7 +58,7 @@ it("the first call to all handlers waits for the source to name them, until its 
     ]);
     network.memory.partitionOneWay([cutOff.peer], [hub.peer]);
     await expect(cutOff.functions.callAll(Double, 1, { timeoutMs: 500 })).rejects.toMatchObject({
-      code: "FUNCTION_UNAVAILABLE",
+      code: "UNAVAILABLE",
     });
   });
 });

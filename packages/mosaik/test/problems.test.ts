@@ -42,32 +42,33 @@ async function closedAddress(): Promise<string> {
 }
 
 test.each([
-  [
-    "another secret",
-    { secret: "689b6835ca546d1e70ea0771f15afcbe" },
-    "NETWORK_WRONG_SECRET",
-    "`secret`",
-  ],
-  ["another network", { network: "another" }, "NETWORK_DIFFERENT", "`network`"],
-])("a node with %s says so, once, and what to do", async (_, wrong, code, remedy) => {
+  ["another secret", { secret: "689b6835ca546d1e70ea0771f15afcbe" }, "wrong-secret", "`secret`"],
+  ["another network", { network: "another" }, "different-network", "`network`"],
+])("a node with %s says so, once, and what to do", async (_, wrong, detail, remedy) => {
   await using seed = await createNode({ ...loopback, secret: "fcd6f9c1175ebb030da17fb3da991be8" });
   const { log, lines } = warningsOf();
   const options = { ...loopback, secret: "fcd6f9c1175ebb030da17fb3da991be8", ...wrong, log };
   await using node = await createNode({ ...options, seeds: [addressOf(seed)] });
   await whenProblem(node, "seed.refused");
   const [problem] = node.status.value.problems;
-  expect(problem).toMatchObject({ facts: { code, address: addressOf(seed) } });
+  expect(problem).toMatchObject({
+    facts: { code: "WRONG_NETWORK", detail, address: addressOf(seed) },
+  });
   expect(problem?.message).toContain(remedy);
   expect(lines).toEqual([problem?.message]);
   const failing = createNode({ ...options, seeds: [addressOf(seed)], joinWithinMs: 3_000 });
-  await expect(failing).rejects.toMatchObject({ code });
+  await expect(failing).rejects.toMatchObject({ code: "WRONG_NETWORK", detail });
 });
 
 test("a node without an answer of its seed says so, until the seed is there", async () => {
   const address = await closedAddress();
   const { log, lines } = warningsOf();
   const failing = createNode({ ...loopback, log, seeds: [address], joinWithinMs: 200 });
-  await expect(failing).rejects.toMatchObject({ code: "NETWORK_UNREACHABLE", retryable: true });
+  await expect(failing).rejects.toMatchObject({
+    code: "UNAVAILABLE",
+    detail: "unreachable",
+    retryable: true,
+  });
   await using node = await createNode({ ...loopback, log, seeds: [address] });
   await whenProblem(node, "seed.unreachable");
   expect(lines).toEqual([expect.stringContaining(`through the seed ${address}`)]);

@@ -34,7 +34,7 @@ test("a node that only dials waits for its network instead of ending silently", 
     const options = { network: "quiet", listen: [], seeds: ["127.0.0.1:9"], joinWithinMs: 300 };
     await createNode(options).catch(({ code }) => console.log(code));
   `;
-  expect(run(program)).toEqual({ stdout: "NETWORK_UNREACHABLE\n", stderr: "" });
+  expect(run(program)).toEqual({ stdout: "UNAVAILABLE\n", stderr: "" });
 });
 
 test("durable data with Node's --permission is refused with the reason", () => {

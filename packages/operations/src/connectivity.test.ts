@@ -58,9 +58,9 @@ function side(peer: "one" | "two", differs: Partial<NodeReport> = {}): NodeRepor
 const node = (differs: object): Partial<NodeReport> => ({
   node: { ...(side("one").node as NonNullable<NodeReport["node"]>), ...differs },
 });
-const failed = (target: string, code: string, tried?: { address: string; reason: string }[]) => ({
+const failed = (target: string, detail: string, tried?: { address: string; reason: string }[]) => ({
   dials: {
-    [target]: [{ at: 5, tookMs: 1, ok: false, code, reason: "r", ...(tried ? { tried } : {}) }],
+    [target]: [{ at: 5, tookMs: 1, ok: false, detail, reason: "r", ...(tried ? { tried } : {}) }],
   },
 });
 const refusal = (reason: string) => ({
@@ -115,35 +115,17 @@ const cases: readonly (readonly [
   [
     "different-network",
     "a dial",
-    failed("10.0.0.2:4180", "NETWORK_DIFFERENT"),
+    failed("10.0.0.2:4180", "different-network"),
     {},
     /different names/,
   ],
   ["different-network", "a refusal", {}, refusal("different-network"), /different names/],
-  [
-    "wrong-secret",
-    "a dial",
-    failed("two", "NETWORK_WRONG_SECRET"),
-    {},
-    /different network secrets/,
-  ],
+  ["wrong-secret", "a dial", failed("two", "wrong-secret"), {}, /different network secrets/],
   ["wrong-secret", "a refusal", {}, refusal("wrong-secret"), /different network secrets/],
-  [
-    "not-admitted",
-    "a dial",
-    failed("two", "NETWORK_NOT_ADMITTED"),
-    {},
-    /shut out, or has no valid ticket/,
-  ],
+  ["not-admitted", "a dial", failed("two", "not-admitted"), {}, /shut out, or has no valid ticket/],
   ["not-admitted", "a refusal", {}, refusal("not-admitted"), /shut out, or has no valid ticket/],
-  ["incompatible", "a dial", failed("two", "NETWORK_INCOMPATIBLE"), {}, /versions/],
-  [
-    "no-capacity",
-    "a dial",
-    failed("two", "NETWORK_NO_CAPACITY"),
-    {},
-    /maximum number of connections/,
-  ],
+  ["incompatible", "a dial", failed("two", "peer-version"), {}, /versions/],
+  ["no-capacity", "a dial", failed("two", "no-capacity"), {}, /maximum number of connections/],
   [
     "refused-by-predicate",
     "the producer's predicate",
@@ -176,7 +158,7 @@ const cases: readonly (readonly [
   [
     "clock",
     "entries of the future",
-    { catalog: { ...stranger.catalog, refused: { DISCOVERY_ENTRY_FUTURE: 3 } }, ...node({}) },
+    { catalog: { ...stranger.catalog, refused: { future: 3 } }, ...node({}) },
     { catalog: undefined, node: undefined },
     /refused 3 catalog entries/,
   ],
@@ -187,7 +169,7 @@ const cases: readonly (readonly [
     { reachability: { state: "hidden", viaRelays: false, reachedBy: 0, failedBy: ["three"] } },
     /NAT.*no relay/,
   ],
-  ["unreachable", "a dial", failed("two", "NETWORK_UNREACHABLE", tried), {}, /connection refused/],
+  ["unreachable", "a dial", failed("two", "unreachable", tried), {}, /connection refused/],
   [
     "no-address",
     "two pages",
@@ -237,7 +219,7 @@ describe("the explanation of why two nodes are not connected", () => {
   });
 
   it("ignores a failed dial that was followed by a successful one", () => {
-    const { dials } = failed("two", "NETWORK_UNREACHABLE", tried);
+    const { dials } = failed("two", "unreachable", tried);
     const since = {
       dials: { two: [...Object.values(dials).flat(), { at: 9, tookMs: 1, ok: true }] },
     };

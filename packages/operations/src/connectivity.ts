@@ -203,7 +203,7 @@ function admission(from: NodeReport, to: NodeReport): ConnectivityCause[] {
   }
   const dial = lastFailedDial(from, to);
   const refusal = to.refusals?.filter(({ peer }) => peer === from.peer).at(-1);
-  const kinds = [kindByCode.get(dial?.code ?? ""), kindByReason.get(refusal?.reason ?? "")];
+  const kinds = [kindByDetail.get(dial?.detail ?? ""), kindByReason.get(refusal?.reason ?? "")];
   return kinds.flatMap((kind) => (kind === undefined ? [] : [admissionCauses[kind]]));
 }
 
@@ -214,13 +214,13 @@ type AdmissionKind =
   | "incompatible"
   | "no-capacity";
 
-const kindByCode: ReadonlyMap<string, AdmissionKind> = new Map(
+const kindByDetail: ReadonlyMap<string, AdmissionKind> = new Map(
   Object.entries<AdmissionKind>({
-    NETWORK_DIFFERENT: "different-network",
-    NETWORK_WRONG_SECRET: "wrong-secret",
-    NETWORK_NOT_ADMITTED: "not-admitted",
-    NETWORK_INCOMPATIBLE: "incompatible",
-    NETWORK_NO_CAPACITY: "no-capacity",
+    "different-network": "different-network",
+    "wrong-secret": "wrong-secret",
+    "not-admitted": "not-admitted",
+    "peer-version": "incompatible",
+    "no-capacity": "no-capacity",
   }),
 );
 
@@ -285,8 +285,7 @@ const driftMs = 10_000;
 function differentClocks(from: NodeReport, to: NodeReport): ConnectivityCause | undefined {
   const [ours, theirs] = [clockAheadMs(from), clockAheadMs(to)];
   const differenceMs = ours === undefined || theirs === undefined ? 0 : Math.abs(theirs - ours);
-  const { DISCOVERY_ENTRY_FUTURE: future = 0, DISCOVERY_ENTRY_EXPIRED: expired = 0 } =
-    from.catalog?.refused ?? {};
+  const { future = 0, expired = 0 } = from.catalog?.refused ?? {};
   const remedy = "synchronize the clocks (NTP)";
   if (differenceMs > driftMs) {
     const seconds = Math.round(differenceMs / 1_000);
@@ -342,7 +341,7 @@ function isForThisMachine(addresses: readonly string[]): boolean {
 
 function unreachable(from: NodeReport, to: NodeReport): ConnectivityCause | undefined {
   const dial = lastFailedDial(from, to);
-  if (dial === undefined || kindByCode.has(dial.code ?? "")) return undefined;
+  if (dial === undefined || kindByDetail.has(dial.detail ?? "")) return undefined;
   const tried = (dial.tried ?? []).map(({ address, reason }) => `${address}: ${reason}`).join("; ");
   return {
     kind: "unreachable",

@@ -4,12 +4,13 @@ import {
   checkInteger,
   checkOptions,
   isMosaikError,
+  MosaikError,
   type OptionNames,
   onAbort,
   type PeerId,
 } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
-import { type NodeHandle, TransportError } from "@mosaik/transport";
+import type { NodeHandle } from "@mosaik/transport";
 import {
   type DiagnosticsClient,
   type DiagnosticsService,
@@ -120,7 +121,7 @@ export class NetworkWatch implements Disposable {
    * Returns the verdict on the reports that have arrived so far. Await {@link settle} first, because
    * right after the start no node has answered yet.
    *
-   * @throws TransportError with `NETWORK_CLOSED` if the watch or its node is closed.
+   * @throws `CLOSED` if the watch or its node is closed.
    */
   assess(): NetworkHealth {
     this.#closed.signal.throwIfAborted();
@@ -155,7 +156,7 @@ export class NetworkWatch implements Disposable {
    * to answer, and anything that looks like a problem has either lasted or gone. This takes about a
    * second in a healthy network, and several seconds if nodes do not answer.
    *
-   * @throws the reason of `signal` when it aborts; TransportError with `NETWORK_CLOSED` if the watch
+   * @throws the reason of `signal` when it aborts; `CLOSED` if the watch
    * or its node is closed.
    */
   async settle(options?: { readonly signal?: AbortSignal | undefined }): Promise<NetworkHealth> {
@@ -179,7 +180,7 @@ export class NetworkWatch implements Disposable {
 
   /** Stops reading the nodes. Calling it again does no harm. */
   close(): void {
-    this.#closed.abort(new TransportError("NETWORK_CLOSED", "the watch or its node was closed"));
+    this.#closed.abort(new MosaikError("CLOSED", "the watch or its node was closed"));
     for (const following of this.#following) following[Symbol.dispose]();
     for (const { stop } of this.#watched.values()) stop.abort();
     this.#watched.clear();

@@ -125,7 +125,7 @@ test.each(servers)("%s says what is wrong with its arguments", async (name, serv
   await using node = await startNode();
   await using taken = await serve(node, { listen });
   await expect(serve(node, { listen: `127.0.0.1:${taken.port}` })).rejects.toMatchObject({
-    code: "NETWORK_LISTEN_FAILED",
+    code: "LISTEN_FAILED",
     message: `cannot listen on 127.0.0.1:${taken.port}: the port is in use: stop the program that uses it, or use another port`,
   });
   for (const address of ["8080", "127.0.0.1:65536", "http://127.0.0.1:8080"]) {

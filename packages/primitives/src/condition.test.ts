@@ -60,7 +60,7 @@ describe("condition", () => {
     const waiting = wait(condition(source, positive));
     source.close();
     const closed = await waiting.then(undefined, (error: unknown) => error);
-    expect(isMosaikError(closed, "CONDITION_CLOSED")).toBe(true);
+    expect(isMosaikError(closed, "CLOSED")).toBe(true);
     await expect(wait(condition(source, positive))).rejects.toThrow("closed");
     await condition(source, (value) => value === 0);
   });

@@ -4,18 +4,17 @@ import { fail, InvariantError, invariant, isMosaikError, MosaikError, ok } from 
 describe("MosaikError", () => {
   it("carries its code, facts and cause", () => {
     const cause = new Error("below");
-    const error = new MosaikError("A_CODE", "words", {
+    const error = new MosaikError("NO_QUORUM", "words", {
       cause,
-      retryable: true,
       data: { count: 1 },
     });
     expect(error).toBeInstanceOf(Error);
-    expect(error).toMatchObject({ name: "MosaikError", code: "A_CODE", message: "words" });
+    expect(error).toMatchObject({ name: "MosaikError", code: "NO_QUORUM", message: "words" });
     expect(error).toMatchObject({ cause, retryable: true, data: { count: 1 } });
   });
 
   it("is not retryable, has no facts and no cause unless told", () => {
-    const error = new MosaikError("A_CODE", "words");
+    const error = new MosaikError("CLOSED", "words");
     expect(error).toMatchObject({ retryable: false, data: {} });
     expect("cause" in error).toBe(false);
   });
@@ -30,13 +29,28 @@ describe("isMosaikError", () => {
   });
 
   it("compares the code where one is named", () => {
-    const error: unknown = new MosaikError("A_CODE", "words");
-    expect(isMosaikError(error, "A_CODE")).toBe(true);
-    expect(isMosaikError(error, "ANOTHER")).toBe(false);
+    const error: unknown = new MosaikError("CLOSED", "words");
+    expect(isMosaikError(error, "CLOSED")).toBe(true);
+    expect(isMosaikError(error, "TOO_LARGE")).toBe(false);
+  });
+
+  it("compares the detail if one is named", () => {
+    const error: unknown = new MosaikError("WRONG_NETWORK", "words", { detail: "wrong-secret" });
+    expect(isMosaikError(error, "WRONG_NETWORK")).toBe(true);
+    expect(isMosaikError(error, "WRONG_NETWORK", "wrong-secret")).toBe(true);
+    expect(isMosaikError(error, "WRONG_NETWORK", "different-network")).toBe(false);
+  });
+
+  it("does not compile with a misspelt code, or with the detail of another code", () => {
+    const error: unknown = new MosaikError("CLOSED", "words");
+    // @ts-expect-error: there is no such code
+    expect(isMosaikError(error, "CLOSE")).toBe(false);
+    // @ts-expect-error: the detail belongs to WRONG_NETWORK
+    expect(isMosaikError(error, "CLOSED", "wrong-secret")).toBe(false);
   });
 
   it("takes nothing that a codec can decode for one", () => {
-    expect(isMosaikError(JSON.parse('{"code":"A_CODE","mosaik.error":true}'))).toBe(false);
+    expect(isMosaikError(JSON.parse('{"code":"CLOSED","mosaik.error":true}'))).toBe(false);
   });
 });
 

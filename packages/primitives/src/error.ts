@@ -1,11 +1,13 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
+import { type ErrorCode, type ErrorDetail, retryableCodes } from "./error-codes.ts";
+
 const brand = Symbol.for("mosaik.error");
 
 /** Options of a {@link MosaikError}. */
-export interface MosaikErrorInit {
-  /** True where the same call may succeed later without any change by the caller. Default: `false`. */
-  readonly retryable?: boolean;
+export interface MosaikErrorInit<Code extends ErrorCode = ErrorCode> {
+  /** Which case of the code this is. */
+  readonly detail?: ErrorDetail<Code> | undefined;
   /** The underlying error. */
   readonly cause?: unknown;
   /** Facts about the failure, by name. A failed send has its value here. */
@@ -13,45 +15,65 @@ export interface MosaikErrorInit {
 }
 
 /**
- * The base of every failure that mosaik reports. Misuse (a wrong argument) is a `TypeError` or
- * `RangeError` instead, and a broken invariant is an {@link InvariantError}.
+ * Every failure that mosaik reports. Its `code` says what the caller can do about it: see
+ * {@link ErrorCode}. Misuse, such as a wrong argument, is a `TypeError` or a `RangeError` instead,
+ * and a broken invariant is an {@link InvariantError}.
  *
  * @example
  * ```ts
- * import { isMosaikError, MosaikError } from "@mosaik/primitives";
+ * import { MosaikError } from "@mosaik/primitives";
  *
- * const error = new MosaikError("NETWORK_CLOSED", "the network is closed", { retryable: false });
- * console.log(isMosaikError(error, "NETWORK_CLOSED")); // true
+ * const error = new MosaikError("OVERLOADED", "100 uploads are pending: await one of them");
+ * console.log(error.retryable); // true
  * ```
  */
-export class MosaikError<Code extends string = string> extends Error {
+export class MosaikError<Code extends ErrorCode = ErrorCode> extends Error {
   override readonly name: string = "MosaikError";
-  /** A stable, machine-readable code. */
+  /** What happened, and so what to do. Decide by this value, never by the message. */
   readonly code: Code;
-  /** True where the same call may succeed later without any change by the caller. */
+  /** Which case of the code this is, such as `wrong-secret`. Most errors have no detail. */
+  readonly detail: ErrorDetail<Code> | undefined;
+  /**
+   * True if the same call may succeed later and repeating it does no harm: for `UNAVAILABLE`,
+   * `NO_QUORUM`, `OVERLOADED` and `TIMEOUT`.
+   */
   readonly retryable: boolean;
   /** Facts about the failure, by name. */
   readonly data: Readonly<Record<string, unknown>>;
 
-  constructor(code: Code, message: string, init: MosaikErrorInit = {}) {
+  constructor(code: Code, message: string, init: MosaikErrorInit<NoInfer<Code>> = {}) {
     super(message, init.cause === undefined ? {} : { cause: init.cause });
     this.code = code;
-    this.retryable = init.retryable ?? false;
+    this.detail = init.detail;
+    this.retryable = retryableCodes.has(code);
     this.data = init.data ?? {};
     Object.defineProperty(this, brand, { value: true });
   }
 }
 
 /**
- * A type guard for {@link MosaikError}, optionally of one code. Works across copies of the package,
- * where `instanceof` does not.
+ * True if the value is a {@link MosaikError}, optionally with a certain code and detail. Unlike
+ * `instanceof`, it also recognises the errors of another installed copy of mosaik.
+ *
+ * @example
+ * ```ts
+ * import { isMosaikError } from "@mosaik/primitives";
+ *
+ * function httpStatusOf(error: unknown): number {
+ *   if (isMosaikError(error, "INVALID_VALUE")) return 400;
+ *   return isMosaikError(error) && error.retryable ? 503 : 500;
+ * }
+ * console.log(httpStatusOf(new Error("a bug"))); // 500
+ * ```
  */
-export function isMosaikError<Code extends string = string>(
+export function isMosaikError<Code extends ErrorCode = ErrorCode>(
   value: unknown,
   code?: Code,
+  detail?: ErrorDetail<NoInfer<Code>>,
 ): value is MosaikError<Code> {
   if (typeof value !== "object" || value === null || !(brand in value)) return false;
-  return code === undefined || ("code" in value && value.code === code);
+  if (code !== undefined && Reflect.get(value, "code") !== code) return false;
+  return detail === undefined || Reflect.get(value, "detail") === detail;
 }
 
 /** A broken invariant: a bug in mosaik. The part that broke stops. */
@@ -89,13 +111,6 @@ export type Schema<Output = unknown> = StandardSchemaV1<unknown, Output>;
 /** The type that a schema describes. */
 export type Infer<S extends StandardSchemaV1> = StandardSchemaV1.InferOutput<S>;
 
-/** The error codes of a validation. */
-export type SchemaErrorCode =
-  /** The value does not fit its schema; `data.issues` says where and why. */
-  | "SCHEMA_MISMATCH"
-  /** The schema validates asynchronously. */
-  | "SCHEMA_ASYNC";
-
 /** The number of issues that an error lists. */
 const issuesMax = 8;
 /** Characters of an issue at most: libraries quote the value, which may come from a peer. */
@@ -104,25 +119,32 @@ const issueLengthMax = 200;
 /**
  * Validates a value, synchronously, and returns the output of the schema. Never throws.
  *
- * Fails with `SCHEMA_MISMATCH` where the value does not fit, and `SCHEMA_ASYNC` where the schema
- * validates asynchronously, which mosaik's ordered paths cannot wait for.
+ * Fails with `INVALID_VALUE`. Its `detail` is `schema` if the value does not fit (`data.issues` says
+ * where and why), and `async-schema` if the schema validates asynchronously, which mosaik's ordered
+ * paths cannot wait for.
  */
 export function validate<Output>(
   schema: StandardSchemaV1<unknown, Output>,
   value: unknown,
-): Result<Output, MosaikError<SchemaErrorCode>> {
+): Result<Output, MosaikError<"INVALID_VALUE">> {
   try {
     const outcome = schema["~standard"].validate(value);
     if ("then" in outcome) {
       outcome.then(undefined, () => {}); // its outcome is of no use: only its being a promise is
-      return fail(new MosaikError("SCHEMA_ASYNC", "the schema validates asynchronously"));
+      return fail(
+        new MosaikError("INVALID_VALUE", "the schema validates asynchronously", {
+          detail: "async-schema",
+        }),
+      );
     }
     if (outcome.issues === undefined) return ok(outcome.value);
     const issues = outcome.issues.slice(0, issuesMax).map(describe);
     const message = `the value does not fit its schema: ${issues.join("; ")}`;
-    return fail(new MosaikError("SCHEMA_MISMATCH", message, { data: { issues } }));
+    return fail(new MosaikError("INVALID_VALUE", message, { detail: "schema", data: { issues } }));
   } catch (cause) {
-    return fail(new MosaikError("SCHEMA_MISMATCH", "the schema's validator threw", { cause }));
+    return fail(
+      new MosaikError("INVALID_VALUE", "the schema's validator threw", { detail: "schema", cause }),
+    );
   }
 }
 

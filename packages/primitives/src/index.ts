@@ -12,13 +12,7 @@ export {
 export { abortable, Cleanup, onAbort } from "./cleanup.ts";
 export { type Clock, ClockSteps, every, type Timer } from "./clock.ts";
 export { type Binary, bytesOf, isBinary } from "./codec/binary.ts";
-export {
-  type Codec,
-  type CodecErrorCode,
-  codecDepthMax,
-  jsonCodec,
-  rawCodec,
-} from "./codec/codec.ts";
+export { type Codec, codecDepthMax, jsonCodec, rawCodec } from "./codec/codec.ts";
 export { superjsonCodec, superjsonText } from "./codec/superjson.ts";
 export { Deadline, type DeadlineOptions, sleep, waitAtMost } from "./deadline.ts";
 export {
@@ -38,9 +32,9 @@ export {
   ok,
   type Result,
   type Schema,
-  type SchemaErrorCode,
   validate,
 } from "./error.ts";
+export type { ErrorCode, ErrorDetail } from "./error-codes.ts";
 export {
   type Digest,
   decodeId,
@@ -78,10 +72,8 @@ export {
 export {
   defineMessage,
   type MessageDefinition,
-  type MessageErrorCode,
   openSigned,
   type Signed,
-  type SignedErrorCode,
   signMessage,
 } from "./message.ts";
 export {
@@ -114,10 +106,4 @@ export {
   type TraceContext,
   traceBytesMax,
 } from "./trace-context.ts";
-export {
-  type Condition,
-  type ConditionErrorCode,
-  condition,
-  type Watch,
-  WatchSource,
-} from "./watch.ts";
+export { type Condition, condition, type Watch, WatchSource } from "./watch.ts";

@@ -24,13 +24,17 @@ describe("defineMessage", () => {
   it("refuses bytes above its limit, either way, before it reads them", () => {
     expect(() => Ping.encode({ at: 1, note: "x".repeat(64) })).toThrow("64 are allowed");
     const large = concatBytes(Ping.encode({ at: 1 }), new Uint8Array(64));
-    expect(Ping.decode(large)).toMatchObject({ ok: false, error: { code: "MESSAGE_TOO_LARGE" } });
+    expect(Ping.decode(large)).toMatchObject({ ok: false, error: { code: "TOO_LARGE" } });
   });
 
   it("distinguishes invalid bytes from a message of another form", () => {
     expect(Ping.decode(Uint8Array.of(0xff))).toMatchObject({
       ok: false,
-      error: { code: "MESSAGE_MALFORMED", cause: { code: "CODEC_MALFORMED" } },
+      error: {
+        code: "INVALID_VALUE",
+        detail: "malformed",
+        cause: { code: "INVALID_VALUE", detail: "malformed" },
+      },
     });
     const Other = defineMessage("other", {
       bytesMax: 64,
@@ -38,7 +42,11 @@ describe("defineMessage", () => {
     });
     expect(Ping.decode(Other.encode({ to: "a" }))).toMatchObject({
       ok: false,
-      error: { code: "MESSAGE_MISMATCH", cause: { code: "SCHEMA_MISMATCH" } },
+      error: {
+        code: "INVALID_VALUE",
+        detail: "schema",
+        cause: { code: "INVALID_VALUE", detail: "schema" },
+      },
     });
   });
 
@@ -63,7 +71,7 @@ const other = ed25519.identity(new Uint8Array(32).fill(8));
 const signed = signMessage(Greeting, { at: 1 }, identity);
 const codeOf = (bytes: Uint8Array, message = Greeting): string => {
   const opened = openSigned(message, bytes, ed25519);
-  return opened.ok ? "ok" : opened.error.code;
+  return opened.ok ? "ok" : (opened.error.detail ?? opened.error.code);
 };
 
 describe("signed messages", () => {
@@ -76,34 +84,34 @@ describe("signed messages", () => {
     for (let bit = 0; bit < signed.bytes.byteLength * 8; bit++) {
       const bytes = Uint8Array.from(signed.bytes);
       bytes[bit >> 3] = (bytes[bit >> 3] ?? 0) ^ (1 << (bit & 7));
-      expect(codeOf(bytes)).toBe("SIGNATURE_INVALID");
+      expect(codeOf(bytes)).toBe("VERIFICATION_FAILED");
     }
   });
 
   it("are refused cut off at any length, and with bytes after their end", () => {
     for (let end = 0; end < signed.bytes.byteLength; end++) {
       const code = codeOf(signed.bytes.subarray(0, end));
-      expect(code).toBe(end < 96 ? "MESSAGE_MALFORMED" : "SIGNATURE_INVALID");
+      expect(code).toBe(end < 96 ? "malformed" : "VERIFICATION_FAILED");
     }
-    expect(codeOf(concatBytes(signed.bytes, Uint8Array.of(0)))).toBe("SIGNATURE_INVALID");
-    expect(codeOf(concatBytes(signed.bytes, new Uint8Array(96)))).toBe("MESSAGE_TOO_LARGE");
+    expect(codeOf(concatBytes(signed.bytes, Uint8Array.of(0)))).toBe("VERIFICATION_FAILED");
+    expect(codeOf(concatBytes(signed.bytes, new Uint8Array(96)))).toBe("TOO_LARGE");
   });
 
   it("are worthless under another name or another signer", () => {
-    expect(codeOf(signed.bytes, Pong)).toBe("SIGNATURE_INVALID");
+    expect(codeOf(signed.bytes, Pong)).toBe("VERIFICATION_FAILED");
     const stolen = concatBytes(encodeId(other.peer), signed.bytes.subarray(32));
-    expect(codeOf(stolen)).toBe("SIGNATURE_INVALID");
+    expect(codeOf(stolen)).toBe("VERIFICATION_FAILED");
   });
 
   it("are worthless under a name that runs into the payload", () => {
     const short = defineMessage("pin", { bytesMax: 64, schema: v.any() });
     const payload = concatBytes(encodeUtf8("g"), Greeting.encode({ at: 1 }));
     const head = signed.bytes.subarray(0, 96);
-    expect(codeOf(concatBytes(head, payload), short)).toBe("SIGNATURE_INVALID");
+    expect(codeOf(concatBytes(head, payload), short)).toBe("VERIFICATION_FAILED");
   });
 
   it("say why where the signature is right and the message is not", () => {
     const Wide = defineMessage("ping", { bytesMax: 64, schema: v.any() });
-    expect(codeOf(signMessage(Wide, { from: 1 }, identity).bytes)).toBe("MESSAGE_MISMATCH");
+    expect(codeOf(signMessage(Wide, { from: 1 }, identity).bytes)).toBe("schema");
   });
 });

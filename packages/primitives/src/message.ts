@@ -1,17 +1,9 @@
 import { concatBytes, encodeUtf8 } from "./bytes.ts";
 import { cborCodec } from "./codec/cbor.ts";
-import type { CodecErrorCode } from "./codec/codec.ts";
 import { fail, MosaikError, ok, type Result, type Schema, validate } from "./error.ts";
 import { decodeId, encodeId, type PeerId } from "./ids.ts";
 import type { Ed25519, Identity } from "./keys.ts";
 import { checkDefineArguments, type OptionNames } from "./options.ts";
-
-/** The error codes of messages whose bytes are refused. */
-export type MessageErrorCode =
-  | "MESSAGE_TOO_LARGE"
-  | "MESSAGE_MALFORMED"
-  /** The bytes decode, but not to what the schema describes. */
-  | "MESSAGE_MISMATCH";
 
 /** A type of message between peers: canonical CBOR with a schema and a maximum size. */
 export interface MessageDefinition<Value> {
@@ -22,11 +14,11 @@ export interface MessageDefinition<Value> {
   /**
    * The canonical bytes of a value. The schema is not checked here, but by the compiler and the reader.
    *
-   * @throws MosaikError with `MESSAGE_TOO_LARGE`, or a code of {@link CodecErrorCode}.
+   * @throws `TOO_LARGE`, or `INVALID_VALUE`.
    */
   encode(value: Value): Uint8Array;
   /** Decodes bytes and checks the schema. Never throws. */
-  decode(bytes: Uint8Array): Result<Value, MosaikError<MessageErrorCode>>;
+  decode(bytes: Uint8Array): Result<Value, MosaikError>;
 }
 
 /** Options of {@link defineMessage}. */
@@ -62,11 +54,8 @@ export function defineMessage<Value>(
   if (nameBytes < 1 || nameBytes > 255) {
     throw new RangeError(`the name of a message must have 1 to 255 bytes, got ${nameBytes}`);
   }
-  const tooLarge = (bytes: number): MosaikError<MessageErrorCode> =>
-    new MosaikError(
-      "MESSAGE_TOO_LARGE",
-      `${name} has ${bytes} bytes, at most ${bytesMax} are allowed`,
-    );
+  const tooLarge = (bytes: number): MosaikError =>
+    new MosaikError("TOO_LARGE", `${name} has ${bytes} bytes, at most ${bytesMax} are allowed`);
   return {
     name,
     bytesMax,
@@ -80,12 +69,19 @@ export function defineMessage<Value>(
       const decoded = cborCodec.decode(bytes);
       if (!decoded.ok) {
         const cause = decoded.error;
-        return fail(new MosaikError("MESSAGE_MALFORMED", `${name}: ${cause.message}`, { cause }));
+        return fail(
+          new MosaikError("INVALID_VALUE", `${name}: ${cause.message}`, {
+            detail: "malformed",
+            cause,
+          }),
+        );
       }
       const checked = validate(schema, decoded.value);
       if (checked.ok) return checked;
       const cause = checked.error;
-      return fail(new MosaikError("MESSAGE_MISMATCH", `${name}: ${cause.message}`, { cause }));
+      return fail(
+        new MosaikError("INVALID_VALUE", `${name}: ${cause.message}`, { detail: "schema", cause }),
+      );
     },
   };
 }
@@ -99,15 +95,12 @@ export interface Signed<Value> {
   readonly bytes: Uint8Array;
 }
 
-/** The error codes of signed messages whose bytes are refused. */
-export type SignedErrorCode = MessageErrorCode | "SIGNATURE_INVALID";
-
 const headBytes = 32 + 64;
 
 /**
  * Signs a value. The signature covers the message's name, so it is not valid for another type.
  *
- * @throws MosaikError with `MESSAGE_TOO_LARGE`, or a code of {@link CodecErrorCode}.
+ * @throws `TOO_LARGE`, or `INVALID_VALUE`.
  */
 export function signMessage<Value>(
   message: MessageDefinition<Value>,
@@ -128,18 +121,19 @@ export function openSigned<Value>(
   message: MessageDefinition<Value>,
   bytes: Uint8Array,
   ed25519: Ed25519,
-): Result<Signed<Value>, MosaikError<SignedErrorCode>> {
+): Result<Signed<Value>, MosaikError> {
   const size = `${bytes.byteLength} bytes are not a signed ${message.name}`;
-  if (bytes.byteLength < headBytes) return fail(new MosaikError("MESSAGE_MALFORMED", size));
+  if (bytes.byteLength < headBytes)
+    return fail(new MosaikError("INVALID_VALUE", size, { detail: "malformed" }));
   if (bytes.byteLength > headBytes + message.bytesMax) {
-    return fail(new MosaikError("MESSAGE_TOO_LARGE", size));
+    return fail(new MosaikError("TOO_LARGE", size));
   }
   const signer = decodeId<PeerId>(bytes.subarray(0, 32));
   const payload = bytes.subarray(headBytes);
   const covered = signedBytes(message.name, payload);
   if (!ed25519.verify(signer, covered, bytes.subarray(32, headBytes))) {
     return fail(
-      new MosaikError("SIGNATURE_INVALID", `the signature of ${message.name} is not valid`),
+      new MosaikError("VERIFICATION_FAILED", `the signature of ${message.name} is not valid`),
     );
   }
   const decoded = message.decode(payload);

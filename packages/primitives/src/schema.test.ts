@@ -19,7 +19,10 @@ describe.each(Object.entries(schemas))("validate with %s", (_name, schema: Schem
 
   it("says where a value does not fit", () => {
     const checked = validate(schema, { id: "a", temp: "warm" });
-    expect(checked).toMatchObject({ ok: false, error: { code: "SCHEMA_MISMATCH" } });
+    expect(checked).toMatchObject({
+      ok: false,
+      error: { code: "INVALID_VALUE", detail: "schema" },
+    });
     expect(checked.ok ? "" : checked.error.message).toContain("temp");
     expect(checked).toHaveProperty("error.data.issues.length", 1);
   });
@@ -56,9 +59,15 @@ describe("validate", () => {
 
   it("refuses schemas that validate asynchronously, whatever they would have said", () => {
     const late = z.string().refine(async (text) => text.length > 3);
-    expect(validate(late, "text")).toMatchObject({ ok: false, error: { code: "SCHEMA_ASYNC" } });
+    expect(validate(late, "text")).toMatchObject({
+      ok: false,
+      error: { code: "INVALID_VALUE", detail: "async-schema" },
+    });
     const rejecting = own(() => Promise.reject(new Error("late")));
-    expect(validate(rejecting, 1)).toMatchObject({ ok: false, error: { code: "SCHEMA_ASYNC" } });
+    expect(validate(rejecting, 1)).toMatchObject({
+      ok: false,
+      error: { code: "INVALID_VALUE", detail: "async-schema" },
+    });
   });
 
   it("turns what a validator throws into a mismatch", () => {
@@ -66,7 +75,10 @@ describe("validate", () => {
       throw new Error("a bad validator");
     });
     const checked = validate(throwing, 1);
-    expect(checked).toMatchObject({ ok: false, error: { code: "SCHEMA_MISMATCH" } });
+    expect(checked).toMatchObject({
+      ok: false,
+      error: { code: "INVALID_VALUE", detail: "schema" },
+    });
     expect(checked).toHaveProperty("error.cause.message", "a bad validator");
   });
 
@@ -89,7 +101,10 @@ describe("validate", () => {
     );
     expect(checked.ok ? "" : checked.error.message).toContain("list.0.Symbol(s): bad");
     const odd = own(() => ({ issues: [{ message: "bad", path: [Object.create(null)] }] }));
-    expect(validate(odd, 1)).toMatchObject({ ok: false, error: { code: "SCHEMA_MISMATCH" } });
+    expect(validate(odd, 1)).toMatchObject({
+      ok: false,
+      error: { code: "INVALID_VALUE", detail: "schema" },
+    });
   });
 });
 

@@ -118,9 +118,6 @@ function report(call: () => void): void {
   }
 }
 
-/** The error code of a condition whose watch has closed, so that it can no longer become true. */
-export type ConditionErrorCode = "CONDITION_CLOSED";
-
 /**
  * A condition that is or may become true. `await` waits until it is: not at all where it is true
  * already, and anew at every later `await`.
@@ -147,7 +144,7 @@ export interface Condition extends Pick<Promise<void>, "then" | "catch" | "final
  * A condition over a watched value.
  *
  * Awaiting it rejects with the reason of `signal` when that aborts first, with errors of `test`, and
- * with a MosaikError, code `CONDITION_CLOSED`, when the watch closes first.
+ * with a MosaikError, code `CLOSED`, when the watch closes first.
  */
 export function condition<Value>(
   watch: Watch<Value>,
@@ -195,7 +192,7 @@ function wait<Value>(
   });
 }
 
-function closed(): MosaikError<ConditionErrorCode> {
+function closed(): MosaikError<"CLOSED"> {
   const message = "the watched value was closed before the condition became true";
-  return new MosaikError("CONDITION_CLOSED", message);
+  return new MosaikError("CLOSED", message);
 }

@@ -1,5 +1,3 @@
-import { MosaikError } from "@mosaik/primitives";
-
 /**
  * A flat directory with the guarantees of a file system: written data may be lost until it is
  * synced, and created, renamed or removed files may vanish or return until the directory is synced.
@@ -43,30 +41,4 @@ export interface OpenFile {
   sync(): Promise<void>;
   truncate(bytes: number): Promise<void>;
   close(): Promise<void>;
-}
-
-/** The stored identity of a node is unreadable, or not the expected one. */
-export class IdentityError extends MosaikError<"STORAGE_IDENTITY"> {
-  override readonly name: string = "IdentityError";
-
-  constructor(message: string) {
-    super("STORAGE_IDENTITY", message);
-  }
-}
-
-/** The directory or the lock is in use by this or another process or tab. */
-export class LockedError extends MosaikError<"STORAGE_LOCKED"> {
-  override readonly name: string = "LockedError";
-
-  constructor(message: string, cause?: unknown) {
-    super("STORAGE_LOCKED", message, { cause });
-  }
-}
-
-/**
- * A directory cannot hold data (`STORAGE_UNUSABLE`), or it was removed or replaced while it was open
- * (`STORAGE_REMOVED`). The cause is the error of the operating system, if there was one.
- */
-export class DirectoryError extends MosaikError<"STORAGE_UNUSABLE" | "STORAGE_REMOVED"> {
-  override readonly name: string = "DirectoryError";
 }

@@ -1,7 +1,1 @@
-export {
-  type Directory,
-  DirectoryError,
-  IdentityError,
-  LockedError,
-  type OpenFile,
-} from "./directory.ts";
+export type { Directory, OpenFile } from "./directory.ts";

@@ -1,11 +1,10 @@
 import { checkRule, type Discovery, type PeerPredicate } from "@mosaik/discovery";
-import { checkDefinition, type PeerId, type StreamId } from "@mosaik/primitives";
+import { checkDefinition, MosaikError, type PeerId, type StreamId } from "@mosaik/primitives";
 import type { Producer, StreamDefinition, StreamIdentity, Streams } from "@mosaik/streams";
 import { encodeItem } from "@mosaik/streams/advanced";
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import type { HistoryEnvironment } from "./config.ts";
 import { RetainedStreamsSection } from "./diagnostics.ts";
-import { HistoryError } from "./errors.ts";
 import type { BlockStorage } from "./history/block-storage.ts";
 import { HistoryServer } from "./history/history-server.ts";
 import { parseLimits, RetainedHistory, type RetainOptions } from "./history/retained-history.ts";
@@ -75,8 +74,8 @@ export class History implements Service {
    * Starts to retain the history of a stream and to serve it to other nodes. Copies what other nodes retain,
    * within the limits.
    *
-   * @throws HistoryError with `STORE_HISTORY_EXISTS` if this node already retains the stream,
-   * `STORE_CLOSED`, `STORE_HISTORY_LOCKED` or `STORE_HISTORY_FAILED`; `RangeError` if an option is out of
+   * @throws `ALREADY_EXISTS` if this node already retains the stream,
+   * `CLOSED`, `STORAGE_LOCKED` or `STORAGE_FAILED`; `RangeError` if an option is out of
    * range.
    */
   async retain(stream: StreamIdentity, options: RetainOptions = {}): Promise<RetainedHistory> {
@@ -90,7 +89,7 @@ export class History implements Service {
     const peers = peersByRole(chosenPeers, context.log.child(stream.name));
     if (this.#retained.has(stream.id)) {
       const message = `this node already retains the stream "${stream.name}"; close that history first`;
-      throw new HistoryError("STORE_HISTORY_EXISTS", message);
+      throw new MosaikError("ALREADY_EXISTS", message);
     }
     this.#retained.add(stream.id);
     try {
@@ -121,7 +120,7 @@ export class History implements Service {
    * Reads a stream from a position in its history, and then live. Every item arrives once, or as part of a
    * reported gap.
    *
-   * @throws HistoryError with `STORE_CLOSED`; `RangeError` if an option is out of range.
+   * @throws `CLOSED`; `RangeError` if an option is out of range.
    */
   consume<Item>(
     definition: StreamDefinition<Item>,
@@ -141,8 +140,8 @@ export class History implements Service {
    * disposed of. The state replaces all items that the producer has sent at the time of the call to
    * `initialState`, so it must match this moment. Its items may be read later.
    *
-   * @throws HistoryError with `STORE_INITIAL_STATE_EXISTS` if this node already provides one for the stream,
-   * or `STORE_CLOSED`.
+   * @throws `ALREADY_EXISTS` if this node already provides one for the stream,
+   * or `CLOSED`.
    */
   provideInitialState<Item>(
     producer: Producer<Item>,
@@ -152,7 +151,7 @@ export class History implements Service {
     const { definition } = producer;
     if (this.#server.hasInitialState(definition.id)) {
       const message = `this node already provides an initial state for "${definition.name}"; dispose of that one first`;
-      throw new HistoryError("STORE_INITIAL_STATE_EXISTS", message);
+      throw new MosaikError("ALREADY_EXISTS", message);
     }
     return this.#server.serveInitialState(definition, (consumer) => {
       const items = initialState(consumer);
@@ -175,7 +174,7 @@ export class History implements Service {
 
   #checkOpen(): void {
     if (this.#closing !== undefined) {
-      throw new HistoryError("STORE_CLOSED", "the history service is closed");
+      throw new MosaikError("CLOSED", "the history service is closed");
     }
   }
 }

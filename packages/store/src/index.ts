@@ -5,7 +5,6 @@ export {
   RetainedStreamsSection,
   ViewsSection,
 } from "./diagnostics.ts";
-export { HistoryError, type HistoryErrorCode } from "./errors.ts";
 export type { BlockHeader, BlockLog, BlockStorage } from "./history/block-storage.ts";
 export type { HistoryStatus, RetainedHistory, RetainOptions } from "./history/retained-history.ts";
 export { type History, type HistoryOptions, history, type InitialState } from "./history.ts";

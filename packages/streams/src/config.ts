@@ -153,7 +153,7 @@ export const stallWarningMs = 10_000;
  */
 export const flushesBeforePause = 32;
 
-/** Pending `send()` calls per producer; more are rejected with `STREAM_FULL`. */
+/** Pending `send()` calls per producer; more are rejected with `OVERLOADED`. */
 export const pendingSendsMax = 65_536;
 
 /**

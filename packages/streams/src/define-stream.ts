@@ -8,6 +8,7 @@ import {
   concatBytes,
   hashText,
   type Logger,
+  MosaikError,
   type Schema,
   type StreamId,
   streamId,
@@ -16,7 +17,6 @@ import {
 } from "@mosaik/primitives";
 import { frame, frameHeaderBytes, frameKinds, frameLength } from "@mosaik/transport/advanced";
 import { itemBytesMax, versionsMax } from "./config.ts";
-import { StreamError } from "./errors.ts";
 
 /** The peers that may produce and consume a stream. Consumers check producers, and producers check consumers. */
 export interface StreamPolicy {
@@ -137,7 +137,7 @@ export function defineStream<Item = unknown>(
 /**
  * Validates an item of a stream.
  *
- * @throws StreamError with `STREAM_ITEM_INVALID`.
+ * @throws `INVALID_VALUE`.
  */
 export function validateItem<Item>({ schema, name }: StreamDefinition<Item>, item: Item): Item {
   if (schema === undefined) return item;
@@ -148,15 +148,15 @@ export function validateItem<Item>({ schema, name }: StreamDefinition<Item>, ite
   }
 }
 
-function invalidItem(stream: string, item: unknown, cause: unknown): StreamError {
+function invalidItem(stream: string, item: unknown, cause: unknown): MosaikError {
   const message = `the item does not match the schema or codec of the stream "${stream}"`;
-  return new StreamError("STREAM_ITEM_INVALID", message, { cause, data: { item } });
+  return new MosaikError("INVALID_VALUE", message, { cause, data: { item } });
 }
 
 /**
  * Encodes an item of a stream after validating it.
  *
- * @throws StreamError with `STREAM_ITEM_INVALID` or `STREAM_ITEM_TOO_LARGE`.
+ * @throws `INVALID_VALUE` or `TOO_LARGE`.
  */
 export function encodeItem<Item>(definition: StreamDefinition<Item>, item: Item): Uint8Array {
   return encodeValidItem(definition, validateItem(definition, item));
@@ -165,7 +165,7 @@ export function encodeItem<Item>(definition: StreamDefinition<Item>, item: Item)
 /**
  * Encodes an item of a stream that {@link validateItem} returned.
  *
- * @throws StreamError with `STREAM_ITEM_INVALID` or `STREAM_ITEM_TOO_LARGE`.
+ * @throws `INVALID_VALUE` or `TOO_LARGE`.
  */
 export function encodeValidItem<Item>(
   { codec, name }: StreamDefinition<Item>,
@@ -180,13 +180,13 @@ export function encodeValidItem<Item>(
   if (bytes.byteLength <= itemBytesMax) return bytes;
   const data = { item, bytes: bytes.byteLength };
   const message = `the encoded item has ${data.bytes} bytes; at most ${itemBytesMax} are allowed`;
-  throw new StreamError("STREAM_ITEM_TOO_LARGE", message, { data });
+  throw new MosaikError("TOO_LARGE", message, { data });
 }
 
 /**
  * Decodes an item of a stream and validates it. `version`: that of the item, if it is an earlier one.
  *
- * @throws MosaikError of the codec, or with `SCHEMA_MISMATCH`; errors of the function that reads the version.
+ * @throws MosaikError of the codec, or with `INVALID_VALUE`; errors of the function that reads the version.
  */
 export function decodeItem<Item>(
   definition: StreamDefinition<Item>,

@@ -9,7 +9,6 @@ export type { Delivery } from "./consumer/inbox.ts";
 export type { ConsumeOptions, ConsumerTotals } from "./consumer/raw-consumer.ts";
 export type { StreamPolicy } from "./define-stream.ts";
 export { defineStream, type StreamDefinition, type StreamIdentity } from "./define-stream.ts";
-export { StreamError, type StreamErrorCode } from "./errors.ts";
 export type { FieldFilter, FilterValue, StreamFilter } from "./filter.ts";
 export type { LagChoice } from "./lag-choice.ts";
 export type { SendOutcome } from "./producer/fan-out.ts";

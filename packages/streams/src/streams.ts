@@ -1,5 +1,5 @@
 import type { Catalog, Discovery, PeerInfo } from "@mosaik/discovery";
-import { checkDefinition, decodeId, type StreamId } from "@mosaik/primitives";
+import { checkDefinition, decodeId, MosaikError, type StreamId } from "@mosaik/primitives";
 import type { LinkListener, Service, ServiceFactory } from "@mosaik/transport";
 import {
   batchBytes,
@@ -25,7 +25,6 @@ import {
   versionsRead,
 } from "./define-stream.ts";
 import { PublishAction, StreamSampleSection, StreamsSection } from "./diagnostics.ts";
-import { StreamError } from "./errors.ts";
 import { compileFilter } from "./filter.ts";
 import { encodeLagChoice, isConflating, type LagChoice } from "./lag-choice.ts";
 import { SubscribeAcceptor } from "./producer/acceptor.ts";
@@ -121,8 +120,8 @@ export class Streams implements Service {
   /**
    * Starts to produce a stream.
    *
-   * @throws StreamError with `STREAM_EXISTS` if this node already produces the stream (`data.producer`
-   * is that producer), or `STREAM_CLOSED` if the service is closed. `RangeError` if an option is out of
+   * @throws `ALREADY_EXISTS` if this node already produces the stream (`data.producer`
+   * is that producer), or `CLOSED` if the service is closed. `RangeError` if an option is out of
    * range.
    */
   produce<Item>(definition: StreamDefinition<Item>, options: ProduceOptions = {}): Producer<Item> {
@@ -133,7 +132,7 @@ export class Streams implements Service {
     if (existing !== undefined) {
       const message = `this node already produces the stream "${name}"; use the producer in error.data`;
       const data = { producer: existing.producer };
-      throw new StreamError("STREAM_EXISTS", message, { data });
+      throw new MosaikError("ALREADY_EXISTS", message, { data });
     }
     const onClose = (closing: Promise<void>): void => {
       this.#producers.delete(id);
@@ -159,7 +158,7 @@ export class Streams implements Service {
    * again after a subscription is lost. Each consumer receives its own copy of all items. A node does
    * not consume its own items.
    *
-   * @throws StreamError with `STREAM_CLOSED` if the service is closed. `RangeError` if an option is out
+   * @throws `CLOSED` if the service is closed. `RangeError` if an option is out
    * of range, such as a filter with an unknown operator.
    */
   consume<Item>(
@@ -199,7 +198,7 @@ export class Streams implements Service {
    * Starts to consume the encoded items of a stream, optionally including this node's own: for services
    * that store items or pass them on.
    *
-   * @throws StreamError with `STREAM_CLOSED` if the service is closed. `RangeError` if an option is out
+   * @throws `CLOSED` if the service is closed. `RangeError` if an option is out
    * of range.
    */
   consumeRaw(definition: StreamIdentity, options: RawConsumeOptions): RawConsumer {
@@ -282,7 +281,7 @@ export class Streams implements Service {
 
   #checkOpen(): void {
     if (this.#closing === undefined) return;
-    throw new StreamError("STREAM_CLOSED", "the streams service is closed");
+    throw new MosaikError("CLOSED", "the streams service is closed");
   }
 
   #addDiagnostics(): void {
@@ -322,11 +321,11 @@ function parseItem(
     try {
       return JSON.parse(item.json);
     } catch (cause) {
-      throw new StreamError("STREAM_ITEM_INVALID", "the item is not valid JSON", { cause });
+      throw new MosaikError("INVALID_VALUE", "the item is not valid JSON", { cause });
     }
   }
   const decoded = codec.decode(item.encoded);
   if (decoded.ok) return decoded.value;
   const cause = decoded.error;
-  throw new StreamError("STREAM_ITEM_INVALID", `the item is not valid ${codec.id}`, { cause });
+  throw new MosaikError("INVALID_VALUE", `the item is not valid ${codec.id}`, { cause });
 }

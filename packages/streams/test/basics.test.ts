@@ -94,10 +94,10 @@ describe("a stream", () => {
       expect(await consumer.receive()).toEqual(item);
       const bad = { celsius: "warm", at: new Date(0) } as unknown as typeof item; // what a user may do
       expect(() => producer.trySend(bad)).toThrow(
-        expect.objectContaining({ code: "STREAM_ITEM_INVALID" }),
+        expect.objectContaining({ code: "INVALID_VALUE" }),
       );
       await expect(producer.send(bad)).rejects.toMatchObject({
-        code: "STREAM_ITEM_INVALID",
+        code: "INVALID_VALUE",
         data: { item: bad },
       });
       expect(producer.trySend(item)).toBe("sent");
@@ -117,7 +117,7 @@ describe("a stream", () => {
       expect(await consumer.receive()).toEqual(large);
       const larger = new Uint8Array(4 * 1024 * 1024 + 1);
       expect(() => producer.trySend(larger)).toThrow(
-        expect.objectContaining({ code: "STREAM_ITEM_TOO_LARGE" }),
+        expect.objectContaining({ code: "TOO_LARGE" }),
       );
     }));
 });

@@ -311,7 +311,7 @@ describe("a producer", () => {
       const first = n0.streams.produce(Text, { allow: tagged("a") });
       const again = () => n0.streams.produce(Text, { allow: tagged("b") });
       expect(again).toThrow(
-        expect.objectContaining({ code: "STREAM_EXISTS", data: { producer: first } }),
+        expect.objectContaining({ code: "ALREADY_EXISTS", data: { producer: first } }),
       );
       await first.close();
       expect(again().definition.id).toBe(first.definition.id);

@@ -116,7 +116,7 @@ test("a diagnostics client with write access can publish items that match the sc
       item: { json: string } | { encoded: Uint8Array },
       stream: string = Secret.id,
     ) => inspection.act(PublishAction, { stream, item });
-    const failed = { code: "DIAGNOSTICS_FAILED" };
+    const failed = { code: "HANDLER_FAILED" };
     await expect(publish({ json: "{}" })).rejects.toMatchObject(failed);
     const producer = two.streams.produce(Secret);
     expect(await publish({ json: '{"pin":1}' })).toEqual({ outcome: "offline" });
@@ -133,7 +133,7 @@ test("a diagnostics client with write access can publish items that match the sc
     const reader = await one.diagnostics.inspect(two.peer);
     await expect(
       reader.act(PublishAction, { stream: Secret.id, item: { json: '{"pin":4}' } }),
-    ).rejects.toMatchObject({ code: "DIAGNOSTICS_REFUSED" });
+    ).rejects.toMatchObject({ code: "NOT_ALLOWED", detail: "diagnostics-key" });
   });
 });
 

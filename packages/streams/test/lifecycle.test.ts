@@ -77,14 +77,14 @@ describe("a producer that is closed", () => {
       const producer = n0.streams.produce(Text);
       const waiting = producer.send("waiting");
       const refused = expect(waiting).rejects.toMatchObject({
-        code: "STREAM_CLOSED",
+        code: "CLOSED",
         data: { item: "waiting" },
       });
       await producer.close();
       await refused;
       expect(producer.trySend("late")).toBe("closed");
       await expect(producer.send("late")).rejects.toMatchObject({
-        code: "STREAM_CLOSED",
+        code: "CLOSED",
         data: { item: "late" },
       });
       expect([producer.online, producer.consumers.length]).toEqual([false, 0]);
@@ -323,7 +323,12 @@ describe("an item that does not match the consumer's schema", () => {
       for (let count = 0; count < 3; count++) seen.push((await deliveries.next()).value);
       expect(seen).toMatchObject([
         { item: "good", sequence: 0 },
-        { kind: "gap", count: 1, producer: n0.peer, reason: { code: "SCHEMA_MISMATCH" } },
+        {
+          kind: "gap",
+          count: 1,
+          producer: n0.peer,
+          reason: { code: "INVALID_VALUE", detail: "schema" },
+        },
         { item: "next", sequence: 2 },
       ]);
       expect(consumer.stats).toMatchObject({ items: 3, gaps: 1 });

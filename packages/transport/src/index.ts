@@ -2,7 +2,6 @@ export type { ConnectionTuning } from "./config.ts";
 export type { PeerDecision, TicketHolder, TicketRule } from "./decisions.ts";
 export type { NodeProblem, NodeStatus } from "./diagnostics/diagnostics.ts";
 export { type DiagnosticsOptions, diagnostics } from "./diagnostics/service.ts";
-export { TransportError, type TransportErrorCode } from "./errors.ts";
 export { formatInvite, type Invite, isInvite, parseInvite } from "./invite.ts";
 export {
   type ComposeNodeOptions,

@@ -41,13 +41,13 @@ describe("an invite", () => {
     const text = formatInvite({ network: "n", seeds: ["localhost:1"] });
     for (let length = 0; length < text.length; length++) {
       expect(() => parseInvite(text.slice(0, length))).toThrow(
-        expect.objectContaining({ code: "NETWORK_BAD_INVITE" }),
+        expect.objectContaining({ code: "INVALID_CONFIG", detail: "invite" }),
       );
     }
     fc.assert(
       fc.property(fc.string(), (garbage) => {
         expect(() => parseInvite(`mosaik:${garbage}`)).toThrow(
-          expect.objectContaining({ code: "NETWORK_BAD_INVITE" }),
+          expect.objectContaining({ code: "INVALID_CONFIG", detail: "invite" }),
         );
       }),
     );

@@ -1,9 +1,8 @@
-import { defineMessage } from "@mosaik/primitives";
+import { defineMessage, MosaikError } from "@mosaik/primitives";
 import * as v from "valibot";
 import { fromBase64Url, toBase64Url } from "./base64url.ts";
 import { secretsMax } from "./config.ts";
 import type { DiagnosticsKeys } from "./diagnostics/access.ts";
-import { TransportError } from "./errors.ts";
 import { checkSecrets } from "./secrets.ts";
 
 /** An invite: all that a new node needs to join a network. */
@@ -43,7 +42,7 @@ export function isInvite(text: string): boolean {
  * Formats an invite as one line of text: `mosaik:` and base64url. **Everyone who reads it has the
  * secret and the keys that it carries.**
  *
- * @throws MosaikError with `MESSAGE_TOO_LARGE`.
+ * @throws `TOO_LARGE`.
  */
 export function formatInvite(invite: Invite): string {
   const bytes = InviteMessage.encode(invite);
@@ -53,14 +52,15 @@ export function formatInvite(invite: Invite): string {
 /**
  * Parses the text of an invite.
  *
- * @throws TransportError with `NETWORK_BAD_INVITE`.
+ * @throws `INVALID_CONFIG`.
  */
 export function parseInvite(text: string): Invite {
   const invite = decode(text.trim());
   if (invite !== undefined) return invite;
-  throw new TransportError(
-    "NETWORK_BAD_INVITE",
+  throw new MosaikError(
+    "INVALID_CONFIG",
     "not a valid invite: copy the whole line that begins with mosaik:",
+    { detail: "invite" },
   );
 }
 
@@ -73,7 +73,7 @@ function decode(text: string): Invite | undefined {
 /**
  * Resolves invites among the seeds to addresses, and takes the secret and the keys that they carry.
  *
- * @throws TransportError with `NETWORK_BAD_INVITE`; `RangeError` where a secret is too short.
+ * @throws `INVALID_CONFIG`; `RangeError` where a secret is too short.
  */
 export function resolveSeeds(init: {
   readonly network: string;
@@ -91,7 +91,7 @@ export function resolveSeeds(init: {
     const invite = parseInvite(seed);
     if (invite.network !== init.network) {
       const message = `the invite is for the network "${invite.network}", and this node is in "${init.network}": use the same \`network\` on all nodes`;
-      throw new TransportError("NETWORK_BAD_INVITE", message);
+      throw new MosaikError("INVALID_CONFIG", message, { detail: "invite" });
     }
     secret ??= invite.secret;
     keys = { read: keys.read ?? invite.readKey, write: keys.write ?? invite.writeKey };

@@ -1,5 +1,4 @@
-import type { Clock, PeerId } from "@mosaik/primitives";
-import { TransportError } from "./errors.ts";
+import { type Clock, MosaikError, type PeerId } from "@mosaik/primitives";
 import { frameHeaderBytes, frameLength } from "./framing.ts";
 import {
   type CloseReason,
@@ -33,14 +32,14 @@ export class Loopbacks {
     return { [Symbol.dispose]: () => void this.#served.delete(id) };
   }
 
-  /** Opens a link. @throws TransportError with `CHANNEL_UNSUPPORTED_PROTOCOL`. */
+  /** Opens a link. @throws `UNSUPPORTED`. */
   open<Value, Reasons extends ReasonTable>(
     protocol: Protocol<Value, Reasons>,
   ): Link<Value, Reasons> {
     const accept = this.#served.get(protocol.id);
     if (accept === undefined) {
       const message = `this node does not serve ${protocol.id}`;
-      throw new TransportError("CHANNEL_UNSUPPORTED_PROTOCOL", message);
+      throw new MosaikError("UNSUPPORTED", message, { detail: "protocol" });
     }
     const { near, far } = createLoopback(protocol, this.#peer, this.#clock);
     accept(far);

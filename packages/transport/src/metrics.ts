@@ -27,9 +27,9 @@ export const transportMetrics = {
   }),
   dialsFailed: defineMetric("mosaik_dials_failed_total", {
     kind: "counter",
-    help: "Dials that came to nothing, by code.",
+    help: "Dials that failed, by reason.",
     unit: "dials",
-    label: "code",
+    label: "reason",
   }),
   bytesSent: defineMetric("mosaik_sent_bytes_total", {
     kind: "counter",

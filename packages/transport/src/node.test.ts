@@ -11,32 +11,23 @@ describe("the build order", () => {
 
   it("names a missing need", () => {
     expect(() => buildOrder({ stores: need("groups") }, [])).toThrow(
-      expect.objectContaining({
-        code: "NETWORK_SERVICE_MISSING",
-        message: "service 'stores' needs: groups",
-        data: { service: "stores", missing: "groups" },
-      }),
+      new TypeError("service 'stores' needs: groups"),
     );
   });
 
   it("shows a circle", () => {
     expect(() => buildOrder({ a: need("b"), b: need("c"), c: need("b") }, [])).toThrow(
-      expect.objectContaining({
-        code: "NETWORK_SERVICE_CYCLE",
-        data: { services: ["b", "c", "b"] },
-      }),
+      new TypeError("services depend on each other: b → c → b"),
     );
   });
 
   it("refuses a name of the network itself", () => {
-    expect(() => buildOrder({ close: need() }, ["close"])).toThrow(
-      expect.objectContaining({ code: "NETWORK_NAME_RESERVED" }),
-    );
+    expect(() => buildOrder({ close: need() }, ["close"])).toThrow("'close' is reserved");
   });
 
   it("does not take a name of Object's prototype for a service", () => {
     expect(() => buildOrder({ a: need("toString") }, [])).toThrow(
-      expect.objectContaining({ code: "NETWORK_SERVICE_MISSING" }),
+      new TypeError("service 'a' needs: toString"),
     );
   });
 });

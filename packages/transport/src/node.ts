@@ -9,6 +9,7 @@ import {
   isId,
   type Logger,
   type Meter,
+  MosaikError,
   type NetworkId,
   networkId,
   type OptionNames,
@@ -29,7 +30,6 @@ import type { TicketRule } from "./decisions.ts";
 import type { Diagnostics, NodeStatus } from "./diagnostics/diagnostics.ts";
 import { addLogDiagnostics, createNodeMeter, DiagnosticsRegistry } from "./diagnostics/registry.ts";
 import { NodeSection } from "./diagnostics/sections.ts";
-import { TransportError } from "./errors.ts";
 import { formatInvite, resolveSeeds } from "./invite.ts";
 import { checkGenerated, networkKeys } from "./secrets.ts";
 import type {
@@ -179,13 +179,13 @@ export interface NodeHandle {
    * Shuts out a peer or revokes a ticket in the whole network: obeys a revocation of `issueRevocation()` and passes it
    * on. Resolves with the connected peers: `false` for those that do not obey it, since they have other `authorities`.
    *
-   * @throws TransportError with `NETWORK_BAD_REVOCATION` if it is not of an authority of this node.
+   * @throws `VERIFICATION_FAILED` if it is not of an authority of this node.
    */
   revoke(revocation: string): Promise<ReadonlyMap<PeerId, boolean>>;
   /**
    * Creates an invite: one line of text that others use as a seed.
    *
-   * @throws TransportError with `NETWORK_BAD_INVITE` where this node has no address.
+   * @throws `INVALID_CONFIG` where this node has no address.
    */
   invite(options?: InviteOptions): string;
   /**
@@ -193,7 +193,7 @@ export interface NodeHandle {
    * become one. Returns the id of the peer.
    *
    * @param seed - an address or an invite, as in `seeds`.
-   * @throws TransportError with `NETWORK_BAD_ADDRESS` or `NETWORK_BAD_INVITE`; as for `joinWithinMs` if no peer answers,
+   * @throws `INVALID_CONFIG`; as for `joinWithinMs` if no peer answers,
    * and then the address is not kept; the reason of `signal` when it aborts.
    */
   connect(seed: string, options?: { readonly signal?: AbortSignal }): Promise<PeerId>;
@@ -227,10 +227,9 @@ const reservedNames: readonly string[] = [
  * Most programs call `createNode` of `mosaik` instead. The transport starts first, then each service after its
  * dependencies.
  *
- * @throws TransportError with `NETWORK_OLD_RUNTIME`, `NETWORK_SERVICE_MISSING`, `NETWORK_SERVICE_CYCLE`,
- * `NETWORK_NAME_RESERVED`, `NETWORK_SERVICE_FAILED`, `NETWORK_LISTEN_FAILED` or
- * `NETWORK_BAD_INVITE`; with `joinWithinMs` also `NETWORK_UNREACHABLE`, `NETWORK_WRONG_SECRET` or
- * `NETWORK_DIFFERENT`; `TypeError` or `RangeError` where an option is not valid. What had started is closed.
+ * @throws `TypeError` or `RangeError` if an option or the list of services is not valid; `INCOMPATIBLE`,
+ * `LISTEN_FAILED` or `INVALID_CONFIG`; the error of a service that fails to start; with `joinWithinMs` also
+ * `UNAVAILABLE`, `WRONG_NETWORK`, `NOT_ALLOWED` or `OVERLOADED`. Whatever had started is closed again.
  * @example
  * ```ts
  * import { composeNode } from "@mosaik/transport";
@@ -248,7 +247,7 @@ export async function composeNode<const M extends ServiceFactories>(
   init: ComposeNodeOptions<M>,
 ): Promise<NodeWith<M>> {
   const fault = runtimeFault();
-  if (fault !== undefined) throw new TransportError("NETWORK_OLD_RUNTIME", fault);
+  if (fault !== undefined) throw new MosaikError("INCOMPATIBLE", fault, { detail: "runtime" });
   checkNodeOptions(init);
   const { system, connections: tuning } = init.tuning ?? {};
   const connectionTuning = readTuning("tuning.connections", tuning, connectionDefaults);
@@ -306,7 +305,7 @@ export async function composeNode<const M extends ServiceFactories>(
     options: connectionTuning,
     signal: stop.signal,
   });
-  cleanup.add(() => stop.abort(new TransportError("NETWORK_CLOSED", "the node was closed")));
+  cleanup.add(() => stop.abort(new MosaikError("CLOSED", "the node was closed")));
   cleanup.add(() => connections.close());
   const running: Record<string, Service> = {};
   const contextOf = (name: string): ServiceContext => ({
@@ -346,7 +345,7 @@ export async function composeNode<const M extends ServiceFactories>(
       const dependencies = Object.fromEntries(
         factory.dependencies.map((each) => [each, running[each]]),
       );
-      const service = await startService(name, () => factory.create(contextOf(name), dependencies));
+      const service = await factory.create(contextOf(name), dependencies);
       running[name] = service;
       cleanup.add(() => service.close());
       init.signal?.throwIfAborted();
@@ -368,7 +367,7 @@ export async function composeNode<const M extends ServiceFactories>(
   const aborting = onAbort(init.signal, () => void cleanup.close());
   cleanup.add(() => aborting[Symbol.dispose]());
   const closing = new AbortController();
-  cleanup.add(() => closing.abort(new TransportError("NETWORK_CLOSED", "the node was closed")));
+  cleanup.add(() => closing.abort(new MosaikError("CLOSED", "the node was closed")));
   const handle: NodeHandle = {
     name: init.network,
     id,
@@ -387,7 +386,7 @@ export async function composeNode<const M extends ServiceFactories>(
       if (addresses.length === 0) {
         const message =
           "this node has no address to invite others to: let it listen, or use a relay";
-        throw new TransportError("NETWORK_BAD_INVITE", message);
+        throw new MosaikError("INVALID_CONFIG", message, { detail: "invite" });
       }
       return formatInvite({
         network: init.network,
@@ -475,27 +474,10 @@ function checkNodeOptions(init: ComposeNodeOptions): void {
     throw new RangeError(`joinWithinMs must be a number above 0, got ${joinWithinMs}`);
 }
 
-async function startService(
-  name: string,
-  create: () => Service | Promise<Service>,
-): Promise<Service> {
-  try {
-    return await create();
-  } catch (cause) {
-    const message = `service '${name}' failed to start: ${textOf(cause)}`;
-    throw new TransportError("NETWORK_SERVICE_FAILED", message, { cause, data: { service: name } });
-  }
-}
-
-function textOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}
-
 /**
  * The order in which services start: each after its dependencies, otherwise as given.
  *
- * @throws TransportError with `NETWORK_NAME_RESERVED`, `NETWORK_SERVICE_MISSING` or
- * `NETWORK_SERVICE_CYCLE`.
+ * @throws `TypeError` if a name is reserved, a dependency is missing, or services depend on each other.
  */
 export function buildOrder(
   factories: Readonly<Record<string, { readonly dependencies: readonly string[] }>>,
@@ -507,13 +489,12 @@ export function buildOrder(
     if (path.includes(name)) {
       const services = [...path.slice(path.indexOf(name)), name];
       const message = `services depend on each other: ${services.join(" → ")}`;
-      throw new TransportError("NETWORK_SERVICE_CYCLE", message, { data: { services } });
+      throw new TypeError(message);
     }
     for (const missing of factories[name]?.dependencies ?? []) {
       if (!Object.hasOwn(factories, missing)) {
         const message = `service '${name}' needs: ${missing}`;
-        const data = { service: name, missing };
-        throw new TransportError("NETWORK_SERVICE_MISSING", message, { data });
+        throw new TypeError(message);
       }
       visit(missing, [...path, name]);
     }
@@ -522,7 +503,7 @@ export function buildOrder(
   for (const name of Object.keys(factories)) {
     if (reserved.includes(name)) {
       const message = `'${name}' is reserved for the node itself: give the service another name`;
-      throw new TransportError("NETWORK_NAME_RESERVED", message, { data: { service: name } });
+      throw new TypeError(message);
     }
     visit(name, []);
   }

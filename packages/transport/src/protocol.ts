@@ -165,7 +165,7 @@ export interface Link<Value, Reasons extends ReasonTable = ReasonTable> {
    * Sends a message. Messages of one turn of the event loop are sent together. Always accepted;
    * returns `false` where the buffers are full now. Ignored once the link has ended.
    *
-   * @throws MosaikError with `MESSAGE_TOO_LARGE`.
+   * @throws `TOO_LARGE`.
    */
   send(value: Value): boolean;
   /**

@@ -79,7 +79,7 @@ export interface ServiceContext {
   /**
    * Resolves an address with a DNS name to those that it stands for now.
    *
-   * @throws TransportError with `NETWORK_UNREACHABLE`.
+   * @throws `UNAVAILABLE`.
    */
   resolve(address: string): Promise<readonly string[]>;
   /** Calls `exiting` when the page of this node is closed: in that turn, the node can still send. */
@@ -98,7 +98,7 @@ export interface ServiceContext {
   /**
    * Opens a link to a peer, connecting first where there is no connection; to this node itself, too.
    *
-   * @throws TransportError; the reason of `signal` when it aborts.
+   * @throws MosaikError; the reason of `signal` when it aborts.
    */
   open<Value, Reasons extends ReasonTable>(
     protocol: Protocol<Value, Reasons>,
@@ -108,7 +108,7 @@ export interface ServiceContext {
   /**
    * Connects to an address and returns the id of the peer there.
    *
-   * @throws TransportError; the reason of `signal` when it aborts.
+   * @throws MosaikError; the reason of `signal` when it aborts.
    */
   connect(address: string, options?: { readonly signal?: AbortSignal }): Promise<PeerId>;
 }

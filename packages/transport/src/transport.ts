@@ -24,13 +24,13 @@ export interface Transport {
   /**
    * Starts to listen for connections, and calls `listener` from now on.
    *
-   * @throws TransportError with `NETWORK_LISTEN_FAILED`.
+   * @throws `LISTEN_FAILED`.
    */
   start(listener: TransportListener): Promise<void>;
   /**
    * Checks the form of an address to dial, without dialling it.
    *
-   * @throws TransportError with `NETWORK_BAD_ADDRESS`.
+   * @throws `INVALID_CONFIG`.
    */
   checkAddress(address: string): void;
   /** The DNS names among addresses, if the transport knows any. */
@@ -46,8 +46,8 @@ export interface Transport {
    * Creates a new connection, whether or not there is one. The addresses are tried in turn. The listener
    * is not called for it.
    *
-   * @throws TransportError with `NETWORK_UNREACHABLE`, also where the peer at the address is not
-   * `target.peer`; `NETWORK_BAD_ADDRESS` where no address is of a known form; `NETWORK_CLOSED`; the
+   * @throws `UNAVAILABLE`, also where the peer at the address is not
+   * `target.peer`; `INVALID_CONFIG` where no address is of a known form; `CLOSED`; the
    * reason of `signal` when it aborts.
    */
   dial(target: DialTarget, options: { readonly signal: AbortSignal }): Promise<Connection>;
@@ -110,7 +110,7 @@ export interface AddressNames {
   /**
    * The addresses that it stands for now, at least one.
    *
-   * @throws TransportError with `NETWORK_UNREACHABLE`.
+   * @throws `UNAVAILABLE`.
    */
   resolve(address: string): Promise<readonly string[]>;
 }
@@ -147,7 +147,7 @@ export interface TransportListener {
    * Ensures an admitted connection to a relay, through which another peer is to be dialled. Without this
    * callback, no peer is dialled through relays.
    *
-   * @throws TransportError; the reason of `signal` when it aborts.
+   * @throws MosaikError; the reason of `signal` when it aborts.
    */
   connectTo?(relay: DialTarget, signal: AbortSignal): Promise<void>;
 }
@@ -173,8 +173,8 @@ export interface Connection {
   /**
    * Opens a channel of a protocol.
    *
-   * @throws TransportError with `CHANNEL_UNSUPPORTED_PROTOCOL`, `CHANNEL_CLOSED`,
-   * `CHANNEL_LIMITED` or `NETWORK_NO_CAPACITY`; the reason of `signal` when it aborts.
+   * @throws `UNSUPPORTED`, `UNAVAILABLE`,
+   * `UNAVAILABLE` or `OVERLOADED`; the reason of `signal` when it aborts.
    */
   open(
     protocol: string,

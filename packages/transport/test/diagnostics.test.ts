@@ -158,12 +158,18 @@ describe("an inspection", () => {
   it("tells why a dial failed", async () => {
     const { world, one } = await inspected();
     await expect(world.settle(one.tally.context.connect("/memory/999"))).rejects.toMatchObject({
-      code: "NETWORK_UNREACHABLE",
+      code: "UNAVAILABLE",
+      detail: "unreachable",
     });
     const own = await world.settle(one.diagnostics.inspect(one.peer));
     const dials = await world.settle(own.read(DialsSection));
     expect(dials["/memory/999"]).toMatchObject([
-      { ok: false, code: "NETWORK_UNREACHABLE", tried: [{ address: "/memory/999" }] },
+      {
+        ok: false,
+        code: "UNAVAILABLE",
+        detail: "unreachable",
+        tried: [{ address: "/memory/999" }],
+      },
     ]);
   });
 
@@ -201,17 +207,17 @@ describe("an inspection", () => {
     const read = (from: number) => world.settle(inspection.read(Page, { query: { from } }));
     expect(await read(7)).toEqual([7, 8, 9]);
     await expect(read(-1)).rejects.toMatchObject({
-      code: "DIAGNOSTICS_FAILED",
+      code: "HANDLER_FAILED",
       message: "there is no such page",
     });
-    await expect(read(5_000)).rejects.toMatchObject({ code: "DIAGNOSTICS_TOO_LARGE" });
+    await expect(read(5_000)).rejects.toMatchObject({ code: "TOO_LARGE" });
     await expect(
       world.settle(inspection.read(Page, { query: { from: "x" } as never })),
-    ).rejects.toMatchObject({ code: "DIAGNOSTICS_MALFORMED" });
+    ).rejects.toMatchObject({ code: "INVALID_VALUE" });
     const newer = { ...Page, version: 2 };
     await expect(
       world.settle(inspection.read(newer, { query: { from: 1 } })),
-    ).rejects.toMatchObject({ code: "DIAGNOSTICS_UNKNOWN" });
+    ).rejects.toMatchObject({ code: "UNSUPPORTED", detail: "section" });
     expect(await read(1)).toEqual([1, 2, 3]);
   });
 
@@ -243,12 +249,13 @@ describe("an inspection", () => {
     const { world, one, two, inspection } = await inspected({ readKey });
     expect(await world.settle(inspection.act(Add, 4))).toBe(4);
     await expect(world.settle(inspection.act(Add, -1))).rejects.toMatchObject({
-      code: "DIAGNOSTICS_FAILED",
+      code: "HANDLER_FAILED",
       message: "only more",
     });
     const reader = await world.settle(one.diagnostics.inspect(two.peer, { key: readKey }));
     await expect(world.settle(reader.act(Add, 1))).rejects.toMatchObject({
-      code: "DIAGNOSTICS_REFUSED",
+      code: "NOT_ALLOWED",
+      detail: "diagnostics-key",
     });
     expect(two.tally.total).toBe(4);
   });
@@ -259,19 +266,25 @@ describe("an inspection", () => {
     inspection.close();
     inspection.close();
     expect((await world.settle(events.next())).done).toBe(true);
-    await expect(inspection.read(Tally)).rejects.toMatchObject({ code: "CHANNEL_CLOSED" });
+    await expect(inspection.read(Tally)).rejects.toMatchObject({
+      code: "UNAVAILABLE",
+      detail: "connection-lost",
+    });
     const other = await world.settle(one.diagnostics.inspect(two.peer, { key: writeKey }));
     const next = other.follow(Tally)[Symbol.asyncIterator]();
     await world.settle(next.next());
     const waiting = next.next();
     waiting.catch(() => {});
     await world.settle(two.close());
-    await expect(world.settle(waiting)).rejects.toMatchObject({ code: "CHANNEL_CLOSED" });
+    await expect(world.settle(waiting)).rejects.toMatchObject({
+      code: "UNAVAILABLE",
+      detail: "connection-lost",
+    });
   });
 });
 
 describe("the entrance", () => {
-  const refused = { code: "DIAGNOSTICS_REFUSED" };
+  const refused = { code: "NOT_ALLOWED", detail: "diagnostics-key" };
 
   it("is open to this machine for reading, unless that is switched off", async () => {
     const open = new Nodes();
@@ -301,7 +314,7 @@ describe("the entrance", () => {
       expect(await nodes.world.settle(read)).toBe(followed.value);
       return followed.value;
     };
-    const code = "DIAGNOSTICS_REFUSED";
+    const code = "NOT_ALLOWED";
     expect([await ask({}), await ask(userKey("b")), await ask({}, "c".repeat(32))]).toEqual([
       code,
       code,
@@ -436,7 +449,7 @@ describe("a greedy inspector", () => {
       ),
     );
     const told = await world.settle(Promise.all(answers));
-    expect(told.filter((outcome) => outcome === "DIAGNOSTICS_BUSY").length).toBeGreaterThan(40);
+    expect(told.filter((outcome) => outcome === "OVERLOADED").length).toBeGreaterThan(40);
     const other = await world.settle(one.diagnostics.inspect(two.peer));
     expect(await world.settle(other.read(Tally))).toMatchObject({ total: 0 });
   });

@@ -145,7 +145,7 @@ describe("a link", () => {
     const pair = new Pair();
     const link = await pair.link(await pair.node(1), await pair.node(2));
     const seen = watch(link);
-    const tooLarge = expect.objectContaining({ code: "MESSAGE_TOO_LARGE" });
+    const tooLarge = expect.objectContaining({ code: "TOO_LARGE" });
     expect(() => link.send("x".repeat(2_000))).toThrow(tooLarge);
     link.send("small");
     await pair.world.runUntil(() => seen.messages.length > 0);
@@ -227,7 +227,8 @@ describe("a connection", () => {
     await pair.world.settle(dan.echo.context.open(EchoProtocol, hub.peer));
     await pair.world.run(2_000);
     await expect(connect(await pair.node(5))).rejects.toMatchObject({
-      code: "NETWORK_NO_CAPACITY",
+      code: "OVERLOADED",
+      detail: "no-capacity",
     });
   });
 
@@ -240,7 +241,10 @@ describe("a connection", () => {
       pair.world.settle(node.echo.context.connect(hub.addresses[0] ?? ""));
     await connect(ben);
     await pair.world.run(2_000);
-    await expect(connect(eve)).rejects.toMatchObject({ code: "NETWORK_WRONG_SECRET" });
+    await expect(connect(eve)).rejects.toMatchObject({
+      code: "WRONG_NETWORK",
+      detail: "wrong-secret",
+    });
     expect([...hub.connections.value.keys()]).toEqual([ben.peer]);
   });
 
@@ -350,6 +354,6 @@ describe("a connection", () => {
     const stranger = "00".repeat(32) as PeerId; // has the form of one
     await expect(
       pair.world.settle(ada.echo.context.open(EchoProtocol, stranger)),
-    ).rejects.toMatchObject({ code: "NETWORK_UNKNOWN_PEER", retryable: true });
+    ).rejects.toMatchObject({ code: "UNAVAILABLE", detail: "no-address", retryable: true });
   });
 });

@@ -87,7 +87,7 @@ test("an inspector that may write switches it, and every event is a line", async
   node.part.note();
   expect(lines.at(-1)).toMatch(/mosaik:part part.changed to=5\n$/);
   await expect(inspection.act(LogNamespacesAction, { namespaces: "[" })).rejects.toMatchObject({
-    code: "DIAGNOSTICS_FAILED",
+    code: "HANDLER_FAILED",
   });
   await node.close();
 });

@@ -59,7 +59,7 @@ describe("a link from a node to itself", () => {
 
   it("is refused where the node does not serve the protocol", async () => {
     const { node, context } = await rig();
-    const code = "CHANNEL_UNSUPPORTED_PROTOCOL";
+    const code = "UNSUPPORTED";
     await expect(context.open(Here, node.peer)).rejects.toMatchObject({ code });
     context.serve(Here, () => {})[Symbol.dispose]();
     await expect(context.open(Here, node.peer)).rejects.toMatchObject({ code });

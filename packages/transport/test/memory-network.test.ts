@@ -34,7 +34,8 @@ describe("a partition", () => {
     network.partition([a.transport.peer]);
     const startedAt = world.elapsedMs;
     await expect(world.settle(rig.dial(a, b))).rejects.toMatchObject({
-      code: "NETWORK_UNREACHABLE",
+      code: "UNAVAILABLE",
+      detail: "unreachable",
       data: { attempts: [{ reason: "no answer in time" }] },
     });
     expect(world.elapsedMs - startedAt).toBe(10_000);
@@ -87,7 +88,7 @@ describe("a partition", () => {
   it("adds up with others: a peer reaches only those that are on its side in each of them", async () => {
     const rig = new MemoryWorld(1);
     const [a, b, c] = [await rig.node(), await rig.node(), await rig.node()];
-    const unreachable = { code: "NETWORK_UNREACHABLE" };
+    const unreachable = { code: "UNAVAILABLE", detail: "unreachable" };
     rig.network.partition([a.transport.peer]);
     const second = rig.network.partition([b.transport.peer]);
     await expect(rig.world.settle(rig.dial(c, a))).rejects.toMatchObject(unreachable);
@@ -103,7 +104,8 @@ describe("a partition", () => {
     rig.network.partition([a.transport.peer, b.transport.peer]);
     await rig.world.settle(rig.dial(a, b));
     await expect(rig.world.settle(rig.dial(a, c))).rejects.toMatchObject({
-      code: "NETWORK_UNREACHABLE",
+      code: "UNAVAILABLE",
+      detail: "unreachable",
     });
   });
 
@@ -163,7 +165,10 @@ describe("a node that is killed", () => {
     const { world, network, a, b, rig } = await pairIn([10, 10]);
     const dialling = rig.dial(a, b);
     world.clock().after(5, () => network.kill(b.transport.peer));
-    await expect(world.settle(dialling)).rejects.toMatchObject({ code: "NETWORK_UNREACHABLE" });
+    await expect(world.settle(dialling)).rejects.toMatchObject({
+      code: "UNAVAILABLE",
+      detail: "unreachable",
+    });
   });
 });
 
@@ -287,7 +292,7 @@ describe("a memory transport", () => {
     const a = await rig.node({ address: "/memory/5" });
     const second = await rig.transport({ address: "/memory/5" });
     const listener = { connected: () => {}, opened: () => {}, discovered: () => {} };
-    await expect(second.start(listener)).rejects.toMatchObject({ code: "NETWORK_LISTEN_FAILED" });
+    await expect(second.start(listener)).rejects.toMatchObject({ code: "LISTEN_FAILED" });
     await second.close();
     const b = await rig.node();
     expect((await rig.world.settle(rig.dial(b, a))).peer).toBe(a.transport.peer);
@@ -300,14 +305,14 @@ describe("a memory transport", () => {
     const outcomes = await world.settle(Promise.allSettled(opens));
     const refused = outcomes.filter(({ status }) => status === "rejected");
     expect(refused).toHaveLength(1100 - 1023);
-    expect(refused[0]).toMatchObject({ reason: { code: "NETWORK_NO_CAPACITY" } });
+    expect(refused[0]).toMatchObject({ reason: { code: "OVERLOADED", detail: "no-capacity" } });
   });
 
   it("rejects the dial that is on its way when it is closed", async () => {
     const { world, a, b, rig } = await pairIn([10, 10]);
     const dialling = rig.dial(a, b);
     await world.run(1);
-    const rejected = expect(dialling).rejects.toMatchObject({ code: "NETWORK_CLOSED" });
+    const rejected = expect(dialling).rejects.toMatchObject({ code: "CLOSED" });
     await world.settle(a.transport.close());
     await rejected;
     await world.run(100);

@@ -1,7 +1,6 @@
-import { concatBytes, encodeHex, encodeUtf8, type Random } from "@mosaik/primitives";
+import { concatBytes, encodeHex, encodeUtf8, MosaikError, type Random } from "@mosaik/primitives";
 import { xchacha20poly1305 } from "@noble/ciphers/chacha.js";
 import { keysMax } from "./config.ts";
-import { ZoneError } from "./errors.ts";
 import type { ZoneKey } from "./wire.ts";
 
 const keyIdBytes = 8;
@@ -58,11 +57,13 @@ export class KeyRing {
   /**
    * Encrypts bytes. `purpose` is authenticated: they can be decrypted for the same one only.
    *
-   * @throws ZoneError with `ZONE_NO_KEY` if the node has none.
+   * @throws `NOT_ALLOWED` if the node has none.
    */
   encrypt(bytes: Uint8Array, purpose: string): Uint8Array {
     if (this.#current === undefined) {
-      throw new ZoneError("ZONE_NO_KEY", "this node has no key of the zone: join it first");
+      throw new MosaikError("NOT_ALLOWED", "this node has no key of the zone: join it first", {
+        detail: "zone-key",
+      });
     }
     const { id, secret } = this.#current;
     const nonce = this.#random.bytes(nonceBytes);
@@ -73,7 +74,7 @@ export class KeyRing {
   /**
    * Decrypts bytes of {@link KeyRing.encrypt}, of any member.
    *
-   * @throws ZoneError with `ZONE_NO_KEY` if this node does not have the key, or `ZONE_NOT_GENUINE` if they were
+   * @throws `NOT_ALLOWED` if this node does not have the key, or `VERIFICATION_FAILED` if they were
    * changed, or encrypted for another purpose.
    */
   decrypt(bytes: Uint8Array, purpose: string): Uint8Array {
@@ -81,7 +82,7 @@ export class KeyRing {
     const key = this.#keys.get(id);
     if (key === undefined) {
       const message = `this node does not have the key ${id} of the zone: it was not a member at the time`;
-      throw new ZoneError("ZONE_NO_KEY", message);
+      throw new MosaikError("NOT_ALLOWED", message, { detail: "zone-key" });
     }
     const start = keyIdBytes + nonceBytes;
     try {
@@ -91,7 +92,7 @@ export class KeyRing {
       );
     } catch (cause) {
       const message = "the encrypted bytes were changed, or belong to something else";
-      throw new ZoneError("ZONE_NOT_GENUINE", message, { cause });
+      throw new MosaikError("VERIFICATION_FAILED", message, { cause });
     }
   }
 }

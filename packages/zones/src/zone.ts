@@ -126,7 +126,7 @@ export class Zone implements Disposable {
   /**
    * Decrypts bytes that a member has encrypted.
    *
-   * @throws ZoneError with `ZONE_NO_KEY` if this node does not have the key, or `ZONE_NOT_GENUINE` if the bytes were
+   * @throws `NOT_ALLOWED` if this node does not have the key, or `VERIFICATION_FAILED` if the bytes were
    * changed, or encrypted for another purpose.
    */
   decrypt(bytes: Uint8Array, purpose: string): Uint8Array {
@@ -152,7 +152,7 @@ export class Zone implements Disposable {
           return codec.decode(keys.decrypt(bytes, purpose));
         } catch (cause) {
           const message = isMosaikError(cause) ? cause.message : "the item cannot be decrypted";
-          return fail(new MosaikError("CODEC_MALFORMED", message, { cause }));
+          return fail(new MosaikError("INVALID_VALUE", message, { detail: "malformed", cause }));
         }
       },
     };

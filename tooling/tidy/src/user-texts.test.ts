@@ -8,16 +8,16 @@ const repositoryOf = (files: Readonly<Record<string, string>>) =>
 it("finds the messages of errors, with their codes and values", () => {
   const source = `
     const text = "from a " + (far ? "far" : "near") + " peer";
-    throw new StreamError("STREAM_FULL", \`\${count} sends are pending\`);
-    fail("STREAM_CLOSED", text);
+    throw new MosaikError("OVERLOADED", \`\${count} sends are pending\`);
+    fail("CLOSED", text);
     throw new RangeError("a size is a number");
     throw new RangeError(reason);`;
   const files = { "packages/a/src/b.ts": source, "packages/a/test/c.ts": source };
   expect(errorPage(repositoryOf(files))).toBe(`packages/a
 
-STREAM_CLOSED  from a far peer
-STREAM_CLOSED  from a near peer
-STREAM_FULL  {count} sends are pending
+CLOSED  from a far peer
+CLOSED  from a near peer
+OVERLOADED  {count} sends are pending
 a size is a number
 `);
 });

@@ -1,5 +1,4 @@
 import { isMosaikError, type MapWriter, type QueueWriter } from "mosaik";
-import { GroupError } from "mosaik/advanced";
 import { Calibrate } from "../calibration.ts";
 import { anyOf, flowOf, Summaries, type Summary, Telemetry } from "../contract.ts";
 import { writeLatest } from "../latest.ts";
@@ -95,8 +94,8 @@ class Bookkeeper {
       await group.execute({ writer: this.#writer, number, readings });
       this.#acknowledged = add(this.#acknowledged, number) ?? this.#acknowledged;
     } catch (error) {
-      if (!(error instanceof GroupError)) throw error;
-      if (isMosaikError(error, "GROUP_NO_QUORUM")) this.#readings += readings;
+      if (!isMosaikError(error)) throw error;
+      if (isMosaikError(error, "NO_QUORUM")) this.#readings += readings;
     } finally {
       this.#underWay -= 1;
     }

@@ -35,7 +35,7 @@ it("rates, failures and durations are those of the latest calls, on both sides",
   const later = report(
     11_000,
     { calls: 120, failed: 105, totalMs: 5_040 },
-    { outcomes: { ok: 20, declared: 8, FUNCTION_FAILED: 2 }, totalMs: 300 },
+    { outcomes: { ok: 20, declared: 8, HANDLER_FAILED: 2 }, totalMs: 300 },
   );
   const [quote] = functionsOf(applyFacts(emptySnapshot, [earlier, later]));
   expect(quote?.handlers[0]).toMatchObject({ callsPerSecond: 2, failedShare: 0.25, meanMs: 2 });

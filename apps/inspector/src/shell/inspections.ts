@@ -113,7 +113,7 @@ export class Inspections {
         const tried = await this.#diagnostics
           .inspect(peer, { grant: "write", signal: limit })
           .catch((error: unknown) => {
-            if (isMosaikError(error, "DIAGNOSTICS_REFUSED")) return undefined;
+            if (isMosaikError(error, "NOT_ALLOWED", "diagnostics-key")) return undefined;
             throw error;
           });
         if (tried !== undefined) return tried;

@@ -31,7 +31,7 @@ export interface Session {
  * Joins a network as an observer, records what it sees and reports its progress. Seeds that do not
  * answer are retried until the session is closed.
  *
- * @throws TransportError with `NETWORK_BAD_INVITE`.
+ * @throws `INVALID_CONFIG`.
  */
 export async function openSession(
   text: string,

@@ -20,20 +20,20 @@ export interface Progress {
 }
 
 /** Describes a failed attempt to connect, with its step. */
-export function troubleOf({ code, reason = "", tried = [] }: DialAttempt): Progress {
+export function troubleOf({ detail, reason = "", tried = [] }: DialAttempt): Progress {
   const at = (step: number, trouble: string): Progress => ({ step, trouble, final: false });
-  switch (code) {
-    case "NETWORK_DIFFERENT":
+  switch (detail) {
+    case "different-network":
       return at(3, "The node belongs to another network. Ask for a new invite.");
-    case "NETWORK_WRONG_SECRET":
+    case "wrong-secret":
       return at(3, "The network requires a secret, which is missing or wrong in the invite.");
-    case "NETWORK_NOT_ADMITTED":
+    case "not-admitted":
       return at(3, "The network requires a ticket, which this page does not have.");
-    case "NETWORK_INCOMPATIBLE":
+    case "peer-version":
       return at(3, "The node uses another version of the protocol.");
-    case "NETWORK_HANDSHAKE_TIMEOUT":
+    case "handshake-timeout":
       return at(3, "The node did not complete the handshake in time.");
-    case "NETWORK_NO_CAPACITY":
+    case "no-capacity":
       return at(3, "The node has reached its limit of connections.");
     default:
       return at(2, reachTrouble(reason, tried));

@@ -63,7 +63,7 @@ describe("every screen of a network", () => {
     const why = "it takes a key";
     const failed: Fact = {
       ...{ at: 3_000, kind: "access", peer: one },
-      access: { state: "failed", code: "DIAGNOSTICS_REFUSED", why },
+      access: { state: "failed", code: "NOT_ALLOWED", why },
     };
     const { page, faults } = await show(began, entry(one), entry(two), failed);
     for (const { letter, none } of screens) {

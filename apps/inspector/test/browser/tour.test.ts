@@ -34,7 +34,7 @@ const stops: readonly Stop[] = [
   at("s", "streams", "readings", "summaries", "json"),
   one("readings", "stream", "climate", "drops the oldest", "left out", "celsius", "As JSON"),
   at("f", "functions", "weather.forecast", "Served by", "/s"),
-  one("weather.forecast", "function", "aggregator-2", "sensor-1", "FUNCTION_FAILED", "declared"),
+  one("weather.forecast", "function", "aggregator-2", "sensor-1", "HANDLER_FAILED", "declared"),
   at("k", "collections", "latest", "map", "identical"),
   one("latest", "collection", "Replica", "aggregator-2", "Changes seen", "Put"),
   at("e", "events", "joined the network", "Save recording"),

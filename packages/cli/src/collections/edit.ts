@@ -41,7 +41,7 @@ export async function editItem(
       [{ text: `${done.applied ? "applied" : "not applied"}, version ${done.version}` }],
     ]);
     if (edit.kind === "remove" && !done.applied) {
-      throw new CliError("CLI_NOT_FOUND", `'${name}' has no item '${edit.key}'`);
+      throw new CliError("NOT_FOUND", `'${name}' has no item '${edit.key}'`);
     }
   });
 }
@@ -90,7 +90,7 @@ function editOf(line: string, number: number): EditRequest {
       ...(typeof priority === "number" ? { priority } : {}),
     };
   } catch (cause) {
-    throw new CliError("CLI_USAGE", `line ${number} is not a JSON item`, { cause });
+    throw new CliError("USAGE", `line ${number} is not a JSON item`, { cause });
   }
 }
 

@@ -33,7 +33,7 @@ export async function getItem(
     const [item] = items;
     if (item === undefined) {
       const what = key === undefined ? "is empty" : `has no item '${key}'`;
-      throw new CliError("CLI_NOT_FOUND", `'${name}' ${what}`, {
+      throw new CliError("NOT_FOUND", `'${name}' ${what}`, {
         hint: `mosaik collections keys ${name}`,
       });
     }

@@ -58,7 +58,7 @@ export async function readCollectionViews(
 /**
  * Finds a collection by its name or the start of its id.
  *
- * @throws CliError with `CLI_NOT_FOUND` or `CLI_AMBIGUOUS`.
+ * @throws `NOT_FOUND` or `USAGE`.
  */
 export function findCollection(
   collections: readonly CollectionView[],
@@ -93,7 +93,7 @@ function foremost({ replicas, name }: CollectionView): PeerId {
   const rank = ({ role, online, version }: ReportedCollection): number =>
     (role === "leader" ? 2e15 : 0) + (role === "reader" ? 0 : 1e15) + (online ? version : 0);
   const [first] = [...replicas].sort(([, a], [, b]) => rank(b) - rank(a));
-  if (first === undefined) throw new CliError("CLI_NOT_FOUND", `no node has '${name}' open`);
+  if (first === undefined) throw new CliError("NOT_FOUND", `no node has '${name}' open`);
   return first[0];
 }
 

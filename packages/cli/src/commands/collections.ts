@@ -85,8 +85,7 @@ function watch(environment: Environment) {
     .action(async (name, rest, options, command) => {
       const after = behindDashes(command);
       const [key, ...more] = rest.slice(0, rest.length - after.length);
-      if (more.length > 0)
-        throw new CliError("CLI_USAGE", `unexpected arguments: ${more.join(" ")}`);
+      if (more.length > 0) throw new CliError("USAGE", `unexpected arguments: ${more.join(" ")}`);
       const { watchCollection } = await import("../collections/read.ts");
       await watchCollection(environment, { name, key, command: after }, options);
     });

@@ -236,9 +236,9 @@ export const secretFields: readonly string[] = secretNames.map((name) =>
 /**
  * The value of a required option, from any source.
  *
- * @throws CliError with `CLI_USAGE`.
+ * @throws `USAGE`.
  */
 export function requireOption<Value>(value: Value | undefined, option: string): Value {
   if (value !== undefined) return value;
-  throw new CliError("CLI_USAGE", `missing required option ${option}`);
+  throw new CliError("USAGE", `missing required option ${option}`);
 }

@@ -15,7 +15,7 @@ export interface SecretPlace {
 /**
  * Reads a secret and trims it. `undefined` if no place is given.
  *
- * @throws CliError with `CLI_FILE` or `CLI_USAGE`. The errors do not contain the secret.
+ * @throws `FILE_ERROR` or `USAGE`. The errors do not contain the secret.
  */
 export async function readSecret(
   environment: Environment,
@@ -39,19 +39,19 @@ export async function readInput(environment: Environment): Promise<string> {
 /**
  * Reads a text file, relative to the working directory.
  *
- * @throws CliError with `CLI_FILE`.
+ * @throws `FILE_ERROR`.
  */
 export function readText(environment: Environment, file: string): string {
   try {
     return readFileSync(resolve(environment.cwd, file), "utf8");
   } catch (cause) {
     const reason = cause instanceof Error && "code" in cause ? String(cause.code) : String(cause);
-    throw new CliError("CLI_FILE", `${file} cannot be read: ${reason}`, { cause });
+    throw new CliError("FILE_ERROR", `${file} cannot be read: ${reason}`, { cause });
   }
 }
 
 function notEmpty(text: string, where: string): string {
   const trimmed = text.trim();
   if (trimmed !== "") return trimmed;
-  throw new CliError("CLI_USAGE", `${where} is empty: expected a secret`);
+  throw new CliError("USAGE", `${where} is empty: expected a secret`);
 }

@@ -82,7 +82,7 @@ export function showContext(
 function namedOrSelected(environment: Environment, name: string | undefined): string {
   const context = name ?? selectedContext(environment);
   if (context !== undefined) return context;
-  throw new CliError("CLI_USAGE", "no context is given or selected", {
+  throw new CliError("USAGE", "no context is given or selected", {
     hint: "mosaik context select NAME",
   });
 }
@@ -93,7 +93,7 @@ export async function editContext(environment: Environment, name: string): Promi
   const { VISUAL, EDITOR } = environment.env;
   const editor = VISUAL || EDITOR;
   if (!editor)
-    throw new CliError("CLI_USAGE", "cannot open an editor: neither VISUAL nor EDITOR is set");
+    throw new CliError("USAGE", "cannot open an editor: neither VISUAL nor EDITOR is set");
   const [program = "", ...args] = editor.split(" ");
   const child = spawn(program, [...args, contextFile(environment, name)], { stdio: "inherit" });
   await new Promise<void>((resolve, reject) => {
@@ -124,7 +124,7 @@ function shown(fields: Fields): Fields {
 /**
  * Checks the fields of a context, and with `--connect` also that its network can be joined.
  *
- * @throws CliError with `CLI_BAD_CONFIG`.
+ * @throws `INVALID_CONFIG`.
  */
 export async function validateContext(
   environment: Environment,
@@ -143,7 +143,7 @@ export async function validateContext(
     const option = known.find((each) => each.attributeName() === field);
     if (option === undefined) {
       throw new CliError(
-        "CLI_BAD_CONFIG",
+        "INVALID_CONFIG",
         `unknown field '${field}': no command has such an option`,
       );
     }

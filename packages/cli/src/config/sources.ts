@@ -34,7 +34,7 @@ export type Fields = Readonly<Record<string, unknown>>;
  * Opens the sources of options: the environment, `./mosaik.config.json` and the context, in this
  * order.
  *
- * @throws CliError with `CLI_BAD_CONFIG`.
+ * @throws `INVALID_CONFIG`.
  */
 export function openSources(environment: Environment, context: string | undefined): Sources {
   const config = readConfigFile(environment);
@@ -95,7 +95,7 @@ function parsed(option: Option, raw: unknown, source: string): unknown {
   } catch (error) {
     if (!(error instanceof InvalidArgumentError)) throw error;
     const message = `invalid value '${raw}' for ${option.long} in ${source}: ${error.message}`;
-    throw new CliError("CLI_BAD_CONFIG", message);
+    throw new CliError("INVALID_CONFIG", message);
   }
 }
 
@@ -112,7 +112,7 @@ const configFileName = "mosaik.config.json";
 /**
  * The fields of the config file in the working directory; none if there is no such file.
  *
- * @throws CliError with `CLI_BAD_CONFIG`.
+ * @throws `INVALID_CONFIG`.
  */
 function readConfigFile(environment: Environment): Fields {
   return readFields(join(environment.cwd, configFileName)) ?? {};
@@ -121,7 +121,7 @@ function readConfigFile(environment: Environment): Fields {
 /**
  * Reads a JSON object from a file. `undefined` if the file does not exist.
  *
- * @throws CliError with `CLI_BAD_CONFIG`.
+ * @throws `INVALID_CONFIG`.
  */
 function readFields(file: string): Fields | undefined {
   try {
@@ -131,7 +131,7 @@ function readFields(file: string): Fields | undefined {
   } catch (cause) {
     if (cause instanceof Error && "code" in cause && cause.code === "ENOENT") return undefined;
     const reason = cause instanceof Error ? cause.message : String(cause);
-    throw new CliError("CLI_BAD_CONFIG", `invalid config file ${file}: ${reason}`, { cause });
+    throw new CliError("INVALID_CONFIG", `invalid config file ${file}: ${reason}`, { cause });
   }
 }
 
@@ -144,7 +144,7 @@ function contextsFolder(environment: Environment): string {
 /** The file of a context. */
 export function contextFile(environment: Environment, name: string): string {
   if (!/^[a-zA-Z0-9][a-zA-Z0-9._-]{0,63}$/.test(name)) {
-    throw new CliError("CLI_USAGE", `invalid context name '${name}': use letters, digits, ._-`);
+    throw new CliError("USAGE", `invalid context name '${name}': use letters, digits, ._-`);
   }
   return join(contextsFolder(environment), `${name}.json`);
 }
@@ -162,12 +162,12 @@ export function contextNames(environment: Environment): string[] {
 /**
  * The fields of a context.
  *
- * @throws CliError with `CLI_NOT_FOUND` or `CLI_BAD_CONFIG`.
+ * @throws `NOT_FOUND` or `INVALID_CONFIG`.
  */
 export function readContext(environment: Environment, name: string): Fields {
   const fields = readFields(contextFile(environment, name));
   if (fields !== undefined) return fields;
-  throw new CliError("CLI_NOT_FOUND", `unknown context '${name}'`, {
+  throw new CliError("NOT_FOUND", `unknown context '${name}'`, {
     hint: "mosaik context ls",
   });
 }

@@ -128,6 +128,6 @@ function write(file: string, content: Uint8Array): void {
     writeFileSync(file, content, { mode: 0o600 });
   } catch (cause) {
     const reason = cause instanceof Error && "code" in cause ? String(cause.code) : String(cause);
-    throw new CliError("CLI_FILE", `${file} cannot be written: ${reason}`, { cause });
+    throw new CliError("FILE_ERROR", `${file} cannot be written: ${reason}`, { cause });
   }
 }

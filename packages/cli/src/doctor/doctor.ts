@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import { isMosaikError } from "@mosaik/primitives";
 import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
-import { errorPages } from "../error-pages.ts";
+import { hintFor } from "../error-pages.ts";
 import { Exit, exitCodes } from "../errors.ts";
 import { withNode } from "../network/join.ts";
 import type { Column } from "../output/printer.ts";
@@ -74,7 +74,5 @@ async function lookAround(environment: Environment, options: DoctorOptions): Pro
 
 function failure(error: unknown): Finding {
   if (!isMosaikError(error)) throw error;
-  const page = errorPages.get(error.code);
-  const meaning = page === undefined ? error.message : `${error.message} (${error.code})`;
-  return failed("seed", meaning, page?.hint ?? "see the message");
+  return failed("seed", `${error.message} (${error.code})`, hintFor(error));
 }

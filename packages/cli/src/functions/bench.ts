@@ -38,7 +38,7 @@ export async function benchFunction(
     const definition = await findDefinition(environment, name, options, session);
     if (definition.input !== undefined) {
       const message = `the input of '${name}' is streamed: only calls with one input can be measured`;
-      throw new CliError("CLI_USAGE", message, { hint: "mosaik functions call" });
+      throw new CliError("USAGE", message, { hint: "mosaik functions call" });
     }
     const input = await inputOf(environment, definition, given);
     const call = async (): Promise<void> => {

@@ -120,7 +120,7 @@ export async function findDefinition(
     const unseen = silent === 0 ? "" : `; nodes that could not be inspected: ${silent}`;
     const message = `no node serves the function '${name}'${which}${selected}${unseen}`;
     const hint = silent === 0 ? "mosaik functions ls" : "add the read key: --read-key-file";
-    throw new CliError("CLI_NOT_FOUND", message, { hint });
+    throw new CliError("NOT_FOUND", message, { hint });
   }
   const { version, codec, streamed } = newest;
   return defineFunction<unknown, unknown>(name, {
@@ -158,7 +158,7 @@ function parseJson(input: string): unknown {
     return JSON.parse(input);
   } catch (cause) {
     const hint = `JSON strings need quotes: '"${input.slice(0, 16)}"'`;
-    throw new CliError("CLI_USAGE", `'${input}' is not JSON`, { cause, hint });
+    throw new CliError("USAGE", `'${input}' is not JSON`, { cause, hint });
   }
 }
 
@@ -172,12 +172,12 @@ export function explained(error: unknown): never {
   const { declared, refusals } = isMosaikError(error) ? error.data : {};
   if (Object.values(refusals ?? {}).includes("incompatible")) {
     const hint = "compare it with the schema in the definition of the function";
-    throw new CliError("CLI_USAGE", "the input does not match the function", {
+    throw new CliError("USAGE", "the input does not match the function", {
       hint,
       cause: error,
     });
   }
   if (declared === undefined) throw error;
   const message = `the function answered with an error: ${jsonOf(declared)}`;
-  throw new CliError("CLI_FAILED", message, { hint: "correct the input", cause: error });
+  throw new CliError("INTERNAL", message, { hint: "correct the input", cause: error });
 }

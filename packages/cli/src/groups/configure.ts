@@ -1,10 +1,5 @@
-import {
-  ConfigureAction,
-  GroupError,
-  type GroupSettings,
-  groupTimings,
-  lanTimings,
-} from "@mosaik/groups";
+import { ConfigureAction, type GroupSettings, groupTimings, lanTimings } from "@mosaik/groups";
+import { MosaikError } from "@mosaik/primitives";
 import type { ActFlags, InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { inspectToWrite } from "../network/inspect.ts";
@@ -55,7 +50,7 @@ function knownSettings({ id, best }: GroupView): GroupSettings {
   const { settings } = best.view;
   if (settings !== undefined) return settings;
   const message = `the members of ${shortenId(id)} have not agreed on settings yet`;
-  throw new GroupError("GROUP_NOT_CONFIGURED", message, { retryable: true });
+  throw new MosaikError("TIMEOUT", message, { detail: "settings" });
 }
 
 function print(printer: Printer, { id }: GroupView, settings: GroupSettings): void {

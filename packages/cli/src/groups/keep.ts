@@ -68,7 +68,7 @@ export async function keepInstance(
     const others = instances.filter((one) => one !== kept);
     if (others.length === 0) {
       const message = `all members of ${group.name} that can be inspected are in ${kept.id}`;
-      throw new CliError("CLI_NOT_FOUND", message, { hint: "mosaik doctor" });
+      throw new CliError("NOT_FOUND", message, { hint: "mosaik doctor" });
     }
     const open: Open = (peer) => inspectToWrite(environment, options, session, peer);
     for (const other of others)
@@ -116,13 +116,12 @@ function instanceOf(instances: readonly GroupInstance[], digits: string): GroupI
   if (first === undefined) {
     const known = instances.map(({ id }) => id).join(", ") || "none";
     const message = `unknown instance "${digits}": expected one of ${known}`;
-    throw new CliError("CLI_NOT_FOUND", message, { hint: "mosaik doctor" });
+    throw new CliError("NOT_FOUND", message, { hint: "mosaik doctor" });
   }
   if (second === undefined) return first;
-  throw new CliError(
-    "CLI_AMBIGUOUS",
-    `the ids of ${found.length} instances begin with "${digits}"`,
-  );
+  throw new CliError("USAGE", `the ids of ${found.length} instances begin with "${digits}"`, {
+    hint: "use more digits of the id",
+  });
 }
 
 /**
@@ -182,7 +181,7 @@ async function endInstance(
   for (let saves = 1; !(await move(source, saved.position)); saves++) {
     if (saves === savesMax) {
       const message = `${group.name} is still being written to in instance ${instance}`;
-      throw new CliError("CLI_UNHEALTHY", message, {
+      throw new CliError("UNHEALTHY", message, {
         hint: "stop its writers, then run this again",
       });
     }
@@ -210,7 +209,7 @@ export async function askToJoin(
     await pause(meetEveryMs, session.signal);
   }
   const message = `${peerLabel(client.peer)} has not met a member of instance ${instance}`;
-  throw new CliError("CLI_TIMEOUT", message, {
+  throw new CliError("TIMEOUT", message, {
     hint: `mosaik peers why ${peerLabel(client.peer)}`,
   });
 }

@@ -73,9 +73,9 @@ export async function stepDown(
 function memberOf(group: GroupView, peer: PeerId): string {
   const found = Object.entries(group.best.view.members).find(([, member]) => member.peer === peer);
   if (found !== undefined) return found[0];
-  throw new CliError("CLI_NOT_FOUND", `${peerLabel(peer)} is not a member of the group`);
+  throw new CliError("NOT_FOUND", `${peerLabel(peer)} is not a member of the group`);
 }
 
 function noLeader({ id }: GroupView): CliError {
-  return new CliError("CLI_NO_LEADER", `the group ${shortenId(id)} has no leader`);
+  return new CliError("NO_QUORUM", `the group ${shortenId(id)} has no leader`);
 }

@@ -86,5 +86,7 @@ function startLockNode(init: BaseInit): Promise<LockNode> {
 
 function lockLost(): CliError {
   const message = "the lock was lost while the command was running";
-  return new CliError("CLI_LEADERSHIP_LOST", message);
+  return new CliError("LEASE_LOST", message, {
+    hint: "run it again: it starts once it has the lock",
+  });
 }

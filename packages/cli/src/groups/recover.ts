@@ -37,7 +37,7 @@ export async function recoverGroup(
     if (view.online || lost.length * 2 < voters.length) {
       const there = voters.length - lost.length;
       const message = `${group.name} has a majority: ${there} of ${voters.length} voters are present`;
-      throw new CliError("CLI_USAGE", message, { hint: "mosaik groups status" });
+      throw new CliError("USAGE", message, { hint: "mosaik groups status" });
     }
     const names = lost.map((one) => peerLabel(one.peer)).join(", ");
     const question =
@@ -63,7 +63,7 @@ function longestLogOf(group: GroupView): GroupView["best"] {
   const [first] = keepers.sort(([, a], [, b]) => b.lastIndex - a.lastIndex);
   if (first) return { peer: first[0], view: first[1] };
   const message = `no member of ${group.name} that allows inspection has its log`;
-  throw new CliError("CLI_NOT_FOUND", message);
+  throw new CliError("NOT_FOUND", message);
 }
 
 /**
@@ -78,7 +78,7 @@ export async function restoreGroup(
 ): Promise<void> {
   const printer = new Printer(environment, options);
   const path = resolve(environment.cwd, file);
-  if (!existsSync(path)) throw new CliError("CLI_FILE", `${path} does not exist`);
+  if (!existsSync(path)) throw new CliError("FILE_ERROR", `${path} does not exist`);
   await withNode(environment, options, async (session) => {
     const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
     const peer = keeperOf(group);

@@ -110,7 +110,7 @@ export async function groupStatus(
       printer.list("members", memberRows(group), memberColumns);
       const { health, problems } = group;
       const text = [formatMargin(health), ...problems.map(({ title }) => title)].join("; ");
-      if (options.check && problems.length > 0) throw new CliError("CLI_UNHEALTHY", text);
+      if (options.check && problems.length > 0) throw new CliError("UNHEALTHY", text);
       notice(environment, options, text);
     }),
   );

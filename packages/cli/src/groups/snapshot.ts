@@ -52,7 +52,7 @@ export function keeperOf({ best, views, id }: GroupView | GroupInstance): PeerId
   const [keeper] = [...views].find(([, view]) => isKeeper(view)) ?? [];
   if (keeper !== undefined) return keeper;
   throw new CliError(
-    "CLI_NOT_FOUND",
+    "NOT_FOUND",
     `no node that allows inspection has the state of ${shortenId(id)}`,
   );
 }
@@ -61,7 +61,7 @@ export function keeperOf({ best, views, id }: GroupView | GroupInstance): PeerId
  * Writes chunks to a temporary file, which is renamed once it is complete.
  *
  * @param replaces - true if the file may exist already.
- * @throws CliError with `CLI_FILE`.
+ * @throws `FILE_ERROR`.
  */
 export async function saveFile<Result>(
   file: string,
@@ -92,5 +92,5 @@ export async function saveFile<Result>(
 }
 
 function unwritable(file: string, reason: string, cause?: unknown): CliError {
-  return new CliError("CLI_FILE", `${file} cannot be written: ${reason}`, { cause });
+  return new CliError("FILE_ERROR", `${file} cannot be written: ${reason}`, { cause });
 }

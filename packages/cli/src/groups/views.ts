@@ -117,7 +117,7 @@ export function leaderOf({ health }: GroupView): PeerId | undefined {
 /**
  * Finds a group by its id, the start of it, its name, or the name of its state machine.
  *
- * @throws CliError with `CLI_NOT_FOUND` or `CLI_AMBIGUOUS`.
+ * @throws `NOT_FOUND` or `USAGE`.
  */
 export function findGroup(groups: readonly GroupView[], nameOrId: string): GroupView {
   const digits = nameOrId.replace(/…$/, "");

@@ -22,7 +22,9 @@ export async function init(
   const choice = await choose(environment, dir, options);
   const folder = resolve(environment.cwd, choice.dir);
   if (existsSync(folder) && readdirSync(folder).length > 0) {
-    throw new CliError("CLI_FILE", `${choice.dir} is not empty`, { hint: "choose another folder" });
+    throw new CliError("FILE_ERROR", `${choice.dir} is not empty`, {
+      hint: "choose another folder",
+    });
   }
   const { files, run } = templateOf(choice.template, basename(folder));
   for (const [path, text] of Object.entries(files)) {
@@ -44,8 +46,7 @@ async function choose(
   const { template, pm } = options;
   const isThere = environment.stdin.isTTY === true && environment.stdout.isTTY === true;
   if ((dir !== undefined && template !== undefined) || !isThere) {
-    if (dir === undefined)
-      throw new CliError("CLI_USAGE", "the folder is missing: mosaik init DIR");
+    if (dir === undefined) throw new CliError("USAGE", "the folder is missing: mosaik init DIR");
     return { dir, template: template ?? "stream", pm: pm ?? "npm" };
   }
   const { askChoices: ask } = await import("./ask.ts");

@@ -49,13 +49,9 @@ export async function inspect(environment: Environment, options: InspectorOption
 function addressOf(given: string): string {
   const address = /^\d+$/.test(given) ? `127.0.0.1:${given}` : given;
   if (/^(127\.0\.0\.1|localhost)?:\d+$/.test(address)) return address;
-  throw new CliError(
-    "CLI_USAGE",
-    `cannot serve on '${given}': expected a port or a loopback address`,
-    {
-      hint: "serve it on 127.0.0.1 and use ssh -L from other machines",
-    },
-  );
+  throw new CliError("USAGE", `cannot serve on '${given}': expected a port or a loopback address`, {
+    hint: "serve it on 127.0.0.1 and use ssh -L from other machines",
+  });
 }
 
 async function inviteOf(
@@ -98,13 +94,13 @@ const places = ["inspector", "../../dist/inspector"];
 /**
  * Finds the folder of the built inspector.
  *
- * @throws CliError with `CLI_NOT_FOUND` if this package was built without it.
+ * @throws `NOT_FOUND` if this package was built without it.
  */
 function pageFolder(): string {
   const folders = places.map((place) => join(import.meta.dirname, place));
   const found = folders.find((folder) => existsSync(join(folder, "index.html")));
   if (found !== undefined) return found;
-  throw new CliError("CLI_NOT_FOUND", "this build of @mosaik/cli does not include the inspector", {
+  throw new CliError("NOT_FOUND", "this build of @mosaik/cli does not include the inspector", {
     hint: "build the repository first: npx -y pnpm@12.21.0 build",
   });
 }

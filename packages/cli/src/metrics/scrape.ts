@@ -48,5 +48,5 @@ function textOf(
 
 function refused(results: Iterable<{ readonly ok: boolean; readonly error?: unknown }>): unknown {
   const [first] = results;
-  return first?.error ?? new CliError("CLI_NOT_FOUND", "there are no other nodes");
+  return first?.error ?? new CliError("NOT_FOUND", "there are no other nodes");
 }

@@ -82,7 +82,7 @@ async function inspectNode<Value>(
 /**
  * The only one of the groups, collections or queues that match a name or the start of an id.
  *
- * @throws CliError with `CLI_NOT_FOUND` or `CLI_AMBIGUOUS`.
+ * @throws `NOT_FOUND` or `USAGE`.
  */
 export function onlyMatch<Found>(
   found: readonly Found[],
@@ -92,10 +92,12 @@ export function onlyMatch<Found>(
   const [first, second] = found;
   if (first === undefined) {
     const message = `no ${noun} '${nameOrId}' on any node that allows inspection`;
-    throw new CliError("CLI_NOT_FOUND", message, { hint: `mosaik ${listedBy[noun]} ls` });
+    throw new CliError("NOT_FOUND", message, { hint: `mosaik ${listedBy[noun]} ls` });
   }
   if (second === undefined) return first;
-  throw new CliError("CLI_AMBIGUOUS", `${found.length} ${noun}s match '${nameOrId}'`);
+  throw new CliError("USAGE", `${found.length} ${noun}s match '${nameOrId}'`, {
+    hint: "use more digits of the id",
+  });
 }
 
 const listedBy = { group: "groups", collection: "collections", queue: "queue" } as const;

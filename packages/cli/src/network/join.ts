@@ -44,7 +44,7 @@ export interface NodeDefaults {
 /**
  * Builds the options of a node from those of the command line.
  *
- * @throws CliError with `CLI_NO_NETWORK`, or errors of invalid invites and secrets.
+ * @throws `INVALID_CONFIG`, or errors of invalid invites and secrets.
  */
 export async function baseInit(
   environment: Environment,
@@ -56,7 +56,10 @@ export async function baseInit(
   const seeds = network !== undefined && isInvite(network) ? [network, ...own] : own;
   const invites = seeds.filter(isInvite).map(parseInvite);
   const name = network !== undefined && !isInvite(network) ? network : invites[0]?.network;
-  if (name === undefined) throw new CliError("CLI_NO_NETWORK", "no network given");
+  if (name === undefined)
+    throw new CliError("INVALID_CONFIG", "no network given", {
+      hint: "add --network NAME, or an invite",
+    });
   const place = { text: options.secret, file: options.secretFile, env: options.secretEnv };
   const secret = await readSecret(environment, place);
   const { ticketFile, keyFile } = options;
@@ -103,7 +106,7 @@ function namedLog(warns: boolean, verbose: unknown): Logger {
 /**
  * Waits until the node is connected and has the catalog of its first peer.
  *
- * @throws TransportError with the reason after all seeds have failed.
+ * @throws MosaikError with the reason after all seeds have failed.
  */
 async function whenJoined(node: CliNode, seeds: number, deadline: AbortSignal): Promise<void> {
   const over = new AbortController();
@@ -175,14 +178,14 @@ export function deadlineOf(environment: Environment, options: JoinFlags): AbortS
   const ms = options.timeout ?? timeoutDefaultMs;
   const late = new AbortController();
   const message = `not finished after ${ms / 1_000} s`;
-  systemClock.after(ms, () => late.abort(new CliError("CLI_TIMEOUT", message)));
+  systemClock.after(ms, () => late.abort(new CliError("TIMEOUT", message)));
   return AbortSignal.any([environment.signal, late.signal]);
 }
 
 /**
  * Joins the network, runs `act` with the node, and leaves cleanly in any case.
  *
- * @throws CliError with `CLI_NO_NETWORK`, `CLI_NO_SEED` or `CLI_TIMEOUT`; TransportError if no seed
+ * @throws `INVALID_CONFIG` or `TIMEOUT`; MosaikError if no seed
  * accepts the connection; errors of `act`.
  */
 export function withNode(
@@ -215,8 +218,11 @@ export async function withCustomNode<Node extends CliNode>(
   const init = await baseInit(environment, options, defaults);
   const isSearching = init.seeds.length === 0 && options.mdns === undefined;
   const nothing = new CliError(
-    "CLI_NO_SEED",
+    "INVALID_CONFIG",
     `no node of the network '${init.network}' was found nearby, and no seed was given`,
+    {
+      hint: "check the name of the network, or add --seed ADDRESS or the invite that a node prints",
+    },
   );
   if (isSearching && environment.env["MOSAIK_MDNS"] === "off") throw nothing;
   const deadline = deadlineOf(environment, options);

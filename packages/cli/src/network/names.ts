@@ -38,7 +38,7 @@ export async function readDisappeared(
 /**
  * Finds a peer by its name, its id or the start of it, also one that disappeared in the last hour.
  *
- * @throws CliError with `CLI_NOT_FOUND` or `CLI_AMBIGUOUS`.
+ * @throws `NOT_FOUND` or `USAGE`.
  */
 export async function findPeer(
   environment: Environment,
@@ -56,11 +56,11 @@ export async function findPeer(
   const [first, second] = found;
   if (first === undefined) {
     const message = `no peer is called '${text}' or has an id that starts with it`;
-    throw new CliError("CLI_NOT_FOUND", message, { hint: "mosaik peers ls" });
+    throw new CliError("NOT_FOUND", message, { hint: "mosaik peers ls" });
   }
   if (second === undefined) return first;
   const message = `${found.length} peers match '${text}': ${found.map(peerLabel).join(", ")}`;
-  throw new CliError("CLI_AMBIGUOUS", message);
+  throw new CliError("USAGE", message, { hint: "use more digits of the id" });
 }
 
 function matches(peers: readonly PeerId[], text: string): readonly PeerId[] {

@@ -7,7 +7,7 @@ export interface ChildCommand {
   /**
    * The exit code, or 1 if a signal ended the command.
    *
-   * @throws CliError with `CLI_USAGE` if it cannot be started.
+   * @throws `USAGE` if it cannot be started.
    */
   readonly exit: Promise<number>;
   /** Sends SIGTERM, and SIGKILL if the command does not exit in time. */
@@ -31,7 +31,7 @@ export function startCommand(
   const exit = new Promise<number>((resolve, reject) => {
     child.once("error", (cause: NodeJS.ErrnoException) => {
       const message = `${program} cannot be run: ${cause.code}`;
-      reject(new CliError("CLI_USAGE", message, { cause }));
+      reject(new CliError("USAGE", message, { cause }));
     });
     child.once("close", (code) => resolve(code ?? 1));
   });

@@ -6,7 +6,7 @@ import { CliError, Interrupted } from "../errors.ts";
 /**
  * Asks for a confirmation on the terminal.
  *
- * @throws CliError with `CLI_NOT_CONFIRMED` if the answer is not yes, or without a terminal.
+ * @throws `USAGE` if the answer is not yes, or without a terminal.
  */
 export async function confirm(
   environment: Environment,
@@ -15,7 +15,9 @@ export async function confirm(
 ): Promise<void> {
   if (options.yes) return;
   if (environment.stdin.isTTY !== true || environment.stderr.isTTY !== true) {
-    throw new CliError("CLI_NOT_CONFIRMED", "a confirmation is needed, but there is no terminal");
+    throw new CliError("USAGE", "a confirmation is needed, but there is no terminal", {
+      hint: "add --yes to confirm in advance",
+    });
   }
   const terminal = createInterface({ input: environment.stdin, output: environment.stderr });
   const interrupt = new AbortController();
@@ -31,5 +33,5 @@ export async function confirm(
   } finally {
     terminal.close();
   }
-  throw new CliError("CLI_NOT_CONFIRMED", "not confirmed");
+  throw new CliError("USAGE", "not confirmed", { hint: "add --yes to confirm in advance" });
 }

@@ -22,7 +22,7 @@ export async function dismissPeer(
     const name = peerLabel(peer);
     if (peers.has(peer)) {
       const message = `${name} is in the network: only a peer that disappeared can be dismissed`;
-      throw new CliError("CLI_USAGE", message);
+      throw new CliError("USAGE", message);
     }
     await confirm(environment, options, `is ${name} gone for good?`);
     for (const other of peers.keys()) {
@@ -31,6 +31,6 @@ export async function dismissPeer(
       if (!dismissed) continue; // it joined later
       return printer.one({ peer, name }, () => [[{ text: `${name} is not a problem any more` }]]);
     }
-    throw new CliError("CLI_NOT_FOUND", `no node remembers ${name}`);
+    throw new CliError("NOT_FOUND", `no node remembers ${name}`);
   });
 }

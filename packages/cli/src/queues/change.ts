@@ -42,7 +42,7 @@ export async function changeQueue(
     const facts = isMode ? { mode: modes[kind] } : { count: total };
     printer.one({ queue: queue.id, ...facts }, () => [[{ text }]]);
     if (!isMode && keys.length > 0 && total === 0)
-      throw new CliError("CLI_NOT_FOUND", `'${queue.name}' has no ${nouns[kind]} with these keys`);
+      throw new CliError("NOT_FOUND", `'${queue.name}' has no ${nouns[kind]} with these keys`);
   });
 }
 

@@ -50,7 +50,7 @@ export async function readQueues(
 /**
  * Finds a queue by its name or the start of its id.
  *
- * @throws CliError with `CLI_NOT_FOUND` or `CLI_AMBIGUOUS`.
+ * @throws `NOT_FOUND` or `USAGE`.
  */
 export function findQueue(queues: readonly QueueReport[], nameOrId: string): QueueReport {
   const named = queues.filter(({ name }) => name === nameOrId);

@@ -41,7 +41,7 @@ export interface StreamFormat {
  * Defines a stream by its name, without a schema. Codec and version come from the options, or else
  * from the nodes that produce or consume it, or else are the defaults.
  *
- * @throws CliError with `CLI_USAGE` if the nodes use an unknown codec.
+ * @throws `USAGE` if the nodes use an unknown codec.
  */
 export async function definitionOf(
   environment: Environment,
@@ -71,14 +71,11 @@ async function reportedStream(
 /**
  * The codec with an id. Default: superjson.
  *
- * @throws CliError with `CLI_USAGE` if the command line does not know it.
+ * @throws `USAGE` if the command line does not know it.
  */
 export function codecOf(id: string | undefined): (typeof codecs)[keyof typeof codecs] {
   if (id === undefined) return superjsonCodec;
   const found = Object.values(codecs).find((codec) => codec.id === id);
   if (found !== undefined) return found;
-  throw new CliError(
-    "CLI_USAGE",
-    `unknown codec '${id}': the values cannot be read or written here`,
-  );
+  throw new CliError("USAGE", `unknown codec '${id}': the values cannot be read or written here`);
 }

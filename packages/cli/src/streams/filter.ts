@@ -10,17 +10,15 @@ const form = /^\s*(\.|[\w$-]+(?:\.[\w$-]+)*)\s*(==|!=|>=|<=|>|<)\s*(.+?)\s*$/s;
  * a field or `.` for the item itself, a comparison, and a value as JSON or plain text. Numbers are
  * only ordered with numbers, strings only with strings.
  *
- * @throws CliError with `CLI_USAGE` if the text is not a condition.
+ * @throws `USAGE` if the text is not a condition.
  */
 export function parseFilter(text: string): Where {
   const [, path, comparison, value] = form.exec(text) ?? [];
   if (path === undefined || comparison === undefined || value === undefined) {
     const hint = "--filter 'celsius >= 21'";
-    throw new CliError(
-      "CLI_USAGE",
-      `'${text}' is not a condition: expected PATH COMPARISON VALUE`,
-      { hint },
-    );
+    throw new CliError("USAGE", `'${text}' is not a condition: expected PATH COMPARISON VALUE`, {
+      hint,
+    });
   }
   const names = path === "." ? [] : path.split(".");
   const expected = parseValue(value);

@@ -200,7 +200,7 @@ function findStreamId({ produced, consumed }: StreamFacts, name: string): string
   const found = all.find((one) => one === id || (name.length >= 8 && one.startsWith(name)));
   if (found !== undefined) return found;
   const message = `no stream '${name}' on any node that allows inspection`;
-  throw new CliError("CLI_NOT_FOUND", message, { hint: "mosaik streams ls" });
+  throw new CliError("NOT_FOUND", message, { hint: "mosaik streams ls" });
 }
 
 function subscriptionRows({ produced, consumed }: StreamFacts, stream: string): SubscriptionRow[] {

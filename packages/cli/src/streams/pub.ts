@@ -79,6 +79,6 @@ function itemOf(text: string, { codec }: PubOptions): unknown {
     return JSON.parse(text);
   } catch (cause) {
     const hint = `JSON strings need quotes: '"${text.slice(0, 16)}"'`;
-    throw new CliError("CLI_USAGE", `'${text}' is not JSON`, { cause, hint });
+    throw new CliError("USAGE", `'${text}' is not JSON`, { cause, hint });
   }
 }

@@ -74,7 +74,7 @@ const otherProducersMs = 500;
 /**
  * Fails once all known producers have refused the subscription.
  *
- * @throws CliError with `CLI_REFUSED`, which says what they would accept.
+ * @throws `NOT_ALLOWED`, which says what they would accept.
  */
 async function whenRefused(
   consumer: Pick<Consumer<unknown>, "refusals" | "producers" | "definition">,
@@ -93,7 +93,7 @@ async function whenRefused(
       roles.length === 0
         ? `mosaik streams show ${definition.name}`
         : `they accept ${roles.join(", ")}: add --tag ${roles[0]}`;
-    throw new CliError("CLI_REFUSED", message, { hint });
+    throw new CliError("NOT_ALLOWED", message, { hint });
   }
 }
 
@@ -157,14 +157,14 @@ function gapText(count: number | undefined) {
  * Loads the schema that a module exports as its default: of zod, valibot or any other library with
  * Standard Schema. The code of the module is run.
  *
- * @throws CliError with `CLI_FILE` if it cannot be loaded, `CLI_USAGE` if it does not export a
+ * @throws `FILE_ERROR` if it cannot be loaded, `USAGE` if it does not export a
  * schema.
  */
 function schemaOf(environment: Environment, file: string): Schema {
   const exported: unknown = load(resolve(environment.cwd, file), file);
   if (isSchema(exported)) return exported;
   const hint = "export default z.object({ celsius: z.number() })";
-  throw new CliError("CLI_USAGE", `${file} does not have a schema as its default export`, { hint });
+  throw new CliError("USAGE", `${file} does not have a schema as its default export`, { hint });
 }
 
 function load(path: string, file: string): unknown {
@@ -175,7 +175,7 @@ function load(path: string, file: string): unknown {
       : undefined;
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
-    throw new CliError("CLI_FILE", `${file} cannot be loaded: ${reason}`, { cause });
+    throw new CliError("FILE_ERROR", `${file} cannot be loaded: ${reason}`, { cause });
   }
 }
 

@@ -20,7 +20,7 @@ export async function top(environment: Environment, options: TopOptions): Promis
   const { stdin: input, stdout: output } = environment;
   if (output.isTTY !== true || !isTerminal(input)) {
     const hint = "mosaik peers ls --watch";
-    throw new CliError("CLI_USAGE", "top needs a terminal", { hint });
+    throw new CliError("USAGE", "top needs a terminal", { hint });
   }
   await withNode(environment, options, async ({ node, signal }) => {
     const key = await readKeyOf(environment, options);

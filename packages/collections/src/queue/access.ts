@@ -12,7 +12,7 @@ export function machineOf({ collectionState, collection }: CollectionAccess): Jo
 /**
  * Executes a change of a queue.
  *
- * @throws StoreError
+ * @throws MosaikError
  */
 export async function execute(
   access: CollectionAccess,

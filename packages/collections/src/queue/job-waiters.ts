@@ -1,6 +1,5 @@
-import { abortable } from "@mosaik/primitives";
+import { abortable, MosaikError } from "@mosaik/primitives";
 import type { Collection } from "../collection.ts";
-import { StoreError } from "../errors.ts";
 import type { Job } from "./job.ts";
 import type { JobEvent } from "./job-machine.ts";
 
@@ -19,7 +18,7 @@ export class JobWaiters {
     this.#queue = queue;
   }
 
-  /** Resolves to the result of a job. @throws StoreError as `waitFor` does. */
+  /** Resolves to the result of a job. @throws MosaikError as `waitFor` does. */
   wait(key: string, signal: AbortSignal | undefined): Promise<unknown> {
     let pending = this.#pending.get(key);
     if (pending === undefined) {
@@ -34,7 +33,7 @@ export class JobWaiters {
 
   async #follow(): Promise<void> {
     this.#isFollowing = true;
-    let reason: unknown = new StoreError("STORE_CLOSED", "the queue was closed on this node");
+    let reason: unknown = new MosaikError("CLOSED", "the queue was closed on this node");
     try {
       for await (const event of this.#queue.watch()) {
         if (event.kind === "resync")
@@ -60,14 +59,12 @@ export class JobWaiters {
     this.#pending.delete(key);
     if (job === undefined) {
       const message = `the queue has no job "${key}": it never had, or the job was removed`;
-      pending.reject(new StoreError("STORE_JOB_UNKNOWN", message, { data: { key } }));
+      pending.reject(new MosaikError("NOT_FOUND", message, { data: { key } }));
     } else if (job.state === "completed") pending.resolve(job.result);
     else {
       const { error, attempt } = job;
       const message = `the job "${key}" has failed: ${error.split("\n", 1)[0]}`;
-      pending.reject(
-        new StoreError("STORE_JOB_FAILED", message, { data: { key, attempt, error } }),
-      );
+      pending.reject(new MosaikError("JOB_FAILED", message, { data: { key, attempt, error } }));
     }
   }
 }

@@ -27,10 +27,10 @@ import {
   countOutcome,
   encoding,
   plainOutcome,
-  storeError,
   type WriteArguments,
   type WriteReturn,
   type WriteVariant,
+  withValue,
 } from "../operations.ts";
 import type { CollectionResult } from "../state.ts";
 import { type CollectionKey, Values } from "../values.ts";
@@ -68,7 +68,7 @@ export interface QueueView<Value, Result> {
 export interface JobOptions {
   /**
    * A key that makes the job unique: while the queue has a job with this key, also a finished one, adding another
-   * has no effect. **Set it if you may add a job twice**, for example after `STORE_UNKNOWN_OUTCOME`. Default: a
+   * has no effect. **Set it if you may add a job twice**, for example after `UNKNOWN_OUTCOME`. Default: a
    * new one.
    */
   readonly key?: string;
@@ -148,7 +148,7 @@ export interface QueueWrites<Value, Mode extends WriteVariant> {
   ): WriteReturn<Mode, WriteOutcome<never>>;
   /** Stops starting jobs. Running ones continue, and new ones are accepted. */
   pause(...options: WriteArguments<Mode>): WriteReturn<Mode, WriteOutcome<never>>;
-  /** Refuses new jobs with `STORE_REJECTED`. Those that the queue has are still run. */
+  /** Refuses new jobs with `REJECTED`. Those that the queue has are still run. */
   drain(...options: WriteArguments<Mode>): WriteReturn<Mode, WriteOutcome<never>>;
   /** Ends `pause` and `drain`. */
   resume(...options: WriteArguments<Mode>): WriteReturn<Mode, WriteOutcome<never>>;
@@ -161,8 +161,8 @@ export interface QueueReader<Value, Result>
   /**
    * Waits until a job is completed, and returns its result.
    *
-   * @throws StoreError with `STORE_JOB_FAILED` if it becomes a dead letter, `STORE_JOB_UNKNOWN` if the queue does
-   * not have it (any more), or `STORE_CLOSED`; the reason of `signal` if it aborts.
+   * @throws `JOB_FAILED` if it becomes a dead letter, `NOT_FOUND` if the queue does
+   * not have it (any more), or `CLOSED`; the reason of `signal` if it aborts.
    */
   waitFor(job: string | Pick<AddedJob, "key" | "version">, options?: WaitOptions): Promise<Result>;
 }
@@ -420,7 +420,7 @@ class JobAdder<Value> {
       const [, ...known] = outcomes[0]?.more ?? [];
       return { key, applied: !known.includes(at), version };
     } catch (error) {
-      throw storeError(error, signal, value);
+      throw withValue(error, value, signal);
     }
   }
 

@@ -1,6 +1,13 @@
-import { condition, encodeHex, jitter, type Timer, WatchSource } from "@mosaik/primitives";
+import {
+  condition,
+  encodeHex,
+  isMosaikError,
+  jitter,
+  MosaikError,
+  type Timer,
+  WatchSource,
+} from "@mosaik/primitives";
 import { chunkBytesMax, jobLimits } from "../config.ts";
-import { StoreError, type StoreErrorCode } from "../errors.ts";
 import type { EncodedChange } from "../machine.ts";
 import type { CollectionAccess } from "../operations.ts";
 import { approximateBytes, encodeArgument, type Values } from "../values.ts";
@@ -110,7 +117,7 @@ export class Worker implements JobWorker {
     this.#init = init;
     const { collectionState, group } = init.access;
     const closed = (): void =>
-      this.#end(new StoreError("STORE_CLOSED", "the queue is closed on this node"));
+      this.#end(new MosaikError("CLOSED", "the queue is closed on this node"));
     this.#following = [collectionState.changed.subscribe(() => this.#compare())];
     init.access.beforeClose.add(this.#release);
     this.#following.push(group.status.subscribe(() => {}, closed)); // at once if the queue is closed already
@@ -137,7 +144,7 @@ export class Worker implements JobWorker {
   /** Aborts all runs, gives their jobs back, and ends the worker. */
   readonly #release = async (): Promise<void> => {
     if (this.#isClosed) return;
-    this.#end(new StoreError("STORE_CLOSED", "the queue was closed on this node"));
+    this.#end(new MosaikError("CLOSED", "the queue was closed on this node"));
     const { access } = this.#init;
     const late = new AbortController();
     const timer = access.context.clock.after(jobLimits.releaseMs, () => late.abort());
@@ -306,7 +313,7 @@ export class Worker implements JobWorker {
         return;
       } catch (error) {
         if (!isTemporary(error)) {
-          if (!this.#isClosed && !hasCode(error, "STORE_CLOSED"))
+          if (!this.#isClosed && !isMosaikError(error, "CLOSED"))
             log.error("a worker has stopped", { queue: access.name, error });
           this.#end(error);
           return;
@@ -319,16 +326,12 @@ export class Worker implements JobWorker {
 
 /** True if a change may be executed again: all changes of a worker count once. */
 function isTemporary(error: unknown): boolean {
-  return hasCode(error, "STORE_NO_QUORUM", "STORE_UNKNOWN_OUTCOME", "STORE_FULL");
+  return isMosaikError(error) && (error.retryable || error.code === "UNKNOWN_OUTCOME");
 }
 
-function hasCode(error: unknown, ...codes: readonly StoreErrorCode[]): boolean {
-  return error instanceof StoreError && codes.includes(error.code);
-}
-
-function leaseLost(): StoreError {
+function leaseLost(): MosaikError {
   const message = "the run has lost its lease, and the job may run elsewhere now";
-  return new StoreError("STORE_LEASE_LOST", message);
+  return new MosaikError("LEASE_LOST", message);
 }
 
 /** @throws RangeError if a result or progress is too large. */

@@ -65,7 +65,7 @@ it("a full disk is reported, and all acknowledged writes are there when it has s
   const directory = await mkdtemp(join(tmpdir(), "mosaik-full-"));
   try {
     const full = await write(directory, 300);
-    expect(full.code).toBe("STORE_STORAGE_FAILED");
+    expect(full.code).toBe("STORAGE_FAILED");
     expect(full.acknowledged.length).toBeGreaterThan(50);
     const after = await write(directory, undefined);
     expect(after.code).toBeUndefined();

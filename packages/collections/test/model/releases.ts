@@ -116,7 +116,7 @@ class ReleaseMember {
       const { collection, change } = operations[operation](this, rest);
       return [[collection, ...(this.machine.machines[collection]?.prepare?.(change) ?? change)]];
     } catch (error) {
-      if (isMosaikError(error)) return undefined; // STORE_VALUE_INVALID, or the value cannot be read
+      if (isMosaikError(error)) return undefined; // INVALID_VALUE, or the value cannot be read
       throw error;
     }
   }
@@ -139,7 +139,7 @@ class ReleaseMember {
         const [found, value] = entries.next().value ?? [];
         if (found !== key || value === undefined) throw new Error(`${key} is missing`);
       } catch (error) {
-        if (!isMosaikError(error) || error.code !== "STORE_VALUE_UNREADABLE") throw error;
+        if (!isMosaikError(error) || error.code !== "UNREADABLE_VALUE") throw error;
         const { key: told } = error.data;
         if (told !== key) throw error;
       }

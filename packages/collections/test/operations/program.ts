@@ -1,9 +1,10 @@
 import { flushCompileCache } from "node:module";
-import { collections, type MapReader, type MapWriter, StoreError } from "@mosaik/collections";
+import { collections, type MapReader, type MapWriter } from "@mosaik/collections";
 import { discovery } from "@mosaik/discovery";
 import { GroupKey, GroupsSection, groups, lanTimings, RecoverAction } from "@mosaik/groups";
 import { memoryStorage } from "@mosaik/groups/memory";
 import { fileStorage } from "@mosaik/groups/node";
+import { isMosaikError } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
 import { composeNode, diagnostics } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
@@ -128,7 +129,7 @@ async function readAll(collection: CollectionName): Promise<Contents> {
       const { view } = await readable[collection].read({ consistency: "strong" });
       return [...view];
     } catch (error) {
-      const isRetryable = error instanceof StoreError && error.retryable;
+      const isRetryable = isMosaikError(error) && error.retryable;
       if (!isRetryable || attempts === readAttemptsMax) throw error;
     }
   }

@@ -45,7 +45,7 @@ it("a handler that throws is retried with growing delays, until the job is a dea
       return "done";
     });
     const job = await queue.add(7, { key: "seven" });
-    await expect(queue.waitFor(job)).rejects.toMatchObject({ code: "STORE_JOB_FAILED" });
+    await expect(queue.waitFor(job)).rejects.toMatchObject({ code: "JOB_FAILED" });
     const [first = 0, second = 0, third = 0] = times;
     expect(second - first).toBeGreaterThanOrEqual(800);
     expect(third - second).toBeGreaterThanOrEqual(1_600);
@@ -113,7 +113,7 @@ it("a paused queue starts nothing, a draining one accepts nothing", () =>
     expect([ran, queue.mode]).toEqual([[], "paused"]);
     await queue.drain();
     await queue.waitFor(job);
-    await expect(queue.add(2)).rejects.toMatchObject({ code: "STORE_REJECTED" });
+    await expect(queue.add(2)).rejects.toMatchObject({ code: "REJECTED" });
     await queue.resume();
     expect(await queue.waitFor(await queue.add(3))).toBe(3);
   }));
@@ -164,7 +164,7 @@ it("jobs that are added in one turn share a command, before all later changes, a
     ];
     const removing = queue.remove("four");
     const wrong = queue.add("five" as never);
-    await expect(wrong).rejects.toMatchObject({ code: "STORE_VALUE_INVALID" });
+    await expect(wrong).rejects.toMatchObject({ code: "INVALID_VALUE" });
     const added = await Promise.all(adding);
     expect(added.map(({ applied }) => applied)).toEqual([true, false, true, true]);
     expect(new Set(added.map(({ version }) => version)).size).toBe(1);
@@ -175,8 +175,8 @@ it("jobs that are added in one turn share a command, before all later changes, a
     const refused = await Promise.allSettled([queue.add(6), queue.add(7)]);
     const facts = refused.map((each) => each.status === "rejected" && each.reason);
     expect(facts).toMatchObject([
-      { code: "STORE_REJECTED", data: { value: 6 } },
-      { code: "STORE_REJECTED", data: { value: 7 } },
+      { code: "REJECTED", data: { value: 6 } },
+      { code: "REJECTED", data: { value: 7 } },
     ]);
   }));
 

@@ -91,7 +91,7 @@ export async function simulateQueue(seed: number, faultsForMs = 60_000): Promise
         const added = await Promise.race([queue?.add(value, job), cluster.sleep(10_000)]);
         if (added !== undefined) return; // or its process has crashed
       } catch (error) {
-        if (!isMosaikError(error) || !error.code.startsWith("STORE_")) throw error;
+        if (!isMosaikError(error)) throw error;
       }
       await cluster.sleep(200);
     }

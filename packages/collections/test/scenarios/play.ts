@@ -67,7 +67,7 @@ export async function play<Reader extends AnyCollection, Writer extends AnyColle
 
 /** A step that expects a refused change, and returns its message. */
 export async function refused(work: Promise<unknown>): Promise<undefined> {
-  await expect(work).rejects.toMatchObject({ code: "STORE_REJECTED" });
+  await expect(work).rejects.toMatchObject({ code: "REJECTED" });
 }
 
 /** The numbers in a range, including both ends. */

@@ -27,7 +27,7 @@ function merge(catalog: CatalogState, signed: SignedEntry, now = start) {
 }
 
 function kinds(outcome: ReturnType<typeof merge>): string[] {
-  return outcome.kind === "merged" ? outcome.events.map(({ kind }) => kind) : [outcome.code];
+  return outcome.kind === "merged" ? outcome.events.map(({ kind }) => kind) : [outcome.reason];
 }
 
 test("a peer is discovered, updated, and departs by its leave message", () => {
@@ -62,7 +62,7 @@ test("an older version never replaces a newer", () => {
   const catalog = createCatalog();
   merge(catalog, testSigned({ epoch: 2, tags: ["new"] }));
   expect(merge(catalog, testSigned({ epoch: 1, sequence: 9, tags: ["old"] }))).toMatchObject({
-    code: "DISCOVERY_ENTRY_STALE",
+    reason: "stale",
     duplicate: false,
   });
   expect(catalog.snapshot.peers.get(testPeer(1))?.tags).toEqual(new Set(["new"]));
@@ -75,13 +75,13 @@ test("the very same entry is known for a duplicate", () => {
 });
 
 test.each([
-  ["of another network", { network: testDigest("x") as never }, "DISCOVERY_ENTRY_FOREIGN"],
-  ["beyond the drift in the future", { at: testNowMs + 10_001 }, "DISCOVERY_ENTRY_FUTURE"],
-  ["as old as entries get", { at: testNowMs - 300_000 }, "DISCOVERY_ENTRY_EXPIRED"],
-])("an entry %s is refused, and nothing changes", (_what, init, code) => {
+  ["of another network", { network: testDigest("x") as never }, "foreign"],
+  ["beyond the drift in the future", { at: testNowMs + 10_001 }, "future"],
+  ["as old as entries get", { at: testNowMs - 300_000 }, "expired"],
+])("an entry %s is refused, and nothing changes", (_what, init, reason) => {
   const catalog = createCatalog();
   const { snapshot } = catalog;
-  expect(merge(catalog, testSigned(init))).toMatchObject({ kind: "refused", code });
+  expect(merge(catalog, testSigned(init))).toMatchObject({ kind: "refused", reason });
   expect(catalog.snapshot).toBe(snapshot);
   expect(catalog.versionOf(testPeer(1))).toBeUndefined();
 });
@@ -109,7 +109,7 @@ test("a step of the wall clock expires no peer", () => {
 test("after a leave message no older entry brings a peer back, a newer one does", () => {
   const catalog = createCatalog();
   merge(catalog, testSigned({ sequence: 2, gone: true }));
-  expect(kinds(merge(catalog, testSigned({ sequence: 1 })))).toEqual(["DISCOVERY_ENTRY_STALE"]);
+  expect(kinds(merge(catalog, testSigned({ sequence: 1 })))).toEqual(["stale"]);
   expect(kinds(merge(catalog, testSigned({ epoch: 2 })))).toEqual(["discovered"]);
 });
 
@@ -128,7 +128,7 @@ test("an unreachable peer does not come back at the same version, whatever the b
   expect(catalog.unreachable()).toEqual([testPeer(1)]);
   for (const tags of [["a"], ["z"], []]) {
     expect(merge(catalog, testSigned({ tags }))).toMatchObject({
-      code: "DISCOVERY_ENTRY_STALE",
+      reason: "stale",
       disputed: true,
       duplicate: false,
     });
@@ -165,7 +165,7 @@ test("a departure is remembered for as long as an entry of that version could be
   );
   expect(catalog.sweep(after(310_000)).forgotten).toEqual([testPeer(1)]);
   expect(kinds(merge(catalog, testSigned({ at: testNowMs + 10_000 }), after(310_000)))).toEqual([
-    "DISCOVERY_ENTRY_EXPIRED",
+    "expired",
   ]);
 });
 
@@ -175,7 +175,7 @@ test("a peer that floods a full catalog displaces only its own entries", () => {
   for (let n = 1; n <= 3; n++) catalog.merge(testSigned({ peer: testPeer(n) }), honest, start);
   for (let n = 10; n < 1_000; n++) {
     const outcome = catalog.merge(testSigned({ peer: testPeer(n) }), flooder, start);
-    if (n >= 17) expect(outcome).toMatchObject({ code: "DISCOVERY_CATALOG_FULL" });
+    if (n >= 17) expect(outcome).toMatchObject({ reason: "full" });
   }
   for (let n = 1; n <= 3; n++) expect(catalog.snapshot.peers.has(testPeer(n))).toBe(true);
   const newcomer = catalog.merge(testSigned({ peer: testPeer(4) }), testPeer(4), start);
@@ -188,14 +188,14 @@ test("a connected peer is never evicted", () => {
   const catalog = createCatalog({ peersMax: 2, isConnected: () => true });
   for (let n = 1; n <= 2; n++) catalog.merge(testSigned({ peer: testPeer(n) }), source, start);
   const outcome = catalog.merge(testSigned({ peer: testPeer(3) }), testPeer(3), start);
-  expect(outcome).toMatchObject({ code: "DISCOVERY_CATALOG_FULL" });
+  expect(outcome).toMatchObject({ reason: "full" });
 });
 
 test("leave messages of unknown peers are remembered up to a limit", () => {
   const catalog = createCatalog({ peersMax: 5 });
   for (let n = 1; n <= 5; n++) merge(catalog, testSigned({ peer: testPeer(n), gone: true }));
   expect(merge(catalog, testSigned({ peer: testPeer(6), gone: true }))).toMatchObject({
-    code: "DISCOVERY_CATALOG_FULL",
+    reason: "full",
   });
 });
 
@@ -309,11 +309,11 @@ test("an entry lives for four of the intervals at which its peer repeats it, and
   expect(catalog.sweep(after(4 * hourMs)).events).toMatchObject([{ reason: "expired" }]);
 
   const other = createCatalog();
-  expect(kinds(merge(other, rarely, after(4 * hourMs)))).toEqual(["DISCOVERY_ENTRY_EXPIRED"]);
+  expect(kinds(merge(other, rarely, after(4 * hourMs)))).toEqual(["expired"]);
   merge(other, rarely);
   merge(other, testSigned({ sequence: 2, gone: true }));
   other.sweep(after(4 * hourMs - 1));
-  expect(kinds(merge(other, rarely, after(4 * hourMs - 1)))).toEqual(["DISCOVERY_ENTRY_STALE"]);
+  expect(kinds(merge(other, rarely, after(4 * hourMs - 1)))).toEqual(["stale"]);
 });
 
 test("a peer is silent after three of the intervals that it announced, until it is reached", () => {

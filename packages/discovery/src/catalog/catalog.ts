@@ -9,9 +9,14 @@ import {
 import type { NetworkCoordinate } from "@mosaik/transport/advanced";
 import { bucketCount, failureDetectorLimits, lifeIntervals, summaryRowBytes } from "../config.ts";
 import type { DepartureReason, DiscoveryEvent, EntryVersion, PeerEntry } from "../discovery.ts";
-import type { DiscoveryErrorCode } from "../errors.ts";
 import type { OfferAnswer } from "../offer-queries.ts";
-import { compareVersions, type EntryId, type SignedEntry, sameContent } from "./entry.ts";
+import {
+  compareVersions,
+  type EntryId,
+  type EntryRefusal,
+  type SignedEntry,
+  sameContent,
+} from "./entry.ts";
 import { bucketOf } from "./immutable-map.ts";
 import { CatalogSnapshot, type LookListener } from "./snapshot.ts";
 
@@ -27,7 +32,7 @@ export type MergeOutcome =
   | { readonly kind: "merged"; readonly events: readonly DiscoveryEvent[] }
   | {
       readonly kind: "refused";
-      readonly code: DiscoveryErrorCode;
+      readonly reason: EntryRefusal;
       /** True for the entry that the catalog has already. */
       readonly duplicate: boolean;
       /** True where another node still has an entry that we removed as unreachable: check the peer again. */
@@ -172,8 +177,8 @@ export class CatalogState {
 
   /** Merges a signed entry of another peer that came from `source`. */
   merge(signed: SignedEntry, source: PeerId, now: Moment): MergeOutcome {
-    const code = this.#refusal(signed, now);
-    if (code !== undefined) return this.#refused(code, signed);
+    const reason = this.#refusal(signed, now);
+    if (reason !== undefined) return this.#refused(reason, signed);
     return signed.gone ? this.#mergeLeave(signed, now) : this.#mergeEntry(signed, source, now);
   }
 
@@ -250,19 +255,19 @@ export class CatalogState {
     return { events, forgotten };
   }
 
-  #refusal(signed: SignedEntry, now: Moment): DiscoveryErrorCode | undefined {
+  #refusal(signed: SignedEntry, now: Moment): EntryRefusal | undefined {
     const { entry, bytes } = signed;
     const { network, driftMs } = this.#init;
-    if (entry.network !== network) return "DISCOVERY_ENTRY_FOREIGN";
+    if (entry.network !== network) return "foreign";
     const held = this.#held(entry.peer);
     if (held !== undefined) {
       const order = compareVersions(entry.version, held.version);
-      if (order < 0) return "DISCOVERY_ENTRY_STALE";
+      if (order < 0) return "stale";
       if (order === 0 && (this.#isOwnVerdict(entry.peer) || compareBytes(bytes, held.bytes) <= 0))
-        return "DISCOVERY_ENTRY_STALE";
+        return "stale";
     }
-    if (entry.at > now.wallMs + driftMs) return "DISCOVERY_ENTRY_FUTURE";
-    if (entry.at <= now.wallMs - this.#lifeMs(signed)) return "DISCOVERY_ENTRY_EXPIRED";
+    if (entry.at > now.wallMs + driftMs) return "future";
+    if (entry.at <= now.wallMs - this.#lifeMs(signed)) return "expired";
     return undefined;
   }
 
@@ -274,19 +279,19 @@ export class CatalogState {
     return heardAtMs + failureDetectorLimits.silentIntervals * repeatMs;
   }
 
-  #refused(code: DiscoveryErrorCode, { entry, bytes }: SignedEntry): MergeOutcome {
+  #refused(reason: EntryRefusal, { entry, bytes }: SignedEntry): MergeOutcome {
     const held = this.#held(entry.peer);
     const same = held !== undefined && compareVersions(entry.version, held.version) === 0;
     const disputed = same && this.isUnreachable(entry.peer);
     const duplicate = same && !disputed && compareBytes(bytes, held.bytes) === 0;
-    return { kind: "refused", code, duplicate, disputed };
+    return { kind: "refused", reason, duplicate, disputed };
   }
 
   #mergeLeave(signed: SignedEntry, now: Moment): MergeOutcome {
     const { peer, version } = signed.entry;
     const living = this.#living.get(peer);
     const full = this.#departed.size >= this.#init.peersMax && !this.#departed.has(peer);
-    if (living === undefined && full) return this.#refused("DISCOVERY_CATALOG_FULL", signed);
+    if (living === undefined && full) return this.#refused("full", signed);
     this.#remove(peer);
     const { bytes, repeatMs } = signed;
     const entry = living?.entry ?? signed.entry;
@@ -307,7 +312,7 @@ export class CatalogState {
     const { peer, version } = entry;
     const before = this.#living.get(peer);
     const events = before === undefined ? this.#makeRoom(source) : [];
-    if (events === "full") return this.#refused("DISCOVERY_CATALOG_FULL", signed);
+    if (events === "full") return this.#refused("full", signed);
     if (before === undefined) {
       this.#sources.add(peer, source);
       this.#departed.delete(peer);

@@ -80,7 +80,7 @@ test("a change of any byte is found out", () => {
       changed[at] = ((changed[at] ?? 0) + by) & 0xff;
       expect(openEntry(changed, ed25519)).toMatchObject({
         ok: false,
-        error: { code: "DISCOVERY_ENTRY_FORGED" },
+        error: "forged",
       });
     }),
     { numRuns: 300 },
@@ -94,7 +94,7 @@ test("bytes with the signature of another message are not an entry", () => {
   const forged = Uint8Array.from([...bytes.subarray(0, 32), ...signature, ...payload]);
   expect(openEntry(forged, ed25519)).toMatchObject({
     ok: false,
-    error: { code: "DISCOVERY_ENTRY_FORGED" },
+    error: "forged",
   });
 });
 
@@ -123,7 +123,7 @@ test("a damaged entry that its peer signed never throws", () => {
         const changed = Uint8Array.from(bytes);
         for (const [at, value] of changes) changed[96 + at] = value;
         const opened = openEntry(changed.subarray(0, cut ?? undefined), credulous);
-        if (!opened.ok) expect(opened.error.code).toBe("DISCOVERY_ENTRY_MALFORMED");
+        if (!opened.ok) expect(opened.error).toBe("malformed");
       },
     ),
     { numRuns: inject("fuzzCases") },
@@ -145,7 +145,7 @@ function tampered(change: Record<string, unknown>): string | undefined {
   };
   const payload = EntryMessage.encode(wire as never); // what the schema is to refuse
   const opened = openEntry(Uint8Array.from([...new Uint8Array(96), ...payload]), credulous);
-  return opened.ok ? undefined : opened.error.code;
+  return opened.ok ? undefined : opened.error;
 }
 
 const id = (byte: number) => new Uint8Array(32).fill(byte);
@@ -165,7 +165,7 @@ test.each<[string, Record<string, unknown>]>([
   ["a version beyond six bytes", { version: [2 ** 48, 0] }],
   ["a ticket that is too long", { tickets: ["a".repeat(8 * 1024 + 1)] }],
 ])("an entry with %s is refused", (_what, change) => {
-  expect(tampered(change)).toBe("DISCOVERY_ENTRY_MALFORMED");
+  expect(tampered(change)).toBe("malformed");
 });
 
 test("an entry that is within every limit opens, also with a field of a later release", () => {

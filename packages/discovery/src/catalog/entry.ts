@@ -7,12 +7,12 @@ import {
   fail,
   type Identity,
   isMosaikError,
+  MosaikError,
   type NetworkId,
   ok,
   openSigned,
   type PeerId,
   type Result,
-  type SignedErrorCode,
   signMessage,
 } from "@mosaik/primitives";
 import {
@@ -29,7 +29,6 @@ import {
   repeatMaxMs,
 } from "../config.ts";
 import type { EntryVersion, MoreOffers, PeerEntry } from "../discovery.ts";
-import { DiscoveryError } from "../errors.ts";
 import { EntryMessage, isAddress, isLabel, isTicket, type WireEntry } from "../wire.ts";
 
 /** The id of an entry: gossip and sync compare ids before they send entries. */
@@ -96,7 +95,7 @@ export interface SignedEntry {
 /**
  * Signs an entry, or a leave message with its version and time.
  *
- * @throws MosaikError with `MESSAGE_TOO_LARGE`.
+ * @throws `TOO_LARGE`.
  */
 export function signEntry(
   entry: PeerEntry,
@@ -112,13 +111,30 @@ export function signEntry(
   return { entry, gone, coordinate, repeatMs, bytes };
 }
 
-/** Verifies and decodes an entry. Fails with `DISCOVERY_ENTRY_MALFORMED` or `DISCOVERY_ENTRY_FORGED`. */
+/** The reason why a catalog does not take an entry. */
+export type EntryRefusal =
+  /** The bytes are not a signed entry. */
+  | "malformed"
+  /** The signature is not valid, or was not made by the entry's peer. */
+  | "forged"
+  /** The entry belongs to another network. */
+  | "foreign"
+  /** The entry was signed further in the future than clocks may differ. */
+  | "future"
+  /** The entry was signed longer ago than entries live. */
+  | "expired"
+  /** The catalog has this entry or a newer one, or knows that the peer has left. */
+  | "stale"
+  /** The catalog has reached its limit of peers. */
+  | "full";
+
+/** Verifies and decodes an entry. */
 export function openEntry(
   bytes: Uint8Array,
   ed25519: Ed25519,
-): Result<SignedEntry, DiscoveryError> {
+): Result<SignedEntry, "malformed" | "forged"> {
   const opened = openSigned(EntryMessage, bytes, ed25519);
-  if (!opened.ok) return fail(refusal(opened.error.code, opened.error));
+  if (!opened.ok) return fail(opened.error.code === "VERIFICATION_FAILED" ? "forged" : "malformed");
   const { signer, value } = opened.value;
   const { gone, repeatMs } = value;
   const coordinate = value.coordinate && decodeCoordinate(value.coordinate);
@@ -229,16 +245,6 @@ function emptied({ more: _, ...entry }: PeerEntry): PeerEntry {
   return { ...entry, addresses: [], tags: new Set(), offers: new Map(), tickets: [] };
 }
 
-function refusal(code: SignedErrorCode, cause: unknown): DiscoveryError {
-  return code === "SIGNATURE_INVALID"
-    ? new DiscoveryError("DISCOVERY_ENTRY_FORGED", "the signature of the entry is not valid", {
-        cause,
-      })
-    : new DiscoveryError("DISCOVERY_ENTRY_MALFORMED", "the bytes are not a signed entry", {
-        cause,
-      });
-}
-
 /** True if two lists have the same texts in the same order. */
 export function sameTexts(left: readonly string[], right: readonly string[]): boolean {
   return left.length === right.length && left.every((text, index) => text === right[index]);
@@ -274,7 +280,7 @@ export class OwnEntry {
   #clockBehindMs = 0;
   #answers = 0;
 
-  /** @throws DiscoveryError with `DISCOVERY_BAD_TAG` or `DISCOVERY_ENTRY_TOO_LARGE`. */
+  /** @throws `RangeError` if a tag is not valid; `TOO_LARGE`. */
   constructor(init: {
     readonly peer: PeerId;
     readonly network: NetworkId;
@@ -377,12 +383,12 @@ export class OwnEntry {
     this.#fresh = true;
   }
 
-  /** Adds tags; returns whether that changed anything. @throws DiscoveryError */
+  /** Adds tags; returns whether that changed anything. @throws `RangeError`, `TOO_LARGE` */
   addTags(tags: readonly string[]): boolean {
     const bad = tags.find((tag) => !isLabel(tag));
     if (bad !== undefined) {
-      const message = `invalid tag: expected 1 to ${entryLimits.labelBytesMax} bytes of printable text in Unicode normal form C`;
-      throw new DiscoveryError("DISCOVERY_BAD_TAG", message, { data: { tag: bad } });
+      const message = `invalid tag ${JSON.stringify(bad)}: expected 1 to ${entryLimits.labelBytesMax} bytes of printable text in Unicode normal form C`;
+      throw new RangeError(message);
     }
     const all = new Set([...this.#entry.tags, ...tags]);
     return all.size > this.#entry.tags.size && this.#change({ tags: all });
@@ -394,7 +400,7 @@ export class OwnEntry {
     return left.size < this.#entry.tags.size && this.#change({ tags: left });
   }
 
-  /** Counts one more offer of an id; returns whether it is the first. @throws DiscoveryError */
+  /** Counts one more offer of an id; returns whether it is the first. @throws `RangeError`, `TOO_LARGE` */
   addOffer(kind: string, id: Digest): boolean {
     if (!isLabel(kind))
       throw new RangeError(`invalid kind of offer "${kind}": expected printable text`);
@@ -418,11 +424,11 @@ export class OwnEntry {
     });
   }
 
-  /** Counts a ticket once more; returns whether it is new. @throws DiscoveryError */
+  /** Counts a ticket once more; returns whether it is new. @throws `RangeError`, `TOO_LARGE` */
   addTicket(ticket: string): boolean {
     if (!isTicket(ticket)) {
       const message = `invalid ticket of ${ticket.length} characters: expected 1 to ${entryLimits.ticketBytesMax} printable ASCII characters without spaces`;
-      throw new DiscoveryError("DISCOVERY_ENTRY_TOO_LARGE", message);
+      throw new MosaikError("TOO_LARGE", message);
     }
     return this.#count(`ticket ${ticket}`, 1, () => {
       this.#change({ tickets: [...this.#entry.tickets, ticket] });
@@ -517,7 +523,7 @@ function fitting(addresses: readonly string[]): string[] {
 }
 
 /** The error of an entry that exceeds its limits. */
-function misfit(entry: PeerEntry): DiscoveryError | undefined {
+function misfit(entry: PeerEntry): MosaikError | undefined {
   const kinds = [...entry.offers.values()].map((ids) => ids.size);
   const limits = [
     ["tags", entry.tags.size, entryLimits.tagsMax],
@@ -532,12 +538,12 @@ function misfit(entry: PeerEntry): DiscoveryError | undefined {
     entrySize(entry, { coordinate, repeatMs: repeatMaxMs }); // it has both when it is signed
     return undefined;
   } catch (cause) {
-    if (!isMosaikError(cause, "MESSAGE_TOO_LARGE")) throw cause;
+    if (!isMosaikError(cause, "TOO_LARGE")) throw cause;
     return tooLarge(`more than ${entryLimits.bytesMax} bytes`, cause);
   }
 }
 
-function tooLarge(what: string, cause?: unknown): DiscoveryError {
+function tooLarge(what: string, cause?: unknown): MosaikError {
   const message = `the entry of this node would have ${what}: remove some of what it announces`;
-  return new DiscoveryError("DISCOVERY_ENTRY_TOO_LARGE", message, { cause });
+  return new MosaikError("TOO_LARGE", message, { cause });
 }

@@ -119,9 +119,7 @@ test("tickets are counted too", () => {
 
 test("a bad tag is refused with the tag", () => {
   const own = createOwn();
-  expect(() => own.addTags(["good", "a\nb"])).toThrow(
-    expect.objectContaining({ code: "DISCOVERY_BAD_TAG", data: { tag: "a\nb" } }),
-  );
+  expect(() => own.addTags(["good", "a\nb"])).toThrow('invalid tag "a\\nb"');
   expect(own.entry.tags.size).toBe(0);
 });
 
@@ -147,7 +145,7 @@ test.each<[string, (own: OwnEntry) => void]>([
   ],
 ])("too many %s are refused, and the entry stays as it was", (_what, change) => {
   const own = createOwn();
-  expect(() => change(own)).toThrow(expect.objectContaining({ code: "DISCOVERY_ENTRY_TOO_LARGE" }));
+  expect(() => change(own)).toThrow(expect.objectContaining({ code: "TOO_LARGE" }));
   const { entry } = own;
   expect(() => own.next(testNowMs)).not.toThrow();
   expect(own.entry).toEqual(entry);

@@ -17,12 +17,12 @@ import {
 } from "../config.ts";
 import { discoveryMetrics } from "../diagnostics.ts";
 import type { Catalog, DiscoveryEvent, DuplicateNode, PeerEntry } from "../discovery.ts";
-import type { DiscoveryErrorCode } from "../errors.ts";
 import type { OfferAnswer } from "../offer-queries.ts";
 import { CatalogState, type MergeOutcome, type Moment } from "./catalog.ts";
 import {
   claimedSigner,
   type EntryId,
+  type EntryRefusal,
   OwnEntry,
   openEntry,
   type SignedEntry,
@@ -43,7 +43,7 @@ export interface Ingested {
   /** True for a new entry that changed nothing in the catalog. */
   readonly isRepeated?: boolean;
   /** The merged entry, or the reason for which it was refused. */
-  readonly result: Result<PeerEntry, DiscoveryErrorCode>;
+  readonly result: Result<PeerEntry, EntryRefusal>;
 }
 
 /** An {@link Ingested} entry, as far as the protocols need to know. */
@@ -111,8 +111,8 @@ export class CatalogStore implements ReplicatedCatalog {
   readonly #state: CatalogState;
   readonly #own: OwnEntry;
   readonly #watch: WatchSource<Catalog>;
-  /** The number of refused entries, by error code. */
-  readonly refused = new Map<DiscoveryErrorCode, number>();
+  /** The number of refused entries, by error reason. */
+  readonly refused = new Map<EntryRefusal, number>();
   /** Another running node with the key of this one, and the time of its last entry, monotonic ms. */
   readonly duplicate = new WatchSource<DuplicateNode | undefined>(undefined);
   /** For a partial catalog, which does not show the size of the network: the `repeatMs` of its source. */
@@ -125,7 +125,7 @@ export class CatalogStore implements ReplicatedCatalog {
   #coordinateDueMs: number;
   #coordinateWaitMs: number = coordinateWaits.firstMs;
 
-  /** @throws DiscoveryError where the tags of the node are invalid or too many. */
+  /** @throws MosaikError where the tags of the node are invalid or too many. */
   constructor(
     context: ServiceContext,
     options: Required<DiscoveryTuning> & { readonly isPartial: boolean },
@@ -401,7 +401,7 @@ export class CatalogStore implements ReplicatedCatalog {
     const known = this.#duplicate(bytes);
     if (known !== undefined) return known;
     const opened = openEntry(Uint8Array.from(bytes), this.#context.ed25519);
-    if (!opened.ok) return this.#refused(undefined, "forged", opened.error.code);
+    if (!opened.ok) return this.#refused(undefined, "forged", opened.error);
     const { entry } = opened.value;
     if (entry.peer === this.#context.peer) return this.#meet(opened.value);
     const tickets = entry.tickets.filter((ticket) => !this.#context.isRevoked(ticket));
@@ -422,7 +422,7 @@ export class CatalogStore implements ReplicatedCatalog {
     const version = signer === undefined ? undefined : this.#state.versionOf(signer);
     if (signer === undefined || held === undefined || version === undefined) return undefined;
     if (!equalBytes(held, bytes)) return undefined;
-    const result = fail("DISCOVERY_ENTRY_STALE" as const);
+    const result = fail("stale" as const);
     return { id: { peer: signer, version }, outcome: "duplicate", result };
   }
 
@@ -435,7 +435,7 @@ export class CatalogStore implements ReplicatedCatalog {
       this.#setOwnEntry();
       this.#listener.superseded();
     }
-    return this.#refused(idOf(entry), "own", "DISCOVERY_ENTRY_STALE");
+    return this.#refused(idOf(entry), "own", "stale");
   }
 
   #setDuplicate(otherAddresses: readonly string[] | undefined): void {
@@ -458,17 +458,13 @@ export class CatalogStore implements ReplicatedCatalog {
 
   #refusedBy(merged: Extract<MergeOutcome, { kind: "refused" }>, entry: PeerEntry): Ingested {
     const outcome = merged.disputed ? "disputed" : merged.duplicate ? "duplicate" : "refused";
-    return this.#refused(idOf(entry), outcome, merged.code);
+    return this.#refused(idOf(entry), outcome, merged.reason);
   }
 
-  #refused(
-    id: EntryId | undefined,
-    outcome: Ingested["outcome"],
-    code: DiscoveryErrorCode,
-  ): Ingested {
-    this.refused.set(code, (this.refused.get(code) ?? 0) + 1);
-    this.#context.meter.counter(discoveryMetrics.refused, code).add();
-    return { id, outcome, result: fail(code) };
+  #refused(id: EntryId | undefined, outcome: Ingested["outcome"], reason: EntryRefusal): Ingested {
+    this.refused.set(reason, (this.refused.get(reason) ?? 0) + 1);
+    this.#context.meter.counter(discoveryMetrics.refused, reason).add();
+    return { id, outcome, result: fail(reason) };
   }
 
   #setOwnEntry(): void {

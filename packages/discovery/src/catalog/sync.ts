@@ -1,9 +1,15 @@
-import { jitter, type PeerId, sample, type Timer } from "@mosaik/primitives";
+import {
+  isMosaikError,
+  jitter,
+  MosaikError,
+  type PeerId,
+  sample,
+  type Timer,
+} from "@mosaik/primitives";
 import type { CloseReason, Link, ServiceContext } from "@mosaik/transport";
 import { summaryRowBytes, syncLimits } from "../config.ts";
 import { discoveryMetrics } from "../diagnostics.ts";
 import type { EntryVersion } from "../discovery.ts";
-import { DiscoveryError } from "../errors.ts";
 import { backoffMs } from "../timing.ts";
 import { type SyncMessage, SyncProtocol } from "../wire.ts";
 import type { ReceivedEntry, ReplicatedCatalog } from "./store.ts";
@@ -101,7 +107,7 @@ export class CatalogSync {
   /**
    * Synchronises with a peer now, or joins the running session.
    *
-   * @throws DiscoveryError with `DISCOVERY_SYNC_FAILED`.
+   * @throws `UNAVAILABLE`.
    */
   sync(peer: PeerId): Promise<void> {
     return this.#exchange(peer).complete;
@@ -120,7 +126,7 @@ export class CatalogSync {
   /**
    * Sends the current local entry to a peer in a session of its own; resolves when the peer answers.
    *
-   * @throws DiscoveryError with `DISCOVERY_SYNC_FAILED`.
+   * @throws `UNAVAILABLE`.
    */
   tell(peer: PeerId, withinMs: number): Promise<void> {
     return new Promise((resolve, reject) => {
@@ -159,7 +165,7 @@ export class CatalogSync {
     const { withinMs = syncLimits.deadlineMs, ...conversation } = init;
     const deadline = new AbortController();
     const timer = this.#after(withinMs, () =>
-      deadline.abort(new DiscoveryError("DISCOVERY_SYNC_FAILED", "it took too long")),
+      deadline.abort(new MosaikError("UNAVAILABLE", "it took too long")),
     );
     let outcome: "complete" | CloseReason;
     try {
@@ -378,7 +384,7 @@ export class CatalogSync {
 
 /** True for the error of a session that the other end refused, such as one with too many: it is alive. */
 function isRefusal(error: unknown): boolean {
-  if (!(error instanceof DiscoveryError)) return false;
+  if (!isMosaikError(error)) return false;
   const { reason } = error.data as { readonly reason?: CloseReason }; // see `failed`
   return reason?.by === "remote" && reason.name !== "going-away";
 }
@@ -386,10 +392,9 @@ function isRefusal(error: unknown): boolean {
 function failed(
   peer: PeerId,
   why: { readonly cause?: unknown; readonly reason?: CloseReason },
-): DiscoveryError {
+): MosaikError {
   const ending = why.reason === undefined ? "" : `: ${why.reason.name} ${why.reason.text}`;
-  return new DiscoveryError("DISCOVERY_SYNC_FAILED", `the catalog sync failed${ending}`, {
-    retryable: true,
+  return new MosaikError("UNAVAILABLE", `the catalog sync failed${ending}`, {
     cause: why.cause,
     data: { peer, ...(why.reason === undefined ? {} : { reason: why.reason }) },
   });

@@ -48,13 +48,16 @@ it("peers that show no evidence of a known format are refused", async () => {
 });
 
 it.each([
-  ["of another issuer", { secretKey: other.secretKey }, "ATTESTATION_INVALID"],
-  ["that has expired", { lifetimeMs: 0 }, "ATTESTATION_INVALID"],
-  ["of another peer", { peer: other.peer }, "ATTESTATION_OTHER_PEER"],
-  ["of something else", { measurement: "orders 1.1" }, "ATTESTATION_OTHER_MEASUREMENTS"],
-] as const)("evidence %s is refused with the reason", async (_, change, code) => {
+  ["of another issuer", { secretKey: other.secretKey }, undefined],
+  ["that has expired", { lifetimeMs: 0 }, undefined],
+  ["of another peer", { peer: other.peer }, "other-peer"],
+  ["of something else", { measurement: "orders 1.1" }, "other-measurements"],
+] as const)("evidence %s is refused with the reason", async (_, change, detail) => {
   const evidence = await softwareEvidence({ ...content, ...change });
-  await expect(rule(showing(evidence), now + 2_000)).rejects.toMatchObject({ code });
+  await expect(rule(showing(evidence), now + 2_000)).rejects.toMatchObject({
+    code: "VERIFICATION_FAILED",
+    detail,
+  });
 });
 
 it("a node warns of software evidence", () => {

@@ -12,26 +12,6 @@ import { base64url, createLocalJWKSet, jwtVerify } from "jose";
 import type { PeerRule } from "../peer-decisions.ts";
 import { issuerKeySet, issueTicket, type TicketContent } from "./issue-ticket.ts";
 
-/** The error codes of {@link AttestationError}. */
-export type AttestationErrorCode =
-  /** The evidence or its collateral is not genuine, damaged, or of another format. */
-  | "ATTESTATION_INVALID"
-  /** The collateral is not valid at this time. */
-  | "ATTESTATION_COLLATERAL_EXPIRED"
-  /** The vendor has revoked a certificate of the machine. */
-  | "ATTESTATION_REVOKED"
-  /** The machine lacks updates of its processor or firmware. */
-  | "ATTESTATION_PLATFORM_OUTDATED"
-  /** The machine runs something else than expected. */
-  | "ATTESTATION_OTHER_MEASUREMENTS"
-  /** The evidence was made for another peer. */
-  | "ATTESTATION_OTHER_PEER";
-
-/** The reason why evidence was refused. */
-export class AttestationError extends MosaikError<AttestationErrorCode> {
-  override readonly name: string = "AttestationError";
-}
-
 /** Checks evidence of one format about what a machine runs. */
 export interface EvidenceVerifier {
   /** The name of the format, with which its tickets begin: `tdx`. */
@@ -41,7 +21,9 @@ export interface EvidenceVerifier {
   /**
    * Resolves with the time until which the evidence is valid for a peer. Times are in milliseconds since 1970.
    *
-   * @throws AttestationError
+   * @throws `VERIFICATION_FAILED`. Its `detail` is `expired` (the collateral is not valid at this time), `revoked`
+   * (the vendor has revoked a certificate), `outdated` (the machine lacks updates), `other-measurements` or
+   * `other-peer`. Evidence that is damaged or not genuine has no detail.
    */
   verify(evidence: Uint8Array, peer: PeerId, now: number): Promise<number>;
 }
@@ -131,13 +113,16 @@ export function softwareVerifier(options: {
         currentDate: new Date(now),
       }).catch((cause: unknown) => {
         const message = "the software evidence is not a valid ticket of the issuer";
-        throw new AttestationError("ATTESTATION_INVALID", message, { cause });
+        throw new MosaikError("VERIFICATION_FAILED", message, { cause });
       });
       if (payload.sub !== peer) throw otherPeer(peer);
       const { class: measurement } = payload;
       if (!measurements.includes(String(measurement))) {
         const message = `the peer runs "${measurement}": expected ${measurements.join(" or ")}`;
-        throw new AttestationError("ATTESTATION_OTHER_MEASUREMENTS", message, { data: { peer } });
+        throw new MosaikError("VERIFICATION_FAILED", message, {
+          detail: "other-measurements",
+          data: { peer },
+        });
       }
       return (payload.exp ?? 0) * 1_000;
     },
@@ -145,7 +130,7 @@ export function softwareVerifier(options: {
 }
 
 /** Creates the error for evidence of another peer. */
-export function otherPeer(peer: PeerId): AttestationError {
+export function otherPeer(peer: PeerId): MosaikError {
   const message = "the evidence was made for another peer: make it for the id of this node";
-  return new AttestationError("ATTESTATION_OTHER_PEER", message, { data: { peer } });
+  return new MosaikError("VERIFICATION_FAILED", message, { detail: "other-peer", data: { peer } });
 }

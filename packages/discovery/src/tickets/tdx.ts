@@ -5,18 +5,14 @@ import {
   digest,
   encodeHex,
   equalBytes,
+  MosaikError,
   type OptionNames,
   type PeerId,
 } from "@mosaik/primitives";
 import type { TDReport10 } from "@phala/dcap-qvl";
 import type { Certificate } from "pkijs";
 import * as v from "valibot";
-import {
-  AttestationError,
-  type AttestationErrorCode,
-  type EvidenceVerifier,
-  otherPeer,
-} from "./attestation.ts";
+import { type EvidenceVerifier, otherPeer } from "./attestation.ts";
 
 /** Measurements of what a virtual machine runs: hashes of 96 hexadecimal digits. Registers that are left out may have any value. */
 export interface TdxMeasurements {
@@ -128,13 +124,19 @@ export function tdxVerifier(options: TdxVerifierOptions): EvidenceVerifier {
       const unacceptable = status.find((each) => !(statuses as readonly string[]).includes(each));
       if (unacceptable !== undefined) {
         const message = `the machine is rated ${unacceptable}, expected ${statuses.join(" or ")}: update its firmware`;
-        throw refused("ATTESTATION_PLATFORM_OUTDATED", message, { advisories });
+        throw new MosaikError("VERIFICATION_FAILED", message, {
+          detail: "outdated",
+          data: { advisories },
+        });
       }
       if (!equalBytes(report.reportData, reportData(peer))) throw otherPeer(peer);
       const measured = measurementsOf(report);
       if (!expected.some((each) => matches(each, measured))) {
         const message = `the machine runs something else than expected: ${JSON.stringify(measured)}`;
-        throw refused("ATTESTATION_OTHER_MEASUREMENTS", message, { measured });
+        throw new MosaikError("VERIFICATION_FAILED", message, {
+          detail: "other-measurements",
+          data: { measured },
+        });
       }
       return until;
     },
@@ -193,7 +195,7 @@ async function checkCertificates(
     try {
       return read();
     } catch (cause) {
-      throw refused("ATTESTATION_INVALID", `${what} cannot be read`, { cause });
+      throw new MosaikError("VERIFICATION_FAILED", `${what} cannot be read`, { cause });
     }
   };
   const certificates = (chain: string | Uint8Array): Certificate[] =>
@@ -227,7 +229,7 @@ async function checkCertificates(
   if (!(now >= from && now < until)) {
     const [begin, end] = [from, until].map((time) => new Date(time).toISOString());
     const message = `the collateral is valid from ${begin} to ${end}: fetch it again, or correct the clock`;
-    throw refused("ATTESTATION_COLLATERAL_EXPIRED", message);
+    throw new MosaikError("VERIFICATION_FAILED", message, { detail: "expired" });
   }
   const root = pki.Certificate.fromBER(Uint8Array.from(ownRoot ?? constants.TRUSTED_ROOT_CA_DER));
   for (const [index, chain] of chains.entries()) {
@@ -239,12 +241,14 @@ async function checkCertificates(
     });
     const { result, resultCode, resultMessage } = await engine.verify();
     if (!result) {
-      const code = resultCode === revokedCode ? "ATTESTATION_REVOKED" : "ATTESTATION_INVALID";
-      throw refused(code, `the certificate ${subjects[index]} is refused: ${resultMessage}`);
+      const detail = resultCode === revokedCode ? "revoked" : undefined;
+      const message = `the certificate ${subjects[index]} is refused: ${resultMessage}`;
+      throw new MosaikError("VERIFICATION_FAILED", message, { detail });
     }
     // Any other certificate of the vendor, such as that of a machine, must not sign what is published.
     const isSigner = index === 0 || commonNameOf(chain.at(-1)) === "Intel SGX TCB Signing";
-    if (!isSigner) throw refused("ATTESTATION_INVALID", "the collateral has another signer");
+    if (!isSigner)
+      throw new MosaikError("VERIFICATION_FAILED", "the collateral has another signer");
   }
   return until;
 }
@@ -301,7 +305,7 @@ async function verifyQuote(
     return { status: [status, moduleStatus(report, published)], advisories, report };
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
-    throw refused("ATTESTATION_INVALID", `the quote is refused: ${reason}`, { cause });
+    throw new MosaikError("VERIFICATION_FAILED", `the quote is refused: ${reason}`, { cause });
   }
 }
 
@@ -339,12 +343,4 @@ async function load(): Promise<[typeof import("@phala/dcap-qvl"), typeof import(
       "verifying TDX quotes needs packages that are not installed: npm install @phala/dcap-qvl pkijs asn1js";
     throw new TypeError(message, { cause });
   }
-}
-
-function refused(
-  code: AttestationErrorCode,
-  message: string,
-  { cause, ...data }: { readonly cause?: unknown; readonly [fact: string]: unknown } = {},
-): AttestationError {
-  return new AttestationError(code, message, { ...(cause !== undefined && { cause }), data });
 }

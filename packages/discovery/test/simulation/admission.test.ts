@@ -137,7 +137,10 @@ describe("a revocation", () => {
     const { cluster, world, a, b, now } = await ticketed(6);
     const member = ed25519.identity(new Uint8Array(32).fill(201));
     const forged = a.network.revoke(revocation({ peer: b.peer }, now(), member));
-    await expect(world.settle(forged)).rejects.toMatchObject({ code: "NETWORK_BAD_REVOCATION" });
+    await expect(world.settle(forged)).rejects.toMatchObject({
+      code: "VERIFICATION_FAILED",
+      detail: "revocation",
+    });
     expect(isConnected(a, b)).toBe(true);
     await cluster.close();
   });

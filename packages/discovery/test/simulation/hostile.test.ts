@@ -245,14 +245,14 @@ test("invalid entries are refused with a code", async () => {
   const { discovery } = scene.victim;
   const refused = (bytes: Uint8Array) => discovery.addEntry(bytes);
   expect(refused(new Uint8Array(0))).toMatchObject({
-    error: { code: "DISCOVERY_ENTRY_MALFORMED" },
+    error: "malformed",
   });
-  expect(refused(new Uint8Array(500))).toMatchObject({ error: { code: "DISCOVERY_ENTRY_FORGED" } });
+  expect(refused(new Uint8Array(500))).toMatchObject({ error: "forged" });
   expect(refused(encodeUtf8("x".repeat(20_000)))).toMatchObject({
-    error: { code: "DISCOVERY_ENTRY_MALFORMED" },
+    error: "malformed",
   });
   expect(refused(discovery.signedEntry)).toMatchObject({
-    error: { code: "DISCOVERY_ENTRY_STALE" },
+    error: "stale",
   });
   await expectUnharmed(scene);
 });

@@ -43,7 +43,7 @@ test("in a larger network, peers that crash are removed everywhere, and others n
   wrong.clock.step(-301_000);
   await world.run(1_100);
   expect(observer.discovery.addEntry(wrong.discovery.signedEntry)).toMatchObject({
-    error: { code: "DISCOVERY_ENTRY_EXPIRED" },
+    error: "expired",
   });
   await cluster.close();
 });

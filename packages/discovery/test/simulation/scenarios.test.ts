@@ -71,7 +71,7 @@ test("a sync with an unknown peer fails and says so", async () => {
   const stranger = digest("test", "unknown peer") as ClusterNode["peer"];
   await expect(
     world.settle(nodes[0]?.discovery.sync(stranger) ?? Promise.resolve()),
-  ).rejects.toMatchObject({ code: "DISCOVERY_SYNC_FAILED", retryable: true });
+  ).rejects.toMatchObject({ code: "UNAVAILABLE", retryable: true });
   await cluster.close();
 });
 
@@ -110,7 +110,7 @@ test("nodes of different networks never learn of each other", async () => {
   const [a0, b0] = [ones[0], twos[0]] as [ClusterNode, ClusterNode];
   expect(a0.discovery.addEntry(b0.discovery.signedEntry)).toMatchObject({
     ok: false,
-    error: { code: "DISCOVERY_ENTRY_FOREIGN" },
+    error: "foreign",
   });
   await cluster.close();
 });
@@ -214,17 +214,20 @@ test("nodes whose seed is not up yet find each other once it is", async () => {
 });
 
 test.each([
-  ["nothing listens", "/memory/999", "test", "NETWORK_UNREACHABLE"],
-  ["another network is", "seed", "other", "NETWORK_DIFFERENT"],
-])("a seed at which %s is a warning, once, with the reason", async (_, address, network, code) => {
-  const cluster = new Cluster({ seed: 29 });
-  await cluster.start("seed");
-  const { log, lines } = warnings();
-  await cluster.start("lost", { seeds: [address], network, log });
-  await cluster.world.run(300_000);
-  expect(lines).toMatchObject([{ facts: { error: { code } } }]);
-  await cluster.close();
-});
+  ["nothing listens", "/memory/999", "test", "unreachable"],
+  ["another network is", "seed", "other", "different-network"],
+])(
+  "a seed at which %s is a warning, once, with the reason",
+  async (_, address, network, detail) => {
+    const cluster = new Cluster({ seed: 29 });
+    await cluster.start("seed");
+    const { log, lines } = warnings();
+    await cluster.start("lost", { seeds: [address], network, log });
+    await cluster.world.run(300_000);
+    expect(lines).toMatchObject([{ facts: { error: { detail } } }]);
+    await cluster.close();
+  },
+);
 
 test("a seed that is the node itself is left alone", async () => {
   const cluster = new Cluster({ seed: 17 });

@@ -38,7 +38,8 @@ describe("the quote of a real machine", () => {
   ])("is refused %s", async (_, at) => {
     const refused = sampleVerifier().verify(sample.quote, peer, Date.parse(at));
     await expect(refused).rejects.toMatchObject({
-      code: "ATTESTATION_COLLATERAL_EXPIRED",
+      code: "VERIFICATION_FAILED",
+      detail: "expired",
       message: expect.stringContaining("from 2025-06-19T10:32:27.000Z to 2025-07-19T10:00:35.000Z"),
     });
   });
@@ -55,7 +56,8 @@ describe("the quote of a real machine", () => {
     const changed = sample.quote.slice();
     changed[at] = (changed[at] ?? 0) ^ 1;
     await expect(sampleVerifier().verify(changed, peer, now)).rejects.toMatchObject({
-      code: "ATTESTATION_INVALID",
+      code: "VERIFICATION_FAILED",
+      detail: undefined,
     });
   });
 
@@ -63,7 +65,8 @@ describe("the quote of a real machine", () => {
     const tcb_info = sample.collateral.tcb_info.replace("UpToDate", "Revoked");
     const { verify } = sampleVerifier({ collateral: { ...sample.collateral, tcb_info } });
     await expect(verify(sample.quote, peer, now)).rejects.toMatchObject({
-      code: "ATTESTATION_INVALID",
+      code: "VERIFICATION_FAILED",
+      detail: undefined,
       message: expect.stringContaining("tcb_info"),
     });
   });
@@ -71,7 +74,8 @@ describe("the quote of a real machine", () => {
   it("is refused where something else is expected to run", async () => {
     const { verify } = sampleVerifier({ measurements: [{ mrtd: rtmr0 }, { mrtd, rtmr0: mrtd }] });
     await expect(verify(sample.quote, peer, now)).rejects.toMatchObject({
-      code: "ATTESTATION_OTHER_MEASUREMENTS",
+      code: "VERIFICATION_FAILED",
+      detail: "other-measurements",
       data: { measured: { mrtd, rtmr0 } },
     });
   });
@@ -79,7 +83,8 @@ describe("the quote of a real machine", () => {
   it("is refused where it was made for another peer", async () => {
     const { verify } = tdxVerifier({ measurements: { mrtd }, collateral: sample.collateral });
     await expect(verify(sample.quote, peer, now)).rejects.toMatchObject({
-      code: "ATTESTATION_OTHER_PEER",
+      code: "VERIFICATION_FAILED",
+      detail: "other-peer",
     });
   });
 
@@ -87,7 +92,8 @@ describe("the quote of a real machine", () => {
     const { verify } = sampleVerifier({ collateral: async () => outdatedSample.collateral });
     const at = Date.parse("2026-03-01");
     await expect(verify(outdatedSample.quote, peer, at)).rejects.toMatchObject({
-      code: "ATTESTATION_INVALID",
+      code: "VERIFICATION_FAILED",
+      detail: undefined,
       message: expect.stringContaining("No matching TCB level"),
     });
   });
@@ -104,13 +110,15 @@ describe("the quote of a simulated machine", () => {
     const { quote, collateral } = await simulatedVendor(peer);
     const ofIntel = tdxVerifier({ measurements: { mrtd }, collateral });
     await expect(ofIntel.verify(quote, peer, now)).rejects.toMatchObject({
-      code: "ATTESTATION_INVALID",
+      code: "VERIFICATION_FAILED",
+      detail: undefined,
     });
   });
 
   it("is refused when the certificate of the machine is revoked", async () => {
     await expect(verify({ isRevoked: true })).rejects.toMatchObject({
-      code: "ATTESTATION_REVOKED",
+      code: "VERIFICATION_FAILED",
+      detail: "revoked",
     });
   });
 
@@ -119,7 +127,8 @@ describe("the quote of a simulated machine", () => {
     ["tcbSigner", "another signer"],
   ])("is refused when the machine itself is the %s", async (signer, reason) => {
     await expect(verify({ [signer]: "machine" })).rejects.toMatchObject({
-      code: "ATTESTATION_INVALID",
+      code: "VERIFICATION_FAILED",
+      detail: undefined,
       message: expect.stringContaining(reason),
     });
   });
@@ -127,7 +136,8 @@ describe("the quote of a simulated machine", () => {
   it("is refused when the machine lacks updates, unless that is accepted", async () => {
     const tcbInfo = (text: string) => text.replaceAll("UpToDate", "OutOfDate");
     await expect(verify({ tcbInfo })).rejects.toMatchObject({
-      code: "ATTESTATION_PLATFORM_OUTDATED",
+      code: "VERIFICATION_FAILED",
+      detail: "outdated",
     });
     expect(await verify({ tcbInfo }, { statuses: ["OutOfDate"] })).toBeGreaterThan(now);
   });

@@ -4,6 +4,7 @@ import {
   checkTrace,
   condition,
   fail,
+  MosaikError,
   ok,
   type PeerId,
   type Result,
@@ -26,7 +27,6 @@ import {
   type FunctionId,
 } from "../define-function.ts";
 import { type CalledFunctionInfo, functionMetrics } from "../diagnostics.ts";
-import { FunctionError } from "../errors.ts";
 import { itemSchemaOf } from "../items.ts";
 import { Deadlines } from "./deadlines.ts";
 import { HandlerLink } from "./handler-link.ts";
@@ -158,7 +158,7 @@ export class Caller implements CallerContext {
     const late = new AbortController();
     const timer = context.clock.after(Math.min(timeoutMs, timeoutMsMax), () => {
       const message = `peers did not say in time which nodes serve "${definition.name}": no node was called`;
-      late.abort(new FunctionError("FUNCTION_UNAVAILABLE", message, { retryable: true }));
+      late.abort(new MosaikError("UNAVAILABLE", message));
     });
     const signal = AbortSignal.any([late.signal, ...(request.signal ? [request.signal] : [])]);
     const isAnswered = (): boolean => !discovery.isAsking(handlerOffer, definition.id);
@@ -166,7 +166,7 @@ export class Caller implements CallerContext {
       await condition(discovery.catalog, isAnswered, { signal });
     } catch (error) {
       if (signal.aborted) throw error;
-      throw new FunctionError("FUNCTION_CLOSED", "the functions service is closed");
+      throw new MosaikError("CLOSED", "the functions service is closed");
     } finally {
       timer.cancel();
     }
@@ -236,8 +236,7 @@ export class Caller implements CallerContext {
   #request(definition: AnyFunction, input: unknown, options: CallOptions): CallRequest {
     const { timeoutMs = defaultTimeoutMs(definition), signal, trace, prefer } = options;
     const from = this.#ruleOf(definition, options.peers);
-    if (this.#isClosed)
-      throw new FunctionError("FUNCTION_CLOSED", "the functions service is closed");
+    if (this.#isClosed) throw new MosaikError("CLOSED", "the functions service is closed");
     signal?.throwIfAborted();
     if (!(timeoutMs > 0 && (timeoutMs <= timeoutMsMax || timeoutMs === Number.POSITIVE_INFINITY))) {
       const allowed = `a number above 0 and up to ${timeoutMsMax}, or Infinity`;
@@ -279,7 +278,7 @@ export class Caller implements CallerContext {
     if (this.#calls.size >= pendingCallsMax) {
       const pending = pendingCallsMax.toLocaleString("en");
       const message = `${pending} calls are already pending; await some before calling more`;
-      throw new FunctionError("FUNCTION_FULL", message, { retryable: true });
+      throw new MosaikError("OVERLOADED", message);
     }
     const called = this.#calledOf(request.definition);
     called.pending++;

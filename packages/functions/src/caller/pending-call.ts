@@ -1,7 +1,7 @@
 import type { PeerEntry } from "@mosaik/discovery";
-import { onAbort, type PeerId } from "@mosaik/primitives";
+import { isMosaikError, MosaikError, onAbort, type PeerId } from "@mosaik/primitives";
 import { type AnyFunction, decodeValue, encodeValue } from "../define-function.ts";
-import { DeclaredError, FunctionError } from "../errors.ts";
+import { DeclaredError } from "../errors.ts";
 import type { CallFrame, CallRefusal } from "../frames.ts";
 import { ItemReceiver, ItemSender, itemSchemaOf } from "../items.ts";
 import type { CallContent, OutgoingCall } from "./handler-link.ts";
@@ -124,7 +124,7 @@ export class PendingCall implements OutgoingCall {
     const message = "the functions service closed before the call was answered";
     if (!isUnsent || this.#lost !== undefined)
       return this.#fail(this.#unknownOutcome("closed", message));
-    this.#fail(new FunctionError("FUNCTION_CLOSED", `${message}; it did not run`));
+    this.#fail(new MosaikError("CLOSED", `${message}; it did not run`));
   }
 
   onFrame(frame: CallFrame): boolean {
@@ -196,7 +196,7 @@ export class PendingCall implements OutgoingCall {
     if (items === undefined || this.#output !== undefined) return this.#failAsDifferent(handler);
     const call = this.#number;
     const output = new ItemReceiver(
-      (bytes) => decodeValue(definition, items.item, bytes, "FUNCTION_OUTPUT_INVALID"),
+      (bytes) => decodeValue(definition, items.item, bytes, "UNREADABLE_VALUE"),
       (bytes) => handler.link.send({ kind: "credit", call, bytes }),
       () => this.#abort(undefined),
     );
@@ -211,7 +211,7 @@ export class PendingCall implements OutgoingCall {
     if (items === undefined || schema === undefined) return this.#failAsDifferent(handler);
     const call = this.#number;
     const send = (item: unknown): number => {
-      const value = encodeValue(definition, schema.item, item, "FUNCTION_INPUT_INVALID");
+      const value = encodeValue(definition, schema.item, item, "INVALID_VALUE");
       if (!this.#isSettled) handler.link.send({ kind: "item", call, value });
       return value.byteLength;
     };
@@ -228,7 +228,7 @@ export class PendingCall implements OutgoingCall {
     circuit.release();
     const { name } = this.request.definition;
     const message = `"${name}" is streamed on one node and not on the other: use the same definition`;
-    this.#fail(new FunctionError("FUNCTION_OUTPUT_INVALID", message, { data: { peer } }));
+    this.#fail(new MosaikError("UNREADABLE_VALUE", message, { data: { peer } }));
   }
 
   #countFailure({ peer, circuit }: KnownHandler): void {
@@ -259,7 +259,7 @@ export class PendingCall implements OutgoingCall {
     const { definition } = this.request;
     let output: unknown;
     try {
-      output = decodeValue(definition, definition.output, value, "FUNCTION_OUTPUT_INVALID");
+      output = decodeValue(definition, definition.output, value, "UNREADABLE_VALUE");
     } catch (error) {
       return this.#fail(error);
     }
@@ -269,7 +269,7 @@ export class PendingCall implements OutgoingCall {
 
   #fail(error: unknown): void {
     if (this.#isSettled) return;
-    this.#settle(error instanceof FunctionError ? error.code : "declared");
+    this.#settle(isMosaikError(error) ? error.code : "declared");
     this.#reject(error);
   }
 
@@ -288,38 +288,35 @@ export class PendingCall implements OutgoingCall {
       const message = `"${definition.name}" answered with the error ${code}, which this node's definition does not declare`;
       const decoded = definition.codec.decode(value);
       const data = { declared: { code, ...(decoded.ok && { data: decoded.value }) } };
-      return new FunctionError("FUNCTION_OUTPUT_INVALID", message, { data });
+      return new MosaikError("UNREADABLE_VALUE", message, { data });
     }
     try {
-      const data = decodeValue(definition, schema, value, "FUNCTION_OUTPUT_INVALID");
+      const data = decodeValue(definition, schema, value, "UNREADABLE_VALUE");
       return new DeclaredError(definition.name, code, data as DeclaredError["data"]); // by its schema
     } catch (error) {
       return error as Error; // of `decodeValue`
     }
   }
 
-  #failed(peer: PeerId): FunctionError {
+  #failed(peer: PeerId): MosaikError {
     const { name } = this.request.definition;
     const message = `the handler of "${name}" threw an error; see the log of node ${peer}`;
-    return new FunctionError("FUNCTION_FAILED", message, { data: { peer } });
+    return new MosaikError("HANDLER_FAILED", message, { data: { peer } });
   }
 
-  #unknownOutcome(
-    reason: "timeout" | "lost" | "closed" | "not-wanted",
-    why: string,
-  ): FunctionError {
+  #unknownOutcome(reason: "timeout" | "lost" | "closed" | "not-wanted", why: string): MosaikError {
     const { name, idempotent } = this.request.definition;
     const message = `${why}; the call of "${name}" may or may not have run`;
     const data = { peer: this.#handler?.peer ?? this.#lost, reason };
-    return new FunctionError("FUNCTION_UNKNOWN_OUTCOME", message, { retryable: idempotent, data });
+    return new MosaikError("UNKNOWN_OUTCOME", message, { data });
   }
 
-  #lostError(): FunctionError {
+  #lostError(): MosaikError {
     return this.#unknownOutcome("lost", "the connection to its handler was lost");
   }
 
   /** The error if no handler has the call. */
-  #unavailable(isLate: boolean): FunctionError {
+  #unavailable(isLate: boolean): MosaikError {
     const { definition, timeoutMs } = this.request;
     if (this.#lost !== undefined) return this.#lostError();
     const refusals = this.#refusals();
@@ -328,8 +325,7 @@ export class PendingCall implements OutgoingCall {
       refusals.size === 0
         ? `no node serves "${definition.name}" version ${definition.version}; the call waited ${timeoutMs} ms and did not run`
         : `no node took the call of "${definition.name}"${within} (${summary(refusals)}); it did not run`;
-    return new FunctionError("FUNCTION_UNAVAILABLE", message, {
-      retryable: true,
+    return new MosaikError("UNAVAILABLE", message, {
       data: { refusals: Object.fromEntries(refusals) },
     });
   }

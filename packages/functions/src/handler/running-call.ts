@@ -1,5 +1,5 @@
 import type { PeerInfo } from "@mosaik/discovery";
-import type { Clock, Timer, TraceContext } from "@mosaik/primitives";
+import { type Clock, MosaikError, type Timer, type TraceContext } from "@mosaik/primitives";
 import {
   type Caller,
   type CallFunction,
@@ -7,7 +7,6 @@ import {
   defaultTimeoutMs,
 } from "../caller/caller.ts";
 import type { AnyFunction } from "../define-function.ts";
-import { FunctionError } from "../errors.ts";
 import type { ItemReceiver, ItemSender } from "../items.ts";
 
 /** The circumstances of a call, for its handler. */
@@ -44,7 +43,7 @@ export class RunningCall implements CallContext {
   /** Created when the handler asks for its signal: most do not. */
   #abort: AbortController | undefined;
   #timer: Timer | undefined;
-  #endReason: FunctionError | undefined;
+  #endReason: MosaikError | undefined;
 
   constructor(init: {
     /** The link that it came from. */
@@ -106,7 +105,7 @@ export class RunningCall implements CallContext {
   /** Aborts the handler's signal. */
   abort(why: string): void {
     if (this.#endReason !== undefined) return;
-    this.#endReason = new FunctionError("FUNCTION_CLOSED", `the call ended early: ${why}`);
+    this.#endReason = new MosaikError("CLOSED", `the call ended early: ${why}`);
     this.#timer?.cancel();
     this.#abort?.abort(this.#endReason);
     this.input?.end({ error: this.#endReason });

@@ -225,7 +225,7 @@ export class FunctionServer implements ServedFunction {
   /** The input of a call: the value, or the items that the caller sends from now on. */
   #input(call: RunningCall, value: Uint8Array, send: (frame: HandlerFrame) => void): unknown {
     const { definition } = this;
-    const code = "FUNCTION_INPUT_INVALID";
+    const code = "INVALID_VALUE";
     const items = itemSchemaOf(definition.input);
     if (items === undefined) return decodeValue(definition, definition.input, value, code);
     const returnCredit = (bytes: number) => send({ kind: "credit", bytes });
@@ -237,7 +237,7 @@ export class FunctionServer implements ServedFunction {
 
   #answer(call: RunningCall, output: unknown, send: (frame: HandlerFrame) => void): void {
     const { definition } = this;
-    const code = "FUNCTION_OUTPUT_INVALID";
+    const code = "UNREADABLE_VALUE";
     const items = itemSchemaOf(definition.output);
     if (call.isAborted) return this.#end(call, send, { kind: "failed" });
     try {
@@ -267,7 +267,7 @@ export class FunctionServer implements ServedFunction {
     const { code, data } = error;
     const schema = definition.errors[code];
     try {
-      const value = encodeValue(definition, schema, data, "FUNCTION_OUTPUT_INVALID");
+      const value = encodeValue(definition, schema, data, "UNREADABLE_VALUE");
       return { kind: "error", code, value };
     } catch (invalid) {
       return this.#fail(call, invalid);

@@ -1,7 +1,6 @@
-import type { Random } from "@mosaik/primitives";
+import { isMosaikError, type Random } from "@mosaik/primitives";
 import { describe, expect, inject, it } from "vitest";
 import { type AnyFunction, defineFunction } from "../../src/define-function.ts";
-import { FunctionError } from "../../src/index.ts";
 import { type Cluster, inCluster, type Node } from "../cluster.ts";
 
 const Charge = defineFunction<number, number>("charge");
@@ -93,7 +92,7 @@ class Story {
       const answer = await caller.functions.call(definition, number, { timeoutMs });
       account.outcome = answer === number ? "ok" : `the answer of call ${answer}`;
     } catch (error) {
-      account.outcome = error instanceof FunctionError ? error.code : String(error);
+      account.outcome = isMosaikError(error) ? error.code : String(error);
     }
     account.lateMs = caller.clock.monotonic() - startedAt - timeoutMs;
   }
@@ -105,11 +104,11 @@ function faultOf({ definition, runs, outcome = "none", lateMs = 0 }: Account): s
   if (runs > 1 && !definition.idempotent) return `ran ${runs} times: ${outcome}`;
   switch (outcome) {
     case "ok":
-    case "FUNCTION_FAILED":
+    case "HANDLER_FAILED":
       return runs === 0 ? `${outcome}, but never ran` : undefined;
-    case "FUNCTION_UNAVAILABLE":
+    case "UNAVAILABLE":
       return runs > 0 ? "ran, although its error denies it" : undefined;
-    case "FUNCTION_UNKNOWN_OUTCOME":
+    case "UNKNOWN_OUTCOME":
       return undefined;
     default:
       return outcome;

@@ -1,4 +1,4 @@
-import type { Clock, PeerId, Random, Timer } from "@mosaik/primitives";
+import { type Clock, MosaikError, type PeerId, type Random, type Timer } from "@mosaik/primitives";
 import {
   commandsBytesMax,
   commandsMax,
@@ -6,7 +6,6 @@ import {
   sharedFrameCommandsMax,
   submitBytesMax,
 } from "../config.ts";
-import { GroupError } from "../errors.ts";
 import type { AnyReplica } from "../member/apply-queue.ts";
 import type { Applied, Outcome } from "../member/replica.ts";
 import { commandFrameSize, encodeCommandFrames, sessionKey } from "../peers/frames.ts";
@@ -18,7 +17,7 @@ export interface PendingCommand<Result> {
   accepted(index: number): void;
   /** It was applied. */
   applied(outcomes: readonly Outcome<Result>[]): void;
-  failed(error: GroupError): void;
+  failed(error: MosaikError): void;
 }
 
 /**
@@ -61,7 +60,7 @@ class SharedFrame<Result> implements PendingCommand<Result> {
     for (const [at, call] of this.calls.entries()) call.applied(outcomes.slice(at, at + 1));
   }
 
-  failed(error: GroupError): void {
+  failed(error: MosaikError): void {
     for (const call of this.calls) call.failed(error);
   }
 }
@@ -89,7 +88,7 @@ export class ClientSession<Result> {
   /** Timer for sending all pending commands again; `soon`: without the usual wait. */
   #resendTimer: { readonly timer: Timer; readonly soon: boolean } | undefined;
   #expiry: Timer | undefined;
-  #closed: GroupError | undefined;
+  #closed: MosaikError | undefined;
 
   constructor(init: ClientSessionInit<Result>) {
     this.#init = init;
@@ -104,7 +103,7 @@ export class ClientSession<Result> {
   /**
    * Sends commands as one frame.
    *
-   * @throws GroupError with `GROUP_FULL`, or the reason why the session is closed.
+   * @throws `OVERLOADED`, or the reason why the session is closed.
    */
   send(commands: readonly Uint8Array[], callbacks: PendingCommand<Result>): void {
     this.#shared = undefined; // later commands come after these
@@ -141,10 +140,9 @@ export class ClientSession<Result> {
       callbacks,
     });
     if (pending === undefined) {
-      throw new GroupError(
-        "GROUP_FULL",
+      throw new MosaikError(
+        "OVERLOADED",
         `${commandsMax} commands or ${commandsBytesMax} bytes are already pending; await execute() before sending more`,
-        { retryable: true },
       );
     }
     this.#expiry ??= clock.after(timeoutMs, () => this.#expire());
@@ -179,7 +177,7 @@ export class ClientSession<Result> {
   }
 
   /** Fails all pending commands and accepts no more. */
-  close(error: GroupError): void {
+  close(error: MosaikError): void {
     if (this.#closed) return;
     this.#closed = error;
     this.#resendTimer?.timer.cancel();
@@ -302,7 +300,7 @@ export class ClientSession<Result> {
    * keeps its key, and later commands name these as settled: so a copy that is still on its way is
    * never applied after a later command.
    */
-  abandon(error?: GroupError): void {
+  abandon(error?: MosaikError): void {
     this.#route++;
     this.#shared = undefined;
     const open = this.#inflight.settle(Number.POSITIVE_INFINITY);
@@ -327,17 +325,16 @@ export class ClientSession<Result> {
 /** Times that the wait before a retry is doubled at most. */
 const retryDoublingsMax = 5;
 
-function unknownOutcome(): GroupError {
+function unknownOutcome(): MosaikError {
   const message = "the leader did not confirm the command; it may or may not have been applied";
-  return new GroupError("GROUP_UNKNOWN_OUTCOME", message);
+  return new MosaikError("UNKNOWN_OUTCOME", message);
 }
 
 /** The error for a missing leader. */
-export function noQuorum(): GroupError {
-  return new GroupError(
-    "GROUP_NO_QUORUM",
+export function noQuorum(): MosaikError {
+  return new MosaikError(
+    "NO_QUORUM",
     "the group has no leader, so the command or query was not sent: more than half of its members must run",
-    { retryable: true },
   );
 }
 
@@ -376,7 +373,7 @@ export class ClientSessions<Result> {
   }
 
   /** Gives up all pending commands: they fail with `error`, or have an unknown outcome. */
-  abandon(error?: GroupError): void {
+  abandon(error?: MosaikError): void {
     for (const session of this.#sessions.values()) session.abandon(error);
   }
 
@@ -402,13 +399,13 @@ export class ClientSessions<Result> {
   }
 
   /** Closes a session. */
-  end(session: ClientSession<Result>, error: GroupError): void {
+  end(session: ClientSession<Result>, error: MosaikError): void {
     this.#sessions.delete(session.key);
     session.close(error);
   }
 
   /** Closes all sessions. */
-  close(error: GroupError): void {
+  close(error: MosaikError): void {
     for (const session of [...this.#sessions.values()]) this.end(session, error);
   }
 

@@ -1,6 +1,5 @@
-import type { Clock, Timer } from "@mosaik/primitives";
+import { type Clock, MosaikError, type Timer } from "@mosaik/primitives";
 import { queriesMax } from "../config.ts";
-import { GroupError } from "../errors.ts";
 import type { Frame } from "../peers/frames.ts";
 import type { GroupSettings } from "../raft/limits.ts";
 import type { MemberId } from "../raft/membership.ts";
@@ -185,7 +184,7 @@ interface PendingRead {
   readonly deadlineMs: number;
   /** Called when the local state may be read. */
   readonly ready: () => void;
-  readonly failed: (error: GroupError) => void;
+  readonly failed: (error: MosaikError) => void;
 }
 
 export interface ReadIndexQueueInit {
@@ -221,7 +220,7 @@ export class ReadIndexQueue {
   #expiry: Timer | undefined;
   #size = 0;
   #isScheduled = false;
-  #closed: GroupError | undefined;
+  #closed: MosaikError | undefined;
 
   constructor(init: ReadIndexQueueInit) {
     this.#init = init;
@@ -238,15 +237,14 @@ export class ReadIndexQueue {
   /**
    * Waits until the local state may be read, or until the time limit.
    *
-   * @throws GroupError with `GROUP_FULL`, or the reason why the queue is closed.
+   * @throws `OVERLOADED`, or the reason why the queue is closed.
    */
-  read(ready: () => void, failed: (error: GroupError) => void): void {
+  read(ready: () => void, failed: (error: MosaikError) => void): void {
     if (this.#closed) throw this.#closed;
     if (this.#size >= queriesMax) {
-      throw new GroupError(
-        "GROUP_FULL",
+      throw new MosaikError(
+        "OVERLOADED",
         `${queriesMax} queries are already pending; await query() before sending more`,
-        { retryable: true },
       );
     }
     const { clock, timeoutMs } = this.#init;
@@ -293,7 +291,7 @@ export class ReadIndexQueue {
   }
 
   /** Fails all pending queries and accepts no more. */
-  close(error: GroupError): void {
+  close(error: MosaikError): void {
     if (this.#closed) return;
     this.#closed = error;
     this.#retryTimer?.cancel();
@@ -340,8 +338,8 @@ export class ReadIndexQueue {
     const now = clock.monotonic();
     this.#expiry = undefined;
     let next = Number.POSITIVE_INFINITY;
-    const late: { readonly read: PendingRead; readonly error: () => GroupError }[] = [];
-    const keep = (reads: readonly PendingRead[], error: () => GroupError): PendingRead[] =>
+    const late: { readonly read: PendingRead; readonly error: () => MosaikError }[] = [];
+    const keep = (reads: readonly PendingRead[], error: () => MosaikError): PendingRead[] =>
       reads.filter((read) => {
         if (read.deadlineMs <= now) late.push({ read, error });
         else next = Math.min(next, read.deadlineMs);
@@ -359,12 +357,12 @@ export class ReadIndexQueue {
   }
 }
 
-function unanswered(): GroupError {
+function unanswered(): MosaikError {
   const message = "the leader did not answer the query in time";
-  return new GroupError("GROUP_NO_QUORUM", message, { retryable: true });
+  return new MosaikError("NO_QUORUM", message);
 }
 
-function behind(): GroupError {
+function behind(): MosaikError {
   const message = "this member did not catch up with the leader in time for the query";
-  return new GroupError("GROUP_NO_QUORUM", message, { retryable: true });
+  return new MosaikError("NO_QUORUM", message);
 }

@@ -73,8 +73,8 @@ export function logStorageSuite(suite: LogStorageSuite): void {
 /** Time limit of a test, ms, for adapters with disks on a busy machine. */
 const testMs = 30_000;
 
-const closed = { code: "GROUP_STORAGE_FAILED", failure: "closed" };
-const locked = { code: "GROUP_STORAGE_FAILED", failure: "locked" };
+const closed = { code: "STORAGE_FAILED", detail: "closed" };
+const locked = { code: "STORAGE_LOCKED" };
 
 /** Tests of closing and destroying a log. */
 function closingTests(declare: StorageTest): void {
@@ -109,7 +109,7 @@ function closingTests(declare: StorageTest): void {
     await log.append(batchOf({ entries: entriesOf(1, 1) }));
     await log.close();
     const refused = fixture.open("a", nodeOf("b"));
-    await expect(refused).rejects.toMatchObject({ failure: "foreign" });
+    await expect(refused).rejects.toMatchObject({ detail: "foreign" });
     await expect(refused).rejects.toThrow(nodeOf("a"));
     await expect(refused).rejects.toThrow(nodeOf("b"));
     expect((await fixture.open()).stored?.entries).toEqual(entriesOf(1, 1));

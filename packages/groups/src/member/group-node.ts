@@ -1,5 +1,11 @@
 import type { Discovery, PreferredPeers } from "@mosaik/discovery";
-import type { Logger, PeerId, Watch } from "@mosaik/primitives";
+import {
+  isMosaikError,
+  type Logger,
+  MosaikError,
+  type PeerId,
+  type Watch,
+} from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { Carryover } from "../client/carryover.ts";
 import { ClientSessions } from "../client/client-sessions.ts";
@@ -11,7 +17,6 @@ import {
   retryHeartbeats,
   slowWriteMs,
 } from "../config.ts";
-import { GroupError } from "../errors.ts";
 import type { GroupIdentity } from "../group-key.ts";
 import type { GroupStatus } from "../groups.ts";
 import type { Frame } from "../peers/frames.ts";
@@ -29,7 +34,6 @@ import type { InstallSnapshot } from "../raft/messages.ts";
 import type { Input, RaftEvent } from "../raft/node.ts";
 import { SnapshotTransfer } from "../snapshots/snapshot-transfer.ts";
 import type { GroupPolicy, MachineDefinition } from "../state-machine.ts";
-import { GroupStorageError } from "../storage/port.ts";
 import { ApplyQueue } from "./apply-queue.ts";
 import { ConsistencyCheck } from "./consistency-check.ts";
 import { Departure, type Predecessor } from "./departure.ts";
@@ -73,7 +77,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   readonly #snapshots: SnapshotTransfer;
   readonly #consistency: ConsistencyCheck;
   readonly #statusSource: GroupStatusSource;
-  #failure: GroupError | undefined;
+  #failure: MosaikError | undefined;
   #hasStopped = false;
   /**
    * Resolves when the commands of a replaced member have been applied here, and this state is
@@ -262,7 +266,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   }
 
   /** The error that stopped the member. */
-  get failure(): GroupError | undefined {
+  get failure(): MosaikError | undefined {
     return this.#failure;
   }
 
@@ -305,7 +309,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
    * Stops accepting commands, and returns the data that a replacement of this member needs. Without
    * their log, pending commands fail with `error`, or have an unknown outcome.
    */
-  retire(keepsCommands: boolean, error?: GroupError): Predecessor {
+  retire(keepsCommands: boolean, error?: MosaikError): Predecessor {
     const { commands, reads } = this;
     this.#isRetired = true;
     commands.connect(undefined);
@@ -328,7 +332,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   }
 
   /** Stops the member. Pending commands and queries fail with `error`. */
-  async close(error: GroupError): Promise<void> {
+  async close(error: MosaikError): Promise<void> {
     this.#stop(error, "going-away");
     this.#statusSource.stopped("closed", undefined);
     this.#statusSource.watch.close();
@@ -463,11 +467,11 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   }
 
   broken(reason: unknown, cause?: unknown): void {
-    if (cause instanceof GroupStorageError) return this.storageFailed(cause);
+    if (isMosaikError(cause, "STORAGE_FAILED")) return this.storageFailed(cause);
     const text = typeof reason === "string" ? reason : "an invariant was broken";
     this.#log.error("the member stops", { reason: text, error: cause ?? reason });
     const data = { reason: text };
-    this.#fail(new GroupError("GROUP_HALTED", text, { cause: cause ?? reason, data }), text);
+    this.#fail(new MosaikError("HALTED", text, { cause: cause ?? reason, data }), text);
   }
 
   storageFailed(cause: unknown): void {
@@ -476,11 +480,12 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.#log.error("the storage failed; the member stops", { error: cause });
     const text =
       cause instanceof Error ? `the storage failed: ${cause.message}` : "the storage failed";
-    this.#suspend(new GroupError("GROUP_STORAGE_FAILED", text, { cause }), Promise.resolve());
+    const detail = isMosaikError(cause, "STORAGE_FAILED") ? cause.detail : undefined;
+    this.#suspend(new MosaikError("STORAGE_FAILED", text, { detail, cause }), Promise.resolve());
   }
 
   /** Stops the member for a while; its sessions continue with the next one. */
-  #suspend(error: GroupError, mayContinue: Promise<void>): void {
+  #suspend(error: MosaikError, mayContinue: Promise<void>): void {
     this.#failure = error;
     this.retire(false, error);
     this.#fail(error, error.message);
@@ -563,13 +568,13 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.#statusSource.raiseAlarm(this.#init.context.peer, loss);
   }
 
-  #fail(error: GroupError, reason: string): void {
+  #fail(error: MosaikError, reason: string): void {
     if (this.#hasStopped) return;
     this.#stop(error, "internal");
     this.#statusSource.stopped("halted", reason);
   }
 
-  #stop(error: GroupError, reason: "left" | "going-away" | "internal"): void {
+  #stop(error: MosaikError, reason: "left" | "going-away" | "internal"): void {
     this.#hasStopped = true;
     this.#failure ??= this.#isRetired ? undefined : error; // a replaced member has not failed
     for (const watching of this.#watching) watching[Symbol.dispose]();

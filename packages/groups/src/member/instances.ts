@@ -1,6 +1,5 @@
 import type { Discovery, DuplicateNode } from "@mosaik/discovery";
-import { type Clock, condition, type PeerId } from "@mosaik/primitives";
-import { GroupError } from "../errors.ts";
+import { type Clock, condition, MosaikError, type PeerId } from "@mosaik/primitives";
 import type { GroupMember, GroupStatus } from "../groups.ts";
 import { isMemoryInstance, isSuccessor, type MemberId } from "../raft/membership.ts";
 import type { RaftEvent } from "../raft/node.ts";
@@ -104,7 +103,7 @@ export interface DuplicateWatchInit {
   /** Called when another node was met, and this one goes on. */
   readonly met: () => void;
   /** Called when this node must stop until the other one is gone. */
-  readonly mustStop: (error: GroupError, mayContinue: Promise<void>) => void;
+  readonly mustStop: (error: MosaikError, mayContinue: Promise<void>) => void;
 }
 
 /** A watch for another node with the identity of this one, as after a machine was cloned. */
@@ -139,7 +138,7 @@ export class DuplicateWatch implements Disposable {
       "one of them, and start it with a key and a folder of its own";
     const isAlone = condition(duplicate, (value) => !givesWay(value));
     mustStop(
-      new GroupError("GROUP_HALTED", reason, { data: { reason } }),
+      new MosaikError("HALTED", reason, { data: { reason } }),
       Promise.resolve(isAlone).catch(() => {}),
     );
   }

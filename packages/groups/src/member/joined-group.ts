@@ -1,13 +1,12 @@
-import { encodeHex, type GroupId } from "@mosaik/primitives";
+import { encodeHex, type GroupId, isMosaikError, MosaikError } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { closeWaitMs, reopenFirstMs, reopenMaxMs, settleWaitMs } from "../config.ts";
-import { GroupError } from "../errors.ts";
 import type { GroupMember, GroupStatus, Preference } from "../groups.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
 import { type InstanceId, isMemoryInstance, noInstance } from "../raft/membership.ts";
 import { closingVotersMin } from "../raft/membership-changes.ts";
 import type { StoredState } from "../raft/node.ts";
-import { type GroupLog, GroupStorageError, type LogStorage } from "../storage/port.ts";
+import type { GroupLog, LogStorage } from "../storage/port.ts";
 import { groupVersion } from "../wire.ts";
 import type { Predecessor } from "./departure.ts";
 import type { GroupNode } from "./group-node.ts";
@@ -124,7 +123,7 @@ export class JoinedGroup {
   /**
    * Removes the member from the group for good, then stops it.
    *
-   * @throws GroupError with `GROUP_LEAVE_REFUSED`: the member stays and keeps running.
+   * @throws `NO_QUORUM`: the member stays and keeps running.
    */
   async leave(): Promise<void> {
     await this.#moving;
@@ -178,9 +177,10 @@ export class JoinedGroup {
       });
     } catch (cause) {
       countStorageError(context.meter, cause);
+      if (isMosaikError(cause)) throw cause;
       const reason = cause instanceof Error ? `: ${cause.message}` : "";
       const message = `cannot open the storage of the group${reason}`;
-      throw new GroupError("GROUP_STORAGE_FAILED", message, { cause });
+      throw new MosaikError("STORAGE_FAILED", message, { cause });
     }
     const hadData =
       this.storage.durable && predecessor !== undefined && predecessor.instance !== noInstance;
@@ -230,7 +230,7 @@ export class JoinedGroup {
       const member = this.#present;
       if (member === undefined) return;
       await before(member);
-      await member.close(new GroupError("GROUP_CLOSED", "the group is closed"));
+      await member.close(new MosaikError("CLOSED", "the group is closed"));
     } finally {
       this.#problems.close();
       this.#init.over();
@@ -277,7 +277,7 @@ export class JoinedGroup {
     const message =
       `cannot leave: only ${there} of the ${voters.length} other voters can be reached, and a ` +
       "majority of them must agree; start the missing ones, or use close() to stop this member only";
-    throw new GroupError("GROUP_LEAVE_REFUSED", message, { retryable: true });
+    throw new MosaikError("NO_QUORUM", message);
   }
 
   /** Handles contact with another instance of the group, which may continue this one. */
@@ -360,7 +360,7 @@ export class JoinedGroup {
   async #stop(member: AnyMember, keepsCommands: boolean): Promise<Predecessor> {
     for (const follow of [...this.#followers]) follow(undefined);
     const predecessor = member.retire(keepsCommands);
-    await member.close(new GroupError("GROUP_CLOSED", "the member is moving to another instance"));
+    await member.close(new MosaikError("CLOSED", "the member is moving to another instance"));
     return predecessor;
   }
 
@@ -386,7 +386,7 @@ function levelOf(stored: StoredState | undefined): number {
 }
 
 function isDamage(cause: unknown): boolean {
-  return cause instanceof GroupStorageError && cause.failure === "corrupt";
+  return isMosaikError(cause, "STORAGE_FAILED", "corrupt");
 }
 
 /** True if the latest configuration, committed or not, has no place or no vote for this member. */

@@ -3,13 +3,13 @@ import {
   encodeHex,
   isMosaikError,
   type Logger,
+  MosaikError,
   type Timer,
   type Watch,
 } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import type { ClientSessions } from "../client/client-sessions.ts";
 import { requestTimeoutElections, requestTimeoutMinMs, retryHeartbeats } from "../config.ts";
-import { GroupError } from "../errors.ts";
 import type { GroupStatus } from "../groups.ts";
 import {
   type GroupSettings,
@@ -78,7 +78,7 @@ export class OperatorActions {
   /**
    * Changes settings of the group, and waits until the change is committed.
    *
-   * @throws RangeError where the group cannot work with them; GroupError with `GROUP_NOT_CONFIGURED`.
+   * @throws RangeError where the group cannot work with them; `TIMEOUT`.
    */
   async configure(given: Partial<GroupSettings>): Promise<void> {
     const { context, driver, status, askLeader } = this.#init;
@@ -102,7 +102,7 @@ export class OperatorActions {
     try {
       await condition(status, isDone, late);
     } catch (error) {
-      throw isMosaikError(error, "CONDITION_CLOSED") ? notConfigured(status.value) : error;
+      throw isMosaikError(error, "CLOSED") ? notConfigured(status.value) : error;
     } finally {
       timer?.cancel();
       deadline.cancel();
@@ -176,7 +176,7 @@ export class OperatorActions {
   }
 }
 
-function notConfigured({ leader, settings, members }: GroupStatus): GroupError {
+function notConfigured({ leader, settings, members }: GroupStatus): MosaikError {
   const behind = members.filter(({ version = 0 }) => version < settingsLevel);
   const names = behind.map(({ peer }) => peer).join(", ");
   const reason =
@@ -186,5 +186,5 @@ function notConfigured({ leader, settings, members }: GroupStatus): GroupError {
         ? `${names} must be there first, with this release`
         : "its leader has not done it in time";
   const message = `the settings of the group were not changed: ${reason}`;
-  return new GroupError("GROUP_NOT_CONFIGURED", message, { retryable: true });
+  return new MosaikError("TIMEOUT", message, { detail: "settings" });
 }

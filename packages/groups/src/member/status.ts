@@ -2,6 +2,7 @@ import {
   type Clock,
   defineMetric,
   type GroupId,
+  isMosaikError,
   type PeerId,
   type Watch,
   WatchSource,
@@ -12,7 +13,6 @@ import type { GroupAlarm, GroupMember, GroupStatus } from "../groups.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
 import { findMember, isMemoryInstance, type MemberId, peerOf } from "../raft/membership.ts";
 import type { RaftStatus } from "../raft/node.ts";
-import { GroupStorageError } from "../storage/port.ts";
 import { groupVersion } from "../wire.ts";
 import type { GroupProblems } from "./group-problems.ts";
 
@@ -430,7 +430,8 @@ export function logWriteTime(meter: ServiceContext["meter"], group: GroupId): (m
 
 /** Counts a failure of the storage. */
 export function countStorageError(meter: ServiceContext["meter"], error: unknown): void {
-  const failure = error instanceof GroupStorageError ? error.failure : "io";
+  const detail = isMosaikError(error, "STORAGE_FAILED") ? error.detail : undefined;
+  const failure = isMosaikError(error, "STORAGE_LOCKED") ? "locked" : (detail ?? "io");
   meter.counter(groupsMetrics.storageErrors, failure).add();
 }
 

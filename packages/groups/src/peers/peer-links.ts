@@ -496,7 +496,7 @@ export class PeerLinks {
       this.#begin("dialler", link, undefined);
     } catch (error) {
       context.log.debug("cannot reach a member", { peer, error });
-      if (isMosaikError(error, "CHANNEL_UNSUPPORTED_PROTOCOL")) this.#reportIncompatible(peer);
+      if (isMosaikError(error, "UNSUPPORTED", "protocol")) this.#reportIncompatible(peer);
       if (this.#plan.isDialling(peer)) this.#plan.failed(peer, this.#now);
       this.#dial();
     } finally {

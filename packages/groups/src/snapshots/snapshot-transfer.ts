@@ -1,4 +1,11 @@
-import { type Clock, equalBytes, type Logger, type Timer } from "@mosaik/primitives";
+import {
+  type Clock,
+  equalBytes,
+  isMosaikError,
+  type Logger,
+  type MosaikError,
+  type Timer,
+} from "@mosaik/primitives";
 import {
   pinnedSnapshotIdleMs,
   pinnedSnapshotsMax,
@@ -14,7 +21,6 @@ import type { InstallSnapshot } from "../raft/messages.ts";
 import type { Input, RaftStatus } from "../raft/node.ts";
 import {
   type GroupLog,
-  GroupStorageError,
   type SnapshotSource,
   type SnapshotStage,
   snapshotChunkBytesMax,
@@ -29,7 +35,7 @@ export interface SnapshotTransferInit extends SnapshotSenderInit {
   readonly kind: MemberKind;
   readonly status: () => RaftStatus;
   /** Called when a snapshot could not be staged: the storage takes nothing any more. */
-  readonly storageFailed: (error: GroupStorageError) => void;
+  readonly storageFailed: (error: MosaikError) => void;
 }
 
 /** The transfer of snapshots to members that are far behind: sender and receiver. */
@@ -271,7 +277,7 @@ export interface SnapshotReceiverInit
    */
   readonly install: (from: MemberId, message: InstallSnapshot) => void;
   /** Called when a snapshot could not be staged: the storage takes nothing any more. */
-  readonly storageFailed: (error: GroupStorageError) => void;
+  readonly storageFailed: (error: MosaikError) => void;
 }
 
 /**
@@ -375,7 +381,7 @@ export class SnapshotReceiver {
   }
 
   #failed(error: unknown): void {
-    if (error instanceof GroupStorageError) this.#init.storageFailed(error);
+    if (isMosaikError(error, "STORAGE_FAILED")) this.#init.storageFailed(error);
     else this.#init.log.warn("cannot stage a snapshot", { error }); // it is offered again
   }
 

@@ -1,7 +1,13 @@
-import { concatBytes, decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
-import { type Directory, DirectoryError, LockedError, type OpenFile } from "@mosaik/storage";
+import {
+  concatBytes,
+  decodeUtf8,
+  encodeUtf8,
+  isMosaikError,
+  MosaikError,
+} from "@mosaik/primitives";
+import type { Directory, OpenFile } from "@mosaik/storage";
 import { takeBuffer } from "../buffer-pool.ts";
-import { GroupStorageError, snapshotChunkBytesMax } from "./port.ts";
+import { snapshotChunkBytesMax } from "./port.ts";
 import { markBytes } from "./records.ts";
 import type { LogBackendTraits } from "./recovery.ts";
 
@@ -309,25 +315,35 @@ function snapshotName(snapshot: number): string {
 const fullCodes = ["ENOSPC", "EDQUOT", "EFBIG", "QuotaExceededError"];
 
 /** The storage error for a failure of a backend, whose data is in a folder or database. */
-export function storageFailure(cause: unknown, place = "the storage"): GroupStorageError {
-  if (cause instanceof GroupStorageError) return cause;
-  if (cause instanceof LockedError) {
-    return new GroupStorageError("locked", `the log is locked: ${cause.message}`, cause);
-  }
-  const reason = cause instanceof DirectoryError ? cause.cause : cause;
+export function storageFailure(cause: unknown, place = "the storage"): MosaikError {
+  const isUnusable = isMosaikError(cause, "STORAGE_FAILED", "unusable");
+  if (isMosaikError(cause, "STORAGE_LOCKED")) return cause;
+  if (isMosaikError(cause, "STORAGE_FAILED") && !isUnusable) return cause;
+  const reason = isUnusable ? cause.cause : cause;
   const { code, name } = typeof reason === "object" && reason !== null ? (reason as Named) : {}; // read as unknown
   const isFull = fullCodes.some((known) => known === code || known === name);
-  if (cause instanceof DirectoryError) {
-    return new GroupStorageError(isFull ? "full" : "io", cause.message, cause);
-  }
-  if (isFull) return new GroupStorageError("full", `no space is left for ${place}`, cause);
+  if (isUnusable)
+    return isFull
+      ? new MosaikError("STORAGE_FAILED", cause.message, { detail: "full", cause })
+      : cause;
+  if (isFull)
+    return new MosaikError("STORAGE_FAILED", `no space is left for ${place}`, {
+      detail: "full",
+      cause,
+    });
   if (code === "ERR_ACCESS_DENIED") {
     const remedy =
       "durable data needs fsync, which Node never allows with --permission: run without it";
-    return new GroupStorageError("io", `${place} cannot be read or written: ${remedy}`, cause);
+    return new MosaikError("STORAGE_FAILED", `${place} cannot be read or written: ${remedy}`, {
+      detail: "io",
+      cause,
+    });
   }
   const detail = code === undefined ? "" : ` (${String(code)})`;
-  return new GroupStorageError("io", `${place} cannot be read or written${detail}`, cause);
+  return new MosaikError("STORAGE_FAILED", `${place} cannot be read or written${detail}`, {
+    detail: "io",
+    cause,
+  });
 }
 
 interface Named {

@@ -1,4 +1,4 @@
-import { type GroupId, MosaikError, type PeerId } from "@mosaik/primitives";
+import type { GroupId, PeerId } from "@mosaik/primitives";
 import type { SnapshotMeta } from "../raft/log.ts";
 import type { Persist, StoredState } from "../raft/node.ts";
 
@@ -12,7 +12,7 @@ export interface LogStorage {
   /**
    * Opens the log of a group, or creates it. It can be open only once at a time.
    *
-   * @throws GroupStorageError `locked` if it is already open, `foreign` if another node created it,
+   * @throws MosaikError `locked` if it is already open, `foreign` if another node created it,
    * `corrupt` if acknowledged data is missing or changed, `full` or `io`.
    */
   open(init: LogOpening): Promise<GroupLog>;
@@ -20,7 +20,7 @@ export interface LogStorage {
    * **Deletes the log of a group**, in any condition. The node then returns with a new incarnation.
    * For a member that has left, or whose log is `corrupt`. Does nothing if there is no log.
    *
-   * @throws GroupStorageError `locked` if it is open, or `io`.
+   * @throws MosaikError `locked` if it is open, or `io`.
    */
   destroy(group: GroupId): Promise<void>;
   /**
@@ -28,7 +28,7 @@ export interface LogStorage {
    * opening begins anew, under a new incarnation. Nothing is deleted. Absent where a storage cannot do
    * this: then its members cannot give their instance of a group up for another (split brain).
    *
-   * @throws GroupStorageError `locked` where it is open, or `io`.
+   * @throws MosaikError `locked` where it is open, or `io`.
    */
   archive?(group: GroupId, label: string): Promise<string>;
   /**
@@ -69,7 +69,12 @@ export interface LogBatch extends Omit<Persist, "sequence"> {
  * flight. Acknowledged writes are found at the next opening, or it fails with `corrupt`; others are
  * found completely or not at all.
  *
- * Every method rejects with GroupStorageError. The first failed write is final: later calls reject
+ * Every method rejects with a `MosaikError` whose code is `STORAGE_FAILED` and whose `detail` is:
+ * `full` (the disk is full, or the quota is used up), `io` (a read, write or sync failed, so pending
+ * writes may be durable or not), `corrupt` (acknowledged data is missing or damaged), `foreign` (the
+ * data belongs to another node) or `closed`. A log that is open elsewhere is `STORAGE_LOCKED`.
+ *
+ * The first failed write is final: later calls reject
  * with the same error until the log is opened again. Failed reads of a snapshot are not final.
  */
 export interface GroupLog {
@@ -139,7 +144,7 @@ export interface SnapshotSource {
   /**
    * A chunk by its index, as it was written. The caller must not change it.
    *
-   * @throws GroupStorageError `corrupt` if it was changed; RangeError if there is no such chunk.
+   * @throws MosaikError `corrupt` if it was changed; RangeError if there is no such chunk.
    */
   read(chunk: number): Promise<Uint8Array>;
   /** Releases it. Idempotent. */
@@ -154,32 +159,3 @@ export const snapshotChunkBytesMax: number = 256 * 1_024;
 
 /** Snapshots staged at once: one taken here, one received, one in reserve. */
 export const snapshotStagesMax = 3;
-
-/** The kind of a storage failure. */
-export type StorageFailure =
-  /** The disk is full, or the quota is used up. */
-  | "full"
-  /** A read, write or sync failed. Pending writes may be durable or not. */
-  | "io"
-  /** Acknowledged data is missing or damaged. Never repaired in place. */
-  | "corrupt"
-  /** It is open in another process, or elsewhere in this one. */
-  | "locked"
-  /** It belongs to another node. Nothing was changed. */
-  | "foreign"
-  /** It was closed before the call. */
-  | "closed";
-
-/**
- * A storage failure. The first failed write is final for a {@link GroupLog}: every later call fails
- * with the same error, since it is unknown which data is durable after a failed sync.
- */
-export class GroupStorageError extends MosaikError<"GROUP_STORAGE_FAILED"> {
-  override readonly name: string = "GroupStorageError";
-  readonly failure: StorageFailure;
-
-  constructor(failure: StorageFailure, message: string, cause?: unknown) {
-    super("GROUP_STORAGE_FAILED", message, { cause, data: { failure } });
-    this.failure = failure;
-  }
-}

@@ -1,10 +1,9 @@
-import { concatBytes, encodeUtf8, equalBytes } from "@mosaik/primitives";
+import { concatBytes, encodeUtf8, equalBytes, MosaikError } from "@mosaik/primitives";
 import type { SnapshotMeta } from "../raft/log.ts";
 import type { StoredState } from "../raft/node.ts";
 import { type ChunkStore, type LogBackend, storageFailure } from "./backend.ts";
 import {
   type GroupLog,
-  GroupStorageError,
   type LogBatch,
   type LogOpening,
   type SnapshotSource,
@@ -45,7 +44,7 @@ export interface WriteAheadLogInit extends LogOpening {
 /**
  * Opens the write-ahead log in a backend, which is closed if that fails.
  *
- * @throws GroupStorageError
+ * @throws MosaikError
  */
 export async function openWriteAheadLog(init: WriteAheadLogInit): Promise<GroupLog> {
   const { backend, hash, group, peer, place } = init;
@@ -54,12 +53,13 @@ export async function openWriteAheadLog(init: WriteAheadLogInit): Promise<GroupL
     const recovery = new LogRecovery(group, mark, backend, hash);
     for await (const { sequence, bytes } of backend.records()) recovery.add(sequence, bytes);
     const found = recovery.finish();
-    if (found.kind === "corrupt") throw new GroupStorageError("corrupt", found.reason);
+    if (found.kind === "corrupt")
+      throw new MosaikError("STORAGE_FAILED", found.reason, { detail: "corrupt" });
     if (found.kind === "log" && found.manifest.peer !== peer) {
       const message =
         `${place} belongs to node ${found.manifest.peer}, but this is node ${peer}; start the node with ` +
         "the secret key that it had (`dir` of createNode keeps it), or use another storage to join anew";
-      throw new GroupStorageError("foreign", message);
+      throw new MosaikError("STORAGE_FAILED", message, { detail: "foreign" });
     }
     const log = new WriteAheadLog(init, found);
     await log.begin(found);
@@ -70,8 +70,10 @@ export async function openWriteAheadLog(init: WriteAheadLogInit): Promise<GroupL
   }
 }
 
-function changed(sequence: number): GroupStorageError {
-  return new GroupStorageError("corrupt", `record ${sequence} has changed on the disk`);
+function changed(sequence: number): MosaikError {
+  return new MosaikError("STORAGE_FAILED", `record ${sequence} has changed on the disk`, {
+    detail: "corrupt",
+  });
 }
 
 /** A write-ahead log: a {@link GroupLog} as a sequence of records. */
@@ -85,7 +87,7 @@ class WriteAheadLog implements GroupLog {
   #sequence = 0;
   #chain: Uint8Array;
   #segmentBytes = 0;
-  #failure: GroupStorageError | undefined;
+  #failure: MosaikError | undefined;
   #last: Promise<void> = Promise.resolve();
   #tidying: Promise<void> = Promise.resolve();
   #marking: Promise<void> | undefined;
@@ -319,15 +321,15 @@ class WriteAheadLog implements GroupLog {
     }
   }
 
-  /** @throws GroupStorageError after a failure or `close`. */
+  /** @throws MosaikError after a failure or `close`. */
   #check(): void {
     if (this.#failure) throw this.#failure;
     if (this.#isClosed) throw closed();
   }
 }
 
-function closed(): GroupStorageError {
-  return new GroupStorageError("closed", "the storage is closed");
+function closed(): MosaikError {
+  return new MosaikError("STORAGE_FAILED", "the storage is closed", { detail: "closed" });
 }
 
 /** The operations of a stage on its backend. */
@@ -533,7 +535,9 @@ export class SnapshotStore {
     });
     const bytes = sealed && this.#unsealed(id, chunk, sealed);
     if (!bytes) {
-      throw new GroupStorageError("corrupt", `chunk ${chunk} of the snapshot is damaged`);
+      throw new MosaikError("STORAGE_FAILED", `chunk ${chunk} of the snapshot is damaged`, {
+        detail: "corrupt",
+      });
     }
     return bytes;
   }

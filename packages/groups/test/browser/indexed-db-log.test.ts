@@ -1,4 +1,5 @@
 import { indexedDbStorage } from "@mosaik/groups/browser";
+import { isMosaikError } from "@mosaik/primitives";
 import { openDB } from "idb";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { cdp, commands } from "vitest/browser";
@@ -112,8 +113,8 @@ describe("a second tab", () => {
     expect(await call("open", "mosaik")).toBe("locked");
     await log.close();
     expect(await call("open", "mosaik")).toBe("opened");
-    await expect(open()).rejects.toMatchObject({ failure: "locked" });
-    await expect(storage.destroy(group)).rejects.toMatchObject({ failure: "locked" });
+    await expect(open()).rejects.toMatchObject({ code: "STORAGE_LOCKED" });
+    await expect(storage.destroy(group)).rejects.toMatchObject({ code: "STORAGE_LOCKED" });
     await commands.reloadTab(tab);
     expect(await call("open", "mosaik")).toBe("opened");
     await commands.closeTab(tab);
@@ -194,7 +195,7 @@ async function verdict(): Promise<string> {
     if (snapshot) await bytesOf(snapshot);
     return `${log.stored?.entries.length} entries`;
   } catch (cause) {
-    return (cause as { failure?: string }).failure ?? String(cause);
+    return isMosaikError(cause) ? (cause.detail ?? cause.code) : String(cause);
   } finally {
     await log?.close();
   }
@@ -268,9 +269,9 @@ describe("a log in IndexedDB", () => {
           if (entry) await log.append(batchOf({ entries: [{ ...entry, data }] }));
         }
       };
-      await expect(appending()).rejects.toMatchObject({ failure: "full" });
+      await expect(appending()).rejects.toMatchObject({ detail: "full" });
       expect(acknowledged).toBeGreaterThan(0);
-      await expect(log.append(batchOf({}))).rejects.toMatchObject({ failure: "full" });
+      await expect(log.append(batchOf({}))).rejects.toMatchObject({ detail: "full" });
       await log.close();
       expect((await read()).filter(([store]) => store === "records")).toHaveLength(
         acknowledged + 1,
@@ -283,7 +284,7 @@ describe("a log in IndexedDB", () => {
     await log.append(batchOf({ entries: entriesOf(1, 1) }));
     await devTools("Storage.clearDataForOrigin", { storageTypes: "indexeddb" });
     await expect(log.append(batchOf({ entries: entriesOf(2, 1) }))).rejects.toMatchObject({
-      failure: "io",
+      detail: "io",
     });
     await log.close();
     const again = await open();

@@ -1,4 +1,5 @@
 import { indexedDbStorage } from "@mosaik/groups/browser";
+import { isMosaikError } from "@mosaik/primitives";
 import { batchOf, entriesOf, groupOf, nodeOf } from "../../src/conformance/suite.ts";
 import type { GroupLog } from "../../src/storage/port.ts";
 
@@ -16,7 +17,7 @@ export async function open(name: string): Promise<string> {
     });
     return "opened";
   } catch (cause) {
-    return (cause as { failure?: string }).failure ?? String(cause);
+    return isMosaikError(cause) ? (cause.detail ?? cause.code) : String(cause);
   }
 }
 

@@ -89,8 +89,8 @@ export class Client {
       return { kind: "acknowledged", returnedAt: performance.now(), value };
     }
     this.#member = undefined;
-    if (reply.kind === "gone" || reply.code === "GROUP_UNKNOWN_OUTCOME") return { kind: "unknown" };
-    if (reply.code === "GROUP_NO_QUORUM") return { kind: "refused" };
+    if (reply.kind === "gone" || reply.code === "UNKNOWN_OUTCOME") return { kind: "unknown" };
+    if (reply.code === "NO_QUORUM") return { kind: "refused" };
     this.#init.wrong(`a client was told ${reply.code}`);
     return { kind: "unknown" };
   }

@@ -10,14 +10,9 @@ import type { Simulation } from "./simulation.ts";
 export type RegistersGroup = Group<Command, number, number, Reading>;
 
 /** Errors after which a command has not taken effect, and never will. */
-const refusals = new Set(["GROUP_NO_QUORUM", "GROUP_FULL"]);
+const refusals = new Set(["NO_QUORUM", "OVERLOADED"]);
 /** Errors after which the outcome is unknown. */
-const unknownOutcomes = new Set([
-  "GROUP_UNKNOWN_OUTCOME",
-  "GROUP_CLOSED",
-  "GROUP_STORAGE_FAILED",
-  "GROUP_HALTED",
-]);
+const unknownOutcomes = new Set(["UNKNOWN_OUTCOME", "CLOSED", "STORAGE_FAILED", "HALTED"]);
 
 /** A client of the group in one process. It writes, swaps and reads, sometimes concurrently. */
 export class Application {

@@ -147,7 +147,9 @@ function encodeCommand({ id, key, kind, expected, value }: Command): Uint8Array 
 
 function decodeCommand(bytes: Uint8Array) {
   if (bytes.byteLength !== commandBytes) {
-    return fail(new MosaikError("CODEC_MALFORMED", `expected ${commandBytes} bytes`));
+    return fail(
+      new MosaikError("INVALID_VALUE", `expected ${commandBytes} bytes`, { detail: "malformed" }),
+    );
   }
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const command: Command = {
@@ -162,7 +164,9 @@ function decodeCommand(bytes: Uint8Array) {
 
 function decodeBit(bytes: Uint8Array) {
   const [bit] = bytes;
-  return bit === undefined ? fail(new MosaikError("CODEC_MALFORMED", "expected a byte")) : ok(bit);
+  return bit === undefined
+    ? fail(new MosaikError("INVALID_VALUE", "expected a byte", { detail: "malformed" }))
+    : ok(bit);
 }
 
 function numberBytes(number: number): Uint8Array {

@@ -1,6 +1,6 @@
-import type { Random } from "@mosaik/primitives";
+import { MosaikError, type Random } from "@mosaik/primitives";
 import type { World } from "@mosaik/testing";
-import { type Link, type Protocol, TransportError } from "@mosaik/transport";
+import type { Link, Protocol } from "@mosaik/transport";
 import { type Item, LinkEnd, type Packet } from "./link-end.ts";
 import type { Process } from "./process.ts";
 
@@ -123,7 +123,7 @@ export class Network {
     signal?.throwIfAborted();
     const accept = to?.isAlive === true ? to.served.get(protocol.id) : undefined;
     if (to === undefined || accept === undefined) {
-      throw new TransportError("NETWORK_UNREACHABLE", "no process answers", { retryable: true });
+      throw new MosaikError("UNAVAILABLE", "no process answers", { detail: "unreachable" });
     }
     const [near, far] = LinkEnd.pair(this, protocol, from, to);
     this.#open.add(near).add(far);

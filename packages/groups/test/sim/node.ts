@@ -201,9 +201,9 @@ export class SimNode {
       await group?.leave();
       return true;
     } catch (error) {
-      if (isMosaikError(error, "GROUP_STORAGE_FAILED")) return true; // a disk fault during the call
-      if (isMosaikError(error, "GROUP_HALTED") && this.hasTwin) return true;
-      if (!isMosaikError(error, "GROUP_LEAVE_REFUSED")) throw error;
+      if (isMosaikError(error, "STORAGE_FAILED")) return true; // a disk fault during the call
+      if (isMosaikError(error, "HALTED") && this.hasTwin) return true;
+      if (!isMosaikError(error, "NO_QUORUM")) throw error;
       this.#sim.goals.add("leave refused");
       this.isStopping = false;
       return false;

@@ -13,7 +13,7 @@ import {
 import { MemoryDisk } from "../../src/storage/memory/index.ts";
 import { type Expected, isAsExpected, openLog, run, storageOn } from "./crash-fixture.ts";
 
-const corrupt = { code: "GROUP_STORAGE_FAILED", failure: "corrupt" };
+const corrupt = { code: "STORAGE_FAILED", detail: "corrupt" };
 const group = groupOf("a");
 
 /** The result of opening a log after its files were changed. */

@@ -21,7 +21,7 @@ describe("a failure of the disk", () => {
   it.each(["write", "sync"] as const)("at a %s is final for the open log", async (kind) => {
     const { disk, log, setOnCall } = await logOnFaultyDisk();
     setOnCall((call) => (call.kind === kind && call.file !== "mark" ? "failed" : "done"));
-    const failed = { code: "GROUP_STORAGE_FAILED", failure: "io" };
+    const failed = { code: "STORAGE_FAILED", detail: "io" };
     const appends = [3, 4].map((index) => log.append(batchOf({ entries: entriesOf(index, 1) })));
     for (const append of appends) await expect(append).rejects.toMatchObject(failed);
     setOnCall(() => "done");
@@ -38,15 +38,15 @@ describe("a failure of the disk", () => {
   it("is reported as full if there is no space", async () => {
     const { log, setOnCall } = await logOnFaultyDisk();
     setOnCall(({ kind }) => (kind === "write" ? "full" : "done"));
-    await expect(log.append(batchOf({}))).rejects.toMatchObject({ failure: "full" });
+    await expect(log.append(batchOf({}))).rejects.toMatchObject({ detail: "full" });
   });
 
   it("is final also while a snapshot is staged", async () => {
     const { log, setOnCall } = await logOnFaultyDisk();
     setOnCall(({ file }) => (file?.startsWith("snapshot") ? "full" : "done"));
     const stage = log.stageSnapshot(metaOf(1));
-    await expect(stage.write(new Uint8Array(8))).rejects.toMatchObject({ failure: "full" });
-    await expect(log.append(batchOf({}))).rejects.toMatchObject({ failure: "full" });
+    await expect(stage.write(new Uint8Array(8))).rejects.toMatchObject({ detail: "full" });
+    await expect(log.append(batchOf({}))).rejects.toMatchObject({ detail: "full" });
   });
 
   it("while the log is opened releases its lock", async () => {
@@ -56,7 +56,7 @@ describe("a failure of the disk", () => {
       const number = disk.calls + nth;
       setOnCall((call) => (call.number === number ? "failed" : "done"));
       const opening = openLog(storageOn(disk)).then((open) => open.close());
-      await opening.catch((error: unknown) => expect(error).toMatchObject({ failure: "io" }));
+      await opening.catch((error: unknown) => expect(error).toMatchObject({ detail: "io" }));
     }
     setOnCall(() => "done");
     const again = await openLog(storageOn(disk));
@@ -126,7 +126,7 @@ describe("a disk that reports a sync without syncing", () => {
     mark.crash("kept");
     const [log1] = mark.files(groupOf("a")).filter(({ name }) => name.startsWith("log-"));
     mark.truncate(groupOf("a"), log1?.name ?? "", 500); // in the last record
-    await expect(openLog(storageOn(mark))).rejects.toMatchObject({ failure: "corrupt" });
+    await expect(openLog(storageOn(mark))).rejects.toMatchObject({ detail: "corrupt" });
   });
 });
 

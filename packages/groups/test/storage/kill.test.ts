@@ -63,7 +63,7 @@ describe("a process that is killed while it appends", () => {
     await once(child.stdout, "data");
     const storage = fileStorage(directory);
     const opening = { group: groupOf("a"), peer: nodeOf("a"), freshIncarnation: "here" };
-    await expect(storage.open(opening)).rejects.toMatchObject({ failure: "locked" });
+    await expect(storage.open(opening)).rejects.toMatchObject({ code: "STORAGE_LOCKED" });
     const ended = once(child, "exit");
     child.kill("SIGKILL");
     child.stdout.resume();

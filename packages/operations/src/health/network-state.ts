@@ -1,3 +1,4 @@
+import type { ErrorCode } from "@mosaik/primitives";
 import type { ProducedStream } from "@mosaik/streams/diagnostics";
 import type { EventFact } from "@mosaik/transport/diagnostics";
 import type { NodeReport } from "../report.ts";
@@ -46,11 +47,10 @@ export interface ObservedNode extends Omit<NodeReport, "catalog"> {
 }
 
 /** Codes of errors of nodes that run, and do not let the reader inspect them. */
-const refusals: ReadonlySet<string> = new Set([
-  "DIAGNOSTICS_REFUSED",
-  "DIAGNOSTICS_UNKNOWN",
-  "CHANNEL_UNSUPPORTED_PROTOCOL",
-  "NETWORK_NO_CAPACITY",
+const refusals: ReadonlySet<string> = new Set<ErrorCode>([
+  "NOT_ALLOWED",
+  "UNSUPPORTED",
+  "OVERLOADED",
 ]);
 
 /** The `access` to a node that cannot be inspected, by the code of the error. */

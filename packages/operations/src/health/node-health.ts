@@ -357,7 +357,7 @@ function versions({ nodes }: Look): FoundProblem[] {
 
 function forged({ nodes, nameOf }: Look): FoundProblem[] {
   const receivers = nodes.filter(({ catalog }) => {
-    const { DISCOVERY_ENTRY_FORGED: count = 0 } = catalog?.refused ?? {};
+    const { forged: count = 0 } = catalog?.refused ?? {};
     return count > 0;
   });
   const [first] = receivers;

@@ -36,8 +36,8 @@ const optionNames: OptionNames<ServeHealthOptions> = { listen: true };
  * There is no authentication, since the answers reveal nothing else. Requests from web pages are
  * refused. Closing the node does not close the server, so that probes see the graceful shutdown.
  *
- * @throws TransportError with `NETWORK_BAD_ADDRESS` if `listen` is not `host:port`, and with
- * `NETWORK_LISTEN_FAILED` if the port is in use.
+ * @throws `INVALID_CONFIG` if `listen` is not `host:port`, and with
+ * `LISTEN_FAILED` if the port is in use.
  * @example
  * ```ts
  * import { createNode } from "mosaik";

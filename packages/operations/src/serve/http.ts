@@ -1,5 +1,4 @@
-import { checkType } from "@mosaik/primitives";
-import { TransportError } from "@mosaik/transport";
+import { checkType, MosaikError } from "@mosaik/primitives";
 
 /** A running HTTP server. It keeps the process alive until it is closed. */
 export interface HttpServer extends AsyncDisposable {
@@ -32,16 +31,16 @@ export interface HttpResponse {
  * applications have a web framework. If `answer` throws, that request gets status 500.
  *
  * @param listen - `host:port`, or `:port` for this machine only. Port 0 picks a free port.
- * @throws TransportError with `NETWORK_BAD_ADDRESS` if `listen` is not such an address, and with
- * `NETWORK_LISTEN_FAILED` if the port is in use or the runtime has no HTTP server.
+ * @throws `INVALID_CONFIG` if `listen` is not such an address, and with
+ * `LISTEN_FAILED` if the port is in use or the runtime has no HTTP server.
  */
 export async function serveHttp(
   listen: string,
   answer: (request: HttpRequest) => HttpResponse | Promise<HttpResponse>,
 ): Promise<HttpServer> {
   const { host, port } = parseAddress(listen);
-  const failure = (reason: string, cause?: unknown): TransportError =>
-    new TransportError("NETWORK_LISTEN_FAILED", `cannot listen on ${host}:${port}: ${reason}`, {
+  const failure = (reason: string, cause?: unknown): MosaikError =>
+    new MosaikError("LISTEN_FAILED", `cannot listen on ${host}:${port}: ${reason}`, {
       cause,
     });
   // An import of node:http would keep browser pages from bundling the rest of this package.
@@ -97,7 +96,10 @@ function parseAddress(listen: string): { readonly host: string; readonly port: n
   const [, host, port] = /^([\w.-]*|\[[\da-f:.]+\]):(\d{1,5})$/i.exec(listen) ?? [];
   if (port === undefined || Number(port) > 65_535) {
     const message = `cannot listen on "${listen}": expected host:port, such as 127.0.0.1:8080`;
-    throw new TransportError("NETWORK_BAD_ADDRESS", message, { data: { address: listen } });
+    throw new MosaikError("INVALID_CONFIG", message, {
+      detail: "address",
+      data: { address: listen },
+    });
   }
   return { host: host || "127.0.0.1", port: Number(port) };
 }

@@ -35,8 +35,8 @@ const metricsOptionNames: OptionNames<ServeMetricsOptions> = { listen: true };
  * **There is no authentication, and the labels name your streams, functions and collections.
  * Listen only where the scraper alone can connect.**
  *
- * @throws TransportError with `NETWORK_BAD_ADDRESS` if `listen` is not `host:port`, and with
- * `NETWORK_LISTEN_FAILED` if the port is in use.
+ * @throws `INVALID_CONFIG` if `listen` is not `host:port`, and with
+ * `LISTEN_FAILED` if the port is in use.
  * @example
  * ```ts
  * import { createNode } from "mosaik";
@@ -83,8 +83,8 @@ const verdictOptionNames: OptionNames<ServeVerdictOptions> = { listen: true, key
  * `mosaik_problems` counts them by severity. The first scrape may wait a few seconds, until every
  * node has answered. **There is no authentication: listen only where the scraper alone can connect.**
  *
- * @throws TransportError with `NETWORK_BAD_ADDRESS` if `listen` is not `host:port`, and with
- * `NETWORK_LISTEN_FAILED` if the port is in use.
+ * @throws `INVALID_CONFIG` if `listen` is not `host:port`, and with
+ * `LISTEN_FAILED` if the port is in use.
  * @example
  * ```ts
  * import { createNode } from "mosaik";

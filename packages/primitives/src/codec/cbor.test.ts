@@ -6,9 +6,9 @@ import { isMosaikError } from "../error.ts";
 import { cborCodec } from "./cbor.ts";
 import { codecDepthMax } from "./codec.ts";
 
-const codeOf = (hex: string): string => {
+const detailOf = (hex: string): string => {
   const decoded = cborCodec.decode(decodeHex(hex));
-  return decoded.ok ? "ok" : decoded.error.code;
+  return decoded.ok ? "ok" : String(decoded.error.detail);
 };
 
 describe("cbor", () => {
@@ -58,21 +58,21 @@ describe("cbor", () => {
       nothing: "",
     };
     for (const [what, hex] of Object.entries(refused)) {
-      expect(`${what}: ${codeOf(hex)}`).toBe(`${what}: CODEC_MALFORMED`);
+      expect(`${what}: ${detailOf(hex)}`).toBe(`${what}: malformed`);
     }
   });
 
   it("refuses keys that reach a prototype, either way", () => {
-    expect(codeOf("a1695f5f70726f746f5f5f01")).toBe("CODEC_FORBIDDEN_KEY");
-    expect(codeOf("a16b636f6e7374727563746f7201")).toBe("CODEC_FORBIDDEN_KEY");
-    expect(codeOf("a16970726f746f7479706501")).toBe("CODEC_FORBIDDEN_KEY");
+    expect(detailOf("a1695f5f70726f746f5f5f01")).toBe("forbidden-key");
+    expect(detailOf("a16b636f6e7374727563746f7201")).toBe("forbidden-key");
+    expect(detailOf("a16970726f746f7479706501")).toBe("forbidden-key");
     expect(() => cborCodec.encode(JSON.parse('{"__proto__":1}'))).toThrow('key "__proto__"');
   });
 
   it("takes values as deep as the limit and none deeper, either way", () => {
     const at = `${"81".repeat(codecDepthMax - 1)}80`;
-    expect(codeOf(at)).toBe("ok");
-    expect(codeOf(`81${at}`)).toBe("CODEC_TOO_DEEP");
+    expect(detailOf(at)).toBe("ok");
+    expect(detailOf(`81${at}`)).toBe("too-deep");
     const decoded = cborCodec.decode(decodeHex(at));
     const deepest = decoded.ok ? decoded.value : undefined;
     expect(encodeHex(cborCodec.encode(deepest))).toBe(at);
@@ -88,7 +88,9 @@ describe("cbor", () => {
     for (const value of [...values, new Set(), /x/, new Float32Array(1), ...texts]) {
       for (const within of [[value], value]) {
         expect(() => cborCodec.encode(within)).toThrow(
-          expect.toSatisfy((error: unknown) => isMosaikError(error, "CODEC_UNENCODABLE")),
+          expect.toSatisfy((error: unknown) =>
+            isMosaikError(error, "INVALID_VALUE", "unencodable"),
+          ),
         );
       }
     }

@@ -4,7 +4,6 @@ import {
   attemptDecode,
   attemptEncode,
   type Codec,
-  type CodecErrorCode,
   codecDepthMax,
   forbiddenKey,
   isExactText,
@@ -52,7 +51,9 @@ function toPlain(value: unknown, depthLeft: number): unknown {
   for (const [key, item] of value as Map<unknown, unknown>) {
     // cborg makes nothing else
     if (typeof key !== "string")
-      throw new MosaikError("CODEC_MALFORMED", "a key of the CBOR is not a string");
+      throw new MosaikError("INVALID_VALUE", "a key of the CBOR is not a string", {
+        detail: "malformed",
+      });
     if (isForbiddenKey(key)) throw forbiddenKey(key);
     plain[key] = toPlain(item, depthLeft - 1);
   }
@@ -77,7 +78,9 @@ function throwIfNotPlain(value: unknown, depthLeft: number): void {
   } else throw unencodable(value);
 }
 
-function unencodable(value: unknown): MosaikError<CodecErrorCode> {
+function unencodable(value: unknown): MosaikError<"INVALID_VALUE"> {
   const kind = typeof value === "object" ? value?.constructor.name : typeof value;
-  return new MosaikError("CODEC_UNENCODABLE", `CBOR cannot encode a value of type ${kind}`);
+  return new MosaikError("INVALID_VALUE", `CBOR cannot encode a value of type ${kind}`, {
+    detail: "unencodable",
+  });
 }

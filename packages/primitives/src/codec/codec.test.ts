@@ -21,12 +21,15 @@ describe("attemptDecode", () => {
   it("returns the value, and whatever is thrown as an error with a code", () => {
     expect(attemptDecode("X", () => 1)).toEqual({ ok: true, value: 1 });
     const failed = attemptDecode("X", boom);
-    expect(failed).toMatchObject({ ok: false, error: { code: "CODEC_MALFORMED" } });
+    expect(failed).toMatchObject({
+      ok: false,
+      error: { code: "INVALID_VALUE", detail: "malformed" },
+    });
     expect(failed).toHaveProperty("error.cause", new SyntaxError("boom"));
   });
 
   it("passes on an error that has a code already", () => {
-    const error = new MosaikError("CODEC_TOO_DEEP", "deep");
+    const error = new MosaikError("INVALID_VALUE", "deep", { detail: "too-deep" });
     const failed = attemptDecode("X", () => {
       throw error;
     });
@@ -39,7 +42,7 @@ describe("attemptEncode", () => {
     const bytes = Uint8Array.of(1);
     expect(attemptEncode("X", () => bytes)).toBe(bytes);
     expect(() => attemptEncode("X", boom)).toThrow("cannot be encoded as X");
-    const error = new MosaikError("CODEC_TOO_DEEP", "deep");
+    const error = new MosaikError("INVALID_VALUE", "deep", { detail: "too-deep" });
     const fails = (): never => {
       throw error;
     };

@@ -2,17 +2,6 @@ import { decodeUtf8, encodeUtf8 } from "../bytes.ts";
 import { fail, isMosaikError, MosaikError, ok, type Result } from "../error.ts";
 import { binaryTypeOf, isBinary } from "./binary.ts";
 
-/** The error codes of codecs. */
-export type CodecErrorCode =
-  /** The bytes are not of this codec: garbage, cut off, or with something after the end. */
-  | "CODEC_MALFORMED"
-  /** The value is nested too deeply. */
-  | "CODEC_TOO_DEEP"
-  /** A key that could reach an object's prototype: `__proto__`, `constructor` or `prototype`. */
-  | "CODEC_FORBIDDEN_KEY"
-  /** The codec cannot encode the value. */
-  | "CODEC_UNENCODABLE";
-
 /**
  * A codec between values and bytes. Peers compare the ids of their codecs before they exchange data.
  *
@@ -24,41 +13,46 @@ export interface Codec<Value = unknown> {
   /**
    * The bytes of a value.
    *
-   * @throws MosaikError with `CODEC_UNENCODABLE`, `CODEC_TOO_DEEP` or `CODEC_FORBIDDEN_KEY`: values
+   * @throws `INVALID_VALUE`: values
    * that would not decode are not encoded.
    */
   encode(value: Value): Uint8Array;
   /** Decodes bytes. The value may refer to them: do not change them afterwards. */
-  decode(bytes: Uint8Array): Result<Value, MosaikError<CodecErrorCode>>;
+  decode(bytes: Uint8Array): Result<Value, MosaikError<"INVALID_VALUE">>;
 }
 
 /** The maximum depth of nested values. */
 export const codecDepthMax = 64;
 
-/** Decodes with a library that throws; its errors become `CODEC_MALFORMED`. */
+/** Decodes with a library that throws; its errors become `INVALID_VALUE`. */
 export function attemptDecode<Value>(
   id: string,
   decode: () => Value,
-): Result<Value, MosaikError<CodecErrorCode>> {
+): Result<Value, MosaikError<"INVALID_VALUE">> {
   try {
     return ok(decode());
   } catch (cause) {
-    if (isMosaikError<CodecErrorCode>(cause)) return fail(cause);
-    return fail(new MosaikError("CODEC_MALFORMED", `the bytes are not ${id}`, { cause }));
+    if (isMosaikError(cause, "INVALID_VALUE")) return fail(cause);
+    return fail(
+      new MosaikError("INVALID_VALUE", `the bytes are not ${id}`, { detail: "malformed", cause }),
+    );
   }
 }
 
 /**
  * Encodes with a library that throws.
  *
- * @throws MosaikError with `CODEC_UNENCODABLE` for errors of the library.
+ * @throws `INVALID_VALUE` for errors of the library.
  */
 export function attemptEncode(id: string, encode: () => Uint8Array): Uint8Array {
   try {
     return encode();
   } catch (cause) {
-    if (isMosaikError<CodecErrorCode>(cause)) throw cause;
-    throw new MosaikError("CODEC_UNENCODABLE", `the value cannot be encoded as ${id}`, { cause });
+    if (isMosaikError(cause, "INVALID_VALUE")) throw cause;
+    throw new MosaikError("INVALID_VALUE", `the value cannot be encoded as ${id}`, {
+      detail: "unencodable",
+      cause,
+    });
   }
 }
 
@@ -76,18 +70,20 @@ export function isExactText(text: string): boolean {
 }
 
 /** Creates the error for a forbidden key. */
-export function forbiddenKey(key: string): MosaikError<CodecErrorCode> {
+export function forbiddenKey(key: string): MosaikError<"INVALID_VALUE"> {
   return new MosaikError(
-    "CODEC_FORBIDDEN_KEY",
+    "INVALID_VALUE",
     `an object must not have the key "${key}": it could change a prototype`,
+    { detail: "forbidden-key" },
   );
 }
 
 /** Creates the error for a value that is nested too deeply. */
-export function tooDeep(): MosaikError<CodecErrorCode> {
+export function tooDeep(): MosaikError<"INVALID_VALUE"> {
   return new MosaikError(
-    "CODEC_TOO_DEEP",
+    "INVALID_VALUE",
     `the value is nested more than ${codecDepthMax} levels deep`,
+    { detail: "too-deep" },
   );
 }
 
@@ -101,7 +97,7 @@ export function isPlainObject(value: unknown): value is Record<string, unknown> 
 /**
  * Checks a value of `JSON.parse`: at most {@link codecDepthMax} levels, and no forbidden key.
  *
- * @throws MosaikError with `CODEC_TOO_DEEP` or `CODEC_FORBIDDEN_KEY`.
+ * @throws `INVALID_VALUE`.
  */
 export function throwIfBadShape(value: unknown, depthLeft: number = codecDepthMax): void {
   if (typeof value !== "object" || value === null) return;
@@ -164,7 +160,9 @@ export const jsonCodec: Codec = {
     attemptEncode("JSON", () => {
       const text: string | undefined = JSON.stringify(value);
       if (text === undefined)
-        throw new MosaikError("CODEC_UNENCODABLE", "JSON cannot encode this value");
+        throw new MosaikError("INVALID_VALUE", "JSON cannot encode this value", {
+          detail: "unencodable",
+        });
       if (!isPlainJson(value)) {
         if (isSuspect(text)) throwIfBadShape(JSON.parse(text));
         throwIfBinary(value);
@@ -185,7 +183,7 @@ function throwIfBinary(value: unknown): void {
   if (typeof value !== "object" || value === null) return;
   if (isBinary(value)) {
     const message = `JSON cannot encode a value of type ${binaryTypeOf(value)}: use the default codec, or send a base64 string`;
-    throw new MosaikError("CODEC_UNENCODABLE", message);
+    throw new MosaikError("INVALID_VALUE", message, { detail: "unencodable" });
   }
   if (typeof Reflect.get(value, "toJSON") === "function") return;
   for (const item of Object.values(value)) throwIfBinary(item);

@@ -6,9 +6,9 @@ import { isMosaikError } from "../error.ts";
 import { codecDepthMax, jsonCodec } from "./codec.ts";
 
 const nested = (levels: number): unknown => JSON.parse("[".repeat(levels) + "]".repeat(levels));
-const codeOf = (text: string): string => {
+const detailOf = (text: string): string => {
   const decoded = jsonCodec.decode(encodeUtf8(text));
-  return decoded.ok ? "ok" : decoded.error.code;
+  return decoded.ok ? "ok" : String(decoded.error.detail);
 };
 
 describe("json", () => {
@@ -27,9 +27,9 @@ describe("json", () => {
     expect(jsonCodec.decode(jsonCodec.encode(nested(codecDepthMax))).ok).toBe(true);
     expect(() => jsonCodec.encode(nested(codecDepthMax + 1))).toThrow("64 levels");
     const deep = "[".repeat(codecDepthMax + 1) + "]".repeat(codecDepthMax + 1);
-    expect(codeOf(deep)).toBe("CODEC_TOO_DEEP");
-    expect(codeOf("[]".repeat(100))).toBe("CODEC_MALFORMED");
-    expect(codeOf(`[${"[],".repeat(100)}[]]`)).toBe("ok");
+    expect(detailOf(deep)).toBe("too-deep");
+    expect(detailOf("[]".repeat(100))).toBe("malformed");
+    expect(detailOf(`[${"[],".repeat(100)}[]]`)).toBe("ok");
   });
 
   it("refuses keys that reach a prototype, however they are written, either way", () => {
@@ -43,17 +43,17 @@ describe("json", () => {
         `{"${escaped.join("")}":1}`,
         `{"${key.replace("o", "\\u006f")}":1}`,
       ]) {
-        expect(codeOf(text)).toBe("CODEC_FORBIDDEN_KEY");
+        expect(detailOf(text)).toBe("forbidden-key");
         expect(() => jsonCodec.encode(JSON.parse(text))).toThrow(`key "${key}"`);
       }
-      expect(codeOf(`["${key}", {"a":"${key}"}]`)).toBe("ok");
+      expect(detailOf(`["${key}", {"a":"${key}"}]`)).toBe("ok");
     }
   });
 
   it("refuses bytes that are not UTF-8, and text with something after its end", () => {
     expect(jsonCodec.decode(Uint8Array.of(0x22, 0xff, 0x22)).ok).toBe(false);
     for (const text of ["", "{", "1 2", "{}x", "\uFEFF1", "NaN", "'a'"]) {
-      expect(codeOf(text)).toBe("CODEC_MALFORMED");
+      expect(detailOf(text)).toBe("malformed");
     }
   });
 
@@ -62,7 +62,7 @@ describe("json", () => {
     cycle.push(cycle);
     for (const value of [undefined, () => {}, Symbol("s"), 1n, cycle]) {
       expect(() => jsonCodec.encode(value)).toThrow(
-        expect.toSatisfy((error: unknown) => isMosaikError(error, "CODEC_UNENCODABLE")),
+        expect.toSatisfy((error: unknown) => isMosaikError(error, "INVALID_VALUE", "unencodable")),
       );
     }
   });

@@ -87,7 +87,9 @@ describe("msgpack", () => {
     for (const value of [...values, ...objects, ...maps, "\uD800", "\uFEFF"]) {
       for (const within of [value, [value], { value }]) {
         expect(() => msgpackCodec.encode(within)).toThrow(
-          expect.toSatisfy((error: unknown) => isMosaikError(error, "CODEC_UNENCODABLE")),
+          expect.toSatisfy((error: unknown) =>
+            isMosaikError(error, "INVALID_VALUE", "unencodable"),
+          ),
         );
       }
     }
@@ -111,12 +113,12 @@ describe("msgpack", () => {
   });
 });
 
-const codeOf = (hex: string): string => {
+const detailOf = (hex: string): string => {
   try {
     throwIfNotMsgpack(decodeHex(hex));
     return "ok";
   } catch (error) {
-    return isMosaikError(error) ? error.code : String(error);
+    return isMosaikError(error) ? String(error.detail) : String(error);
   }
 };
 const text = (value: string): string =>
@@ -138,16 +140,16 @@ describe("throwIfNotMsgpack", () => {
       `c70cff${"00".repeat(12)}`,
     ];
     const all = [forms, integers, negative, texts, bins, arrays, maps, extensions].flat();
-    for (const hex of all) expect(`${hex} ${codeOf(hex)}`).toBe(`${hex} ok`);
+    for (const hex of all) expect(`${hex} ${detailOf(hex)}`).toBe(`${hex} ok`);
   });
 
   it("refuses each of them when it is cut off anywhere, or goes on", () => {
     const whole = "df00000001d90161dc0002cb0000000000000000c70cff000000000000000000000000";
-    expect(codeOf(whole)).toBe("ok");
+    expect(detailOf(whole)).toBe("ok");
     for (let end = 0; end < whole.length; end += 2) {
-      expect(codeOf(whole.slice(0, end))).toBe("CODEC_MALFORMED");
+      expect(detailOf(whole.slice(0, end))).toBe("malformed");
     }
-    expect(codeOf(`${whole}00`)).toBe("CODEC_MALFORMED");
+    expect(detailOf(`${whole}00`)).toBe("malformed");
   });
 
   it("refuses what msgpackr would revive: records, references, errors, code, sets, typed arrays", () => {
@@ -164,37 +166,37 @@ describe("throwIfNotMsgpack", () => {
     ];
     for (const value of revived) {
       const bytes = Uint8Array.from(packr.pack(value));
-      expect(`${encodeHex(bytes)} ${codeOf(encodeHex(bytes))}`).toMatch(/ CODEC_MALFORMED$/);
+      expect(`${encodeHex(bytes)} ${detailOf(encodeHex(bytes))}`).toMatch(/ malformed$/);
     }
     for (const type of ["62", "65", "69", "70", "72", "73", "74", "78"]) {
-      expect(codeOf(`d4${type}00`)).toBe("CODEC_MALFORMED");
-      expect(codeOf(`d5${type}0000`)).toBe("CODEC_MALFORMED");
-      expect(codeOf(`c701${type}00`)).toBe("CODEC_MALFORMED");
+      expect(detailOf(`d4${type}00`)).toBe("malformed");
+      expect(detailOf(`d5${type}0000`)).toBe("malformed");
+      expect(detailOf(`c701${type}00`)).toBe("malformed");
     }
-    expect(codeOf("c1")).toBe("CODEC_MALFORMED");
+    expect(detailOf("c1")).toBe("malformed");
   });
 
   it("refuses keys that are not strings, and keys that reach a prototype in any form", () => {
     for (const key of ["01", "c0", "90", "80", "c40161", "d40000"]) {
-      expect(codeOf(`81${key}01`)).toBe("CODEC_MALFORMED");
+      expect(detailOf(`81${key}01`)).toBe("malformed");
     }
     for (const key of ["__proto__", "prototype", "constructor"]) {
       const length = key.length.toString(16).padStart(2, "0");
       for (const head of [`a${length[1]}`, `d9${length}`, `da00${length}`, `db000000${length}`]) {
-        expect(codeOf(`81${head}${text(key)}01`)).toBe("CODEC_FORBIDDEN_KEY");
-        expect(codeOf(`${head}${text(key)}`)).toBe("ok");
+        expect(detailOf(`81${head}${text(key)}01`)).toBe("forbidden-key");
+        expect(detailOf(`${head}${text(key)}`)).toBe("ok");
       }
     }
-    expect(codeOf(`81aa${text("prototype_")}01`)).toBe("ok");
-    expect(codeOf(`81a9${text("prototypf")}01`)).toBe("ok");
+    expect(detailOf(`81aa${text("prototype_")}01`)).toBe("ok");
+    expect(detailOf(`81a9${text("prototypf")}01`)).toBe("ok");
   });
 
   it("refuses depth and lengths that the bytes do not cover, before anything is allocated", () => {
-    expect(codeOf(`${"91".repeat(codecDepthMax)}90`)).toBe("CODEC_TOO_DEEP");
-    expect(codeOf(`${"81a161".repeat(codecDepthMax)}80`)).toBe("CODEC_TOO_DEEP");
+    expect(detailOf(`${"91".repeat(codecDepthMax)}90`)).toBe("too-deep");
+    expect(detailOf(`${"81a161".repeat(codecDepthMax)}80`)).toBe("too-deep");
     for (const token of ["c6", "db", "dd", "df"]) {
-      expect(codeOf(`${token}ffffffff`)).toBe("CODEC_MALFORMED");
-      expect(codeOf(`${token}ffffffff0000000000`)).toBe("CODEC_MALFORMED");
+      expect(detailOf(`${token}ffffffff`)).toBe("malformed");
+      expect(detailOf(`${token}ffffffff0000000000`)).toBe("malformed");
     }
   });
 

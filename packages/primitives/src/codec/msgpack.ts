@@ -4,7 +4,6 @@ import {
   attemptDecode,
   attemptEncode,
   type Codec,
-  type CodecErrorCode,
   codecDepthMax,
   forbiddenKey,
   isExactText,
@@ -76,8 +75,10 @@ function throwIfEntryNotPackable(key: unknown, item: unknown, depthLeft: number)
   throwIfNotPackable(item, depthLeft);
 }
 
-function unencodable(what: string): MosaikError<CodecErrorCode> {
-  return new MosaikError("CODEC_UNENCODABLE", `msgpack cannot encode ${what}`);
+function unencodable(what: string): MosaikError<"INVALID_VALUE"> {
+  return new MosaikError("INVALID_VALUE", `msgpack cannot encode ${what}`, {
+    detail: "unencodable",
+  });
 }
 
 /**
@@ -97,7 +98,7 @@ const lengthSizes = new Map([
   [0xdb, 4],
 ]);
 
-/** @throws MosaikError with a code of `CodecErrorCode` where the bytes are not such a value. */
+/** @throws `INVALID_VALUE` where the bytes are not such a value. */
 export function throwIfNotMsgpack(bytes: Uint8Array): void {
   const end = skipValue(bytes, 0, codecDepthMax);
   if (end !== bytes.length) throw malformed("has bytes after its end");
@@ -220,6 +221,6 @@ function byteAt(bytes: Uint8Array, at: number): number {
   return byte;
 }
 
-function malformed(what: string): MosaikError<"CODEC_MALFORMED"> {
-  return new MosaikError("CODEC_MALFORMED", `the MessagePack ${what}`);
+function malformed(what: string): MosaikError<"INVALID_VALUE"> {
+  return new MosaikError("INVALID_VALUE", `the MessagePack ${what}`, { detail: "malformed" });
 }

@@ -88,12 +88,12 @@ describe("bytes in the default codec", () => {
     };
     const all = [0, 4];
     expect(codeOf([all])).toBe("ok");
-    expect(codeOf([all, all])).toBe("CODEC_MALFORMED");
+    expect(codeOf([all, all])).toBe("INVALID_VALUE");
     for (const reference of [[0, 3], [1, 4], [-4, 4], [0.5, 4], [0, 4e9], ["0", 4], 4, "0g"]) {
-      expect(codeOf([reference])).toBe("CODEC_MALFORMED");
+      expect(codeOf([reference])).toBe("INVALID_VALUE");
     }
     for (const type of ["Float64Array", "SharedArrayBuffer", "Function", "constructor"]) {
-      expect(codeOf([all], type)).toBe("CODEC_MALFORMED");
+      expect(codeOf([all], type)).toBe("INVALID_VALUE");
     }
   });
 });

@@ -2,12 +2,12 @@ import { describe, expect, it } from "vitest";
 import { isMosaikError } from "../error.ts";
 import { superjsonCodec } from "./superjson.ts";
 
-const code = (value: unknown): string => {
+const detailOf = (value: unknown): string => {
   try {
     superjsonCodec.encode(value);
     return "ok";
   } catch (error) {
-    return isMosaikError(error) ? error.code : String(error);
+    return isMosaikError(error) ? String(error.detail) : String(error);
   }
 };
 
@@ -26,7 +26,7 @@ describe("the superjson encoder", () => {
     const error = new Error("e");
     error.cause = error;
     for (const cycle of [array, object, map, key, set, error]) {
-      expect(code(cycle)).toBe("CODEC_TOO_DEEP");
+      expect(detailOf(cycle)).toBe("too-deep");
       expect(() => superjsonCodec.encode(cycle)).toThrow("64 levels");
     }
   });
@@ -35,10 +35,10 @@ describe("the superjson encoder", () => {
     const maps = (levels: number): unknown =>
       levels === 0 ? 1 : new Map([["inner", maps(levels - 1)]]);
     expect(superjsonCodec.decode(superjsonCodec.encode(maps(32))).ok).toBe(true);
-    expect(code(maps(33))).toBe("CODEC_TOO_DEEP");
+    expect(detailOf(maps(33))).toBe("too-deep");
     const sets = (levels: number): unknown => (levels === 0 ? 1 : new Set([sets(levels - 1)]));
     expect(superjsonCodec.decode(superjsonCodec.encode(sets(64)))).toMatchObject({ ok: true });
-    expect(code(sets(65))).toBe("CODEC_TOO_DEEP");
+    expect(detailOf(sets(65))).toBe("too-deep");
   });
 
   it("refuses keys that reach a prototype, also below a class that writes itself", () => {
@@ -49,23 +49,23 @@ describe("the superjson encoder", () => {
       }
     }
     for (const value of [[bad, 1n], new Set([bad]), new Map([[bad, 1]]), [new Own()]]) {
-      expect(code(value)).toBe("CODEC_FORBIDDEN_KEY");
+      expect(detailOf(value)).toBe("forbidden-key");
     }
-    expect(code(new Map([["constructor", 1]]))).toBe("ok");
+    expect(detailOf(new Map([["constructor", 1]]))).toBe("ok");
   });
 
   it("refuses what superjson would write as something else", () => {
     const named = Object.assign(new Error("e"), { name: 5 });
     for (const value of [() => {}, Symbol("s"), named, 10n ** 20_000n]) {
-      expect(code(value)).toBe("CODEC_UNENCODABLE");
+      expect(detailOf(value)).toBe("unencodable");
     }
-    expect(code([{ toJSON: () => undefined }])).toBe("ok");
-    expect(code({ toJSON: () => undefined })).toBe("CODEC_UNENCODABLE");
+    expect(detailOf([{ toJSON: () => undefined }])).toBe("ok");
+    expect(detailOf({ toJSON: () => undefined })).toBe("unencodable");
   });
 
   it("refuses an array with holes", () => {
     // biome-ignore lint/suspicious/noSparseArray: the hole is the point
-    expect(code([1, , 3])).toBe("CODEC_UNENCODABLE");
+    expect(detailOf([1, , 3])).toBe("unencodable");
   });
 
   it("writes an instance of a class as a plain object whose fields keep their types", () => {
@@ -84,7 +84,7 @@ describe("the superjson encoder", () => {
   it("refuses an invalid Date, a promise and a WeakMap, wherever they are", () => {
     for (const value of [new Date(Number.NaN), Promise.resolve(1), new WeakMap()]) {
       for (const holder of [value, [value], { a: { value } }, new Map([[1, value]])]) {
-        expect(code(holder)).toBe("CODEC_UNENCODABLE");
+        expect(detailOf(holder)).toBe("unencodable");
         expect(() => superjsonCodec.encode(holder)).toThrow("superjson cannot encode a");
       }
     }

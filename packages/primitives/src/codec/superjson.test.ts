@@ -91,7 +91,7 @@ describe("superjson", () => {
     const text = SuperJSON.stringify({ a: new Account() });
     expect(superjsonCodec.decode(encodeUtf8(text))).toMatchObject({
       ok: false,
-      error: { code: "CODEC_MALFORMED" },
+      error: { code: "INVALID_VALUE", detail: "malformed" },
     });
     expect(roundTrip(new Account())).toEqual({ balance: 1 });
     expect(roundTrip(new Account())).not.toBeInstanceOf(Account);
@@ -100,7 +100,7 @@ describe("superjson", () => {
 
 const decode = (json: unknown, values: unknown, v: unknown = 1) =>
   superjsonCodec.decode(encodeUtf8(JSON.stringify({ json, meta: { values, v } })));
-const malformed = { ok: false, error: { code: "CODEC_MALFORMED" } };
+const malformed = { ok: false, error: { code: "INVALID_VALUE", detail: "malformed" } };
 
 describe("revive", () => {
   it("revives at the root, by path, and along escaped keys", () => {

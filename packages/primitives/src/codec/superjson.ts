@@ -5,7 +5,6 @@ import {
   attemptDecode,
   attemptEncode,
   type Codec,
-  type CodecErrorCode,
   codecDepthMax,
   forbiddenKey,
   isForbiddenKey,
@@ -52,7 +51,7 @@ export const superjsonCodec: Codec = {
  * Writes a value as superjson text alone, for people to read and edit. Bytes appear as hexadecimal digits.
  * {@link superjsonCodec} decodes the UTF-8 of this text to the same value.
  *
- * @throws MosaikError with a {@link CodecErrorCode} if the text would not decode to the value.
+ * @throws `INVALID_VALUE` if the text would not decode to the value.
  */
 export function superjsonText(value: unknown): string {
   return annotate(value, { add: encodeHex });
@@ -141,11 +140,10 @@ function parse(text: string, attachments: AttachmentReader): unknown {
   return values === undefined ? json : revive(json, values, attachments);
 }
 
-function missingPart(part: string): MosaikError<"CODEC_MALFORMED"> {
-  return new MosaikError(
-    "CODEC_MALFORMED",
-    `superjson: the ${part} is missing or has another type`,
-  );
+function missingPart(part: string): MosaikError<"INVALID_VALUE"> {
+  return new MosaikError("INVALID_VALUE", `superjson: the ${part} is missing or has another type`, {
+    detail: "malformed",
+  });
 }
 
 /** `[kind, children?]` of a value that JSON lacks, or the annotations in a container by escaped path. */
@@ -155,7 +153,7 @@ type Annotation = readonly unknown[] | Readonly<Record<string, unknown>> | undef
  * The text of a value in superjson 2. It equals the library's, except for binary values and the library's
  * marks for objects that occur twice. The value is read once; only containers of values that JSON lacks are copied.
  *
- * @throws MosaikError with a {@link CodecErrorCode} where the text would not decode to the value.
+ * @throws `INVALID_VALUE` where the text would not decode to the value.
  */
 function annotate(value: unknown, sink: BytesSink): string {
   const writer = new Writer(sink);
@@ -306,8 +304,10 @@ const opaque: ReadonlySet<string> = new Set([
   "WeakSet",
 ]);
 
-function unencodable(what: string): MosaikError<CodecErrorCode> {
-  return new MosaikError("CODEC_UNENCODABLE", `superjson cannot encode ${what}`);
+function unencodable(what: string): MosaikError<"INVALID_VALUE"> {
+  return new MosaikError("INVALID_VALUE", `superjson cannot encode ${what}`, {
+    detail: "unencodable",
+  });
 }
 
 /**
@@ -328,7 +328,7 @@ const bigintDigitsMax = 16_384;
  * Revives a JSON value, in place.
  *
  * @param annotation `[kind, children?]` for a value to revive, else its children by escaped path.
- * @throws MosaikError with `CODEC_MALFORMED`, or what a constructor throws.
+ * @throws `INVALID_VALUE`, or what a constructor throws.
  */
 function revive(json: unknown, annotation: unknown, attachments: AttachmentReader): unknown {
   if (!Array.isArray(annotation)) {
@@ -486,6 +486,6 @@ function asArray(json: unknown): readonly unknown[] {
   return json;
 }
 
-function malformed(what: string): MosaikError<"CODEC_MALFORMED"> {
-  return new MosaikError("CODEC_MALFORMED", `superjson: ${what}`);
+function malformed(what: string): MosaikError<"INVALID_VALUE"> {
+  return new MosaikError("INVALID_VALUE", `superjson: ${what}`, { detail: "malformed" });
 }

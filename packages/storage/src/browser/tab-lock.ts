@@ -1,4 +1,4 @@
-import { LockedError } from "../directory.ts";
+import { MosaikError } from "@mosaik/primitives";
 
 /** Wait for a lock, ms: a tab that was closed or reloaded releases it a moment later. */
 const lockTimeoutMs = 1_000;
@@ -7,7 +7,7 @@ const lockTimeoutMs = 1_000;
  * Takes a lock that one tab or worker of the origin can hold, by its name. The browser frees it when
  * the tab or worker is gone. Resolves with a function that releases it.
  *
- * @throws LockedError if another tab holds it for longer than a second.
+ * @throws `STORAGE_LOCKED` if another tab holds it for longer than a second.
  * @example
  * ```ts
  * // not run: needs a browser
@@ -32,7 +32,7 @@ export function takeLock(name: string): Promise<() => Promise<void>> {
   });
 }
 
-function locked(name: string, cause: unknown): LockedError {
+function locked(name: string, cause: unknown): MosaikError {
   const message = `${name} is already open in this or another tab; close it there first`;
-  return new LockedError(message, cause);
+  return new MosaikError("STORAGE_LOCKED", message, { cause });
 }

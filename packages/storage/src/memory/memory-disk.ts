@@ -1,5 +1,5 @@
-import { type Digest, type Random, seededRandom } from "@mosaik/primitives";
-import { type Directory, LockedError, type OpenFile } from "../directory.ts";
+import { type Digest, MosaikError, type Random, seededRandom } from "@mosaik/primitives";
+import type { Directory, OpenFile } from "../directory.ts";
 
 /**
  * The result of a disk call. `failed` and `full` reject it, and its data may be written or not.
@@ -123,7 +123,7 @@ export class MemoryDisk {
     if (directory) this.#directories.set(newId, directory);
   }
 
-  /** Opens or creates a directory. @throws LockedError */
+  /** Opens or creates a directory. @throws `STORAGE_LOCKED` */
   open(id: Digest): Directory {
     const directory = this.#directories.get(id) ?? new MemoryDirectory();
     this.#directories.set(id, directory);
@@ -136,7 +136,7 @@ export class MemoryDisk {
     });
   }
 
-  /** Renames a closed directory, and returns its new name. @throws LockedError */
+  /** Renames a closed directory, and returns its new name. @throws `STORAGE_LOCKED` */
   archive(id: Digest, label: string): string {
     this.#checkClosed(id);
     const archive = `${id}.${label}`;
@@ -144,7 +144,7 @@ export class MemoryDisk {
     return archive;
   }
 
-  /** Removes a closed directory. @throws LockedError */
+  /** Removes a closed directory. @throws `STORAGE_LOCKED` */
   destroy(id: Digest): void {
     this.#checkClosed(id);
     this.#directories.delete(id);
@@ -152,7 +152,7 @@ export class MemoryDisk {
 
   #checkClosed(id: Digest): void {
     if (this.#directories.get(id)?.holder === undefined) return;
-    throw new LockedError(`the directory ${id} is already open; close it first`);
+    throw new MosaikError("STORAGE_LOCKED", `the directory ${id} is already open; close it first`);
   }
 }
 

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { digest } from "@mosaik/primitives";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { type Directory, LockedError } from "../directory.ts";
+import type { Directory } from "../directory.ts";
 import { MemoryDisk } from "../memory/index.ts";
 import { unusable } from "./directories.ts";
 import { archiveDirectory, deleteDirectory, openDirectory } from "./index.ts";
@@ -60,7 +60,7 @@ describe.each([
 
   it("can be open only once at a time", async () => {
     const directory = await open();
-    await expect(open()).rejects.toBeInstanceOf(LockedError);
+    await expect(open()).rejects.toMatchObject({ code: "STORAGE_LOCKED" });
     await directory.close();
     await (await open()).close();
   });
@@ -94,15 +94,17 @@ it("a path that cannot be a directory is refused with the reason and a remedy", 
   const refusal = (path: string): Promise<unknown> =>
     openDirectory(path).then(
       () => "open",
-      ({ code, message }) => `${code}: ${message}`,
+      ({ code, detail, message }) => `${code} ${detail}: ${message}`,
     );
   const isFile = `${file} is a file, not a folder; move the file away, or choose another folder`;
   for (const path of [file, join(file, "data")]) {
-    expect(await refusal(path)).toBe(`STORAGE_UNUSABLE: cannot keep data in ${path}: ${isFile}`);
+    expect(await refusal(path)).toBe(
+      `STORAGE_FAILED unusable: cannot keep data in ${path}: ${isFile}`,
+    );
   }
   if (existsSync("/proc/self")) {
     expect(await refusal("/proc/mosaik")).toMatch(
-      /^STORAGE_UNUSABLE: .*choose a folder on a local disk/,
+      /^STORAGE_FAILED unusable: .*choose a folder on a local disk/,
     );
   }
 });

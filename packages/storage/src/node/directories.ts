@@ -1,7 +1,8 @@
 import { existsSync } from "node:fs";
 import { mkdir, open, readlink, rename, rm, stat, symlink } from "node:fs/promises";
 import { dirname, relative, resolve } from "node:path";
-import { type Directory, DirectoryError, LockedError } from "../directory.ts";
+import { isMosaikError, MosaikError } from "@mosaik/primitives";
+import type { Directory } from "../directory.ts";
 import { BlockingWrites } from "./blocking-writes.ts";
 import { takeLock } from "./directory-lock.ts";
 import { NodeDirectory, syncNames } from "./node-directory.ts";
@@ -20,7 +21,7 @@ export interface OpenDirectoryOptions {
  * Opens or creates a directory of the file system, and locks it against other processes until it is
  * closed, also against those in other containers. The lock ends with its process.
  *
- * @throws LockedError; DirectoryError with `STORAGE_UNUSABLE` if it cannot be created, written or locked.
+ * @throws `STORAGE_LOCKED`; `STORAGE_FAILED` if it cannot be created, written or locked.
  * @example
  * ```ts
  * import { tmpdir } from "node:os";
@@ -46,7 +47,7 @@ export async function openDirectory(
     if (made !== undefined) await syncParents(at, dirname(made));
     return new NodeDirectory(at, await takeLock(at), new BlockingWrites(allowBlockingWrites));
   } catch (cause) {
-    throw cause instanceof LockedError ? cause : unusable(at, cause);
+    throw isMosaikError(cause, "STORAGE_LOCKED") ? cause : unusable(at, cause);
   }
 }
 
@@ -74,7 +75,7 @@ function isDirectory(path: string): Promise<boolean> {
 }
 
 /** The error for a directory that cannot be opened: the cause, the path, and what to do. */
-export function unusable(directory: string, cause: unknown): DirectoryError {
+export function unusable(directory: string, cause: unknown): MosaikError {
   const { code, path = directory, message } = cause as NodeJS.ErrnoException; // read as unknown
   const user = process.getuid === undefined ? "" : ` as user ${process.getuid()}`;
   const other = "or choose another folder";
@@ -92,7 +93,8 @@ export function unusable(directory: string, cause: unknown): DirectoryError {
     ENOLCK: "its file system has no locks, as some network drives; choose a folder on a local disk",
   };
   const reason = reasons[code ?? ""] ?? `${message}; check the disk, ${other}`;
-  return new DirectoryError("STORAGE_UNUSABLE", `cannot keep data in ${directory}: ${reason}`, {
+  return new MosaikError("STORAGE_FAILED", `cannot keep data in ${directory}: ${reason}`, {
+    detail: "unusable",
     cause,
   });
 }
@@ -109,7 +111,7 @@ async function syncParents(path: string, top: string): Promise<void> {
  * Deletes a directory and its files, if it exists. A crash leaves all of them or none under the
  * directory's name.
  *
- * @throws LockedError if it is open.
+ * @throws `STORAGE_LOCKED` if it is open.
  */
 export async function deleteDirectory(path: string): Promise<void> {
   const at = resolve(path);
@@ -129,7 +131,7 @@ export async function deleteDirectory(path: string): Promise<void> {
  * Renames a directory to its name with `.label` at the end, and a number if that name is taken.
  * Resolves with the new path.
  *
- * @throws LockedError if it is open.
+ * @throws `STORAGE_LOCKED` if it is open.
  */
 export async function archiveDirectory(path: string, label: string): Promise<string> {
   const at = resolve(path);
@@ -154,7 +156,7 @@ export async function followLink(path: string, earlier?: string): Promise<string
   return earlier;
 }
 
-/** Renames a directory that is not open. @throws LockedError */
+/** Renames a directory that is not open. @throws `STORAGE_LOCKED` */
 async function renameClosed(path: string, newPath: string): Promise<void> {
   const release = await takeLock(path);
   try {

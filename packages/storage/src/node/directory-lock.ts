@@ -2,7 +2,7 @@ import { access, constants, readFile, writeFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import type { DatabaseSync } from "node:sqlite";
-import { LockedError } from "../directory.ts";
+import { MosaikError } from "@mosaik/primitives";
 
 /** The open locks: without a reference they would be collected as garbage, and released. */
 const held = new Set<DatabaseSync>();
@@ -21,7 +21,7 @@ const cannotLock: readonly unknown[] = [3_850, 15];
  * **Reading the file `lock` in the process that holds it releases the lock** on POSIX systems: do not
  * copy an open directory there.
  *
- * @throws LockedError, or the error of the operating system; its code is `ENOLCK` if the file system has
+ * @throws `STORAGE_LOCKED`, or the error of the operating system; its code is `ENOLCK` if the file system has
  * no locks.
  */
 export async function takeLock(directory: string): Promise<() => void> {
@@ -43,7 +43,8 @@ export async function takeLock(directory: string): Promise<() => void> {
     }
     const unnamed = "another process, or is on a network drive without locks";
     const name = await readFile(holder, "utf8").catch(() => unnamed);
-    throw new LockedError(
+    throw new MosaikError(
+      "STORAGE_LOCKED",
       `${directory} is in use by ${name}; stop it first, or give this node a directory of its own`,
     );
   }

@@ -7,10 +7,11 @@ import {
   encodeUtf8,
   isId,
   isMosaikError,
+  MosaikError,
   type StoredIdentity,
 } from "@mosaik/primitives";
 import { ed25519, systemRandom } from "@mosaik/primitives/system";
-import { type Directory, DirectoryError, IdentityError } from "../directory.ts";
+import type { Directory } from "../directory.ts";
 import { openDirectory, unusable } from "./directories.ts";
 import { lockFile } from "./directory-lock.ts";
 
@@ -31,8 +32,8 @@ const fileBytesMax = 1024 * 1024;
  * file can read it.
  *
  * @param secretKey - the key that the directory must have, or that a new one gets. Default: any.
- * @throws LockedError if another node uses the directory; IdentityError if the stored key is not
- * readable, or not `secretKey`; DirectoryError if the directory cannot hold data.
+ * @throws `STORAGE_LOCKED` if another node uses the directory; MosaikError if the stored key is not
+ * readable, or not `secretKey`; MosaikError if the directory cannot hold data.
  * @example
  * ```ts
  * import { tmpdir } from "node:os";
@@ -82,7 +83,7 @@ async function watchRemoval(path: string) {
     return found.then(({ birthtimeNs }) => birthtimeNs, ifMissing);
   };
   const original = await createdAt();
-  const { promise: removed, resolve } = Promise.withResolvers<DirectoryError>();
+  const { promise: removed, resolve } = Promise.withResolvers<MosaikError>();
   const timer = setInterval(async () => {
     const now = await createdAt().catch(() => original); // a disk that fails is reported by its writer
     if (now === original) return;
@@ -91,7 +92,7 @@ async function watchRemoval(path: string) {
       `the data folder ${path} was ${now === undefined ? "removed" : "replaced"} while this node runs: ` +
       "what the node stores is lost when it stops; save groups without other members with " +
       "'mosaik groups snapshot', then restart the node";
-    resolve(new DirectoryError("STORAGE_REMOVED", message));
+    resolve(new MosaikError("STORAGE_FAILED", message, { detail: "removed" }));
   }, watchEveryMs).unref();
   return { removed, stop: () => clearInterval(timer) };
 }
@@ -108,7 +109,7 @@ async function readKey(directory: Directory, path: string): Promise<Uint8Array |
   const message =
     `${path}/${keyName} is not a node key: expected 64 hexadecimal digits; restore the file from a ` +
     "backup, or delete the whole directory to start as a new node";
-  throw new IdentityError(message);
+  throw new MosaikError("STORAGE_FAILED", message, { detail: "identity" });
 }
 
 async function writeKey(
@@ -151,5 +152,5 @@ function checkSame(path: string, stored: Uint8Array, given: Uint8Array): void {
   const message =
     `${path} belongs to node ${owner}, but the given secret key is that of node ${other}; leave ` +
     "the key out, or use another directory";
-  throw new IdentityError(message);
+  throw new MosaikError("STORAGE_FAILED", message, { detail: "identity" });
 }

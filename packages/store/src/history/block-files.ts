@@ -1,8 +1,7 @@
 import { join } from "node:path";
+import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import { systemSha256 } from "@mosaik/primitives/system";
-import { DirectoryError, LockedError } from "@mosaik/storage";
 import { openDirectory } from "@mosaik/storage/node";
-import { HistoryError } from "../errors.ts";
 import type { BlockStorage } from "./block-storage.ts";
 import { openSegmentLog } from "./segment-log.ts";
 
@@ -26,14 +25,9 @@ export function blockFiles(directory: string): BlockStorage {
       try {
         return await openSegmentLog(await openDirectory(folder), stream, systemSha256);
       } catch (cause) {
-        if (cause instanceof LockedError) {
-          throw new HistoryError("STORE_HISTORY_LOCKED", cause.message, { cause });
-        }
-        const isExplained = cause instanceof DirectoryError;
-        const message = isExplained
-          ? cause.message
-          : `cannot open the history in ${folder}; see error.cause`;
-        throw new HistoryError("STORE_HISTORY_FAILED", message, { cause });
+        if (isMosaikError(cause)) throw cause;
+        const message = `cannot open the history in ${folder}; see error.cause`;
+        throw new MosaikError("STORAGE_FAILED", message, { cause });
       }
     },
   };

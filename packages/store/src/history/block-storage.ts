@@ -25,7 +25,7 @@ export interface BlockStorage {
   /**
    * Opens the blocks of a stream. They can be open only once at a time.
    *
-   * @throws HistoryError with `STORE_HISTORY_LOCKED` or `STORE_HISTORY_FAILED`.
+   * @throws `STORAGE_LOCKED` or `STORAGE_FAILED`.
    */
   open(stream: StreamId): Promise<BlockLog>;
 }

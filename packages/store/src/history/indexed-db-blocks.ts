@@ -1,8 +1,6 @@
-import { equalBytes, sha256 } from "@mosaik/primitives";
-import { LockedError } from "@mosaik/storage";
+import { equalBytes, isMosaikError, MosaikError, sha256 } from "@mosaik/primitives";
 import { takeLock } from "@mosaik/storage/browser";
 import { type DBSchema, type IDBPDatabase, openDB } from "idb";
-import { HistoryError } from "../errors.ts";
 import type { BlockHeader, BlockLog, BlockStorage } from "./block-storage.ts";
 
 /** Options of {@link indexedDbBlocks}. */
@@ -38,12 +36,12 @@ export function indexedDbBlocks(options: IndexedDbBlocksOptions = {}): BlockStor
       try {
         return await IndexedDbLog.open(database, await takeLock(database));
       } catch (cause) {
-        if (cause instanceof LockedError) {
+        if (isMosaikError(cause, "STORAGE_LOCKED")) {
           const message = `the history in the database ${database} is already open in this or another tab; close it there first`;
-          throw new HistoryError("STORE_HISTORY_LOCKED", message, { cause });
+          throw new MosaikError("STORAGE_LOCKED", message, { cause });
         }
         const message = `cannot open the history in the database ${database}; see error.cause`;
-        throw new HistoryError("STORE_HISTORY_FAILED", message, { cause });
+        throw new MosaikError("STORAGE_FAILED", message, { cause });
       }
     },
   };

@@ -1,8 +1,7 @@
 import { checkRule, type Discovery, safePredicate } from "@mosaik/discovery";
-import { checkDefinition, type Digest } from "@mosaik/primitives";
+import { checkDefinition, type Digest, MosaikError } from "@mosaik/primitives";
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import { ViewsSection } from "../diagnostics.ts";
-import { HistoryError } from "../errors.ts";
 import type { History } from "../history.ts";
 import { peersByRole } from "../peers.ts";
 import { version } from "../version.ts";
@@ -63,7 +62,7 @@ export class Views implements Service {
    * Folds a view on this node. Starts with the state of another node that serves the view, or else with the
    * first retained item.
    *
-   * @throws HistoryError with `STORE_VIEW_EXISTS` if this node already folds the view, or `STORE_CLOSED`.
+   * @throws `ALREADY_EXISTS` if this node already folds the view, or `CLOSED`.
    */
   fold<Item, Value>(
     definition: ViewDefinition<Item, Value>,
@@ -74,7 +73,7 @@ export class Views implements Service {
     const { id, name } = definition;
     if (this.#folded.has(id)) {
       const message = `this node already folds the view "${name}"; use that one or close it first`;
-      throw new HistoryError("STORE_VIEW_EXISTS", message);
+      throw new MosaikError("ALREADY_EXISTS", message);
     }
     if (options.allow !== false) checkRule("allow", options.allow);
     const peers = peersByRole(options.peers, this.#environment.context.log.child(name));
@@ -92,7 +91,7 @@ export class Views implements Service {
    * Reads a view that other nodes fold and serve, without consuming its stream: receives all entries, then
    * changed ones. Uses another server if one fails.
    *
-   * @throws HistoryError with `STORE_CLOSED`.
+   * @throws `CLOSED`.
    */
   read<Item, Value>(
     definition: ViewDefinition<Item, Value>,
@@ -122,7 +121,7 @@ export class Views implements Service {
 
   #checkOpen(): void {
     if (this.#closing !== undefined) {
-      throw new HistoryError("STORE_CLOSED", "the views service is closed");
+      throw new MosaikError("CLOSED", "the views service is closed");
     }
   }
 }

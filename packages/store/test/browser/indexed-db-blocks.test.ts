@@ -66,7 +66,7 @@ describe("the history of a stream in IndexedDB", () => {
 
   it("can be open only once at a time", async () => {
     const log = await storage.open(Count.id);
-    await expect(storage.open(Count.id)).rejects.toMatchObject({ code: "STORE_HISTORY_LOCKED" });
+    await expect(storage.open(Count.id)).rejects.toMatchObject({ code: "STORAGE_LOCKED" });
     await log.close();
     await (await storage.open(Count.id)).close();
   });

@@ -159,7 +159,7 @@ describe("a history in files, over sockets", () => {
     await expect(
       second.history.retain(Bytes, { storage: blockFiles(folder) }),
     ).rejects.toMatchObject({
-      code: "STORE_HISTORY_LOCKED",
+      code: "STORAGE_LOCKED",
     });
     await storeNode.close();
     storeNode = await start([invite]);

@@ -196,7 +196,7 @@ describe("a view", () => {
       const node = await cluster.node();
       const view = node.views.fold(Turnover);
       expect(() => node.views.fold(Turnover)).toThrow(
-        expect.objectContaining({ code: "STORE_VIEW_EXISTS" }),
+        expect.objectContaining({ code: "ALREADY_EXISTS" }),
       );
       await view.close();
       await view.close();

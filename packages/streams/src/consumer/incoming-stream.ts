@@ -2,16 +2,12 @@ import {
   type Counter,
   decodeHex,
   encodeHex,
+  isMosaikError,
   type Logger,
   type PeerId,
   type Timer,
 } from "@mosaik/primitives";
-import {
-  type CloseReason,
-  type CommonReason,
-  type LinkListener,
-  TransportError,
-} from "@mosaik/transport";
+import type { CloseReason, CommonReason, LinkListener } from "@mosaik/transport";
 import { type StreamsEnvironment, subscribeTimeoutMs } from "../config.ts";
 import { framesCost, payloadBytes, ReceiveCredit } from "../credit.ts";
 import { streamsMetrics } from "../diagnostics.ts";
@@ -508,7 +504,6 @@ function reasonOfClose(reason: CloseReason): RefusalReason {
 }
 
 function reasonOfError(error: unknown): RefusalReason {
-  const code = error instanceof TransportError ? error.code : undefined;
-  if (code === "CHANNEL_UNSUPPORTED_PROTOCOL") return "incompatible";
-  return code === "NETWORK_NO_CAPACITY" ? "no-capacity" : "unreachable";
+  if (isMosaikError(error, "UNSUPPORTED")) return "incompatible";
+  return isMosaikError(error, "OVERLOADED") ? "no-capacity" : "unreachable";
 }

@@ -1,8 +1,7 @@
-import { checkTrace, type TraceContext } from "@mosaik/primitives";
+import { checkTrace, MosaikError, type TraceContext } from "@mosaik/primitives";
 import { pendingSendsMax } from "../config.ts";
 import type { StreamConditions, SubscriptionInfo } from "../connected-peers.ts";
 import { encodeValidItem, type StreamDefinition, validateItem } from "../define-stream.ts";
-import { StreamError } from "../errors.ts";
 import { withTrace } from "../item-trace.ts";
 import { PendingCalls } from "../pending-calls.ts";
 import { writableOf } from "../web-streams.ts";
@@ -65,8 +64,8 @@ export class Producer<Item> {
    * room. Resolves when the item is queued, not when it arrives. Items keep their order and reach each
    * consumer at most once. If the filters of all consumers leave an item out, it is not encoded.
    *
-   * @throws StreamError with `STREAM_CLOSED` (the item is in `data.item`), `STREAM_ITEM_INVALID`,
-   * `STREAM_ITEM_TOO_LARGE`, or `STREAM_FULL` if 65,536 sends are pending already; the reason of
+   * @throws `CLOSED` (the item is in `data.item`), `INVALID_VALUE`,
+   * `TOO_LARGE`, or `OVERLOADED` if 65,536 sends are pending already; the reason of
    * `signal` if it aborts.
    */
   send(item: Item, options: SendOptions = {}): Promise<void> {
@@ -93,7 +92,7 @@ export class Producer<Item> {
    * send: it creates no promise. `full` means that the producer waits for its consumers (see `lag`),
    * that `send()` calls are pending, or that this turn of the event loop has sent 32,768 items or 4 MiB.
    *
-   * @throws StreamError with `STREAM_ITEM_INVALID` or `STREAM_ITEM_TOO_LARGE`.
+   * @throws `INVALID_VALUE` or `TOO_LARGE`.
    */
   trySend(item: Item, options?: Pick<SendOptions, "trace">): SendOutcome {
     const { outcome } = this.#fanOut;
@@ -166,14 +165,14 @@ export class Producer<Item> {
   }
 }
 
-function closedError(item: unknown): StreamError {
-  return new StreamError("STREAM_CLOSED", "the producer is closed; the item was not sent", {
+function closedError(item: unknown): MosaikError {
+  return new MosaikError("CLOSED", "the producer is closed; the item was not sent", {
     data: { item },
   });
 }
 
-function fullError(item: unknown): StreamError {
+function fullError(item: unknown): MosaikError {
   const pending = pendingSendsMax.toLocaleString("en");
   const message = `${pending} sends are already pending; await send() before sending more`;
-  return new StreamError("STREAM_FULL", message, { retryable: true, data: { item } });
+  return new MosaikError("OVERLOADED", message, { data: { item } });
 }

@@ -28,7 +28,8 @@ export function channelTests(fact: DeclareTest): void {
   fact("a protocol that is not served is refused", async (fixture) => {
     const { b, outbound } = await fixture.pair();
     await expect(outbound.open("/conformance/other/1", never)).rejects.toMatchObject({
-      code: "CHANNEL_UNSUPPORTED_PROTOCOL",
+      code: "UNSUPPORTED",
+      detail: "protocol",
       data: { protocol: "/conformance/other/1" },
     });
     expect(b.opened).toEqual([]);
@@ -42,7 +43,8 @@ export function channelTests(fact: DeclareTest): void {
     expect((await outbound.open(other, never)).protocol).toBe(other);
     serving[Symbol.dispose]();
     await expect(outbound.open(other, never)).rejects.toMatchObject({
-      code: "CHANNEL_UNSUPPORTED_PROTOCOL",
+      code: "UNSUPPORTED",
+      detail: "protocol",
     });
   });
 

@@ -75,7 +75,8 @@ function refusals(fact: DeclareTest): void {
     const [a, b, c] = [await fixture.node(), await fixture.node(), await fixture.node()];
     const target = { peer: c.transport.peer, addresses: addressesOf(b) };
     await expect(a.transport.dial(target, never)).rejects.toMatchObject({
-      code: "NETWORK_UNREACHABLE",
+      code: "UNAVAILABLE",
+      detail: "unreachable",
     });
     await noConnectionLeft(fixture, b);
   });
@@ -84,7 +85,8 @@ function refusals(fact: DeclareTest): void {
     const a = await fixture.node();
     const { deadAddress } = fixture.environment;
     await expect(a.transport.dial({ addresses: [deadAddress] }, never)).rejects.toMatchObject({
-      code: "NETWORK_UNREACHABLE",
+      code: "UNAVAILABLE",
+      detail: "unreachable",
       retryable: true,
       data: { attempts: [{ address: deadAddress, reason: expect.stringMatching(/./) }] },
     });
@@ -100,7 +102,8 @@ function refusals(fact: DeclareTest): void {
   fact("a text that is not an address is refused as such", async (fixture) => {
     const a = await fixture.node();
     await expect(a.transport.dial({ addresses: ["no address"] }, never)).rejects.toMatchObject({
-      code: "NETWORK_BAD_ADDRESS",
+      code: "INVALID_CONFIG",
+      detail: "address",
       data: { address: "no address" },
     });
     expect(() => a.transport.checkAddress("no address")).toThrow("no address");
@@ -110,7 +113,8 @@ function refusals(fact: DeclareTest): void {
   fact("a node does not connect to itself", async (fixture) => {
     const a = await fixture.node();
     await expect(a.transport.dial({ addresses: addressesOf(a) }, never)).rejects.toMatchObject({
-      code: "NETWORK_UNREACHABLE",
+      code: "UNAVAILABLE",
+      detail: "unreachable",
     });
     await noConnectionLeft(fixture, a);
   });
@@ -118,7 +122,7 @@ function refusals(fact: DeclareTest): void {
   fact("a closed transport does not dial", async (fixture) => {
     const [a, b] = [await fixture.node(), await fixture.node()];
     await a.transport.close();
-    await expect(fixture.dial(a, b)).rejects.toMatchObject({ code: "NETWORK_CLOSED" });
+    await expect(fixture.dial(a, b)).rejects.toMatchObject({ code: "CLOSED" });
   });
 }
 
@@ -296,13 +300,17 @@ function connectionEnds(fact: DeclareTest): void {
   fact("a connection that has ended opens no channel", async (fixture) => {
     const { outbound } = await fixture.pair();
     await outbound.close();
-    await expect(outbound.open(echo, never)).rejects.toMatchObject({ code: "CHANNEL_CLOSED" });
+    await expect(outbound.open(echo, never)).rejects.toMatchObject({
+      code: "UNAVAILABLE",
+      detail: "connection-lost",
+    });
   });
 
   fact("an open that is on its way when the connection ends rejects", async (fixture) => {
     const { outbound } = await fixture.pair();
     const rejected = expect(outbound.open(echo, never)).rejects.toMatchObject({
-      code: "CHANNEL_CLOSED",
+      code: "UNAVAILABLE",
+      detail: "connection-lost",
     });
     outbound.abort();
     await rejected;
@@ -321,7 +329,8 @@ function transportEnds(fact: DeclareTest): void {
       await b.transport.close();
       await fixture.until(() => closes.every((count) => count === 1), "both ends are told");
       await expect(a.transport.dial(target, never)).rejects.toMatchObject({
-        code: "NETWORK_UNREACHABLE",
+        code: "UNAVAILABLE",
+        detail: "unreachable",
       });
     },
   );

@@ -1,4 +1,4 @@
-import { abortable, jitter, type PeerId, WatchSource } from "@mosaik/primitives";
+import { abortable, jitter, MosaikError, type PeerId, WatchSource } from "@mosaik/primitives";
 import {
   reachabilityLimits,
   simultaneousDialMs,
@@ -7,7 +7,6 @@ import {
   upgradeFirstMs,
   upgradeLongestMs,
 } from "../config.ts";
-import { TransportError } from "../errors.ts";
 import { LinkMigrations, migrationProtocol } from "../link-migration.ts";
 import { Loopbacks } from "../loopback.ts";
 import type { CloseReason, Link, Protocol, ReasonTable } from "../protocol.ts";
@@ -162,14 +161,14 @@ export class ConnectionManager {
   /**
    * Obeys a revocation, and passes it on. Resolves with the connected peers, and whether they obey it too.
    *
-   * @throws TransportError with `NETWORK_BAD_REVOCATION`.
+   * @throws `VERIFICATION_FAILED`.
    */
   async revoke(text: string): Promise<ReadonlyMap<PeerId, boolean>> {
     const signed = decodeRevocation(text);
     if (signed === undefined || this.#revoke([signed]).length === 0) {
       const message =
         "the revocation is not valid here: it must be for this network, and signed by one of the `authorities` of this node";
-      throw new TransportError("NETWORK_BAD_REVOCATION", message);
+      throw new MosaikError("VERIFICATION_FAILED", message, { detail: "revocation" });
     }
     const answers = this.#all().map(async (managed) => {
       return [managed.connection.peer, (await managed.revoke([signed])) > 0] as const;
@@ -345,10 +344,7 @@ export class ConnectionManager {
     if (addresses === undefined) {
       const message =
         "no address of the peer is known: it is not in the catalog, or has no address";
-      throw new TransportError("NETWORK_UNKNOWN_PEER", message, {
-        retryable: true,
-        data: { peer },
-      });
+      throw new MosaikError("UNAVAILABLE", message, { detail: "no-address", data: { peer } });
     }
     return abortable(this.#dial(peer, { peer, addresses }), signal);
   }
@@ -387,7 +383,7 @@ export class ConnectionManager {
   }
 
   async #dialAndAdmit(target: DialTarget): Promise<ManagedConnection> {
-    if (this.#closing) throw new TransportError("NETWORK_CLOSED", "the node is closed");
+    if (this.#closing) throw new MosaikError("CLOSED", "the node is closed");
     const accepted = await this.#awaitSimultaneousDial(target.peer);
     if (accepted !== undefined) return accepted;
     try {
@@ -560,7 +556,7 @@ async function dialWithTimeout(
   const deadline = new AbortController();
   const message = "no answer in time";
   const timer = clock.after(options.dialTimeoutMs, () => {
-    deadline.abort(new TransportError("NETWORK_UNREACHABLE", message, { retryable: true }));
+    deadline.abort(new MosaikError("UNAVAILABLE", message, { detail: "unreachable" }));
   });
   try {
     return await transport.dial(target, { signal: AbortSignal.any([signal, deadline.signal]) });

@@ -1,8 +1,10 @@
 import {
   type Clock,
   InvariantError,
+  isMosaikError,
   type Logger,
   type Meter,
+  MosaikError,
   type NetworkId,
   type PeerId,
   type Random,
@@ -17,7 +19,6 @@ import {
 } from "../config.ts";
 import type { DecidedPeer } from "../decisions.ts";
 import type { Diagnostics } from "../diagnostics/diagnostics.ts";
-import { TransportError } from "../errors.ts";
 import { FramedLink } from "../link.ts";
 import { type LinkOwner, type MigratableLink, migrateLink } from "../link-migration.ts";
 import {
@@ -82,7 +83,7 @@ export class ManagedConnection implements LinkOwner {
   /** Called with the answers to revocations, in their order. */
   readonly #confirmations: ((count: number) => void)[] = [];
   #admit: () => void = () => {};
-  #refuse: (error: TransportError) => void = () => {};
+  #refuse: (error: MosaikError) => void = () => {};
 
   constructor(connection: Connection, environment: ConnectionEnvironment) {
     this.connection = connection;
@@ -290,8 +291,7 @@ export class ManagedConnection implements LinkOwner {
         this.#take(this.#handshake.start());
       },
       (error: unknown) => {
-        const missing = error instanceof TransportError && error.code;
-        const reason = missing === "CHANNEL_UNSUPPORTED_PROTOCOL" ? "incompatible" : "lost";
+        const reason = isMosaikError(error, "UNSUPPORTED") ? "incompatible" : "lost";
         this.#end(reason, "the control channel could not be opened");
       },
     );
@@ -548,42 +548,54 @@ async function openNewest(
     try {
       return await connection.open(id, { signal, runOnLimitedConnection });
     } catch (error) {
-      const isUnsupported =
-        error instanceof TransportError && error.code === "CHANNEL_UNSUPPORTED_PROTOCOL";
-      if (!isUnsupported || at === ids.length - 1) throw error;
+      if (!isMosaikError(error, "UNSUPPORTED") || at === ids.length - 1) throw error;
     }
   }
   throw new InvariantError("a protocol has at least one version");
 }
 
-const admissionErrors = {
-  "different-network": [
-    "NETWORK_DIFFERENT",
-    "the peer belongs to another network: check the network name of both",
-    false,
-  ],
-  "wrong-secret": [
-    "NETWORK_WRONG_SECRET",
-    "the peer has another network secret: check the secret of both",
-    false,
-  ],
-  "not-admitted": [
-    "NETWORK_NOT_ADMITTED",
-    "the peer does not admit this node: it needs a valid ticket, or was shut out",
-    true,
-  ],
-  incompatible: [
-    "NETWORK_INCOMPATIBLE",
-    "the peer has an incompatible version: run the same major version on both",
-    false,
-  ],
-  timeout: ["NETWORK_HANDSHAKE_TIMEOUT", "the peer did not complete the handshake in time", true],
-  overloaded: ["NETWORK_NO_CAPACITY", "the peer has no capacity for another connection", true],
-} as const;
-
 /** Creates the error of a dial whose connection ended before the peer was admitted. */
-function admissionError(reason: CloseReason): TransportError {
-  const known = Object.entries(admissionErrors).find(([name]) => name === reason.name)?.[1];
-  const [code, message, retryable] = known ?? ["CHANNEL_CLOSED", "the connection closed", true];
-  return new TransportError(code, message, { retryable, data: { reason } });
+function admissionError(reason: CloseReason): MosaikError {
+  const data = { reason };
+  switch (reason.name) {
+    case "different-network":
+      return new MosaikError(
+        "WRONG_NETWORK",
+        "the peer belongs to another network: check the network name of both",
+        { detail: "different-network", data },
+      );
+    case "wrong-secret":
+      return new MosaikError(
+        "WRONG_NETWORK",
+        "the peer has another network secret: check the secret of both",
+        { detail: "wrong-secret", data },
+      );
+    case "not-admitted":
+      return new MosaikError(
+        "NOT_ALLOWED",
+        "the peer does not admit this node: it needs a valid ticket, or was shut out",
+        { detail: "not-admitted", data },
+      );
+    case "incompatible":
+      return new MosaikError(
+        "INCOMPATIBLE",
+        "the peer has an incompatible version: run the same major version on both",
+        { detail: "peer-version", data },
+      );
+    case "timeout":
+      return new MosaikError("UNAVAILABLE", "the peer did not complete the handshake in time", {
+        detail: "handshake-timeout",
+        data,
+      });
+    case "overloaded":
+      return new MosaikError("OVERLOADED", "the peer has no capacity for another connection", {
+        detail: "no-capacity",
+        data,
+      });
+    default:
+      return new MosaikError("UNAVAILABLE", "the connection closed", {
+        detail: "connection-lost",
+        data,
+      });
+  }
 }

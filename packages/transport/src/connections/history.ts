@@ -1,4 +1,11 @@
-import { type Clock, type Infer, type Meter, type PeerId, TokenBucket } from "@mosaik/primitives";
+import {
+  type Clock,
+  type Infer,
+  isMosaikError,
+  type Meter,
+  type PeerId,
+  TokenBucket,
+} from "@mosaik/primitives";
 import { refusalEvents } from "../config.ts";
 import type { Diagnostics } from "../diagnostics/diagnostics.ts";
 import {
@@ -7,7 +14,6 @@ import {
   DialsSection,
   RefusalsSection,
 } from "../diagnostics/sections.ts";
-import { TransportError } from "../errors.ts";
 import { transportMetrics } from "../metrics.ts";
 import type { CloseReason } from "../protocol.ts";
 import { pathOf } from "../transport.ts";
@@ -62,9 +68,14 @@ export class ConnectionHistory {
       (error: unknown) => {
         const outcome = failed(error);
         add(outcome);
-        const { code = "", reason = "" } = outcome;
-        this.#meter.counter(transportMetrics.dialsFailed, code).add();
-        this.#diagnostics.emit("dial.failed", { target: target.slice(0, 512), code, reason });
+        const { code = "", detail = code, reason = "" } = outcome;
+        this.#meter.counter(transportMetrics.dialsFailed, detail).add();
+        this.#diagnostics.emit("dial.failed", {
+          target: target.slice(0, 512),
+          code,
+          detail,
+          reason,
+        });
       },
     );
   }
@@ -129,13 +140,20 @@ function described(
 
 function failed(error: unknown): Omit<DialAttempt, "at" | "tookMs"> {
   const reason = (error instanceof Error ? error.message : String(error)).slice(0, 512);
-  if (!(error instanceof TransportError)) return { ok: false, reason };
+  if (!isMosaikError(error)) return { ok: false, reason };
   const { attempts = [] } = error.data as { attempts?: { address: string; reason: string }[] };
+  const { code, detail } = error;
   const tried = attempts.map((one) => ({
     address: one.address.slice(0, 512),
     reason: one.reason.slice(0, 512),
   }));
-  return { ok: false, code: error.code, reason, ...(tried.length > 0 ? { tried } : {}) };
+  return {
+    ok: false,
+    code,
+    ...(detail && { detail }),
+    reason,
+    ...(tried.length > 0 ? { tried } : {}),
+  };
 }
 
 /** The number of targets and of attempts at each that are kept. The least recently dialled target is dropped. */

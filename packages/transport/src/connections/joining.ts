@@ -1,36 +1,42 @@
-import { type Clock, condition, type Watch } from "@mosaik/primitives";
+import {
+  type Clock,
+  condition,
+  type ErrorCode,
+  type ErrorDetail,
+  MosaikError,
+  type Watch,
+} from "@mosaik/primitives";
 import type { DialAttempt } from "../diagnostics/sections.ts";
-import { TransportError, type TransportErrorCode } from "../errors.ts";
 
-/** Error codes that say more than "unreachable", the most specific first. */
-const specificCodes: readonly TransportErrorCode[] = [
-  "NETWORK_DIFFERENT",
-  "NETWORK_WRONG_SECRET",
-  "NETWORK_NOT_ADMITTED",
-  "NETWORK_INCOMPATIBLE",
-  "NETWORK_NO_CAPACITY",
+/** Refusals by a peer, which say more than "unreachable". The most specific is first. */
+const refusals: readonly (readonly [ErrorCode, ErrorDetail])[] = [
+  ["WRONG_NETWORK", "different-network"],
+  ["WRONG_NETWORK", "wrong-secret"],
+  ["NOT_ALLOWED", "not-admitted"],
+  ["INCOMPATIBLE", "peer-version"],
+  ["OVERLOADED", "no-capacity"],
 ];
 
 /** The error that says most about why the last dials failed; `undefined` if none did. */
 export function dialFailure(
   dials: Readonly<Record<string, readonly DialAttempt[]>>,
-): TransportError | undefined {
+): MosaikError | undefined {
   const failed = Object.values(dials).flatMap((attempts) =>
     attempts.slice(-1).filter(({ ok }) => !ok),
   );
   if (failed.length === 0) return undefined;
-  for (const code of specificCodes) {
-    const found = failed.find((attempt) => attempt.code === code);
-    if (found !== undefined) return new TransportError(code, found.reason ?? code);
+  for (const [code, detail] of refusals) {
+    const found = failed.find((attempt) => attempt.detail === detail);
+    if (found !== undefined) return new MosaikError(code, found.reason ?? detail, { detail });
   }
   const reasons = new Set(failed.map(({ reason }) => reason ?? "unknown reason"));
-  return new TransportError("NETWORK_UNREACHABLE", [...reasons].join("; "), { retryable: true });
+  return new MosaikError("UNAVAILABLE", [...reasons].join("; "), { detail: "unreachable" });
 }
 
 /**
  * Waits until a node has joined its network.
  *
- * @throws TransportError with the reason after `withinMs`; the reason of `signal` when it aborts.
+ * @throws MosaikError with the reason after `withinMs`; the reason of `signal` when it aborts.
  */
 export async function joinWithin(init: {
   readonly withinMs: number;
@@ -44,7 +50,7 @@ export async function joinWithin(init: {
   const timer = init.clock.after(init.withinMs, () => {
     const message = `no seed answered within ${init.withinMs} ms`;
     const failure = dialFailure(init.dials());
-    late.abort(failure ?? new TransportError("NETWORK_UNREACHABLE", message, { retryable: true }));
+    late.abort(failure ?? new MosaikError("UNAVAILABLE", message, { detail: "unreachable" }));
   });
   try {
     const signal = AbortSignal.any([init.signal, late.signal]);

@@ -1,9 +1,14 @@
-import { type LogFacts, type Logger, type PeerId, silentLogger } from "@mosaik/primitives";
+import {
+  type LogFacts,
+  type Logger,
+  MosaikError,
+  type PeerId,
+  silentLogger,
+} from "@mosaik/primitives";
 import { World } from "@mosaik/testing";
 import { expect, test } from "vitest";
 import { unreachableReportMs } from "../config.ts";
 import { DiagnosticsRegistry } from "../diagnostics/registry.ts";
-import { TransportError } from "../errors.ts";
 import { UnreachablePeers } from "./unreachable-peers.ts";
 
 test("a peer that does not answer for long is reported once, until it is connected or gone", async () => {
@@ -16,7 +21,10 @@ test("a peer that does not answer for long is reported once, until it is connect
   const peers = new UnreachablePeers({ clock, log, diagnostics });
   const [one, other] = ["aa", "bb"].map((text) => text.repeat(32) as PeerId) as [PeerId, PeerId];
   const attempts = [{ address: "/ip4/10.0.0.2/tcp/4000", reason: "connection refused" }];
-  const error = new TransportError("NETWORK_UNREACHABLE", "no answer", { data: { attempts } });
+  const error = new MosaikError("UNAVAILABLE", "no answer", {
+    detail: "unreachable",
+    data: { attempts },
+  });
   const fail = (peer: PeerId) => peers.failed(peer, ["/ip4/10.0.0.2/tcp/4000"], error);
   const names = () => diagnostics.status.value.problems.map(({ facts }) => facts["peer"]);
 

@@ -29,7 +29,7 @@ export class UnreachablePeers {
 
   /** A dial to a peer failed. */
   failed(peer: PeerId, addresses: readonly string[], error: unknown): void {
-    if (!isMosaikError(error, "NETWORK_UNREACHABLE")) return;
+    if (!isMosaikError(error, "UNAVAILABLE", "unreachable")) return;
     const nowMs = this.#clock.monotonic();
     const sinceMs = this.#since.get(peer) ?? nowMs;
     this.#since.set(peer, sinceMs);

@@ -1,6 +1,14 @@
-import { EventStream, onAbort, type PeerId, validate, WatchSource } from "@mosaik/primitives";
+import {
+  type ErrorCode,
+  type ErrorDetail,
+  EventStream,
+  MosaikError,
+  onAbort,
+  type PeerId,
+  validate,
+  WatchSource,
+} from "@mosaik/primitives";
 import { diagnosticsLimits } from "../config.ts";
-import { TransportError, type TransportErrorCode } from "../errors.ts";
 import type { CloseReason } from "../protocol.ts";
 import type { ServiceContext } from "../service.ts";
 import { type Credentials, type Grant, proofOf } from "./access.ts";
@@ -17,7 +25,7 @@ export interface ReadSectionOptions<Query> {
 /** A request that waits for answers. */
 interface PendingRequest {
   message(message: DiagnosticsMessage): void;
-  ended(error: TransportError): void;
+  ended(error: MosaikError): void;
 }
 
 type PendingRequests = Map<number, PendingRequest>;
@@ -25,7 +33,7 @@ type PendingRequests = Map<number, PendingRequest>;
 /**
  * Opens the client's side of a diagnostics link.
  *
- * @throws TransportError with `DIAGNOSTICS_REFUSED` or `CHANNEL_CLOSED`.
+ * @throws `NOT_ALLOWED` or `UNAVAILABLE`.
  */
 export function connectClient(
   link: DiagnosticsLink,
@@ -102,8 +110,8 @@ export class DiagnosticsClient implements AsyncDisposable {
   /**
    * Reads a section.
    *
-   * @throws TransportError with `DIAGNOSTICS_UNKNOWN`, `DIAGNOSTICS_FAILED`,
-   * `DIAGNOSTICS_MALFORMED` or `CHANNEL_CLOSED`; the reason of `signal`.
+   * @throws `UNSUPPORTED`, `HANDLER_FAILED`,
+   * `INVALID_VALUE`, `UNREADABLE_VALUE` or `UNAVAILABLE`; the reason of `signal`.
    */
   async read<Value, Query>(
     { name, version, value }: Section<Value, Query>,
@@ -117,7 +125,7 @@ export class DiagnosticsClient implements AsyncDisposable {
   /**
    * Runs an action of the node.
    *
-   * @throws as `read`; TransportError with `DIAGNOSTICS_REFUSED` without the grant to write.
+   * @throws as `read`; `NOT_ALLOWED` without the grant to write.
    */
   async act<Input, Output>(
     { name, version, output }: Action<Input, Output>,
@@ -142,7 +150,7 @@ export class DiagnosticsClient implements AsyncDisposable {
   ): AsyncGenerator<Value> {
     const { query, signal, everyMs = diagnosticsLimits.freshMs } = options;
     const latest = new WatchSource<{ readonly value: Plain } | undefined>(undefined);
-    let failure: TransportError | undefined;
+    let failure: MosaikError | undefined;
     const id = this.#listen({
       message(message) {
         const next =
@@ -251,40 +259,44 @@ export class DiagnosticsClient implements AsyncDisposable {
 
   #send(message: DiagnosticsMessage): void {
     if (this.closed)
-      throw new TransportError(
-        "CHANNEL_CLOSED",
+      throw new MosaikError(
+        "UNAVAILABLE",
         "the connection to the diagnostics of the node has ended",
+        { detail: "connection-lost" },
       );
     this.#link.send(message);
   }
 }
 
-const codes = {
-  unknown: "DIAGNOSTICS_UNKNOWN",
-  refused: "DIAGNOSTICS_REFUSED",
-  malformed: "DIAGNOSTICS_MALFORMED",
-  failed: "DIAGNOSTICS_FAILED",
-  "too-large": "DIAGNOSTICS_TOO_LARGE",
-  busy: "DIAGNOSTICS_BUSY",
-} as const satisfies Record<(typeof failures)[number], TransportErrorCode>;
+const errorKinds: Readonly<Record<(typeof failures)[number], readonly [ErrorCode, ErrorDetail?]>> =
+  {
+    unknown: ["UNSUPPORTED", "section"],
+    refused: ["NOT_ALLOWED", "diagnostics-key"],
+    malformed: ["INVALID_VALUE"],
+    failed: ["HANDLER_FAILED"],
+    "too-large": ["TOO_LARGE"],
+    busy: ["OVERLOADED"],
+  };
 
-function failureOf(message: DiagnosticsMessage): TransportError {
+function failureOf(message: DiagnosticsMessage): MosaikError {
   if (message.kind !== "failed") {
-    return new TransportError("DIAGNOSTICS_MALFORMED", "the answer does not fit the request");
+    return new MosaikError("UNREADABLE_VALUE", "the answer does not fit the request");
   }
   const { why, text } = message;
-  return new TransportError(codes[why], text, { retryable: why === "busy" });
+  const [code, detail] = errorKinds[why];
+  return new MosaikError(code, text, { detail });
 }
 
-function endedBy(reason: CloseReason): TransportError {
-  if (reason.name === "refused") return new TransportError("DIAGNOSTICS_REFUSED", reason.text);
+function endedBy(reason: CloseReason): MosaikError {
+  if (reason.name === "refused")
+    return new MosaikError("NOT_ALLOWED", reason.text, { detail: "diagnostics-key" });
   const message = "the connection to the diagnostics of the node has ended";
-  return new TransportError("CHANNEL_CLOSED", message, { retryable: true, data: { reason } });
+  return new MosaikError("UNAVAILABLE", message, { detail: "connection-lost", data: { reason } });
 }
 
 function checked<Value>(schema: Section<Value>["value"], answer: Plain): Value {
   const fitted = validate(schema, answer);
   if (fitted.ok) return fitted.value;
   const message = "the answer does not fit its section";
-  throw new TransportError("DIAGNOSTICS_MALFORMED", message, { cause: fitted.error });
+  throw new MosaikError("UNREADABLE_VALUE", message, { cause: fitted.error });
 }

@@ -68,6 +68,8 @@ const attempt = v.object({
   ok: v.boolean(),
   /** The error code. */
   code: v.optional(text),
+  /** The `detail` of the error, such as `wrong-secret`. */
+  detail: v.optional(text),
   reason: v.optional(text),
   /** The addresses that were tried, each with the reason for which it failed. */
   tried: v.optional(v.array(v.object({ address: text, reason: text }))),

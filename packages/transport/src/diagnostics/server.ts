@@ -292,7 +292,7 @@ export class DiagnosticsServer {
     } catch (error) {
       const { id } = message;
       this.#stop(id);
-      const why = isMosaikError(error, "MESSAGE_TOO_LARGE") ? "too-large" : "failed";
+      const why = isMosaikError(error, "TOO_LARGE") ? "too-large" : "failed";
       const text =
         error instanceof Error ? error.message.slice(0, 512) : "the answer cannot be sent";
       this.#link.send({ kind: "failed", id, why, text });

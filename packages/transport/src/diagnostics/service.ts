@@ -1,6 +1,5 @@
-import { abortable, type PeerId } from "@mosaik/primitives";
+import { abortable, MosaikError, type PeerId } from "@mosaik/primitives";
 import { diagnosticsLimits } from "../config.ts";
-import { TransportError } from "../errors.ts";
 import type { Service, ServiceContext, ServiceFactory } from "../service.ts";
 import { version } from "../version.ts";
 import { type DiagnosticsKeys, type Grant, keyFor, proofKey } from "./access.ts";
@@ -107,7 +106,7 @@ export class DiagnosticsService implements Service {
   /**
    * Connects to the diagnostics of a peer, or of this node itself.
    *
-   * @throws TransportError with `DIAGNOSTICS_REFUSED` where the peer does not give the grant, and as
+   * @throws `NOT_ALLOWED` where the peer does not give the grant, and as
    * `ServiceContext.open` does.
    */
   async inspect(peer: PeerId, options: InspectPeerOptions = {}): Promise<DiagnosticsClient> {
@@ -117,7 +116,7 @@ export class DiagnosticsService implements Service {
     const given = proofKey(options.key ?? keys);
     const key = given ?? (grant === "read" ? await this.#resources.localKey() : undefined);
     signal?.throwIfAborted();
-    if (this.#closed) throw new TransportError("NETWORK_CLOSED", "the node is closed");
+    if (this.#closed) throw new MosaikError("CLOSED", "the node is closed");
     const link = await context.open(DiagnosticsProtocol, peer, signal ? { signal } : {});
     const client = await abortable(connectClient(link, context, { grant, key }), signal, () =>
       link.close("cancelled"),

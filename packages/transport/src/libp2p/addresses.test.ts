@@ -73,7 +73,7 @@ function isBadAddress(run: () => unknown): boolean {
     run();
     return false;
   } catch (error) {
-    return isMosaikError(error, "NETWORK_BAD_ADDRESS");
+    return isMosaikError(error, "INVALID_CONFIG", "address");
   }
 }
 

@@ -1,12 +1,12 @@
+import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import { type Multiaddr, multiaddr } from "@multiformats/multiaddr";
-import { TransportError } from "../errors.ts";
 
 /**
  * Normalises an address at which a node can be reached to the text of a multiaddr: TCP, WebSockets
  * or webrtc-direct, with or without the peer's id at its end. Takes multiaddrs, `host:port`,
  * `[v6]:port` and `ws://` or `wss://` URLs without a path; and multiaddrs of peers behind a relay.
  *
- * @throws TransportError with `NETWORK_BAD_ADDRESS`.
+ * @throws `INVALID_CONFIG`.
  * @example
  * ```ts
  * import { parseAddress } from "@mosaik/transport/libp2p";
@@ -31,7 +31,7 @@ export function parseAddress(text: string): string {
  * Normalises an address to listen on: an IP address or `localhost`, and a port, 0 for any; without
  * TLS and without a peer's id. Forms as of {@link parseAddress}.
  *
- * @throws TransportError with `NETWORK_BAD_ADDRESS`.
+ * @throws `INVALID_CONFIG`.
  */
 export function parseListenAddress(text: string): string {
   const { address, shape } = parse(text);
@@ -168,7 +168,7 @@ function parse(text: string): { address: Multiaddr; shape: Shape } {
   try {
     address = multiaddr(text.startsWith("/") ? text : toMultiaddr(text));
   } catch (cause) {
-    if (cause instanceof TransportError) throw cause;
+    if (isMosaikError(cause)) throw cause;
     throw badAddress(text, "use host:port, ws://host:port or a multiaddr", cause);
   }
   const shape = shapes.exec(address.toString());
@@ -197,8 +197,9 @@ function kindOf(host: string, bracketed: boolean): "ip4" | "ip6" | "dns" {
   return /^[\d.]+$/.test(host) ? "ip4" : "dns";
 }
 
-function badAddress(address: string, advice: string, cause?: unknown): TransportError {
-  return new TransportError("NETWORK_BAD_ADDRESS", `invalid address "${address}": ${advice}`, {
+function badAddress(address: string, advice: string, cause?: unknown): MosaikError {
+  return new MosaikError("INVALID_CONFIG", `invalid address "${address}": ${advice}`, {
+    detail: "address",
     cause,
     data: { address },
   });

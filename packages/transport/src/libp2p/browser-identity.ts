@@ -1,6 +1,6 @@
+import { MosaikError } from "@mosaik/primitives";
 import { systemClock as clock } from "@mosaik/primitives/system";
 import { type DBSchema, type IDBPDatabase, openDB } from "idb";
-import { TransportError } from "../errors.ts";
 
 /** Options of {@link browserIdentity}. */
 export interface BrowserIdentityOptions {
@@ -8,7 +8,7 @@ export interface BrowserIdentityOptions {
   readonly name?: string;
   /**
    * The behaviour while another page of the origin uses the identity: use a `fresh` one that is not
-   * stored, or `refuse` with `IDENTITY_TAKEN`. Default: `fresh`.
+   * stored, or `refuse` with `STORAGE_LOCKED`. Default: `fresh`.
    */
   readonly whenTaken?: "fresh" | "refuse";
 }
@@ -32,7 +32,7 @@ export interface BrowserIdentity extends Disposable {
  * get the key**, as libp2p signs with its bytes. Browsers may delete the storage of an origin unless it
  * called `navigator.storage.persist()`.
  *
- * @throws TransportError with `IDENTITY_TAKEN`, or with `IDENTITY_UNAVAILABLE` where the page has no
+ * @throws `STORAGE_LOCKED`, or with `STORAGE_FAILED` where the page has no
  * storage, or is neither of https nor of this machine.
  * @example
  * ```ts
@@ -53,16 +53,16 @@ export async function browserIdentity(
 ): Promise<BrowserIdentity> {
   const { name = "default", whenTaken = "fresh" } = options;
   if (!globalThis.isSecureContext || !navigator.locks) {
-    throw new TransportError(
-      "IDENTITY_UNAVAILABLE",
+    throw new MosaikError(
+      "STORAGE_FAILED",
       "identities are stored for pages of https only: serve the page over https",
     );
   }
   const release = await hold(`mosaik/identity/${name}`);
   if (release === undefined) {
     if (whenTaken === "fresh") return held(randomKey(), false, () => {});
-    throw new TransportError(
-      "IDENTITY_TAKEN",
+    throw new MosaikError(
+      "STORAGE_LOCKED",
       "another page of this origin uses the identity: close it first",
     );
   }
@@ -72,7 +72,7 @@ export async function browserIdentity(
     release();
     const message =
       "the identity cannot be read or stored: check the storage permission of the page";
-    throw new TransportError("IDENTITY_UNAVAILABLE", message, { cause });
+    throw new MosaikError("STORAGE_FAILED", message, { cause });
   }
 }
 

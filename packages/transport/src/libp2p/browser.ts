@@ -11,7 +11,7 @@ export type { Libp2pTransportOptions, Libp2pTuning } from "./options.ts";
  * A page of https can dial `wss://`, and `ws://` on its own machine. Addresses of local networks are
  * dialled only after a seed was one, so that peers cannot make a page scan the network of its user.
  *
- * @throws TransportError with `NETWORK_BAD_ADDRESS`; `RangeError` where a limit is not a positive
+ * @throws `INVALID_CONFIG`; `RangeError` where a limit is not a positive
  * integer, or for options to listen or to use mDNS.
  * @example
  * ```ts

@@ -9,9 +9,8 @@ import {
   type Transport,
 } from "@libp2p/interface";
 import { peerIdFromString } from "@libp2p/peer-id";
-import type { Clock, Logger } from "@mosaik/primitives";
+import { type Clock, type Logger, MosaikError } from "@mosaik/primitives";
 import { multiaddr } from "@multiformats/multiaddr";
-import { TransportError } from "../errors.ts";
 import type { DialTarget } from "../transport.ts";
 import { type Circuit, isWebSocket, loopbackLast, withoutPeer } from "./addresses.ts";
 import type { LibNode } from "./node.ts";
@@ -116,7 +115,7 @@ export class Circuits {
     const { node, connectTo } = this.#init;
     if (circuit.relay === node.libp2p.peerId.toString()) {
       const message = "this node is the relay of the address, and has no connection to the peer";
-      throw new TransportError("NETWORK_UNREACHABLE", message, { retryable: true });
+      throw new MosaikError("UNAVAILABLE", message, { detail: "unreachable" });
     }
     const relay = fromLibPeer(peerIdFromString(circuit.relay));
     await connectTo({ peer: relay, addresses: bases }, signal);
@@ -176,7 +175,7 @@ export class Circuits {
       await new Promise<void>((resolve) => void clock.after(webRtcLookMs, resolve));
     }
     this.#closeLater(relayed);
-    throw new TransportError("NETWORK_UNREACHABLE", "it has connected to us", { retryable: true });
+    throw new MosaikError("UNAVAILABLE", "it has connected to us", { detail: "unreachable" });
   }
 
   /** Closes the relayed connection later: the other end may still need it for signalling. */

@@ -91,7 +91,8 @@ describe("dialling", () => {
       b: { afterMs: 10, error: refused },
     });
     await expect(world.settle(won)).rejects.toMatchObject({
-      code: "NETWORK_UNREACHABLE",
+      code: "UNAVAILABLE",
+      detail: "unreachable",
       retryable: true,
       data: {
         attempts: [
@@ -138,6 +139,9 @@ describe("dialling", () => {
 
   it("fails where there is no address", async () => {
     const { world, won } = dialling({});
-    await expect(world.settle(won)).rejects.toMatchObject({ code: "NETWORK_UNREACHABLE" });
+    await expect(world.settle(won)).rejects.toMatchObject({
+      code: "UNAVAILABLE",
+      detail: "unreachable",
+    });
   });
 });

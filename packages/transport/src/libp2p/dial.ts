@@ -1,5 +1,4 @@
-import type { Clock, Timer } from "@mosaik/primitives";
-import { TransportError } from "../errors.ts";
+import { type Clock, isMosaikError, MosaikError, type Timer } from "@mosaik/primitives";
 import type { DialTarget } from "../transport.ts";
 import { circuitOf, parseAddress, withoutPeer } from "./addresses.ts";
 import { dialAddressesMax, dialAddressTimeoutMs, dialStaggerMs } from "./options.ts";
@@ -20,7 +19,7 @@ export interface DialFirstOptions<Won> {
  * Dials addresses in their order: the next one whenever one has failed or `dialStaggerMs` have passed
  * (RFC 8305). The first connection wins; the other dials are aborted.
  *
- * @throws TransportError with `NETWORK_UNREACHABLE`; the reason of the signal when it aborts.
+ * @throws `UNAVAILABLE`; the reason of the signal when it aborts.
  */
 export function dialFirst<Won>(plan: DialFirstOptions<Won>): Promise<Won> {
   return new Promise((resolve, reject) => new Dialling(plan, resolve, reject).start());
@@ -104,7 +103,7 @@ export interface DialFailure {
 
 /** Explains an error of libp2p in plain words. */
 export function dialReason(error: unknown): string {
-  if (error instanceof TransportError) return error.message;
+  if (isMosaikError(error)) return error.message;
   const text = textOf(error);
   for (const [pattern, reason] of dialReasons) if (pattern.test(text)) return reason;
   return text;
@@ -132,75 +131,56 @@ const dialReasons: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Creates the error of a dial whose addresses all failed. */
-export function unreachable(failures: readonly DialFailure[]): TransportError {
+export function unreachable(failures: readonly DialFailure[]): MosaikError {
   const listed = failures.map(({ address, reason }) => `${address}: ${reason}`).join("; ");
-  return new TransportError(
-    "NETWORK_UNREACHABLE",
-    `no address answered (${listed || "none given"})`,
-    {
-      retryable: true,
-      data: { attempts: failures },
-    },
-  );
+  return new MosaikError("UNAVAILABLE", `no address answered (${listed || "none given"})`, {
+    detail: "unreachable",
+    data: { attempts: failures },
+  });
 }
 
 /** Creates the error of a protocol that must not run through a relay with limits. */
-function limitedFailure(protocol: string, cause: unknown): TransportError {
+function limitedFailure(protocol: string, cause: unknown): MosaikError {
   const message = `${protocol} needs a direct connection: this one runs through a relay with limits`;
   const data = { protocol };
-  return new TransportError("CHANNEL_LIMITED", message, { retryable: true, cause, data });
+  return new MosaikError("UNAVAILABLE", message, { detail: "limited-relay", cause, data });
 }
 
 /** Creates the error of a channel that could not be opened. */
-export function openFailure(cause: unknown, protocol: string, connected: boolean): TransportError {
+export function openFailure(cause: unknown, protocol: string, connected: boolean): MosaikError {
   const name = cause instanceof Error ? cause.name : "";
   if (name === "LimitedConnectionError") return limitedFailure(protocol, cause);
   if (name === "UnsupportedProtocolError") {
-    return new TransportError(
-      "CHANNEL_UNSUPPORTED_PROTOCOL",
-      `the peer does not serve ${protocol}`,
-      {
-        cause,
-        data: { protocol },
-      },
-    );
+    return new MosaikError("UNSUPPORTED", `the peer does not serve ${protocol}`, {
+      detail: "protocol",
+      cause,
+      data: { protocol },
+    });
   }
   const refused = name === "StreamResetError" && connected;
   if (refused || name === "TooManyOutboundProtocolStreamsError") {
-    return new TransportError(
-      "NETWORK_NO_CAPACITY",
+    return new MosaikError(
+      "OVERLOADED",
       `too many channels of ${protocol} are open: close one first`,
-      {
-        retryable: true,
-        cause,
-        data: { protocol },
-      },
+      { detail: "no-capacity", cause, data: { protocol } },
     );
   }
-  return new TransportError(
-    "CHANNEL_CLOSED",
-    "the connection was closed before the channel was open",
-    {
-      retryable: true,
-      cause,
-      data: { protocol, reason: textOf(cause) },
-    },
-  );
+  return new MosaikError("UNAVAILABLE", "the connection was closed before the channel was open", {
+    detail: "connection-lost",
+    cause,
+    data: { protocol, reason: textOf(cause) },
+  });
 }
 
 /** Creates the error of listen addresses that cannot be used. */
-export function listenFailure(cause: unknown, addresses: readonly string[]): TransportError {
+export function listenFailure(cause: unknown, addresses: readonly string[]): MosaikError {
   const text = textOf(cause);
   const known = listenReasons.find(([code]) => text.includes(code));
   const reason = known?.[1] ?? text.split("\n", 1)[0];
-  return new TransportError(
-    "NETWORK_LISTEN_FAILED",
-    `cannot listen on ${addresses.join(", ")}: ${reason}`,
-    {
-      cause,
-      data: { addresses },
-    },
-  );
+  return new MosaikError("LISTEN_FAILED", `cannot listen on ${addresses.join(", ")}: ${reason}`, {
+    cause,
+    data: { addresses },
+  });
 }
 
 const listenReasons: readonly (readonly [string, string])[] = [
@@ -220,7 +200,7 @@ function textOf(error: unknown): string {
  * The routes to a target, in the order in which they are tried: direct addresses, then one route for
  * each relay, by WebRTC if possible, with all addresses of that relay.
  *
- * @throws TransportError with `NETWORK_BAD_ADDRESS` where no address is of a known form.
+ * @throws `INVALID_CONFIG` where no address is of a known form.
  */
 export function routesTo(target: DialTarget): ReadonlyMap<string, readonly string[]> {
   const direct = new Map<string, readonly string[]>();

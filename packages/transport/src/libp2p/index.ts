@@ -12,7 +12,7 @@ export type { Libp2pTransportOptions, Libp2pTuning } from "./options.ts";
  *
  * libp2p itself is loaded when the node starts.
  *
- * @throws TransportError with `NETWORK_BAD_ADDRESS`; `RangeError` where a limit is not a positive
+ * @throws `INVALID_CONFIG`; `RangeError` where a limit is not a positive
  * integer.
  * @example
  * ```ts

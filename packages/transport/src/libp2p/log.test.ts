@@ -9,11 +9,11 @@ const anyText = fc
 
 describe("a log line", () => {
   it("tells the message and each fact", () => {
-    const error = new MosaikError("NETWORK_CLOSED", "no", { cause: new Error("because") });
+    const error = new MosaikError("CLOSED", "no", { cause: new Error("because") });
     const facts = { peer: "ab", reason: "too slow", count: 3, bytes: new Uint8Array(4), error };
     expect(logLine("a peer left", facts)).toBe(
       'a peer left peer=ab reason="too slow" count=3 bytes="4 bytes" ' +
-        'error="NETWORK_CLOSED: no <- because"',
+        'error="CLOSED: no <- because"',
     );
     expect(logLine("words")).toBe("words");
   });

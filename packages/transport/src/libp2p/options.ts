@@ -75,7 +75,7 @@ interface RelayOptions {
   /**
    * Bytes of one relayed connection, in both directions; then it is closed. Where this or
    * `durationMaxMs` is given, only protocols that send little (admission, discovery, diagnostics) run
-   * through the relay; others fail with `CHANNEL_LIMITED`. Default: no limit.
+   * through the relay; others fail with `UNAVAILABLE`. Default: no limit.
    */
   readonly bytesMax?: number;
   /** The maximum duration of a relayed connection, milliseconds, below 2^31. Default: no limit. */
@@ -152,7 +152,7 @@ const everywhere = ["/ip4/0.0.0.0/tcp/0", "/ip6/::/tcp/0"];
 /**
  * Validates options and adds the defaults. `listenDefault`: the addresses to listen on without others.
  *
- * @throws TransportError with `NETWORK_BAD_ADDRESS`; `RangeError` where a limit is not a positive
+ * @throws `INVALID_CONFIG`; `RangeError` where a limit is not a positive
  * integer, or an origin is not one.
  */
 export function readOptions(

@@ -1,8 +1,7 @@
 import type { Connection as LibConnection, PeerId as LibPeerId } from "@libp2p/interface";
-import type { Clock, Logger, Meter } from "@mosaik/primitives";
+import { type Clock, type Logger, type Meter, MosaikError } from "@mosaik/primitives";
 import type { Diagnostics } from "../diagnostics/diagnostics.ts";
 import { RelaySection } from "../diagnostics/sections.ts";
-import { TransportError } from "../errors.ts";
 import type { RelayControl, TransportListener } from "../transport.ts";
 import type { Circuit } from "./addresses.ts";
 import type { Circuits } from "./circuits.ts";
@@ -143,7 +142,9 @@ export class Relaying {
     const makeWebRtc = (await settings.webrtc?.load())?.signalled;
     const connectTo = this.#connectTo;
     if (connectTo === undefined || this.#stopped) {
-      throw new TransportError("NETWORK_UNREACHABLE", "this node does not dial through relays");
+      throw new MosaikError("UNAVAILABLE", "this node does not dial through relays", {
+        detail: "unreachable",
+      });
     }
     this.#circuits = new Circuits({
       ...{ node, clock, log, connectTo, changed, isAdmitted, makeWebRtc },

@@ -1,6 +1,5 @@
 import type { Connection as LibConnection, Stream } from "@libp2p/interface";
-import { type PeerId, type Timer, type Watch, WatchSource } from "@mosaik/primitives";
-import { TransportError } from "../errors.ts";
+import { MosaikError, type PeerId, type Timer, type Watch, WatchSource } from "@mosaik/primitives";
 import {
   type AddressNames,
   type Connection,
@@ -212,7 +211,7 @@ class Libp2pTransport implements Transport {
           return this.#relaying.dial(circuit, routes.get(address) ?? [], given);
         }
         const refusal = this.#addressFilter(address, target.peer === undefined);
-        if (refusal) throw new TransportError("NETWORK_UNREACHABLE", refusal);
+        if (refusal) throw new MosaikError("UNAVAILABLE", refusal, { detail: "unreachable" });
         if (isWebRtcDirect(address)) await this.#webRtcDirect.add();
         return this.#node.dial(address, given);
       },
@@ -229,7 +228,7 @@ class Libp2pTransport implements Transport {
   async #close(): Promise<void> {
     this.#exit[Symbol.dispose]();
     this.#refresh?.cancel();
-    this.#closed.abort(new TransportError("NETWORK_CLOSED", "the node is closed"));
+    this.#closed.abort(new MosaikError("CLOSED", "the node is closed"));
     await Promise.all([...this.#connections.values()].map((connection) => connection.close()));
     try {
       await this.#lan?.close();
@@ -342,12 +341,10 @@ class Libp2pTransport implements Transport {
 
   #throwIfFull(): void {
     if (this.#connections.size < this.#settings.connectionsMax) return;
-    throw new TransportError(
-      "NETWORK_NO_CAPACITY",
+    throw new MosaikError(
+      "OVERLOADED",
       "this node has reached connectionsMax: close connections or raise the limit",
-      {
-        retryable: true,
-      },
+      { detail: "no-capacity" },
     );
   }
 

@@ -1,5 +1,5 @@
 import { start, stop, type Transport, type Upgrader } from "@libp2p/interface";
-import { TransportError } from "../errors.ts";
+import { MosaikError } from "@mosaik/primitives";
 import type { LibNode } from "./node.ts";
 import type { Libp2pSettings, WebRtc } from "./options.ts";
 
@@ -19,14 +19,15 @@ export class WebRtcDirect {
   /**
    * Adds the transport to libp2p, once.
    *
-   * @throws TransportError with `NETWORK_UNREACHABLE` where this node was made without WebRTC.
+   * @throws `UNAVAILABLE` where this node was made without WebRTC.
    */
   async add(): Promise<void> {
     const { webrtc } = this.#settings;
     if (webrtc === undefined) {
-      throw new TransportError(
-        "NETWORK_UNREACHABLE",
+      throw new MosaikError(
+        "UNAVAILABLE",
         "webrtc-direct needs the option 'webrtc' of libp2pTransport()",
+        { detail: "unreachable" },
       );
     }
     this.#added ??= this.#add(webrtc);

@@ -1,5 +1,4 @@
-import type { Clock, PeerId } from "@mosaik/primitives";
-import { TransportError } from "../errors.ts";
+import { type Clock, MosaikError, type PeerId } from "@mosaik/primitives";
 import type { Channel, ChannelListener, Connection } from "../transport.ts";
 import {
   type ChannelFrame,
@@ -234,7 +233,7 @@ export class ChannelTable {
   readonly #host: ChannelHost;
   readonly #carrier: ChannelCarrier;
   readonly #channels = new Map<number, MemoryChannel>();
-  readonly #opening = new Map<number, (refusal?: TransportError) => void>();
+  readonly #opening = new Map<number, (refusal?: MosaikError) => void>();
   #nextId: number;
 
   /** @param firstId - 1 at one end and 2 at the other: so their ids differ. */
@@ -282,7 +281,7 @@ export class ChannelTable {
         return this.#answer(frame.channel);
       case "refuse-open": {
         this.#channels.delete(frame.channel);
-        const refusal = frame.code === "NETWORK_NO_CAPACITY" ? noCapacity() : unsupported(channel);
+        const refusal = frame.code === "OVERLOADED" ? noCapacity() : unsupported(channel);
         return this.#answer(frame.channel, refusal);
       }
       case "data":
@@ -318,15 +317,15 @@ export class ChannelTable {
   }
 
   #receiveOpen(id: number, protocol: string): void {
-    const refuse = (code: "CHANNEL_UNSUPPORTED_PROTOCOL" | "NETWORK_NO_CAPACITY"): void =>
+    const refuse = (code: "UNSUPPORTED" | "OVERLOADED"): void =>
       this.#host.send({ kind: "refuse-open", channel: id, code });
-    if (!this.#host.serves(protocol)) return refuse("CHANNEL_UNSUPPORTED_PROTOCOL");
-    if (this.#channels.size >= channelsMax) return refuse("NETWORK_NO_CAPACITY");
+    if (!this.#host.serves(protocol)) return refuse("UNSUPPORTED");
+    if (this.#channels.size >= channelsMax) return refuse("OVERLOADED");
     this.#host.send({ kind: "opened", channel: id });
     this.#host.opened(this.#add(id, protocol));
   }
 
-  #answer(id: number, refusal?: TransportError): void {
+  #answer(id: number, refusal?: MosaikError): void {
     const answer = this.#opening.get(id);
     this.#opening.delete(id);
     answer?.(refusal);
@@ -334,22 +333,22 @@ export class ChannelTable {
 }
 
 /** Creates the error of a channel on a connection that has ended. */
-function connectionEnded(): TransportError {
-  return new TransportError("CHANNEL_CLOSED", "the connection is closed", {
-    retryable: true,
+function connectionEnded(): MosaikError {
+  return new MosaikError("UNAVAILABLE", "the connection is closed", {
+    detail: "connection-lost",
     data: { reason: "the connection is closed" },
   });
 }
 
-function noCapacity(): TransportError {
+function noCapacity(): MosaikError {
   const message = `the connection has reached its limit of ${channelsMax} channels: close one first`;
-  return new TransportError("NETWORK_NO_CAPACITY", message, { retryable: true });
+  return new MosaikError("OVERLOADED", message, { detail: "no-capacity" });
 }
 
-function unsupported(channel: Channel | undefined): TransportError {
+function unsupported(channel: Channel | undefined): MosaikError {
   const protocol = channel?.protocol;
   const message = `the peer does not serve ${protocol}`;
-  return new TransportError("CHANNEL_UNSUPPORTED_PROTOCOL", message, { data: { protocol } });
+  return new MosaikError("UNSUPPORTED", message, { detail: "protocol", data: { protocol } });
 }
 
 /** The connection of a {@link MemoryChannel}, as the channel uses it. */

@@ -233,7 +233,7 @@ class Faults {
 }
 
 /** The error code of a refused channel. */
-type ChannelRefusal = "CHANNEL_UNSUPPORTED_PROTOCOL" | "NETWORK_NO_CAPACITY";
+type ChannelRefusal = "UNSUPPORTED" | "OVERLOADED";
 
 /** A frame between the two ends of a connection. Not encoded, as both are in one process. */
 export type MemoryFrame =

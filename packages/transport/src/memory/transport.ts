@@ -1,5 +1,4 @@
-import { type PeerId, type Watch, WatchSource } from "@mosaik/primitives";
-import { TransportError } from "../errors.ts";
+import { MosaikError, type PeerId, type Watch, WatchSource } from "@mosaik/primitives";
 import type {
   Connection,
   DialTarget,
@@ -73,7 +72,7 @@ export class MemoryTransport implements Transport, ConnectionOwner {
   async start(listener: TransportListener): Promise<void> {
     if (this.#closed !== undefined) throw transportClosed();
     if (!this.#table.add(this.#address, this)) {
-      throw new TransportError("NETWORK_LISTEN_FAILED", `${this.#address} is in use`);
+      throw new MosaikError("LISTEN_FAILED", `${this.#address} is in use`);
     }
     this.#listener = listener;
     this.#addresses.set([this.#address]);
@@ -194,24 +193,24 @@ interface Attempt {
 const noListener = "no node listens there";
 const badAddress = "not an address of a memory network: expected /memory/<number>";
 
-function invalidAddress(address: string): TransportError {
+function invalidAddress(address: string): MosaikError {
   const message = `invalid address "${address}": ${badAddress}`;
-  return new TransportError("NETWORK_BAD_ADDRESS", message, { data: { address } });
+  return new MosaikError("INVALID_CONFIG", message, { detail: "address", data: { address } });
 }
 
-function dialFailed(attempts: readonly Attempt[]): TransportError {
+function dialFailed(attempts: readonly Attempt[]): MosaikError {
   const [first] = attempts;
   if (first !== undefined && attempts.every(({ reason }) => reason === badAddress)) {
     const { address } = first;
     return invalidAddress(address);
   }
   const reasons = attempts.map(({ address, reason }) => `${address}: ${reason}`).join("; ");
-  return new TransportError("NETWORK_UNREACHABLE", `no address answered (${reasons})`, {
-    retryable: true,
+  return new MosaikError("UNAVAILABLE", `no address answered (${reasons})`, {
+    detail: "unreachable",
     data: { attempts },
   });
 }
 
-function transportClosed(): TransportError {
-  return new TransportError("NETWORK_CLOSED", "the transport is closed");
+function transportClosed(): MosaikError {
+  return new MosaikError("CLOSED", "the transport is closed");
 }

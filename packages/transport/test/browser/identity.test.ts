@@ -30,7 +30,7 @@ it("a second tab has a fresh one, or is refused", async () => {
   expect(theirs).toMatch(/^false /);
   expect(theirs).not.toContain(shown(mine));
   const refused = browserIdentity({ name: "two", whenTaken: "refuse" });
-  await expect(refused).rejects.toMatchObject({ code: "IDENTITY_TAKEN" });
+  await expect(refused).rejects.toMatchObject({ code: "STORAGE_LOCKED" });
 });
 
 it("a tab that is loaded anew has the one it had, and leaves it to others when it is gone", async () => {

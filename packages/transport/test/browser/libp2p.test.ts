@@ -77,7 +77,8 @@ describe("libp2p in a page", () => {
     const page = await start();
     const target = { peer: node.peer, addresses: node.addresses };
     await expect(page.dial(target, { signal })).rejects.toMatchObject({
-      code: "NETWORK_UNREACHABLE",
+      code: "UNAVAILABLE",
+      detail: "unreachable",
       message: expect.stringContaining("after a local seed only"),
     });
     await page.dial({ addresses: node.addresses }, { signal });
@@ -87,15 +88,17 @@ describe("libp2p in a page", () => {
   it("says what is wrong where no peer answers, or another one", async () => {
     const page = await start();
     const nobody = page.dial({ addresses: ["ws://127.0.0.1:1"] }, { signal });
-    await expect(nobody).rejects.toMatchObject({ code: "NETWORK_UNREACHABLE" });
+    await expect(nobody).rejects.toMatchObject({ code: "UNAVAILABLE", detail: "unreachable" });
     const { peer } = ed25519.identity(systemRandom.bytes(32));
     await expect(page.dial({ peer, addresses: node.addresses }, { signal })).rejects.toMatchObject({
-      code: "NETWORK_UNREACHABLE",
+      code: "UNAVAILABLE",
+      detail: "unreachable",
       message: expect.stringContaining("another peer has this address"),
     });
     const connection = await page.dial({ addresses: node.addresses }, { signal });
     await expect(connection.open("/test/other/1", { signal })).rejects.toMatchObject({
-      code: "CHANNEL_UNSUPPORTED_PROTOCOL",
+      code: "UNSUPPORTED",
+      detail: "protocol",
     });
   });
 

@@ -40,7 +40,7 @@ afterEach(async () => {
   });
   // Whatever was done to it, the node still serves an honest peer, which tries again where it was too slow.
   const { connect } = friend.echo.context;
-  const isSlow = (error: { code?: string }) => error.code === "NETWORK_HANDSHAKE_TIMEOUT";
+  const isSlow = (error: { detail?: string }) => error.detail === "handshake-timeout";
   for (let peer: string | undefined; peer === undefined; ) {
     peer = await connect(node.addresses[0] ?? "").catch((error) => {
       if (!isSlow(error)) throw error;
@@ -156,7 +156,8 @@ describe("a node under attack", () => {
       expect(seen.bytes()).toEqual(frame(frameKinds.message, challenge));
       for (const id of ["/ipfs/id/1.0.0", "/ipfs/id/push/1.0.0", "/ipfs/ping/1.0.0"]) {
         await expect(connection.open(id, { signal })).rejects.toMatchObject({
-          code: "CHANNEL_UNSUPPORTED_PROTOCOL",
+          code: "UNSUPPORTED",
+          detail: "protocol",
         });
       }
     },
@@ -186,7 +187,8 @@ describe("a node under attack", () => {
     const asked = [EchoProtocol.id, "/libp2p/circuit/relay/0.2.0/hop", "/mosaik/unknown/1"];
     for (const id of asked) {
       await expect(connection.open(id, { signal })).rejects.toMatchObject({
-        code: "CHANNEL_UNSUPPORTED_PROTOCOL",
+        code: "UNSUPPORTED",
+        detail: "protocol",
       });
     }
   });
@@ -199,8 +201,8 @@ describe("a node under attack", () => {
       }
     });
     const dialling = node.echo.context.connect(stranger.addresses.value[0] ?? "");
-    await expect(dialling).rejects.toMatchObject({ code: "NETWORK_INCOMPATIBLE" });
-    expect(await Promise.all(answers)).toEqual(["CHANNEL_CLOSED", "CHANNEL_CLOSED"]);
+    await expect(dialling).rejects.toMatchObject({ code: "INCOMPATIBLE", detail: "peer-version" });
+    expect(await Promise.all(answers)).toEqual(["UNAVAILABLE", "UNAVAILABLE"]);
     await stranger.close();
   });
 

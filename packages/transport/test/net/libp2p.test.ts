@@ -76,7 +76,7 @@ const handles = (): string[] =>
 
 describe("listening", () => {
   it("refuses bad addresses and limits at once", () => {
-    const bad = expect.objectContaining({ code: "NETWORK_BAD_ADDRESS" });
+    const bad = expect.objectContaining({ code: "INVALID_CONFIG", detail: "address" });
     expect(() => libp2pTransport({ listen: ["nowhere"] })).toThrow(bad);
     expect(() => libp2pTransport({ announce: ["10.0.0.1:0"] })).toThrow(bad);
     expect(() => libp2pTransport({ tuning: { connectionsMax: 0 } })).toThrow(RangeError);
@@ -86,7 +86,7 @@ describe("listening", () => {
     const first = await start();
     const listen = [`${scheme}127.0.0.1:${portOf(first)}`];
     await expect(start({ listen })).rejects.toMatchObject({
-      code: "NETWORK_LISTEN_FAILED",
+      code: "LISTEN_FAILED",
       message: expect.stringContaining("the port is in use"),
     });
   });
@@ -120,12 +120,16 @@ describe("limits", () => {
     const [, , last] = others;
     if (last === undefined) throw new Error("three were made");
     await expect(dial(last, hub)).rejects.toMatchObject({
-      code: "NETWORK_UNREACHABLE",
+      code: "UNAVAILABLE",
+      detail: "unreachable",
       data: {
         attempts: [{ reason: expect.stringContaining("refused: it has too many connections") }],
       },
     });
-    await expect(dial(hub, last)).rejects.toMatchObject({ code: "NETWORK_NO_CAPACITY" });
+    await expect(dial(hub, last)).rejects.toMatchObject({
+      code: "OVERLOADED",
+      detail: "no-capacity",
+    });
   });
 
   it("refuse a host that connects too often", async () => {
@@ -145,13 +149,18 @@ describe("limits", () => {
     const connection = await dial(a, b);
     const open = () => connection.open(protocol, { signal });
     const channels = [await open(), await open(), await open(), await open()];
-    await expect(open()).rejects.toMatchObject({ code: "NETWORK_NO_CAPACITY", retryable: true });
+    await expect(open()).rejects.toMatchObject({
+      code: "OVERLOADED",
+      detail: "no-capacity",
+      retryable: true,
+    });
     channels[0]?.abort();
     await open();
     const back = await dial(b, a);
     for (let count = 0; count < 4; count++) await back.open(protocol, { signal });
     await expect(back.open(protocol, { signal })).rejects.toMatchObject({
-      code: "NETWORK_NO_CAPACITY",
+      code: "OVERLOADED",
+      detail: "no-capacity",
     });
   });
 });

@@ -66,7 +66,7 @@ test("Prometheus scrapes what a node measures, with its help", async () => {
   const now = await scrape();
   expect(now.get("mosaik_connections")).toBe(1);
   expect(now.get('mosaik_connections_opened_total{direction="inbound"}')).toBe(1);
-  expect(now.get('mosaik_dials_failed_total{code="NETWORK_UNREACHABLE"}')).toBe(1);
+  expect(now.get('mosaik_dials_failed_total{reason="unreachable"}')).toBe(1);
   expect(now.get('mosaik_sent_bytes_total{protocol="/mosaik/control/1"}')).toBeGreaterThan(100);
   expect(now.get('mosaik_round_trip_seconds_bucket{le="2.5"}')).toBeGreaterThan(2);
   expect(await registry.metrics()).toContain("# TYPE mosaik_sent_bytes_total counter");

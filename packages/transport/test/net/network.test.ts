@@ -56,7 +56,10 @@ describe("a network on real sockets", () => {
 
   it("refuses a node of another network, on both sides", async () => {
     const [ada, eve] = [await node(), await node({ network: "other" })];
-    await expect(connect(eve, ada)).rejects.toMatchObject({ code: "NETWORK_DIFFERENT" });
+    await expect(connect(eve, ada)).rejects.toMatchObject({
+      code: "WRONG_NETWORK",
+      detail: "different-network",
+    });
     expect(ada.connections.value.size).toBe(0);
     expect(eve.connections.value.size).toBe(0);
   });
@@ -66,10 +69,17 @@ describe("a network on real sockets", () => {
     const ada = await node({ secret });
     const eve = await node({ secret: "2ad41e3e49e2f675e24caba4de8e030e" });
     await expect(connect(await node(), ada)).rejects.toMatchObject({
-      code: "NETWORK_WRONG_SECRET",
+      code: "WRONG_NETWORK",
+      detail: "wrong-secret",
     });
-    await expect(connect(eve, ada)).rejects.toMatchObject({ code: "NETWORK_WRONG_SECRET" });
-    await expect(connect(ada, eve)).rejects.toMatchObject({ code: "NETWORK_WRONG_SECRET" });
+    await expect(connect(eve, ada)).rejects.toMatchObject({
+      code: "WRONG_NETWORK",
+      detail: "wrong-secret",
+    });
+    await expect(connect(ada, eve)).rejects.toMatchObject({
+      code: "WRONG_NETWORK",
+      detail: "wrong-secret",
+    });
     expect(parseInvite(ada.invite()).secret).toBeUndefined();
     const ben = await node({ seeds: [ada.invite({ withSecret: true })] });
     expect(ben.echo.context.seeds).toEqual(ada.addresses);
@@ -87,14 +97,16 @@ describe("a network on real sockets", () => {
       before = after;
     }
     await expect(connect(await node({ secret: present }), before)).rejects.toMatchObject({
-      code: "NETWORK_WRONG_SECRET",
+      code: "WRONG_NETWORK",
+      detail: "wrong-secret",
     });
   });
 
   it("refuses an invite of another network and a secret that could be guessed", async () => {
     const ada = await node();
     await expect(node({ network: "other", seeds: [ada.invite()] })).rejects.toMatchObject({
-      code: "NETWORK_BAD_INVITE",
+      code: "INVALID_CONFIG",
+      detail: "invite",
     });
     const guessable = ["0123456789abcdef", "the-quick-brown-fox-jumps-over-the-lazy-dog", ""];
     for (const secret of guessable) {
@@ -107,7 +119,8 @@ describe("a network on real sockets", () => {
     const others = ["127.0.0.1", " 127.0.0.1:4100", "a:1,b:2", "", "undefined", "/ip4/1.2.3/tcp/1"];
     for (const seed of [...urls, ...others]) {
       await expect(node({ seeds: [seed] })).rejects.toMatchObject({
-        code: "NETWORK_BAD_ADDRESS",
+        code: "INVALID_CONFIG",
+        detail: "address",
         data: { address: seed },
       });
     }
@@ -116,7 +129,7 @@ describe("a network on real sockets", () => {
   it("says that a port is taken", async () => {
     const ada = await node();
     await expect(node({}, ada.addresses[0])).rejects.toMatchObject({
-      code: "NETWORK_LISTEN_FAILED",
+      code: "LISTEN_FAILED",
     });
   });
 
@@ -139,9 +152,12 @@ describe("a network on real sockets", () => {
     await waitFor(() => lost.length > 0 && closed.length > 0, { clock, withinMs: 2_000 });
     expect(lost).toEqual(["going-away"]);
     expect(closed).toEqual(["going-away"]);
-    await expect(connect(ben, ada)).rejects.toMatchObject({ code: "NETWORK_UNREACHABLE" });
+    await expect(connect(ben, ada)).rejects.toMatchObject({
+      code: "UNAVAILABLE",
+      detail: "unreachable",
+    });
     await expect(ada.echo.context.connect(ben.addresses[0] ?? "")).rejects.toMatchObject({
-      code: "NETWORK_CLOSED",
+      code: "CLOSED",
     });
   });
 

@@ -117,7 +117,8 @@ describe("a relay", () => {
     await holds("others are unused after that long", () => clock.now() - since > 2 * spareMs);
     const other = await start({ listen: [] });
     await expect(other.echo.context.connect(relay.addresses[0] ?? "")).rejects.toMatchObject({
-      code: "NETWORK_NO_CAPACITY",
+      code: "OVERLOADED",
+      detail: "no-capacity",
     });
     expect(hidden.addresses.length).toBeGreaterThan(0);
   });
@@ -127,7 +128,10 @@ describe("a relay", () => {
     const hidden = await startHidden(relay);
     const caller = await start({ listen: [] });
     caller.echo.context.setAddresses(hidden.peer, hidden.addresses);
-    await expect(say(caller, hidden, "hello")).rejects.toMatchObject({ code: "CHANNEL_LIMITED" });
+    await expect(say(caller, hidden, "hello")).rejects.toMatchObject({
+      code: "UNAVAILABLE",
+      detail: "limited-relay",
+    });
     expect(caller.connections.value.get(hidden.peer)).toMatchObject({ peer: hidden.peer });
   });
 
@@ -151,7 +155,10 @@ describe("a relay", () => {
     const caller = await start({ listen: [] });
     caller.echo.context.setAddresses(hidden.peer, hidden.addresses);
     const inspection = caller.diagnostics.inspect(hidden.peer);
-    await expect(inspection).rejects.toMatchObject({ code: "DIAGNOSTICS_REFUSED" });
+    await expect(inspection).rejects.toMatchObject({
+      code: "NOT_ALLOWED",
+      detail: "diagnostics-key",
+    });
   });
 
   it("serves admitted peers only", async () => {
@@ -161,7 +168,7 @@ describe("a relay", () => {
       { secret: "ba643f5be36239385eae7c50618fbbf9" },
     );
     const joining = stranger.echo.context.connect(relay.addresses[0] ?? "");
-    await expect(joining).rejects.toMatchObject({ code: "NETWORK_WRONG_SECRET" });
+    await expect(joining).rejects.toMatchObject({ code: "WRONG_NETWORK", detail: "wrong-secret" });
     expect(stranger.addresses).toEqual([]);
     expect(await read(relay, RelaySection)).toMatchObject({ reservations: 0 });
   });

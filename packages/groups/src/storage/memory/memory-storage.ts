@@ -1,15 +1,9 @@
+import { MosaikError } from "@mosaik/primitives";
 import { systemSha256 } from "@mosaik/primitives/system";
 import type { MemoryDisk } from "@mosaik/storage/memory";
 import type { SnapshotMeta } from "../../raft/log.ts";
 import { type ChunkStore, FileLogBackend, storageFailure } from "../backend.ts";
-import {
-  type GroupLog,
-  GroupStorageError,
-  type LogBatch,
-  type LogStorage,
-  type SnapshotSource,
-  type SnapshotStage,
-} from "../port.ts";
+import type { GroupLog, LogBatch, LogStorage, SnapshotSource, SnapshotStage } from "../port.ts";
 import type { SnapshotRecord } from "../records.ts";
 import { openWriteAheadLog, SnapshotStore } from "../write-ahead-log.ts";
 
@@ -59,12 +53,13 @@ export function volatileStorage(): LogStorage {
   return {
     durable: false,
     open: async ({ group, freshIncarnation }) => {
-      if (open.has(group)) throw new GroupStorageError("locked", "the log is already open");
+      if (open.has(group)) throw new MosaikError("STORAGE_LOCKED", "the log is already open");
       open.add(group);
       return new VolatileLog(freshIncarnation, () => open.delete(group));
     },
     destroy: async (group) => {
-      if (open.has(group)) throw new GroupStorageError("locked", "the log is open: close it first");
+      if (open.has(group))
+        throw new MosaikError("STORAGE_LOCKED", "the log is open: close it first");
     },
   };
 }
@@ -144,7 +139,8 @@ export class VolatileLog implements GroupLog {
   }
 
   #check(): void {
-    if (this.#isClosed) throw new GroupStorageError("closed", "the storage is closed");
+    if (this.#isClosed)
+      throw new MosaikError("STORAGE_FAILED", "the storage is closed", { detail: "closed" });
   }
 }
 

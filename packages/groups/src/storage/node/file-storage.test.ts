@@ -57,7 +57,7 @@ describe("a log in files", () => {
     await appendTo("one", 2, 1);
     await appendTo("two", 2, 2);
     await cp(join(directory, "one", group, "mark"), join(directory, "two", group, "mark"));
-    await expect(open("two")).rejects.toMatchObject({ failure: "corrupt" });
+    await expect(open("two")).rejects.toMatchObject({ detail: "corrupt" });
   });
 
   it("is corrupt if its records are replaced by an old copy", async () => {
@@ -65,7 +65,7 @@ describe("a log in files", () => {
     await cp(join(directory, "one"), join(directory, "old"), { recursive: true });
     await appendTo("one", 2, 1);
     await cp(join(directory, "one", group, "mark"), join(directory, "old", group, "mark"));
-    await expect(open("old")).rejects.toMatchObject({ failure: "corrupt" });
+    await expect(open("old")).rejects.toMatchObject({ detail: "corrupt" });
   });
 
   it("is found under the id that earlier releases know, and then under both", async () => {
@@ -79,7 +79,7 @@ describe("a log in files", () => {
       expect(log.isCopy).toBe(false);
       await log.append(batchOf({ entries: entriesOf(index, 1) }));
       await expect(storage.open({ ...opening, group })).rejects.toMatchObject({
-        failure: "locked",
+        code: "STORAGE_LOCKED",
       });
       await log.close();
     }
@@ -98,7 +98,7 @@ describe("a log in files", () => {
     await log.close();
     await cp(join(directory, "one", group, "mark"), join(directory, "before", "mark"));
     await cp(join(directory, "before"), join(directory, "one", group), { recursive: true });
-    await expect(open("one")).rejects.toMatchObject({ failure: "corrupt" });
+    await expect(open("one")).rejects.toMatchObject({ detail: "corrupt" });
   });
 
   it("can be destroyed if it is corrupt, and is then created again", async () => {
@@ -106,7 +106,7 @@ describe("a log in files", () => {
     for (const name of await readdir(join(directory, "one", group))) {
       if (name.startsWith("log-")) await writeFile(join(directory, "one", group, name), "garbage");
     }
-    await expect(open("one")).rejects.toMatchObject({ failure: "corrupt" });
+    await expect(open("one")).rejects.toMatchObject({ detail: "corrupt" });
     await fileStorage(join(directory, "one")).destroy(group);
     const log = await open("one");
     expect(log.stored).toBeUndefined();

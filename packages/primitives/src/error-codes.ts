@@ -1,0 +1,178 @@
+/**
+ * Every code that a {@link MosaikError} can have. There is one code for each thing that a caller
+ * can do about a failure, and a code means the same in every package.
+ */
+export type ErrorCode =
+  /**
+   * The request reached no node that could take it, so it was not carried out: the peer cannot be
+   * dialled, or no node serves the function. Retry later.
+   */
+  | "UNAVAILABLE"
+  /**
+   * A majority of the group's voters is not available, so nothing was changed. Retry later; if it
+   * lasts, start the missing members.
+   */
+  | "NO_QUORUM"
+  /**
+   * Too many requests or connections are pending, so this request was not accepted. Await those
+   * that are pending, then retry.
+   */
+  | "OVERLOADED"
+  /**
+   * Something that was awaited did not happen in time, such as a change of a group's settings. It
+   * may still happen. Wait again, or allow more time.
+   */
+  | "TIMEOUT"
+  /**
+   * A write or a call was sent but not confirmed. **It may or may not have been applied**, at most
+   * once. Read the state before you retry, or retry only what is idempotent.
+   */
+  | "UNKNOWN_OUTCOME"
+  /**
+   * The node, service or handle is closed, and the request was not carried out. Stop using it, or
+   * open a new one.
+   */
+  | "CLOSED"
+  /**
+   * The state machine or the collection refused the change, and its state is unchanged. Read
+   * `data.reason`, and change the request.
+   */
+  | "REJECTED"
+  /**
+   * The code that handled the request threw an error: the handler of a function, the `query` of a
+   * state machine, or a diagnostics action. Read `cause`, or the log of the node that ran it.
+   */
+  | "HANDLER_FAILED"
+  /**
+   * All attempts of a job have failed, and it is a dead letter now. Fix the cause in `data.error`,
+   * then retry the job.
+   */
+  | "JOB_FAILED"
+  /**
+   * This node no longer holds the leadership or the job that it was working under, and another node
+   * may have taken over. It is the reason of an aborted signal. Stop the work at once.
+   */
+  | "LEASE_LOST"
+  /**
+   * A value does not match its schema or its codec, so it was not sent. Correct the value; the
+   * message and `cause` say what is wrong with it.
+   */
+  | "INVALID_VALUE"
+  /**
+   * A stored value or an answer does not match the schema or the codec of this node. If it is the
+   * answer to a call, **the call has run**. Use the same definition on all nodes.
+   */
+  | "UNREADABLE_VALUE"
+  /** A value exceeds a size limit, so it was not sent. Split it, or send a reference to it. */
+  | "TOO_LARGE"
+  /** The thing that was named does not exist, or no longer does. Check the name or the id. */
+  | "NOT_FOUND"
+  /**
+   * This node already produces, serves, retains or has opened the thing. Use the existing one, or
+   * close it first.
+   */
+  | "ALREADY_EXISTS"
+  /** This node lacks the ticket or the key that the request needs. Obtain it, then try again. */
+  | "NOT_ALLOWED"
+  /** The peer has another network name or another secret. Configure both nodes alike. */
+  | "WRONG_NETWORK"
+  /**
+   * A signature, ticket, attestation or ciphertext did not pass its check. Do not trust it, and
+   * obtain a valid one.
+   */
+  | "VERIFICATION_FAILED"
+  /** The version of the peer or of the JavaScript runtime does not work with this one. Upgrade it. */
+  | "INCOMPATIBLE"
+  /**
+   * The node that was asked does not offer this: it runs without the service, or is a witness that
+   * keeps no state. Ask another node, or add the service.
+   */
+  | "UNSUPPORTED"
+  /** An address, an invite, a key or another setting is missing or malformed. Correct it. */
+  | "INVALID_CONFIG"
+  /**
+   * The node cannot listen on an address: the port is in use, or this machine has no such
+   * interface. Choose another address.
+   */
+  | "LISTEN_FAILED"
+  /**
+   * A folder, a database or a stored identity is in use by this or another process or tab. Close it
+   * there, or give each node its own.
+   */
+  | "STORAGE_LOCKED"
+  /**
+   * The disk or the database cannot be read or written. **Writes that were pending may or may not
+   * have been applied.** Repair the storage; the message says what is wrong with it.
+   */
+  | "STORAGE_FAILED"
+  /** A snapshot is damaged or belongs to something else, and was not used. Use another copy. */
+  | "CORRUPT_DATA"
+  /**
+   * A member of a group has stopped to protect the data, because a consistency check failed.
+   * **Writes that were pending may or may not have been applied.** Keep its files and read its log.
+   */
+  | "HALTED"
+  /** Command line only: an argument is unknown, missing or ambiguous. Correct the command. */
+  | "USAGE"
+  /** Command line only: a file cannot be read or written. Check its path and permissions. */
+  | "FILE_ERROR"
+  /** Command line only: a health check found a problem. Read the findings that it printed. */
+  | "UNHEALTHY"
+  /** Command line only: an unexpected failure of mosaik or of the machine. Report it. */
+  | "INTERNAL";
+
+/**
+ * The cases that some codes tell apart in `error.detail`. The caller does the same in all cases of
+ * a code; they exist so that tools can give precise advice without reading the message.
+ */
+interface Details {
+  UNAVAILABLE:
+    | "unreachable"
+    | "no-address"
+    | "handshake-timeout"
+    | "connection-lost"
+    | "limited-relay";
+  OVERLOADED: "no-capacity";
+  TIMEOUT: "settings";
+  INVALID_VALUE:
+    | "schema"
+    | "async-schema"
+    | "malformed"
+    | "unencodable"
+    | "too-deep"
+    | "forbidden-key";
+  NOT_ALLOWED: "not-admitted" | "diagnostics-key" | "zone-key";
+  WRONG_NETWORK: "different-network" | "wrong-secret";
+  VERIFICATION_FAILED:
+    | "revocation"
+    | "expired"
+    | "revoked"
+    | "outdated"
+    | "other-measurements"
+    | "other-peer";
+  INCOMPATIBLE: "peer-version" | "runtime";
+  UNSUPPORTED: "protocol" | "section" | "witness";
+  INVALID_CONFIG: "address" | "invite" | "group-key";
+  STORAGE_FAILED:
+    | "full"
+    | "io"
+    | "corrupt"
+    | "foreign"
+    | "closed"
+    | "unusable"
+    | "removed"
+    | "identity";
+}
+
+type DetailsByCode = Details & Record<Exclude<ErrorCode, keyof Details>, never>;
+
+/** The values that `detail` can have in an error with the given code. No value belongs to two codes. */
+export type ErrorDetail<Code extends ErrorCode = ErrorCode> = DetailsByCode[Code];
+
+/** The codes after which the same call may succeed later, and repeating it does no harm. */
+export const retryableCodes: ReadonlySet<ErrorCode> = new Set([
+  "UNAVAILABLE",
+  "NO_QUORUM",
+  "OVERLOADED",
+  "TIMEOUT",
+]);
