@@ -1,4 +1,11 @@
-import { type Codec, checkDefineArguments, type Schema, superjsonCodec } from "@mosaik/primitives";
+import {
+  type Codec,
+  checkDefineArguments,
+  checkOptions,
+  type Schema,
+  superjsonCodec,
+  waitOptions,
+} from "@mosaik/primitives";
 import type { Collection, WaitOptions, WriteOptions, WriteOutcome } from "./collection.ts";
 import { CollectionHandle } from "./collection-handle.ts";
 import {
@@ -351,6 +358,7 @@ export class OnceReaderHandle<Value>
   }
 
   async settled(options?: WaitOptions): Promise<Value> {
+    checkOptions("settled()", options, waitOptions);
     while (this.value === undefined) await this.when.updated(options);
     return this.value;
   }

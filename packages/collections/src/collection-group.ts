@@ -1,4 +1,4 @@
-import { checkDefineArguments } from "@mosaik/primitives";
+import { checkDefineArguments, checkOptions, waitOptions } from "@mosaik/primitives";
 import type { WriteOptions } from "./collection.ts";
 import { sharedCollectionsMax } from "./config.ts";
 import {
@@ -137,7 +137,10 @@ export function defineCollections<const Parts extends CollectionDefinitions>(
         batch: async (
           build: (to: BatchOf<Parts>) => readonly CollectionOperation<unknown>[],
           options?: WriteOptions,
-        ) => executeOperations(access, build(batchOf), options),
+        ) => {
+          checkOptions("batch()", options, waitOptions);
+          return executeOperations(access, build(batchOf), options);
+        },
       }) as CollectionsWriter<Parts>,
     batch: () => undefined,
   };

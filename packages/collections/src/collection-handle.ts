@@ -1,11 +1,13 @@
 import { type GroupSettings, type GroupStatus, writerOf } from "@mosaik/groups";
 import {
   type Condition,
+  checkOptions,
   condition,
   type GroupId,
   MosaikError,
   type Watch,
   WatchSource,
+  waitOptions,
 } from "@mosaik/primitives";
 import type {
   Collection,
@@ -45,11 +47,24 @@ export class CollectionHandle<State extends Machine<never>, View, Event>
       () => this.#end(),
     );
     this.when = {
-      online: (options) => condition(this.#status, ({ online }) => online, options),
-      settled: (options) => condition(this.#status, ({ settled }) => settled, options),
-      offline: (options) => condition(this.#status, ({ online }) => !online, options),
-      reaches: (version, options) => this.#reaches(version, options),
+      online: (options) => {
+        checkOptions("when.online()", options, waitOptions);
+        return condition(this.#status, ({ online }) => online, options);
+      },
+      settled: (options) => {
+        checkOptions("when.settled()", options, waitOptions);
+        return condition(this.#status, ({ settled }) => settled, options);
+      },
+      offline: (options) => {
+        checkOptions("when.offline()", options, waitOptions);
+        return condition(this.#status, ({ online }) => !online, options);
+      },
+      reaches: (version, options) => {
+        checkOptions("when.reaches()", options, waitOptions);
+        return this.#reaches(version, options);
+      },
       updated: (options) => {
+        checkOptions("when.updated()", options, waitOptions);
         const { version } = this;
         return condition(this.#status, (status) => status.version > version, options);
       },
@@ -74,11 +89,13 @@ export class CollectionHandle<State extends Machine<never>, View, Event>
   }
 
   async read(options: CollectionReadOptions = {}): Promise<ReadResult<View>> {
+    checkOptions("read()", options, { consistency: true, signal: true });
     const { staleMs } = await this.access.group.query("state", options);
     return { view: this.view(), version: this.version, staleMs };
   }
 
   watch(options: WatchOptions = {}): AsyncIterable<CollectionChange<View, Event>> {
+    checkOptions("watch()", options, { after: true, signal: true });
     const { group, collectionState, collection } = this.access;
     const { after: from = this.version, signal } = options;
     return watchChanges<View, Event>({
@@ -98,6 +115,7 @@ export class CollectionHandle<State extends Machine<never>, View, Event>
     settings: Partial<GroupSettings>,
     options: { readonly signal?: AbortSignal } = {},
   ): Promise<void> {
+    checkOptions("configure()", options, waitOptions);
     await this.access.group.configure(settings, options);
   }
 

@@ -1,3 +1,4 @@
+import { checkPolicy } from "@mosaik/discovery";
 import type { GroupPolicy } from "@mosaik/groups";
 import {
   type Codec,
@@ -92,6 +93,7 @@ export function versionsOf(
 ): CollectionVersions {
   const { version = 1, durability, previous } = init;
   const signature = signatureOf(kind, name, init, more);
+  checkPolicy("allow", init.allow, { read: true, write: true });
   const own = { version, collections };
   const allow = init.allow && { allow: init.allow };
   if (previous === undefined) {

@@ -1,6 +1,14 @@
 import type { Catalog } from "@mosaik/discovery";
 import type { Group } from "@mosaik/groups";
-import { invariant, isMosaikError, MosaikError, type Schema, type Watch } from "@mosaik/primitives";
+import {
+  checkOptions,
+  invariant,
+  isMosaikError,
+  MosaikError,
+  type Schema,
+  type Watch,
+  waitOptions,
+} from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import type {
   BulkOutcome,
@@ -302,15 +310,18 @@ export function addWrites(handle: object, access: CollectionAccess, operations: 
     if (name === "constructor") continue;
     const make: MakeOperation = Reflect.get(operations, name).bind(operations);
     const optionsAt = make.length; // the argument after those of `make`
+    const owner = `${name}()`;
     if (name.endsWith("Many")) {
       const makePart = make as (part: unknown[]) => CollectionOperation<BulkOutcome>; // it takes a list of items
       add(name, async (...given: readonly unknown[]) => {
         const options = given[optionsAt] as WriteOptions | undefined;
+        checkOptions(owner, options, waitOptions);
         return executeChunked(access, given[0] as Iterable<unknown>, makePart, options);
       });
     } else {
       add(name, async (...given: readonly unknown[]) => {
         const options = given[optionsAt] as WriteOptions | undefined;
+        checkOptions(owner, options, waitOptions);
         const [result] = await executeOperations(access, [make(...given)], options);
         return result;
       });
@@ -321,7 +332,10 @@ export function addWrites(handle: object, access: CollectionAccess, operations: 
     async (
       build: (to: object) => readonly CollectionOperation<unknown>[],
       options?: WriteOptions,
-    ) => executeOperations(access, build(operations), options),
+    ) => {
+      checkOptions("batch()", options, waitOptions);
+      return executeOperations(access, build(operations), options);
+    },
   );
 }
 

@@ -1,4 +1,4 @@
-import type { Schema } from "@mosaik/primitives";
+import { checkOptions, type Schema } from "@mosaik/primitives";
 import { SortedTree } from "@mosaik/primitives/sorted-tree";
 import { RefusedChange } from "./errors.ts";
 import {
@@ -103,6 +103,7 @@ export class QueueMachine<Key extends CollectionKey, Value>
   }
 
   entries(options: { readonly reverse?: boolean } = {}): IterableIterator<QueueEntry<Key, Value>> {
+    checkOptions("entries()", options, { reverse: true });
     return reading(this.#ranked.values(options), (entry) => this.#read(entry));
   }
 

@@ -1,4 +1,4 @@
-import { checkDefineArguments } from "@mosaik/primitives";
+import { checkDefineArguments, checkOptions, type OptionNames } from "@mosaik/primitives";
 import type { BulkOutcome, Collection, WriteOptions, WriteOutcome } from "./collection.ts";
 import { CollectionHandle } from "./collection-handle.ts";
 import {
@@ -201,6 +201,13 @@ export function definePriorityQueue<
   );
 }
 
+const rangeOptions: OptionNames<PriorityRange> = {
+  atLeast: true,
+  above: true,
+  atMost: true,
+  below: true,
+};
+
 /** Creates the operations of a priority queue. */
 export class QueueOperations<Key extends CollectionKey, Value, Known extends Updates<Value>>
   implements PriorityQueueWrites<Key, Value, Known, "batch">
@@ -269,7 +276,10 @@ export class QueueOperations<Key extends CollectionKey, Value, Known extends Upd
     return this.#to.many("remove-many", keys, (key) => this.#to.key(key));
   }
 
-  removeRange({ atLeast, below, above, atMost }: PriorityRange): CollectionOperation<BulkOutcome> {
+  removeRange(range: PriorityRange): CollectionOperation<BulkOutcome> {
+    // A limit with a wrong name would be no limit, and every entry would be removed.
+    checkOptions("the range of removeRange()", range, rangeOptions);
+    const { atLeast, below, above, atMost } = range;
     const bounds = [atLeast, below, above, atMost];
     return this.#to.counted("remove-range", undefined, () =>
       bounds.map((bound) => (bound === undefined ? undefined : finite(bound))),

@@ -11,7 +11,15 @@ import {
   type Preference,
 } from "@mosaik/groups";
 import { memoryStorage } from "@mosaik/groups/memory";
-import { checkDefinition, checkType, digest, encodeHex, MosaikError } from "@mosaik/primitives";
+import {
+  checkDefinition,
+  checkOptions,
+  checkType,
+  digest,
+  encodeHex,
+  MosaikError,
+  type OptionNames,
+} from "@mosaik/primitives";
 import type { Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
 import type { CollectionDefinition, CollectionVersions } from "./definition.ts";
 import { collectionsMetrics, describeCollections, type OpenCollections } from "./diagnostics.ts";
@@ -34,10 +42,10 @@ import {
  * console.log(collections().dependencies); // [ 'discovery', 'groups' ]
  * ```
  */
-export function collections(): ServiceFactory<
-  Collections,
-  { discovery: Discovery; groups: Groups }
-> {
+export function collections(
+  options?: Record<string, never>,
+): ServiceFactory<Collections, { discovery: Discovery; groups: Groups }> {
+  checkOptions("collections()", options, {});
   return {
     dependencies: ["discovery", "groups"],
     create: (context, { discovery, groups }) => new CollectionsService(context, discovery, groups),
@@ -67,6 +75,7 @@ class CollectionsService implements Collections {
     options: OpenOptions & { readonly preference?: "normal" | "reluctant" | "observer" },
   ): Promise<Writer> {
     checkOpening(definition, options);
+    checkOptions("writer()", options, { ...openOptions, preference: true });
     const { durability, name } = definition;
     if (this.#storageOf(definition, options).durable !== (durability === "fsync")) {
       const expected =
@@ -92,6 +101,7 @@ class CollectionsService implements Collections {
     options: OpenOptions,
   ): Promise<Reader> {
     checkOpening(definition, options);
+    checkOptions("reader()", options, openOptions);
     return definition.reader(await this.#join(definition, options, "observer", true));
   }
 
@@ -287,3 +297,14 @@ export interface OpenOptions {
   /** The members that an observer receives the state from, such as the `nearest` ones. Default: `least-busy`. */
   readonly prefer?: JoinOptions<never, never, never, never>["prefer"];
 }
+
+const openOptions: OptionNames<OpenOptions> = {
+  key: true,
+  storage: true,
+  founders: true,
+  minVoters: true,
+  timings: true,
+  limits: true,
+  allow: true,
+  prefer: true,
+};

@@ -1,16 +1,21 @@
 import type { Discovery } from "@mosaik/discovery";
 import type { ServiceContext } from "@mosaik/transport";
 
-/** Options of the functions service. All have defaults. */
+/** Options of the functions service. */
 export interface FunctionsOptions {
+  readonly tuning?: FunctionsTuning | undefined;
+}
+
+/** Settings of the functions service for experts. All have defaults. */
+export interface FunctionsTuning {
   /**
    * Longest time that closing a function or the service waits for the calls that run; then their
    * `signal` aborts. Default: 5,000 ms. Too small: a deploy cuts calls off, and their callers do not know
    * the outcome. Too large: one stuck handler delays the exit of the program.
    */
   readonly closeDeadlineMs?: number;
-  /** When the circuit of a handler that fails opens, and for how long. */
-  readonly circuit?: Partial<CircuitOptions>;
+  /** Failures in a row after which a caller avoids a handler for a while. Default: 5. */
+  readonly circuitFailures?: number;
 }
 
 /** Options of the circuits that keep calls away from handlers that fail. */
@@ -31,7 +36,7 @@ export interface FunctionsEnvironment {
   readonly circuit: CircuitOptions;
 }
 
-/** Defaults of {@link FunctionsOptions}. */
+/** Defaults of {@link FunctionsTuning}, and how long a handler that fails is avoided. */
 export const functionsDefaults = {
   closeDeadlineMs: 5_000,
   circuit: { failures: 5, firstMs: 1_000, longestMs: 30_000 },

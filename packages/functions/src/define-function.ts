@@ -1,13 +1,14 @@
-import type { PeerRule } from "@mosaik/discovery";
+import { checkPolicy, type PeerRule } from "@mosaik/discovery";
 import {
   type Codec,
+  checkDefineArguments,
   checkInteger,
   checkSchemas,
-  checkType,
   type Digest,
   digest,
   isMosaikError,
   MosaikError,
+  type OptionNames,
   type Schema,
   superjsonCodec,
   validate,
@@ -73,6 +74,48 @@ export interface FunctionDefinition<Input, Output, Errors extends DeclaredErrors
 // biome-ignore lint/suspicious/noExplicitAny: the one type that definitions of all types fit
 export type AnyFunction = FunctionDefinition<any, any, any>;
 
+/** Options of {@link defineFunction}. */
+export interface FunctionOptions<Input, Output, Errors extends DeclaredErrors> {
+  /** Schema of any Standard Schema library. Default: none, and no input. */
+  readonly input?: Schema<Input>;
+  readonly output?: Schema<Output>;
+  /** Schemas of the data of errors that callers can expect, by their codes. */
+  readonly errors?: { readonly [Code in keyof Errors]: Schema<Errors[Code]> };
+  /**
+   * Rules for the peers that may serve and call the function, such as `jwtTickets()`. Those of `serve({ allow })` and
+   * `call({ peers })` apply as well. Default: all nodes of the network.
+   */
+  readonly allow?: FunctionPolicy;
+  /** Encoding of all values. Default: superjson. */
+  readonly codec?: Codec;
+  /**
+   * Version of the schemas. Increase it with every change that old callers or handlers cannot read,
+   * and serve both versions until no node calls the old one. Default: 1.
+   */
+  readonly version?: number;
+  /**
+   * True if running a call twice does no harm. Then a call whose handler was lost runs again
+   * elsewhere. Default: false, the caller is told that the outcome is unknown.
+   */
+  readonly idempotent?: boolean;
+  /**
+   * Returns the key of a call. Calls with the same key go to the same handler; only the keys of a
+   * handler that joins or leaves move. Default: the handler with the least load gets a call.
+   */
+  readonly shardBy?: (input: Input) => string;
+}
+
+const functionOptions: OptionNames<FunctionOptions<never, never, never>> = {
+  input: true,
+  output: true,
+  errors: true,
+  allow: true,
+  codec: true,
+  version: true,
+  idempotent: true,
+  shardBy: true,
+};
+
 /**
  * Defines a function. It starts nothing: callers and handlers import the same definition.
  *
@@ -97,37 +140,10 @@ export function defineFunction<
   Errors extends DeclaredErrors = Record<never, ErrorData>,
 >(
   name: string,
-  options: {
-    /** Schema of any Standard Schema library. Default: none, and no input. */
-    readonly input?: Schema<Input>;
-    readonly output?: Schema<Output>;
-    /** Schemas of the data of errors that callers can expect, by their codes. */
-    readonly errors?: { readonly [Code in keyof Errors]: Schema<Errors[Code]> };
-    /**
-     * Rules for the peers that may serve and call the function, such as `jwtTickets()`. Those of `serve({ allow })` and
-     * `call({ peers })` apply as well. Default: all nodes of the network.
-     */
-    readonly allow?: FunctionPolicy;
-    /** Encoding of all values. Default: superjson. */
-    readonly codec?: Codec;
-    /**
-     * Version of the schemas. Increase it with every change that old callers or handlers cannot read,
-     * and serve both versions until no node calls the old one. Default: 1.
-     */
-    readonly version?: number;
-    /**
-     * True if running a call twice does no harm. Then a call whose handler was lost runs again
-     * elsewhere. Default: false, the caller is told that the outcome is unknown.
-     */
-    readonly idempotent?: boolean;
-    /**
-     * Returns the key of a call. Calls with the same key go to the same handler; only the keys of a
-     * handler that joins or leaves move. Default: the handler with the least load gets a call.
-     */
-    readonly shardBy?: (input: Input) => string;
-  } = {},
+  options: FunctionOptions<Input, Output, Errors> = {},
 ): FunctionDefinition<Input, Output, Errors> {
-  checkType("the name of a function", "a string", name, typeof name === "string");
+  checkDefineArguments("defineFunction", name, options, functionOptions);
+  checkPolicy("allow", options.allow, { serve: true, call: true });
   checkSchemas(`the function "${name}"`, options, ["input", "output"]);
   if (name.length === 0 || name.length > 128) {
     throw new RangeError(`a function name must have 1 to 128 characters, got ${name.length}`);

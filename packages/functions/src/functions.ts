@@ -10,9 +10,11 @@ import {
   type Condition,
   checkDefinition,
   checkInteger,
+  checkOptions,
   checkType,
   condition,
   MosaikError,
+  type OptionNames,
 } from "@mosaik/primitives";
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import { Caller, type CallFunction, type CallOptions, type PeerResult } from "./caller/caller.ts";
@@ -23,6 +25,7 @@ import {
   callerLinksPerPeerMax,
   type FunctionsEnvironment,
   type FunctionsOptions,
+  type FunctionsTuning,
   functionsDefaults,
 } from "./config.ts";
 import type {
@@ -38,15 +41,21 @@ import {
   type Handler,
   type ServedFunction,
   type ServeOptions,
+  serveOptions,
 } from "./handler/served-function.ts";
 import { version } from "./version.ts";
 import { type FunctionLink, FunctionProtocol } from "./wire.ts";
+
+const tuningOptions: OptionNames<FunctionsTuning> = {
+  closeDeadlineMs: true,
+  circuitFailures: true,
+};
 
 /**
  * Creates the functions service for the `services` of a node: typed calls between nodes that find each
  * other.
  *
- * @throws `RangeError` if an option is not a number of at least 0, or `circuit.failures` not an integer
+ * @throws `RangeError` if an option is not a number of at least 0, or `circuitFailures` not an integer
  * of at least 1.
  * @example
  * ```ts
@@ -58,13 +67,17 @@ import { type FunctionLink, FunctionProtocol } from "./wire.ts";
 export function functions(
   options: FunctionsOptions = {},
 ): ServiceFactory<Functions, { discovery: Discovery }> {
-  const { closeDeadlineMs = functionsDefaults.closeDeadlineMs } = options;
-  const circuit = { ...functionsDefaults.circuit, ...options.circuit };
-  checkInteger("circuit.failures", circuit.failures, 1);
-  const { firstMs, longestMs } = circuit;
-  for (const [name, value] of Object.entries({ closeDeadlineMs, firstMs, longestMs })) {
-    if (!(value >= 0)) throw new RangeError(`${name} must be a number of at least 0, got ${value}`);
+  checkOptions("functions()", options, { tuning: true });
+  checkOptions("the tuning of functions", options.tuning, tuningOptions);
+  const {
+    closeDeadlineMs = functionsDefaults.closeDeadlineMs,
+    circuitFailures = functionsDefaults.circuit.failures,
+  } = options.tuning ?? {};
+  checkInteger("circuitFailures", circuitFailures, 1);
+  if (!(closeDeadlineMs >= 0)) {
+    throw new RangeError(`closeDeadlineMs must be a number of at least 0, got ${closeDeadlineMs}`);
   }
+  const circuit = { ...functionsDefaults.circuit, failures: circuitFailures };
   return {
     package: { name: "@mosaik/functions", version },
     dependencies: ["discovery"],
@@ -112,7 +125,9 @@ export class Functions implements Service {
     this.call = call as CallFunction; // the definition's schema has checked the answer
     this.#server = context.serve(FunctionProtocol, (link) => this.#accept(link));
     this.when = {
-      available: (definition, { atLeast = 1, peers, signal } = {}) => {
+      available: (definition, options = {}) => {
+        checkOptions("when.available()", options, { atLeast: true, peers: true, signal: true });
+        const { atLeast = 1, peers, signal } = options;
         checkInteger("atLeast", atLeast, 0);
         checkRule("peers", peers);
         const matches = peers && safePredicate(peers, context.log);
@@ -147,6 +162,8 @@ export class Functions implements Service {
     checkDefinition(definition, "defineFunction");
     const { id, name } = definition;
     checkType(`the handler of "${name}"`, "a function", handler, typeof handler === "function");
+    checkOptions("serve()", options, serveOptions);
+    checkRule("allow", options.allow);
     if (this.#closing !== undefined) {
       throw new MosaikError("CLOSED", "the functions service is closed");
     }

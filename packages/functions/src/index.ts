@@ -1,6 +1,6 @@
 export type { CallFunction, CallOptions, PeerResult } from "./caller/caller.ts";
 export type { HandlerRefusal } from "./caller/known-handlers.ts";
-export type { CircuitOptions, FunctionsOptions } from "./config.ts";
+export type { FunctionsOptions, FunctionsTuning } from "./config.ts";
 export type { FunctionPolicy } from "./define-function.ts";
 export {
   type DeclaredErrors,

@@ -29,7 +29,7 @@ it("a handler that fails each of many calls logs a few of them, and how many it 
     const note = (_: string, facts: LogFacts = {}): void => void logged.push(facts);
     const quiet = { warn: () => {}, info: () => {}, debug: () => {} };
     const log: Logger = { ...quiet, error: note, child: () => log };
-    const options = { circuit: { failures: 1_000 } };
+    const options = { tuning: { circuitFailures: 1_000 } };
     const [handler, caller] = [await cluster.node({ log }), await cluster.node({ options })];
     handler.functions.serve(Charge, () => {
       throw new Error("broken");

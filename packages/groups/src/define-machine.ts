@@ -1,3 +1,4 @@
+import { checkPolicy } from "@mosaik/discovery";
 import {
   type Codec,
   checkDefineArguments,
@@ -107,6 +108,7 @@ export function defineMachine<Command, Result, Query, Answer>(
   options: MachineOptions<Command, Result, Query, Answer>,
 ): MachineDefinition<Command, Result, Query, Answer> {
   checkDefineArguments("defineMachine", name, options, machineOptions);
+  checkPolicy("allow", options.allow, { read: true, write: true });
   const { version = 1 } = options;
   if (name.length === 0 || name.length > 128) {
     throw new RangeError("a machine's name must have 1 to 128 characters");

@@ -1,4 +1,4 @@
-import { allRules, type Discovery, isAllowed, PreferredPeers } from "@mosaik/discovery";
+import { allRules, checkRule, type Discovery, isAllowed, PreferredPeers } from "@mosaik/discovery";
 import {
   checkDefinition,
   checkType,
@@ -97,6 +97,7 @@ class GroupsService implements Groups {
       Object(given) === given,
     );
     checkDefinition(given.machine, "defineMachine");
+    checkRule("allow", given.allow);
     const options = { ...given, storage: given.storage ?? this.storage };
     const limits = limitsOf(options);
     const identity = groupIdentity({

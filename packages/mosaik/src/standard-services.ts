@@ -6,7 +6,7 @@ import {
   type DiscoveryTuning,
   discovery,
 } from "@mosaik/discovery";
-import { type Functions, type FunctionsOptions, functions } from "@mosaik/functions";
+import { type Functions, type FunctionsTuning, functions } from "@mosaik/functions";
 import {
   type Elections,
   elections,
@@ -25,7 +25,7 @@ import {
   type Views,
   views,
 } from "@mosaik/store";
-import { type Streams, type StreamsOptions, streams } from "@mosaik/streams";
+import { type Streams, type StreamsTuning, streams } from "@mosaik/streams";
 import { type DiagnosticsOptions, diagnostics, type ServiceFactories } from "@mosaik/transport";
 import type { DiagnosticsService } from "@mosaik/transport/diagnostics";
 
@@ -63,10 +63,10 @@ export interface StandardServicesOptions extends Pick<DiscoveryOptions, "catalog
 export interface StandardServicesTuning {
   /** How often nodes announce themselves, and how many peers the catalog holds. */
   readonly discovery?: DiscoveryTuning | undefined;
-  /** How streams retry and close, and how much they buffer. */
-  readonly streams?: StreamsOptions | undefined;
+  /** How long streams wait when they close, and how much they buffer. */
+  readonly streams?: StreamsTuning | undefined;
   /** How functions close, and when they avoid a failing handler. */
-  readonly functions?: FunctionsOptions | undefined;
+  readonly functions?: FunctionsTuning | undefined;
 }
 
 /** The opened folder of a node: its identity, and the storages of its services. */
@@ -89,8 +89,8 @@ export function standardServices(
 ): ServiceFactories {
   return {
     discovery: discovery({ addressBook: data?.addressBook, catalog, tuning: tuning.discovery }),
-    streams: streams(tuning.streams),
-    functions: functions(tuning.functions),
+    streams: streams({ tuning: tuning.streams }),
+    functions: functions({ tuning: tuning.functions }),
     groups: groups(data && { storage: data.groups }),
     elect: elections(),
     schedule: schedules(),

@@ -168,7 +168,7 @@ const subscriptionCauses: ReadonlyMap<string, ConnectivityCause> = new Map(
       kind: "too-slow",
       certainty: "certain",
       text: "the consumer fell further behind than the producer's lag policy allows",
-      remedy: "read faster, increase windowBytes, or use another lag policy",
+      remedy: "read faster, increase tuning.windowBytes, or use another lag policy",
     },
     incompatible: {
       kind: "incompatible-stream",

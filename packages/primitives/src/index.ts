@@ -92,7 +92,13 @@ export {
 } from "./meter.ts";
 
 export { microtasks, OncePerTurn } from "./once-per-turn.ts";
-export { checkDefineArguments, checkOptions, type OptionNames, readTuning } from "./options.ts";
+export {
+  checkDefineArguments,
+  checkOptions,
+  type OptionNames,
+  readTuning,
+  waitOptions,
+} from "./options.ts";
 
 export { BoundedQueue, EventStream, type EventStreamInit } from "./queues.ts";
 export { jitter, type Random, randomInteger, sample, seededRandom } from "./random.ts";

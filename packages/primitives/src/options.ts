@@ -8,6 +8,9 @@ export type OptionNames<Options> = Readonly<
   Record<Options extends unknown ? keyof Options : never, true>
 >;
 
+/** The names of the options of a function that takes only a `signal`, for {@link checkOptions}. */
+export const waitOptions: OptionNames<{ readonly signal?: AbortSignal }> = { signal: true };
+
 /**
  * Words that people try for an option, because another function or another library uses them. The
  * first meaning that the function has is suggested.
@@ -17,8 +20,12 @@ const synonyms: readonly (readonly [words: readonly string[], meanings: readonly
     ["admit", "allow", "accept", "serve", "authorize"],
     ["allow", "admit"],
   ],
+  [
+    ["from", "offset", "since"],
+    ["start", "after", "atLeast"],
+  ],
   [["from", "where", "producers", "servers", "nodes"], ["peers"]],
-  [["from", "offset", "since"], ["start"]],
+  [["to"], ["end", "atMost"]],
   [["value", "type", "validator"], ["schema"]],
   [["earlier"], ["previous"]],
   [["abortsignal", "abort"], ["signal"]],

@@ -1,4 +1,5 @@
 import sorted from "sorted-btree";
+import { checkOptions, type OptionNames } from "./options.ts";
 
 type Tree<Key, Value> = InstanceType<typeof sorted.default<Key, Value>>;
 
@@ -14,6 +15,8 @@ export interface KeyRange<Key> {
   /** From the last to the first. */
   readonly reverse?: boolean;
 }
+
+const rangeOptions: OptionNames<KeyRange<unknown>> = { start: true, end: true, reverse: true };
 
 /** A sorted map (a B+ tree) whose clones take no time: two share what neither has changed since. */
 export class SortedTree<Key, Value> {
@@ -71,6 +74,7 @@ export class SortedTree<Key, Value> {
 
   /** The entries of a range, as they are at the call. */
   entries(range: KeyRange<Key> = {}): IterableIterator<[Key, Value]> {
+    checkOptions("a range of keys", range, rangeOptions);
     return this.clone().#walk(range);
   }
 

@@ -1,5 +1,11 @@
 import { checkRule, type Discovery, type PeerPredicate } from "@mosaik/discovery";
-import { checkDefinition, MosaikError, type PeerId, type StreamId } from "@mosaik/primitives";
+import {
+  checkDefinition,
+  checkOptions,
+  MosaikError,
+  type PeerId,
+  type StreamId,
+} from "@mosaik/primitives";
 import type { Producer, StreamDefinition, StreamIdentity, Streams } from "@mosaik/streams";
 import { encodeItem } from "@mosaik/streams/advanced";
 import type { Service, ServiceFactory } from "@mosaik/transport";
@@ -7,7 +13,12 @@ import type { HistoryEnvironment } from "./config.ts";
 import { RetainedStreamsSection } from "./diagnostics.ts";
 import type { BlockStorage } from "./history/block-storage.ts";
 import { HistoryServer } from "./history/history-server.ts";
-import { parseLimits, RetainedHistory, type RetainOptions } from "./history/retained-history.ts";
+import {
+  parseLimits,
+  RetainedHistory,
+  type RetainOptions,
+  retainOptions,
+} from "./history/retained-history.ts";
 import { peersByRole } from "./peers.ts";
 import { type HistoryConsumeOptions, HistoryConsumer } from "./replay/history-consumer.ts";
 import { ownHistory } from "./replay/own-history.ts";
@@ -33,6 +44,7 @@ export interface HistoryOptions {
 export function history(
   options: HistoryOptions = {},
 ): ServiceFactory<History, { discovery: Discovery; streams: Streams }> {
+  checkOptions("history()", options, { storage: true });
   return {
     package: { name: "@mosaik/store", version },
     dependencies: ["discovery", "streams"],
@@ -81,6 +93,7 @@ export class History implements Service {
   async retain(stream: StreamIdentity, options: RetainOptions = {}): Promise<RetainedHistory> {
     this.#checkOpen();
     checkDefinition(stream, "defineStream");
+    checkOptions("retain()", options, retainOptions);
     parseLimits(options);
     checkRule("allow", options.allow);
     const { context } = this.#environment;

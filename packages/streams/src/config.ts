@@ -2,16 +2,19 @@ import type { Discovery } from "@mosaik/discovery";
 import type { ServiceContext } from "@mosaik/transport";
 import type { BufferSource, QueueLimits } from "./producer/outgoing-queue.ts";
 
-/** Options of the streams service. All have defaults. */
+/** Options of the streams service. */
 export interface StreamsOptions {
+  readonly tuning?: StreamsTuning | undefined;
+}
+
+/** Settings of the streams service for experts. All have defaults. */
+export interface StreamsTuning {
   /**
    * Longest time that closing a producer waits for its consumers to receive what is queued. Default:
    * 2,000 ms. Too small: the last items of a busy producer are lost. Too large: one stuck consumer
    * delays the exit of the program.
    */
   readonly closeDeadlineMs?: number;
-  /** When consumers retry a failed or lost subscription. */
-  readonly retry?: Partial<RetryOptions>;
   /**
    * Bytes that the producers of this node queue for consumers, all together. When many wait, the longest queues reach
    * their limit earlier than `lag.bytesMax` says. Default: 256 MiB.
@@ -20,7 +23,7 @@ export interface StreamsOptions {
 }
 
 /** Backoff of a consumer's attempts to subscribe to one producer, milliseconds. */
-export interface RetryOptions {
+export interface RetryTimings {
   /** Wait after the first failure. Too small: a struggling producer gets no rest. */
   readonly firstMs: number;
   /** Factor by which each wait is longer than the one before. */
@@ -41,7 +44,6 @@ export interface RetryOptions {
 export interface StreamsEnvironment {
   readonly context: ServiceContext;
   readonly discovery: Discovery;
-  readonly retry: RetryOptions;
   readonly closeDeadlineMs: number;
   /** The send buffers of all producers. */
   readonly buffers: BufferSource;
@@ -51,8 +53,8 @@ export interface StreamsEnvironment {
   readonly turnEnd: { add(call: () => void): void };
 }
 
-/** Defaults of {@link RetryOptions}. */
-export const retryDefaults: RetryOptions = {
+/** When consumers retry a subscription that failed or was lost. */
+export const retryTimings: RetryTimings = {
   firstMs: 250,
   factor: 1.6,
   longestMs: 10_000,

@@ -8,11 +8,15 @@ import {
 import {
   type Condition,
   checkInteger,
+  checkOptions,
+  checkStrings,
   condition,
   type Logger,
+  type OptionNames,
   type PeerId,
   type StreamId,
   WatchSource,
+  waitOptions,
 } from "@mosaik/primitives";
 
 /** A required number of subscriptions, optionally only of certain peers. */
@@ -23,6 +27,13 @@ export interface SubscriptionCount {
   readonly tags?: readonly string[];
   /** Counts only peers that match this filter. */
   readonly peers?: PeerPredicate;
+}
+
+const countOptions: OptionNames<SubscriptionCount> = { atLeast: true, tags: true, peers: true };
+
+/** Throws a `TypeError` if a count of subscriptions has an unknown option. */
+export function checkCountOptions(owner: string, count: SubscriptionCount | undefined): void {
+  checkOptions(owner, count, countOptions);
 }
 
 /** The state of one subscription, as one of its two ends sees it. */
@@ -75,13 +86,23 @@ export class ConnectedPeers {
     this.#onlineWhen = checkedCount(onlineWhen, log);
     this.#online = new WatchSource(isMet(this.#onlineWhen, []));
     this.when = {
-      online: (options) => condition(this.#online, (online) => online, options),
-      offline: (options) => condition(this.#online, (online) => !online, options),
+      online: (options) => {
+        checkOptions("when.online()", options, waitOptions);
+        return condition(this.#online, (online) => online, options);
+      },
+      offline: (options) => {
+        checkOptions("when.offline()", options, waitOptions);
+        return condition(this.#online, (online) => !online, options);
+      },
       subscribed: (options = {}) => {
+        checkOptions("when.subscribed()", options, { ...countOptions, ...waitOptions });
         const wanted = checkedCount(options, log);
         return condition(this.#peers, (peers) => isMet(wanted, peers), options);
       },
-      unsubscribed: (options) => condition(this.#peers, (peers) => peers.length === 0, options),
+      unsubscribed: (options) => {
+        checkOptions("when.unsubscribed()", options, waitOptions);
+        return condition(this.#peers, (peers) => peers.length === 0, options);
+      },
     };
   }
 
@@ -124,6 +145,7 @@ export function isMet(wanted: SubscriptionCount, peers: readonly PeerInfo[]): bo
 function checkedCount(count: SubscriptionCount, log: () => Logger): SubscriptionCount {
   checkInteger("atLeast", count.atLeast ?? 1, 0);
   const { peers } = count;
+  checkStrings("tags", count.tags);
   checkRule("peers", peers);
   return peers === undefined ? count : { ...count, peers: safePredicate(peers, log()) };
 }

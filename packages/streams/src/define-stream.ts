@@ -1,14 +1,16 @@
-import type { PeerRule } from "@mosaik/discovery";
+import { checkPolicy, type PeerRule } from "@mosaik/discovery";
 import {
   type Codec,
+  checkDefineArguments,
   checkInteger,
+  checkOptions,
   checkRepeatable,
   checkSchemas,
-  checkType,
   concatBytes,
   hashText,
   type Logger,
   MosaikError,
+  type OptionNames,
   type Schema,
   type StreamId,
   streamId,
@@ -63,6 +65,43 @@ export interface StreamDefinition<Item> extends StreamIdentity {
   partitionBy?(item: Item): string | number;
 }
 
+/** Options of {@link defineStream}. */
+export interface StreamOptions<Item> {
+  /** Schema of any Standard Schema library. Validates items on both sides. */
+  readonly schema?: Schema<Item>;
+  /** Encoding of the items. Default: superjson. */
+  readonly codec?: Codec<Item>;
+  /** Version of the schema. Increase it with every change that old peers cannot read. Default: 1. */
+  readonly version?: number;
+  /**
+   * Earlier versions that this definition reads or writes too, by their numbers, so that peers of both
+   * releases exchange items. Each must be below `version`; at most 64.
+   */
+  readonly previous?: Readonly<Record<number, PreviousVersion<Item>>>;
+  /**
+   * Key of an item. In a consumer group, items with the same key go to the same member, in order. Producers
+   * call it. Default: none, and items go to the least busy member.
+   */
+  readonly partitionBy?: (item: Item) => string | number;
+  /**
+   * Rules for the peers that may produce and consume the stream, such as `jwtTickets()`. Those of `produce({ allow })`
+   * and `consume({ peers })` apply as well. Default: all nodes of the network.
+   */
+  readonly allow?: StreamPolicy;
+  /** Hides the content of items from diagnostics. Default: false. */
+  readonly sensitive?: boolean;
+}
+
+const streamOptions: OptionNames<StreamOptions<never>> = {
+  schema: true,
+  codec: true,
+  version: true,
+  previous: true,
+  partitionBy: true,
+  allow: true,
+  sensitive: true,
+};
+
 /**
  * Defines a stream. It starts nothing: producers and consumers import the same definition.
  *
@@ -82,33 +121,18 @@ export interface StreamDefinition<Item> extends StreamIdentity {
  */
 export function defineStream<Item = unknown>(
   name: string,
-  options: {
-    /** Schema of any Standard Schema library. Validates items on both sides. */
-    readonly schema?: Schema<Item>;
-    /** Encoding of the items. Default: superjson. */
-    readonly codec?: Codec<Item>;
-    /** Version of the schema. Increase it with every change that old peers cannot read. Default: 1. */
-    readonly version?: number;
-    /**
-     * Earlier versions that this definition reads or writes too, by their numbers, so that peers of both
-     * releases exchange items. Each must be below `version`; at most 64.
-     */
-    readonly previous?: Readonly<Record<number, PreviousVersion<Item>>>;
-    /**
-     * Key of an item. In a consumer group, items with the same key go to the same member, in order. Producers
-     * call it. Default: none, and items go to the least busy member.
-     */
-    readonly partitionBy?: (item: Item) => string | number;
-    /**
-     * Rules for the peers that may produce and consume the stream, such as `jwtTickets()`. Those of `produce({ allow })`
-     * and `consume({ peers })` apply as well. Default: all nodes of the network.
-     */
-    readonly allow?: StreamPolicy;
-    /** Hides the content of items from diagnostics. Default: false. */
-    readonly sensitive?: boolean;
-  } = {},
+  options: StreamOptions<Item> = {},
 ): StreamDefinition<Item> {
-  checkType("the name of a stream", "a string", name, typeof name === "string");
+  checkDefineArguments("defineStream", name, options, streamOptions);
+  checkPolicy("allow", options.allow, { produce: true, consume: true });
+  for (const [version, conversions] of Object.entries(options.previous ?? {})) {
+    if (!/^\d+$/.test(version)) {
+      throw new TypeError(
+        `previous must have versions as its keys, such as { 1: { read } }, got "${version}"`,
+      );
+    }
+    checkOptions(`previous[${version}]`, conversions, { read: true, write: true });
+  }
   checkSchemas(`the stream "${name}"`, options, ["schema"]);
   if (name.length === 0 || name.length > 128) {
     throw new RangeError(`a stream name must have 1 to 128 characters, got ${name.length}`);

@@ -1,4 +1,4 @@
-export type { RetryOptions, StreamsOptions } from "./config.ts";
+export type { StreamsOptions, StreamsTuning } from "./config.ts";
 export type {
   StreamConditions,
   SubscriptionCount,
@@ -8,7 +8,12 @@ export type { Consumer } from "./consumer/consumer.ts";
 export type { Delivery } from "./consumer/inbox.ts";
 export type { ConsumeOptions, ConsumerTotals } from "./consumer/raw-consumer.ts";
 export type { StreamPolicy } from "./define-stream.ts";
-export { defineStream, type StreamDefinition, type StreamIdentity } from "./define-stream.ts";
+export {
+  defineStream,
+  type StreamDefinition,
+  type StreamIdentity,
+  type StreamOptions,
+} from "./define-stream.ts";
 export type { FieldFilter, FilterValue, StreamFilter } from "./filter.ts";
 export type { LagChoice } from "./lag-choice.ts";
 export type { SendOutcome } from "./producer/fan-out.ts";

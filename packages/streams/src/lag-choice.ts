@@ -1,4 +1,4 @@
-import { checkInteger } from "@mosaik/primitives";
+import { checkInteger, checkOptions } from "@mosaik/primitives";
 import type { Subscribe } from "./wire.ts";
 
 /**
@@ -29,12 +29,14 @@ type EncodedLagChoice = NonNullable<Subscribe["lag"]>;
  * @throws `RangeError` if it is unknown, or if `everyMs` is not an integer from 1 to 3,600,000.
  */
 export function encodeLagChoice(choice: LagChoice): EncodedLagChoice {
+  if (typeof choice === "object") checkOptions("lag", choice, { latestBy: true, sample: true });
   if (typeof choice === "object" && "latestBy" in choice) {
     const { latestBy: key } = choice;
     if (key.length > 0 && key.length <= 128) return { policy: "latest", key };
     throw new RangeError(`lag.latestBy must have 1 to 128 characters, got ${key.length}`);
   }
   if (typeof choice === "object" && "sample" in choice) {
+    checkOptions("lag.sample", choice.sample, { everyMs: true });
     const { everyMs } = choice.sample;
     checkInteger("lag.sample.everyMs", everyMs, 1, 3_600_000);
     return { policy: "latest", everyMs };

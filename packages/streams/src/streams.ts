@@ -1,20 +1,29 @@
 import type { Catalog, Discovery, PeerInfo } from "@mosaik/discovery";
-import { checkDefinition, decodeId, MosaikError, type StreamId } from "@mosaik/primitives";
+import {
+  checkDefinition,
+  checkOptions,
+  decodeId,
+  MosaikError,
+  type OptionNames,
+  type StreamId,
+} from "@mosaik/primitives";
 import type { LinkListener, Service, ServiceFactory } from "@mosaik/transport";
 import {
   batchBytes,
   closeDeadlineMsDefault,
   freeBuffersMax,
   queuedBytesMaxDefault,
-  retryDefaults,
   type StreamsEnvironment,
   type StreamsOptions,
+  type StreamsTuning,
 } from "./config.ts";
 import { withRoundTrip } from "./connected-peers.ts";
 import { Consumer } from "./consumer/consumer.ts";
 import { Inbox } from "./consumer/inbox.ts";
 import {
   type ConsumeOptions,
+  checkRawConsumeOptions,
+  consumeOptions,
   type RawConsumeOptions,
   RawConsumer,
 } from "./consumer/raw-consumer.ts";
@@ -30,7 +39,7 @@ import { encodeLagChoice, isConflating, type LagChoice } from "./lag-choice.ts";
 import { SubscribeAcceptor } from "./producer/acceptor.ts";
 import { FanOut } from "./producer/fan-out.ts";
 import type { OwnHistory } from "./producer/own-history.ts";
-import type { ProduceOptions } from "./producer/produce-options.ts";
+import { checkProduceOptions, type ProduceOptions } from "./producer/produce-options.ts";
 import { Producer } from "./producer/producer.ts";
 import { BufferPool, QueueMemory, TurnEnd } from "./producer/shared-resources.ts";
 import { version } from "./version.ts";
@@ -41,6 +50,8 @@ import {
   StreamProtocol,
   type Subscribe,
 } from "./wire.ts";
+
+const tuningOptions: OptionNames<StreamsTuning> = { closeDeadlineMs: true, queuedBytesMax: true };
 
 /**
  * Creates the streams service for the `services` of a node: typed publish/subscribe between nodes that
@@ -57,15 +68,13 @@ import {
 export function streams(
   options: StreamsOptions = {},
 ): ServiceFactory<Streams, { discovery: Discovery }> {
-  const {
-    closeDeadlineMs = closeDeadlineMsDefault,
-    queuedBytesMax = queuedBytesMaxDefault,
-    retry = {},
-  } = options;
-  for (const [name, value] of Object.entries({ closeDeadlineMs, queuedBytesMax, ...retry })) {
+  checkOptions("streams()", options, { tuning: true });
+  checkOptions("the tuning of streams", options.tuning, tuningOptions);
+  const { closeDeadlineMs = closeDeadlineMsDefault, queuedBytesMax = queuedBytesMaxDefault } =
+    options.tuning ?? {};
+  for (const [name, value] of Object.entries({ closeDeadlineMs, queuedBytesMax })) {
     if (!(value >= 0)) throw new RangeError(`${name} must be a number of at least 0, got ${value}`);
   }
-  const settings = { closeDeadlineMs, retry: { ...retryDefaults, ...retry } };
   return {
     package: { name: "@mosaik/streams", version },
     dependencies: ["discovery"],
@@ -73,7 +82,7 @@ export function streams(
       const buffers = new BufferPool(batchBytes, freeBuffersMax);
       const queueMemory = new QueueMemory(context.clock, queuedBytesMax);
       const turnEnd = new TurnEnd(context.clock);
-      return new Streams({ context, discovery, buffers, queueMemory, turnEnd, ...settings });
+      return new Streams({ context, discovery, buffers, queueMemory, turnEnd, closeDeadlineMs });
     },
   };
 }
@@ -127,6 +136,7 @@ export class Streams implements Service {
   produce<Item>(definition: StreamDefinition<Item>, options: ProduceOptions = {}): Producer<Item> {
     this.#checkOpen();
     checkDefinition(definition, "defineStream");
+    checkProduceOptions(options);
     const { id, name } = definition;
     const existing = this.#producers.get(id);
     if (existing !== undefined) {
@@ -166,6 +176,7 @@ export class Streams implements Service {
     options: ConsumeOptions<NoInfer<Item>> = {},
   ): Consumer<Item> {
     checkDefinition(definition, "defineStream");
+    checkOptions("consume()", options, consumeOptions);
     const { filter, lag, ...others } = options;
     const choices = { ...(filter && { filter }), ...(lag && { lag }) } as ConsumeOptions; // checked as data
     const { context, closeDeadlineMs } = this.#environment;
@@ -203,6 +214,7 @@ export class Streams implements Service {
    */
   consumeRaw(definition: StreamIdentity, options: RawConsumeOptions): RawConsumer {
     this.#checkOpen();
+    checkRawConsumeOptions(options);
     const number = ++this.#lastNumber;
     const consumer = new RawConsumer(this.#environment, definition, options, number, () =>
       this.#consumers.delete(consumer),

@@ -449,7 +449,7 @@ describe("with default options and a producer that is faster than all consumers"
 it("many consumers that do not read share the memory that a node has for queues", () =>
   inCluster(async (cluster) => {
     const queuedBytesMax = 1024 * 1024;
-    const node = await cluster.nodeWith({ options: { queuedBytesMax } });
+    const node = await cluster.nodeWith({ options: { tuning: { queuedBytesMax } } });
     const other = await cluster.node();
     const item = new Uint8Array(10_000);
     const producers = Array.from({ length: 8 }, (_, index) => {

@@ -236,8 +236,8 @@ describe("options out of range", () => {
         () => streams.consume(Text).when.subscribed({ atLeast: -1 }),
         () => defineStream("a", { version: 2, previous: { 2: {} } }),
         () => defineStream("a", { version: 99, previous: Array.from({ length: 65 }, () => ({})) }),
-        () => streamsService({ closeDeadlineMs: -1 }),
-        () => streamsService({ retry: { firstMs: Number.NaN } }),
+        () => streamsService({ tuning: { closeDeadlineMs: -1 } }),
+        () => streamsService({ tuning: { queuedBytesMax: Number.NaN } }),
       ];
       for (const call of wrong) expect(call).toThrow(RangeError);
     }));

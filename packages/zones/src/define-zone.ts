@@ -1,6 +1,13 @@
-import { allRules, type PeerRule } from "@mosaik/discovery";
+import { allRules, checkRule, type PeerRule } from "@mosaik/discovery";
 import type { FunctionPolicy } from "@mosaik/functions";
-import { type Codec, checkType, type Digest, digest } from "@mosaik/primitives";
+import {
+  type Codec,
+  checkDefineArguments,
+  checkType,
+  type Digest,
+  digest,
+  type OptionNames,
+} from "@mosaik/primitives";
 import type { StreamIdentity, StreamPolicy } from "@mosaik/streams";
 import type { PeerDecision } from "@mosaik/transport";
 import { endOf, isPromise } from "@mosaik/transport/advanced";
@@ -22,6 +29,15 @@ export interface ZoneRules {
    */
   readonly retain?: PeerRule;
 }
+
+const zoneRules: OptionNames<ZoneRules> = {
+  join: true,
+  produce: true,
+  consume: true,
+  serve: true,
+  call: true,
+  retain: true,
+};
 
 /** A zone: its name and rules, and what it makes of definitions. */
 export interface ZoneDefinition {
@@ -52,7 +68,8 @@ export interface ZoneDefinition {
  * ```
  */
 export function defineZone(name: string, rules: ZoneRules): ZoneDefinition {
-  checkType("the name of a zone", "a string", name, typeof name === "string");
+  checkDefineArguments("defineZone", name, rules, zoneRules);
+  for (const [role, rule] of Object.entries(rules)) checkRule(role, rule);
   checkType(
     `\`join\` of the zone "${name}"`,
     "a function",

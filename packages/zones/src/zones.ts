@@ -1,6 +1,13 @@
 import type { Discovery } from "@mosaik/discovery";
 import type { Functions } from "@mosaik/functions";
-import { abortable, checkDefinition, type Digest, decodeId } from "@mosaik/primitives";
+import {
+  abortable,
+  checkDefinition,
+  checkOptions,
+  type Digest,
+  decodeId,
+  waitOptions,
+} from "@mosaik/primitives";
 import type { Streams } from "@mosaik/streams";
 import type { Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
 import { zonesMax } from "./config.ts";
@@ -20,7 +27,8 @@ import { Zone } from "./zone.ts";
  * console.log(zones().dependencies); // [ 'discovery', 'streams', 'functions' ]
  * ```
  */
-export function zones(): ServiceFactory<Zones, ZoneServices> {
+export function zones(options?: Record<string, never>): ServiceFactory<Zones, ZoneServices> {
+  checkOptions("zones()", options, {});
   return {
     package: { name: "@mosaik/zones", version },
     dependencies: ["discovery", "streams", "functions"],
@@ -58,6 +66,7 @@ export class Zones implements Service {
     definition: ZoneDefinition,
     options: { readonly signal?: AbortSignal } = {},
   ): Promise<Zone> {
+    checkOptions("zones.join()", options, waitOptions);
     const { signal } = options;
     checkDefinition(definition, "defineZone");
     signal?.throwIfAborted();

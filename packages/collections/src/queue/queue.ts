@@ -3,10 +3,12 @@ import {
   type Codec,
   checkDefineArguments,
   checkInteger,
+  checkOptions,
   encodeHex,
   type OptionNames,
   type Schema,
   superjsonCodec,
+  waitOptions,
 } from "@mosaik/primitives";
 import { nextCronTime } from "@mosaik/primitives/cron";
 import * as v from "valibot";
@@ -79,6 +81,13 @@ export interface JobOptions {
   /** The job starts at this time at the earliest, by the clock of the queue's leader. */
   readonly at?: Date;
 }
+
+const jobOptions: OptionNames<JobOptions> = { key: true, priority: true, delayMs: true, at: true };
+
+const jobWithValue: OptionNames<JobOptions & { readonly value: unknown }> = {
+  value: true,
+  ...jobOptions,
+};
 
 /** Options of `schedule()`. */
 export interface ScheduleOptions {
@@ -233,6 +242,9 @@ export function defineQueue<Value, Result = unknown>(
   QueueWrites<Value, "batch">
 > {
   checkDefineArguments("defineQueue", name, options, queueOptions);
+  checkOptions("retry", options.retry, { attempts: true, backoffMs: true, backoffMaxMs: true });
+  checkOptions("rate", options.rate, { jobs: true, perMs: true });
+  checkOptions("retain", options.retain, { jobs: true, forMs: true });
   const codec = options.codec ?? superjsonCodec;
   const anything = v.any() as Schema<unknown>;
   const rules: QueueRules = {
@@ -289,6 +301,7 @@ class QueueOperations<Value> implements QueueWrites<Value, "batch"> {
   }
 
   add(value: Value, job: JobOptions | undefined): CollectionOperation<AddedJob> {
+    checkOptions("add()", job, jobOptions);
     let key = "";
     const encoded = encoding(value, () => this.#values.encodeInput(value));
     const complete = (access: CollectionAccess): EncodedChange => {
@@ -308,6 +321,7 @@ class QueueOperations<Value> implements QueueWrites<Value, "batch"> {
     jobs: Iterable<JobOptions & { readonly value: Value }>,
   ): CollectionOperation<BulkOutcome> {
     const all = [...jobs];
+    for (const job of all) checkOptions("a job of addMany()", job, jobWithValue);
     const encoded = encoding(all, () => all.map(({ value }) => this.#values.encodeInput(value)));
     const complete = (access: CollectionAccess): EncodedChange => [
       "add",
@@ -343,6 +357,7 @@ class QueueOperations<Value> implements QueueWrites<Value, "batch"> {
     value: Value,
     schedule: ScheduleOptions | undefined,
   ): CollectionOperation<WriteOutcome<never>> {
+    checkOptions("schedule()", schedule, { timeZone: true, priority: true });
     const { timeZone = "UTC", priority = 0 } = schedule ?? {};
     const encoded = encoding(value, () => this.#values.encodeInput(value));
     const complete = ({ context }: CollectionAccess): EncodedChange => {
@@ -407,7 +422,10 @@ class JobAdder<Value> {
     this.#prefix = encodeHex(access.context.random.bytes(8));
   }
 
-  async add(value: Value, job?: JobOptions, { signal }: WaitOptions = {}): Promise<AddedJob> {
+  async add(value: Value, job?: JobOptions, options?: WaitOptions): Promise<AddedJob> {
+    checkOptions("add()", job, jobOptions);
+    checkOptions("the third argument of add()", options, waitOptions);
+    const signal = options?.signal;
     signal?.throwIfAborted();
     const encoded = encoding(value, () => this.#values.encodeInput(value));
     const key = job?.key ?? `${this.#prefix}${(++this.#count).toString(36)}`;
@@ -511,8 +529,10 @@ class QueueHandle<Value, Result>
 
   async waitFor(
     job: string | Pick<AddedJob, "key" | "version">,
-    { signal }: WaitOptions = {},
+    options?: WaitOptions,
   ): Promise<Result> {
+    checkOptions("waitFor()", options, waitOptions);
+    const signal = options?.signal;
     signal?.throwIfAborted();
     if (typeof job === "object")
       await this.when.reaches(job.version, { ...(signal && { signal }) });
@@ -521,6 +541,7 @@ class QueueHandle<Value, Result>
   }
 
   work(handler: JobHandler<Value, Result>, options: WorkOptions = {}): JobWorker {
+    checkOptions("work()", options, { concurrency: true, leaseMs: true });
     const { concurrency = 1, leaseMs = 15_000 } = options;
     checkInteger("concurrency", concurrency, 1, jobLimits.concurrencyMax);
     checkInteger("leaseMs", leaseMs, jobLimits.leaseMinMs, Number.MAX_SAFE_INTEGER);

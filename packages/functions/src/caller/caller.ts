@@ -1,10 +1,18 @@
-import { allRules, PeerDecisions, type PeerPreference, type PeerRule } from "@mosaik/discovery";
+import {
+  allRules,
+  checkRule,
+  PeerDecisions,
+  type PeerPreference,
+  type PeerRule,
+} from "@mosaik/discovery";
 import {
   checkDefinition,
+  checkOptions,
   checkTrace,
   condition,
   fail,
   MosaikError,
+  type OptionNames,
   ok,
   type PeerId,
   type Result,
@@ -54,6 +62,14 @@ export interface CallOptions {
   /** Trace that the call belongs to. Default: none, or that of the handler that makes the call. */
   readonly trace?: TraceContext;
 }
+
+const callOptions: OptionNames<CallOptions> = {
+  timeoutMs: true,
+  signal: true,
+  peers: true,
+  prefer: true,
+  trace: true,
+};
 
 /** The signature of a call: the types are those of the definition. */
 export interface CallFunction {
@@ -110,6 +126,7 @@ export class Caller implements CallerContext {
   call(definition: AnyFunction, input: unknown, options: CallOptions = {}): Promise<unknown> {
     try {
       checkDefinition(definition, "defineFunction");
+      checkOptions("call()", options, callOptions);
       return this.#start(this.#request(definition, input, options));
     } catch (error) {
       return Promise.reject(error);
@@ -123,6 +140,7 @@ export class Caller implements CallerContext {
     options: CallOptions = {},
   ): Promise<PeerResult<unknown>[]> {
     checkDefinition(definition, "defineFunction");
+    checkOptions("callAll()", options, callOptions);
     let request: CallRequest = { ...this.#request(definition, input, options), key: undefined };
     if (request.items !== undefined) {
       throw new TypeError(
@@ -235,6 +253,7 @@ export class Caller implements CallerContext {
 
   #request(definition: AnyFunction, input: unknown, options: CallOptions): CallRequest {
     const { timeoutMs = defaultTimeoutMs(definition), signal, trace, prefer } = options;
+    checkRule("peers", options.peers);
     const from = this.#ruleOf(definition, options.peers);
     if (this.#isClosed) throw new MosaikError("CLOSED", "the functions service is closed");
     signal?.throwIfAborted();

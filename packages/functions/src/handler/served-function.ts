@@ -4,6 +4,7 @@ import {
   type LogFacts,
   type Logger,
   type Meter,
+  type OptionNames,
   TokenBucket,
 } from "@mosaik/primitives";
 import { handlerOffer } from "../caller/known-handlers.ts";
@@ -36,6 +37,8 @@ export interface ServeOptions {
    */
   readonly maxConcurrent?: number;
 }
+
+export const serveOptions: OptionNames<ServeOptions> = { allow: true, maxConcurrent: true };
 
 /** The code that runs the calls of a function. */
 export type Handler<Input, Output> = (

@@ -30,7 +30,7 @@ class Story {
 
   /** Starts a node that serves both functions: slowly, with errors, and with a limit. */
   async startHandler(): Promise<void> {
-    const node = await this.#cluster.node({ options: { closeDeadlineMs: 500 } });
+    const node = await this.#cluster.node({ options: { tuning: { closeDeadlineMs: 500 } } });
     const slowness = this.#random.next() * 200;
     for (const definition of [Charge, Look]) {
       const run = async (call: number): Promise<number> => {

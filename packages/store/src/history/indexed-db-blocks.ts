@@ -1,4 +1,4 @@
-import { equalBytes, isMosaikError, MosaikError, sha256 } from "@mosaik/primitives";
+import { checkOptions, equalBytes, isMosaikError, MosaikError, sha256 } from "@mosaik/primitives";
 import { takeLock } from "@mosaik/storage/browser";
 import { type DBSchema, type IDBPDatabase, openDB } from "idb";
 import type { BlockHeader, BlockLog, BlockStorage } from "./block-storage.ts";
@@ -25,6 +25,7 @@ export interface IndexedDbBlocksOptions {
  * ```
  */
 export function indexedDbBlocks(options: IndexedDbBlocksOptions = {}): BlockStorage {
+  checkOptions("indexedDbBlocks()", options, { name: true });
   const { name = "mosaik" } = options;
   if (!globalThis.indexedDB || !globalThis.navigator?.locks) {
     throw new TypeError("IndexedDB storage needs a browser, and a page of https or localhost");

@@ -1,10 +1,13 @@
 import type { PeerPredicate, PeerRule } from "@mosaik/discovery";
 import {
   type Condition,
+  checkOptions,
   condition,
+  type OptionNames,
   type PeerId,
   type Watch,
   WatchSource,
+  waitOptions,
 } from "@mosaik/primitives";
 import type { StreamIdentity } from "@mosaik/streams";
 import { framesCost, isDefinition } from "@mosaik/streams/advanced";
@@ -53,6 +56,15 @@ export interface RetainOptions {
   /** Decides which peers may read the history, in addition to `allow.consume` of the definition. Default: all. */
   readonly allow?: PeerRule;
 }
+
+export const retainOptions: OptionNames<RetainOptions> = {
+  items: true,
+  bytes: true,
+  ageMs: true,
+  storage: true,
+  allow: true,
+  peers: true,
+};
 
 /** State and size of a {@link RetainedHistory}. */
 export interface HistoryStatus {
@@ -160,8 +172,10 @@ export class RetainedHistory {
     reaches(position: Position, options?: { readonly signal?: AbortSignal }): Condition;
   } {
     return {
-      reaches: (wanted, options) =>
-        condition(this.#position, () => reaches(this.position, wanted), options),
+      reaches: (wanted, options) => {
+        checkOptions("when.reaches()", options, waitOptions);
+        return condition(this.#position, () => reaches(this.position, wanted), options);
+      },
     };
   }
 

@@ -2,9 +2,12 @@ import type { PeerPredicate } from "@mosaik/discovery";
 import {
   type Condition,
   checkInteger,
+  checkOptions,
   condition,
+  type OptionNames,
   type PeerId,
   WatchSource,
+  waitOptions,
 } from "@mosaik/primitives";
 import type { StreamDefinition } from "@mosaik/streams";
 import { decodeItem, emptyInbox, InboxReader, versionsRead } from "@mosaik/streams/advanced";
@@ -62,6 +65,13 @@ export interface HistoryConsumeOptions {
   };
 }
 
+const consumeOptions: OptionNames<HistoryConsumeOptions> = {
+  start: true,
+  peers: true,
+  own: true,
+  tuning: true,
+};
+
 /**
  * A reader of a stream and its history. Created by `history.consume()`. Iterate over it to read items; `break`
  * stops reading and `close()` ends the replay.
@@ -84,6 +94,8 @@ export class HistoryConsumer<Item> implements AsyncIterable<Item> {
     options: HistoryConsumeOptions,
     onClose: () => void,
   ) {
+    checkOptions("history.consume()", options, consumeOptions);
+    checkOptions("tuning", options.tuning, { gapTimeoutMs: true, windowBytes: true });
     const { start = "first", own = false } = options;
     const { gapTimeoutMs = gapTimeoutMsDefault, windowBytes = fetchWindowBytes } =
       options.tuning ?? {};
@@ -154,7 +166,12 @@ export class HistoryConsumer<Item> implements AsyncIterable<Item> {
     /** Met while every producer is connected and all known items have arrived. */
     live(options?: { readonly signal?: AbortSignal }): Condition;
   } {
-    return { live: (options) => condition(this.#isLive, (isLive) => isLive, options) };
+    return {
+      live: (options) => {
+        checkOptions("when.live()", options, waitOptions);
+        return condition(this.#isLive, (isLive) => isLive, options);
+      },
+    };
   }
 
   /** Takes the next item if one is available. */
@@ -168,8 +185,14 @@ export class HistoryConsumer<Item> implements AsyncIterable<Item> {
    *
    * @throws the reason of `signal` if it aborts.
    */
-  receive(options: { readonly signal?: AbortSignal } = {}): Promise<Item | undefined> {
-    return this.#inboxReader.receive(options.signal);
+  receive(options?: { readonly signal?: AbortSignal }): Promise<Item | undefined> {
+    // Not an async method, which would cost another promise for each item.
+    try {
+      checkOptions("receive()", options, waitOptions);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+    return this.#inboxReader.receive(options?.signal);
   }
 
   [Symbol.asyncIterator](): AsyncIterator<Item> {
@@ -188,6 +211,7 @@ export class HistoryConsumer<Item> implements AsyncIterable<Item> {
    * @throws `RangeError` if `max` is out of range.
    */
   batches(options: { readonly max?: number } = {}): AsyncIterable<readonly Item[]> {
+    checkOptions("batches()", options, { max: true });
     const { max = 1_024 } = options;
     checkInteger("max", max, 1);
     return { [Symbol.asyncIterator]: () => this.#inboxReader.batches(max) };
@@ -210,7 +234,13 @@ export class HistoryConsumer<Item> implements AsyncIterable<Item> {
 
 /** The start for each producer. Throws a `RangeError` if a number is out of range. */
 function startOf(start: HistoryStart): (producer: PeerId) => StartPosition {
-  if (typeof start === "string") return () => ({ kind: start });
+  if (typeof start === "string") {
+    if (["first", "latest", "initial-state"].includes(start)) return () => ({ kind: start });
+    const expected =
+      '"first", "latest", "initial-state", { offset }, { sinceMs }, { last } or { position }';
+    throw new RangeError(`unknown start "${start}": expected ${expected}`);
+  }
+  checkOptions("start", start, { offset: true, sinceMs: true, last: true, position: true });
   if ("position" in start) {
     return (producer) => {
       const offset = start.position.get(producer);

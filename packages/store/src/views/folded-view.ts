@@ -1,5 +1,5 @@
 import type { PeerPredicate, PeerRule } from "@mosaik/discovery";
-import type { Digest, StreamId } from "@mosaik/primitives";
+import type { Digest, OptionNames, StreamId } from "@mosaik/primitives";
 import { type NodeEnvironment, repairGapTimeoutMs, snapshotWaitMs } from "../config.ts";
 import type { History } from "../history.ts";
 import type { PeersByRole } from "../peers.ts";
@@ -47,6 +47,13 @@ export interface FoldOptions {
     readonly snapshotWaitMs?: number;
   };
 }
+
+export const foldOptions: OptionNames<FoldOptions> = {
+  allow: true,
+  peers: true,
+  storage: true,
+  tuning: true,
+};
 
 /** The options of a fold after they were checked. */
 type FoldSettings = Omit<FoldOptions, "peers"> & { readonly peers: PeersByRole };

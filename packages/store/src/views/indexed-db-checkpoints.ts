@@ -1,4 +1,4 @@
-import { concatBytes, sha256 } from "@mosaik/primitives";
+import { checkOptions, concatBytes, sha256 } from "@mosaik/primitives";
 import { takeLock } from "@mosaik/storage/browser";
 import { type DBSchema, type IDBPDatabase, openDB } from "idb";
 import {
@@ -30,6 +30,7 @@ export interface IndexedDbCheckpointsOptions {
  * ```
  */
 export function indexedDbCheckpoints(options: IndexedDbCheckpointsOptions = {}): CheckpointStorage {
+  checkOptions("indexedDbCheckpoints()", options, { name: true });
   const { name = "mosaik" } = options;
   if (!globalThis.indexedDB || !globalThis.navigator?.locks) {
     throw new TypeError("IndexedDB storage needs a browser, and a page of https or localhost");

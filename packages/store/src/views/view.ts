@@ -1,4 +1,10 @@
-import { type Condition, condition, WatchSource } from "@mosaik/primitives";
+import {
+  type Condition,
+  checkOptions,
+  condition,
+  WatchSource,
+  waitOptions,
+} from "@mosaik/primitives";
 import type { KeyRange } from "@mosaik/primitives/sorted-tree";
 import { reportedProducersMax, watchedKeysMax } from "../config.ts";
 import type { ReportedView } from "../diagnostics.ts";
@@ -96,11 +102,18 @@ export abstract class View<Value> {
     reaches(version: Position, options?: { readonly signal?: AbortSignal }): Condition;
   } {
     return {
-      ready: (options) => condition(this.#ready, (isReady) => isReady, options),
-      complete: (options) =>
-        condition(this.#state, ({ missed }) => this.#ready.value && missed === 0, options),
-      reaches: (version, options) =>
-        condition(this.#state, (state) => reaches(state.version, version), options),
+      ready: (options) => {
+        checkOptions("when.ready()", options, waitOptions);
+        return condition(this.#ready, (isReady) => isReady, options);
+      },
+      complete: (options) => {
+        checkOptions("when.complete()", options, waitOptions);
+        return condition(this.#state, ({ missed }) => this.#ready.value && missed === 0, options);
+      },
+      reaches: (version, options) => {
+        checkOptions("when.reaches()", options, waitOptions);
+        return condition(this.#state, (state) => reaches(state.version, version), options);
+      },
     };
   }
 
@@ -108,8 +121,12 @@ export abstract class View<Value> {
    * Iterates over changes from now on, in order. Several changes are combined for a slow watcher. Ends when
    * the view is closed or `signal` aborts.
    */
-  async *watch(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<ViewChange<Value>> {
-    const { signal } = options;
+  watch(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<ViewChange<Value>> {
+    checkOptions("watch()", options, waitOptions);
+    return this.#changes(options.signal);
+  }
+
+  async *#changes(signal: AbortSignal | undefined): AsyncGenerator<ViewChange<Value>> {
     let keys = new Set<string>();
     let isResync = false;
     let isOver = signal?.aborted === true;

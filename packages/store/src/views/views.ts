@@ -1,5 +1,11 @@
 import { checkRule, type Discovery, safePredicate } from "@mosaik/discovery";
-import { checkDefinition, type Digest, MosaikError } from "@mosaik/primitives";
+import {
+  checkDefinition,
+  checkInteger,
+  checkOptions,
+  type Digest,
+  MosaikError,
+} from "@mosaik/primitives";
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import { ViewsSection } from "../diagnostics.ts";
 import type { History } from "../history.ts";
@@ -7,7 +13,7 @@ import { peersByRole } from "../peers.ts";
 import { version } from "../version.ts";
 import type { CheckpointStorage } from "./checkpoint-storage.ts";
 import type { ViewDefinition } from "./define-view.ts";
-import { type FoldEnvironment, FoldedView, type FoldOptions } from "./folded-view.ts";
+import { type FoldEnvironment, FoldedView, type FoldOptions, foldOptions } from "./folded-view.ts";
 import { RemoteView, type ViewReadOptions } from "./remote-view.ts";
 import type { View } from "./view.ts";
 import { ViewServer } from "./view-server.ts";
@@ -32,6 +38,7 @@ export interface ViewsOptions {
 export function views(
   options: ViewsOptions = {},
 ): ServiceFactory<Views, { discovery: Discovery; history: History }> {
+  checkOptions("views()", options, { storage: true });
   return {
     package: { name: "@mosaik/store", version },
     dependencies: ["discovery", "history"],
@@ -75,6 +82,9 @@ export class Views implements Service {
       const message = `this node already folds the view "${name}"; use that one or close it first`;
       throw new MosaikError("ALREADY_EXISTS", message);
     }
+    checkOptions("fold()", options, foldOptions);
+    checkOptions("tuning", options.tuning, { snapshotWaitMs: true });
+    checkInteger("tuning.snapshotWaitMs", options.tuning?.snapshotWaitMs ?? 0, 0);
     if (options.allow !== false) checkRule("allow", options.allow);
     const peers = peersByRole(options.peers, this.#environment.context.log.child(name));
     const safe = { ...this.#options, ...options, peers };
@@ -99,6 +109,7 @@ export class Views implements Service {
   ): View<Value> {
     this.#checkOpen();
     checkDefinition(definition, "defineView");
+    checkOptions("views.read()", options, { peers: true });
     const { peers } = options;
     checkRule("peers", peers);
     const log = this.#environment.context.log.child(definition.name);

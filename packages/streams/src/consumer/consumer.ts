@@ -1,4 +1,4 @@
-import { checkInteger, type PeerId } from "@mosaik/primitives";
+import { checkInteger, checkOptions, type PeerId, waitOptions } from "@mosaik/primitives";
 import { batchItemsDefault } from "../config.ts";
 import type { StreamConditions, SubscriptionInfo } from "../connected-peers.ts";
 import type { StreamDefinition } from "../define-stream.ts";
@@ -69,8 +69,14 @@ export class Consumer<Item> implements AsyncIterable<Item> {
    *
    * @throws the reason of `signal` if it aborts.
    */
-  receive(options: { readonly signal?: AbortSignal } = {}): Promise<Item | undefined> {
-    return this.#inbox.reader.receive(options.signal);
+  receive(options?: { readonly signal?: AbortSignal }): Promise<Item | undefined> {
+    // Not an async method, which would cost another promise for each item.
+    try {
+      checkOptions("receive()", options, waitOptions);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+    return this.#inbox.reader.receive(options?.signal);
   }
 
   [Symbol.asyncIterator](): AsyncIterator<Item> {
@@ -89,6 +95,7 @@ export class Consumer<Item> implements AsyncIterable<Item> {
    * @throws `RangeError` if `max` is not an integer of at least 1.
    */
   batches(options: { readonly max?: number } = {}): AsyncIterable<readonly Item[]> {
+    checkOptions("batches()", options, { max: true });
     const { max = batchItemsDefault } = options;
     checkInteger("max", max, 1);
     return { [Symbol.asyncIterator]: () => this.#inbox.reader.batches(max) };

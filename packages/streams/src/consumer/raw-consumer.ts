@@ -1,5 +1,6 @@
 import {
   allRules,
+  checkRule,
   PeerDecisions,
   type PeerEntry,
   type PeerPreference,
@@ -7,9 +8,11 @@ import {
 } from "@mosaik/discovery";
 import {
   checkInteger,
+  checkOptions,
   decodeId,
   encodeId,
   jitter,
+  type OptionNames,
   type PeerId,
   type Timer,
 } from "@mosaik/primitives";
@@ -26,6 +29,7 @@ import {
 } from "../config.ts";
 import {
   ConnectedPeers,
+  checkCountOptions,
   hasSameClaims,
   type StreamConditions,
   type SubscriptionCount,
@@ -77,6 +81,17 @@ export interface ConsumeOptions<Item = unknown> {
   };
 }
 
+export const consumeOptions: OptionNames<ConsumeOptions> = {
+  peers: true,
+  onlineWhen: true,
+  filter: true,
+  lag: true,
+  group: true,
+  best: true,
+  prefer: true,
+  tuning: true,
+};
+
 /** Options of a raw consumer. */
 export interface RawConsumeOptions extends ConsumeOptions {
   /** Receiver of the encoded items. It applies `filter` where `filters` of the source is false. */
@@ -94,6 +109,24 @@ export interface RawConsumeOptions extends ConsumeOptions {
   readonly relays?: boolean;
   /** Earlier versions that the listener reads too. `version` of a source says which one it gets. Default: none. */
   readonly alsoReads?: readonly number[];
+}
+
+const rawConsumeOptions: OptionNames<RawConsumeOptions> = {
+  ...consumeOptions,
+  listener: true,
+  traces: true,
+  own: true,
+  latestRun: true,
+  relays: true,
+  alsoReads: true,
+};
+
+/** Throws a `TypeError` for an unknown option of a consumer, or a rule that is not a function. */
+export function checkRawConsumeOptions(options: RawConsumeOptions): void {
+  checkOptions("consumeRaw()", options, rawConsumeOptions);
+  checkOptions("tuning", options.tuning, { windowBytes: true });
+  checkCountOptions("onlineWhen", options.onlineWhen);
+  checkRule("peers", options.peers);
 }
 
 /** Totals of a consumer. */

@@ -1,12 +1,12 @@
 import { seededRandom } from "@mosaik/primitives";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { retryDefaults } from "../config.ts";
+import { retryTimings } from "../config.ts";
 import type { RefusalReason } from "../wire.ts";
 import { SubscribeRetry } from "./subscribe-retry.ts";
 
 function machine(seed = 1): SubscribeRetry {
-  return new SubscribeRetry(retryDefaults, seededRandom(seed));
+  return new SubscribeRetry(retryTimings, seededRandom(seed));
 }
 
 /** Tries where it is time. Returns whether it was. */

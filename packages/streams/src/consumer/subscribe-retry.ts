@@ -1,5 +1,5 @@
 import { jitter, type Random } from "@mosaik/primitives";
-import type { RetryOptions } from "../config.ts";
+import type { RetryTimings } from "../config.ts";
 import type { RefusalReason } from "../wire.ts";
 
 /** State of a consumer's subscription to one producer. */
@@ -22,12 +22,12 @@ export type SubscriptionState =
  *    also retried rarely without one.
  */
 export class SubscribeRetry {
-  readonly #retry: RetryOptions;
+  readonly #retry: RetryTimings;
   readonly #random: Random;
   #state: SubscriptionState = { state: "idle" };
   #attempts = 0;
 
-  constructor(retry: RetryOptions, random: Random) {
+  constructor(retry: RetryTimings, random: Random) {
     this.#retry = retry;
     this.#random = random;
   }

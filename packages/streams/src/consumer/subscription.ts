@@ -1,5 +1,6 @@
 import type { PeerEntry, PeerInfo, PeerPredicate } from "@mosaik/discovery";
 import type { PeerId, Timer } from "@mosaik/primitives";
+import { retryTimings } from "../config.ts";
 import { hasSameContent, withRoundTrip } from "../connected-peers.ts";
 import { remainingWindow } from "../credit.ts";
 import type { RefusalReason } from "../wire.ts";
@@ -45,10 +46,10 @@ export class Subscription implements IncomingStreamEvents {
   #timer: Timer | undefined;
 
   constructor(consumer: SubscribingConsumer, entry: PeerEntry) {
-    const { retry, context } = consumer.environment;
+    const { context } = consumer.environment;
     this.#consumer = consumer;
     this.#entry = entry;
-    this.#retry = new SubscribeRetry(retry, context.random);
+    this.#retry = new SubscribeRetry(retryTimings, context.random);
   }
 
   /** The stream of items, if the subscription is established. */

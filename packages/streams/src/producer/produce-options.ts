@@ -1,7 +1,7 @@
-import type { PeerRule } from "@mosaik/discovery";
-import { type Clock, checkInteger } from "@mosaik/primitives";
+import { checkRule, type PeerRule } from "@mosaik/discovery";
+import { type Clock, checkInteger, checkOptions, type OptionNames } from "@mosaik/primitives";
 import { consumersMaxDefault, lagDefaults } from "../config.ts";
-import type { SubscriptionCount } from "../connected-peers.ts";
+import { checkCountOptions, type SubscriptionCount } from "../connected-peers.ts";
 import type { ProducedStream } from "../diagnostics.ts";
 import type { Subscribe } from "../wire.ts";
 import { type PaceLimits, SharedEgress } from "./egress.ts";
@@ -66,6 +66,38 @@ export interface ProduceOptions {
   readonly fanout?: "direct" | "tree";
   /** Sends the trace contexts that `send()` gets. Then each item has 2 bytes more. Default: false. */
   readonly traces?: boolean;
+}
+
+const produceOptions: OptionNames<ProduceOptions> = {
+  allow: true,
+  maxConsumers: true,
+  onlineWhen: true,
+  lag: true,
+  egress: true,
+  priority: true,
+  fanout: true,
+  traces: true,
+};
+
+const lagOptions: OptionNames<LagOptions> = {
+  policy: true,
+  itemsMax: true,
+  bytesMax: true,
+  allowWait: true,
+};
+
+const egressOptions: OptionNames<EgressOptions> = {
+  bytesPerSecond: true,
+  bytesPerSecondEach: true,
+};
+
+/** Throws a `TypeError` for an unknown option of a producer, or a rule that is not a function. */
+export function checkProduceOptions(options: ProduceOptions): void {
+  checkOptions("produce()", options, produceOptions);
+  checkOptions("lag", options.lag, lagOptions);
+  checkOptions("egress", options.egress, egressOptions);
+  checkCountOptions("onlineWhen", options.onlineWhen);
+  checkRule("allow", options.allow);
 }
 
 /** The options of a producer, checked, with their defaults. */

@@ -1,4 +1,11 @@
-import { checkTrace, MosaikError, type TraceContext } from "@mosaik/primitives";
+import {
+  checkOptions,
+  checkTrace,
+  MosaikError,
+  type OptionNames,
+  type TraceContext,
+  waitOptions,
+} from "@mosaik/primitives";
 import { pendingSendsMax } from "../config.ts";
 import type { StreamConditions, SubscriptionInfo } from "../connected-peers.ts";
 import { encodeValidItem, type StreamDefinition, validateItem } from "../define-stream.ts";
@@ -16,6 +23,10 @@ export interface SendOptions {
   /** Trace that the item belongs to. Needs a producer with `traces: true`. Default: none. */
   readonly trace?: TraceContext;
 }
+
+const sendOptions: OptionNames<SendOptions> = { signal: true, trace: true };
+
+const trySendOptions: OptionNames<Pick<SendOptions, "trace">> = { trace: true };
 
 /** An item that `send()` was called with, after validation, and as encoded. */
 interface PendingSend<Item> {
@@ -68,9 +79,11 @@ export class Producer<Item> {
    * `TOO_LARGE`, or `OVERLOADED` if 65,536 sends are pending already; the reason of
    * `signal` if it aborts.
    */
-  send(item: Item, options: SendOptions = {}): Promise<void> {
-    const { signal, trace } = options;
+  send(item: Item, options?: SendOptions): Promise<void> {
     try {
+      checkOptions("send()", options, sendOptions);
+      const signal = options?.signal;
+      const trace = options?.trace;
       signal?.throwIfAborted();
       if (this.#fanOut.outcome === "closed") throw closedError(item);
       const valid = validateItem(this.definition, item);
@@ -95,6 +108,7 @@ export class Producer<Item> {
    * @throws `INVALID_VALUE` or `TOO_LARGE`.
    */
   trySend(item: Item, options?: Pick<SendOptions, "trace">): SendOutcome {
+    checkOptions("trySend()", options, trySendOptions);
     const { outcome } = this.#fanOut;
     if (outcome !== "sent") return outcome;
     if (this.#sends?.size) return "full";
@@ -108,7 +122,8 @@ export class Producer<Item> {
    *
    * @throws the reason of `signal` if it aborts.
    */
-  flush(options: { readonly signal?: AbortSignal } = {}): Promise<void> {
+  async flush(options: { readonly signal?: AbortSignal } = {}): Promise<void> {
+    checkOptions("flush()", options, waitOptions);
     return this.#fanOut.flush(options.signal);
   }
 

@@ -1,0 +1,392 @@
+import { describe, expect, it } from "vitest";
+import { z } from "zod";
+import { SimulatedNetwork } from "../../discovery/test/simulated-network.ts";
+import {
+  collections,
+  defineProtocol,
+  discovery,
+  functions,
+  groups,
+  history,
+  streams,
+  views,
+} from "../src/advanced.ts";
+import {
+  createGroupKey,
+  defineCell,
+  defineCollections,
+  defineFunction,
+  defineList,
+  defineMachine,
+  defineMap,
+  defineOnce,
+  definePriorityQueue,
+  defineQueue,
+  defineSet,
+  defineStream,
+  defineView,
+  type PeerInfo,
+} from "../src/index.ts";
+import { defineZone, zones } from "../src/zones.ts";
+
+const values = { durability: "memory", schema: z.number() } as const;
+const Numbers = defineStream<number>("numbers");
+const Other = defineStream<number>("other");
+const Double = defineFunction<number, number>("double");
+const sum = { from: Numbers, initial: () => 0, reduce: (total: number, n: number) => total + n };
+const Sum = defineView("sum", sum);
+const OtherSum = defineView("other-sum", sum);
+const Counts = defineMap("counts", values);
+const Everyone = defineZone("everyone", { join: () => true });
+const machine = {
+  create: () => ({ apply: () => {}, query: () => {}, snapshot: () => [], restore: () => {} }),
+};
+
+const services = () => ({
+  discovery: discovery(),
+  streams: streams(),
+  functions: functions(),
+  groups: groups(),
+  collections: collections(),
+  history: history(),
+  views: views(),
+  zones: zones(),
+});
+
+function simulate(test: (network: SimulatedNetwork) => Promise<void>): Promise<void> {
+  const network = new SimulatedNetwork();
+  return network.run(() => test(network));
+}
+
+/** A node with one of everything that has methods with options. */
+async function openEverything(network: SimulatedNetwork) {
+  const node = await network.start(services());
+  const key = createGroupKey();
+  const open = node.collections;
+  return {
+    node,
+    key,
+    producer: node.streams.produce(Numbers),
+    consumer: node.streams.consume(Numbers),
+    retained: await node.history.retain(Numbers),
+    replay: node.history.consume(Numbers),
+    view: node.views.fold(Sum),
+    zone: await node.zones.join(Everyone),
+    map: await open.writer(Counts, { key }),
+    set: await open.writer(defineSet("set", values), { key }),
+    list: await open.writer(defineList("list", values), { key }),
+    cell: await open.writer(defineCell("cell", values), { key }),
+    once: await open.writer(defineOnce("once", values), { key }),
+    ranking: await open.writer(definePriorityQueue("ranking", values), { key }),
+    queue: await open.writer(defineQueue("queue", values), { key }),
+    several: await open.writer(
+      defineCollections("several", { durability: "memory", collections: { counts: Counts } }),
+      { key },
+    ),
+  };
+}
+
+/** Calls with one wrong argument, as a program that runs without a type checker could make them. */
+type Calls = readonly ((wrong: never) => unknown)[];
+
+/** Expects a TypeError from each call: thrown by those in `throwing`, and as a rejection from those in `rejecting`. */
+async function expectRefusals(
+  { throwing, rejecting }: { readonly throwing: Calls; readonly rejecting: Calls },
+  wrong: unknown,
+  message: RegExp,
+): Promise<void> {
+  for (const call of throwing) {
+    expect(() => call(wrong as never), `${call}`).toThrow(TypeError);
+    expect(() => call(wrong as never), `${call}`).toThrow(message);
+  }
+  for (const call of rejecting) {
+    const promise = call(wrong as never);
+    await expect(promise, `${call}`).rejects.toThrow(TypeError);
+    await expect(promise, `${call}`).rejects.toThrow(message);
+  }
+}
+
+/** Valid options together with the wrong ones. */
+const plus = <Options>(options: Options, wrong: object): Options => ({ ...options, ...wrong });
+
+it("every function refuses an option that it does not have", () =>
+  simulate(async (network) => {
+    const everything = await openEverything(network);
+    const { node, key, producer, consumer, retained, replay, view, zone } = everything;
+    const { map, set, list, cell, once, ranking, queue, several } = everything;
+    const throwing: Calls = [
+      (wrong) => defineStream("a", wrong),
+      (wrong) => defineStream("a", { allow: wrong }),
+      (wrong) => defineStream("a", { version: 2, previous: { 1: wrong } }),
+      (wrong) => defineFunction("a", wrong),
+      (wrong) => defineFunction("a", { allow: wrong }),
+      (wrong) => defineView("a", plus(sum, wrong)),
+      (wrong) => defineZone("a", plus({ join: () => true }, wrong)),
+      (wrong) => defineMachine("a", plus(machine, wrong)),
+      (wrong) => defineMachine("a", { ...machine, allow: wrong }),
+      (wrong) => defineProtocol("a", wrong),
+      (wrong) => defineMap("a", plus(values, wrong)),
+      (wrong) => defineMap("a", { ...values, allow: wrong }),
+      (wrong) => defineSet("a", plus(values, wrong)),
+      (wrong) => defineList("a", plus(values, wrong)),
+      (wrong) => defineCell("a", plus(values, wrong)),
+      (wrong) => defineOnce("a", plus(values, wrong)),
+      (wrong) => definePriorityQueue("a", plus(values, wrong)),
+      (wrong) => defineQueue("a", plus(values, wrong)),
+      (wrong) => defineQueue("a", { ...values, retry: wrong }),
+      (wrong) => defineQueue("a", { ...values, rate: wrong }),
+      (wrong) => defineQueue("a", { ...values, retain: wrong }),
+      (wrong) => defineCollections("a", wrong),
+
+      (wrong) => streams(wrong),
+      (wrong) => streams({ tuning: wrong }),
+      (wrong) => functions(wrong),
+      (wrong) => functions({ tuning: wrong }),
+      (wrong) => history(wrong),
+      (wrong) => views(wrong),
+      (wrong) => collections(wrong),
+      (wrong) => zones(wrong),
+
+      (wrong) => node.streams.produce(Other, wrong),
+      (wrong) => node.streams.produce(Other, { lag: wrong }),
+      (wrong) => node.streams.produce(Other, { egress: wrong }),
+      (wrong) => node.streams.produce(Other, { onlineWhen: wrong }),
+      (wrong) => node.streams.consume(Other, wrong),
+      (wrong) => node.streams.consume(Other, { lag: wrong }),
+      (wrong) => node.streams.consume(Other, { lag: { sample: wrong } }),
+      (wrong) => node.streams.consume(Other, { onlineWhen: wrong }),
+      (wrong) => node.streams.consume(Other, { tuning: wrong }),
+      (wrong) => node.streams.consumeRaw(Other, wrong),
+      (wrong) => producer.trySend(1, wrong),
+      (wrong) => producer.when.online(wrong),
+      (wrong) => producer.when.offline(wrong),
+      (wrong) => consumer.when.subscribed(wrong),
+      (wrong) => consumer.when.unsubscribed(wrong),
+      (wrong) => consumer.batches(wrong),
+
+      (wrong) => node.functions.serve(Double, (n) => 2 * n, wrong),
+      (wrong) => node.functions.when.available(Double, wrong),
+
+      (wrong) => node.history.consume(Other, wrong),
+      (wrong) => node.history.consume(Other, { start: wrong }),
+      (wrong) => node.history.consume(Other, { peers: wrong }),
+      (wrong) => node.history.consume(Other, { tuning: wrong }),
+      (wrong) => retained.when.reaches(new Map(), wrong),
+      (wrong) => replay.when.live(wrong),
+      (wrong) => replay.batches(wrong),
+      (wrong) => node.views.fold(OtherSum, wrong),
+      (wrong) => node.views.fold(OtherSum, { peers: wrong }),
+      (wrong) => node.views.fold(OtherSum, { tuning: wrong }),
+      (wrong) => node.views.read(OtherSum, wrong),
+      (wrong) => view.when.ready(wrong),
+      (wrong) => view.when.complete(wrong),
+      (wrong) => view.when.reaches(new Map(), wrong),
+      (wrong) => view.watch(wrong),
+      (wrong) => view.entries(wrong),
+
+      (wrong) => zone.produce(Other, wrong),
+      (wrong) => zone.consume(Other, wrong),
+      (wrong) => zone.serve(Double, (n) => 2 * n, wrong),
+
+      (wrong) => map.when.online(wrong),
+      (wrong) => map.when.offline(wrong),
+      (wrong) => map.when.settled(wrong),
+      (wrong) => map.when.updated(wrong),
+      (wrong) => map.when.reaches(1, wrong),
+      (wrong) => map.watch(wrong),
+      (wrong) => map.entries(wrong),
+      (wrong) => map.keys(wrong),
+      (wrong) => map.view().values(wrong),
+      (wrong) => set.values(wrong),
+      (wrong) => ranking.entries(wrong),
+      (wrong) => queue.work(() => {}, wrong),
+    ];
+    const rejecting: Calls = [
+      (wrong) => producer.send(1, wrong),
+      (wrong) => producer.flush(wrong),
+      (wrong) => consumer.receive(wrong),
+      (wrong) => node.functions.call(Double, 1, wrong),
+      (wrong) => node.functions.callAll(Double, 1, wrong),
+      (wrong) => node.history.retain(Other, wrong),
+      (wrong) => node.history.retain(Other, { peers: wrong }),
+      (wrong) => replay.receive(wrong),
+      (wrong) => node.zones.join(Everyone, wrong),
+      (wrong) => zone.call(Double, 1, wrong),
+
+      (wrong) => node.collections.writer(Counts, plus({ key }, wrong)),
+      (wrong) => node.collections.reader(Counts, plus({ key }, wrong)),
+      (wrong) => map.read(wrong),
+      (wrong) => map.configure({}, wrong),
+      (wrong) => map.set("a", 1, wrong),
+      (wrong) => map.setMany([["a", 1]], wrong),
+      (wrong) => map.batch((to) => [to.set("a", 1)], wrong),
+      (wrong) => several.batch((to) => [to.counts.set("a", 1)], wrong),
+      (wrong) => set.add(1, wrong),
+      (wrong) => list.push(1, wrong),
+      (wrong) => cell.set(1, wrong),
+      (wrong) => once.settled(wrong),
+      (wrong) => ranking.removeRange(wrong),
+      (wrong) => queue.add(1, wrong),
+      (wrong) => queue.add(1, {}, wrong),
+      (wrong) => queue.addMany([plus({ value: 1 }, wrong)]),
+      (wrong) => queue.schedule("a", "* * * * *", 1, wrong),
+      (wrong) => queue.pause(wrong),
+      (wrong) => queue.waitFor("a", wrong),
+    ];
+    await expectRefusals({ throwing, rejecting }, { colour: 1 }, /has no option "colour"/);
+
+    // A refused call leaves nothing behind that would be in the way of the corrected one.
+    node.streams.produce(Other);
+    node.functions.serve(Double, (n) => 2 * n);
+    node.views.fold(OtherSum);
+    await node.history.retain(Other);
+    expect([map.size, queue.size]).toEqual([0, 0]);
+  }));
+
+it("an option under the name that it has elsewhere is refused with the right name", () =>
+  simulate(async (network) => {
+    const node = await network.start(services());
+    const nobody = () => false;
+    expect(() => node.functions.serve(Double, (n) => n, { admit: nobody } as never)).toThrow(
+      'serve() has no option "admit": did you mean "allow"?',
+    );
+    expect(() => node.streams.produce(Numbers, { admit: nobody } as never)).toThrow(
+      'produce() has no option "admit": did you mean "allow"?',
+    );
+    expect(() => node.streams.consume(Numbers, { from: nobody } as never)).toThrow(
+      'consume() has no option "from": did you mean "peers"?',
+    );
+    expect(() => node.history.consume(Numbers, { from: "first" } as never)).toThrow(
+      'history.consume() has no option "from": did you mean "start"?',
+    );
+    expect(() => node.history.consume(Numbers, { start: "start" as never })).toThrow(
+      'unknown start "start": expected "first"',
+    );
+    expect(() => defineFunction("a", { allow: { cal: nobody } as never })).toThrow(
+      'allow has no option "cal": did you mean "call"?',
+    );
+  }));
+
+describe("a definition", () => {
+  it("that is given one object is refused with the right call", () => {
+    const define = defineMap as unknown as (options: object) => unknown;
+    expect(() => define({ name: "counts", durability: "memory", value: z.number() })).toThrow(
+      'defineMap() takes the name as its first argument: write defineMap("counts", { durability, schema })',
+    );
+  });
+
+  it("of a collection needs a schema", () => {
+    expect(() => defineMap("counts", { durability: "memory" } as never)).toThrow(
+      '`schema` of "counts" must be a schema',
+    );
+  });
+
+  it("of a map without `key` has strings as its keys", () =>
+    simulate(async (network) => {
+      const node = await network.start(services());
+      const counts = await node.collections.writer(Counts, { key: createGroupKey() });
+      await counts.set("a", 1);
+      // @ts-expect-error: the key is not a string
+      await expect(counts.set(1, 1)).rejects.toThrow(/key/);
+      expect([...counts.keys()]).toEqual(["a"]);
+    }));
+});
+
+describe("a rule of the wrong shape never means everyone", () => {
+  const shapes = ["admin", "", null, 0, true, ["admin"], new Set(["admin"]), {}];
+
+  it("where one function is expected", () =>
+    simulate(async (network) => {
+      const { node, key, consumer } = await openEverything(network);
+      const throwing: Calls = [
+        (allow) => node.streams.produce(Other, { allow }),
+        (peers) => node.streams.produce(Other, { onlineWhen: { peers } }),
+        (peers) => node.streams.consume(Other, { peers }),
+        (peers) => consumer.when.subscribed({ peers }),
+        (allow) => node.functions.serve(Double, (n) => n, { allow }),
+        (peers) => node.functions.when.available(Double, { peers }),
+        (peers) => node.discovery.when.discovered({ peers }),
+        (peers) => node.history.consume(Other, { peers }),
+        (serve) => node.history.consume(Other, { peers: { serve } }),
+        (allow) => node.views.fold(OtherSum, { allow }),
+        (peers) => node.views.fold(OtherSum, { peers }),
+        (peers) => node.views.read(OtherSum, { peers }),
+        (consume) => defineStream("a", { allow: { consume } }),
+        (call) => defineFunction("a", { allow: { call } }),
+        (write) => defineMap("a", { ...values, allow: { write } }),
+        (call) => defineZone("a", { join: () => true, call }),
+      ];
+      const rejecting: Calls = [
+        (peers) => node.functions.call(Double, 1, { peers }),
+        (peers) => node.functions.callAll(Double, 1, { peers }),
+        (allow) => node.history.retain(Other, { allow }),
+        (peers) => node.history.retain(Other, { peers }),
+        (allow) => node.groups.join({ key, machine: defineMachine("a", machine), allow }),
+        (allow) => node.collections.writer(Counts, { key, allow }),
+      ];
+      for (const shape of shapes) {
+        await expectRefusals({ throwing, rejecting }, shape, /allow|peers|call/);
+      }
+    }));
+
+  it("where a rule for each role is expected", async () => {
+    const throwing: Calls = [
+      (allow) => defineStream("a", { allow }),
+      (allow) => defineFunction("a", { allow }),
+      (allow) => defineMachine("a", { ...machine, allow }),
+      (allow) => defineQueue("a", { ...values, allow }),
+    ];
+    const notAwaited = Promise.resolve({ call: () => false });
+    for (const shape of [...shapes, false, () => false, notAwaited]) {
+      await expectRefusals({ throwing, rejecting: [] }, shape, /allow/);
+    }
+  });
+
+  it("where a predicate must answer at once, but returns a promise", () =>
+    simulate(async (network) => {
+      const [source, reader] = [await network.start(services()), await network.start(services())];
+      await source.history.retain(Numbers);
+      source.functions.serve(Double, (n) => 2 * n);
+      await source.streams.produce(Numbers).send(1);
+      source.views.fold(Sum);
+
+      const peers = (async () => false) as never;
+      const replay = reader.history.consume(Numbers, { peers });
+      const view = reader.views.read(Sum, { peers });
+      const consumer = reader.streams.consume(Numbers);
+      await network.within(10_000, consumer.when.subscribed());
+      await network.sleep(10_000);
+
+      expect([replay.tryReceive(), view.get()]).toEqual([undefined, undefined]);
+      expect(consumer.when.subscribed({ peers }).met).toBe(false);
+      expect(reader.functions.when.available(Double, { peers }).met).toBe(false);
+      expect(reader.discovery.when.discovered({ peers }).met).toBe(false);
+    }));
+});
+
+it("`peers` of a history applies to producers and to retaining nodes, unless it has a predicate for each", () =>
+  simulate(async (network) => {
+    const source = await network.start(services());
+    const archive = await network.start(services());
+    const reader = await network.start(services());
+    await archive.history.retain(Numbers);
+    await source.streams.produce(Numbers).send(1);
+    await network.sleep(5_000);
+
+    const isSource = ({ peer }: PeerInfo): boolean => peer === source.peer;
+    const isArchive = ({ peer }: PeerInfo): boolean => peer === archive.peer;
+    const choices = [
+      isSource,
+      isArchive,
+      { serve: isSource },
+      { produce: isSource, serve: isArchive },
+    ];
+    const replays = choices.map((peers) => reader.history.consume(Numbers, { peers }));
+    await network.sleep(10_000);
+    expect(replays.map((replay) => replay.tryReceive())).toEqual([
+      undefined,
+      undefined,
+      undefined,
+      1,
+    ]);
+  }));
