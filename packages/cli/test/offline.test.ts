@@ -181,7 +181,7 @@ describe("help", () => {
     for (const args of [[], ["peers"], ["peers", "ls", "--nothing"], ["explain", "NO_SUCH_CODE"]]) {
       const misused = await invoke(args);
       expect([2, 3]).toContain(misused.exitCode);
-      expect(misused.err).toMatch(/error\[CLI_\w+\]: .+\ntry: /);
+      expect(misused.err).toMatch(/error\[(USAGE|INVALID_CONFIG)\]: .+\ntry: /);
     }
   });
 

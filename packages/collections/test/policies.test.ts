@@ -40,7 +40,7 @@ describe("a collection whose definition says who may read and write", () => {
       const reader = await cluster.reader(Prices, {}, observer);
       await cluster.online(reader);
       expect(reader.get("nail")).toBe(3);
-      const refused = { code: "NOT_ALLOWED", retryable: true };
+      const refused = { code: "NOT_ALLOWED", retryable: false };
       const writing = cluster.writer(Prices, {}, await withRights("read"));
       await expect(cluster.within(5_000, writing)).rejects.toMatchObject(refused);
       const reading = cluster.reader(Prices, {}, await withRights());

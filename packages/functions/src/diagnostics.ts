@@ -97,3 +97,11 @@ export const functionMetrics = {
     label: "code",
   }),
 } as const;
+
+/**
+ * True if an outcome of a call is an error code. A call that its caller aborted, or that ended with a
+ * declared error, has not failed.
+ */
+export function isFailure(outcome: string): boolean {
+  return outcome !== "ok" && outcome !== "declared" && outcome !== "aborted";
+}

@@ -42,6 +42,8 @@ test("diagnostics show calls with their outcomes and open no links, and metrics 
       outcomes: { ok: 1, HANDLER_FAILED: 1 },
       handlers: { [server.peer]: { pending: 0, state: "connected" } },
     });
+    const { mosaik_function_call_errors_total: errors } = await own.read(MetricsSection);
+    expect(errors?.numbers).toEqual({ HANDLER_FAILED: 1 });
     const inspection = await server.diagnostics.inspect(server.peer);
     const { served } = await inspection.read(FunctionsSection);
     expect(served[Half.id]).toMatchObject({ running: 0, calls: 2, failed: 1, streamed: [] });

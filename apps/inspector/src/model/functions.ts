@@ -1,6 +1,7 @@
 import {
   type CalledFunctionInfo,
   FunctionsSection,
+  isFailure,
   type ServedFunctionInfo,
 } from "@mosaik/functions/diagnostics";
 import { earlierOf, type Peer, perSecond, type Snapshot, sectionOf } from "./snapshot.ts";
@@ -105,7 +106,7 @@ function countsOf({ outcomes, totalMs }: CalledFunctionInfo): Counts {
   let failed = 0;
   for (const [outcome, count] of Object.entries(outcomes)) {
     calls += count;
-    if (outcome.startsWith("FUNCTION_")) failed += count;
+    if (isFailure(outcome)) failed += count;
   }
   return { calls, failed, totalMs };
 }

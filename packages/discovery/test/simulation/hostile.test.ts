@@ -124,15 +124,15 @@ test("a link on which nothing is asked is closed", async () => {
 });
 
 test.each<[string, (scene: Scene) => Partial<PeerEntry>, string]>([
-  ["from the future", ({ context }) => ({ at: context.clock.now() + 60_000 }), "FUTURE"],
-  ["too old", ({ context }) => ({ at: context.clock.now() - 600_000 }), "EXPIRED"],
-  ["of another network", () => ({ network: digest("x") as PeerEntry["network"] }), "FOREIGN"],
+  ["from the future", ({ context }) => ({ at: context.clock.now() + 60_000 }), "future"],
+  ["too old", ({ context }) => ({ at: context.clock.now() - 600_000 }), "expired"],
+  ["of another network", () => ({ network: digest("x") as PeerEntry["network"] }), "foreign"],
 ])("an entry %s goes nowhere", async (_what, change, reason) => {
   const scene = await attacked(5);
   const entry = entryBy(sybil(1), scene, change(scene));
   expect(scene.victim.discovery.addEntry(entry)).toMatchObject({
     ok: false,
-    error: { code: `DISCOVERY_ENTRY_${reason}` },
+    error: reason,
   });
   const { link, heard } = await neighbourly(scene);
   link.send({ kind: "entry", entry });

@@ -34,7 +34,7 @@ import {
   type FunctionDefinition,
   type FunctionId,
 } from "../define-function.ts";
-import { type CalledFunctionInfo, functionMetrics } from "../diagnostics.ts";
+import { type CalledFunctionInfo, functionMetrics, isFailure } from "../diagnostics.ts";
 import { itemSchemaOf } from "../items.ts";
 import { Deadlines } from "./deadlines.ts";
 import { HandlerLink } from "./handler-link.ts";
@@ -240,7 +240,7 @@ export class Caller implements CallerContext {
     called.totalMs += ms;
     called.seconds.observe(ms / 1_000);
     called.outcomes.set(outcome, (called.outcomes.get(outcome) ?? 0) + 1);
-    if (!outcome.startsWith("FUNCTION_")) return;
+    if (!isFailure(outcome)) return;
     this.#environment.context.meter.counter(functionMetrics.errors, outcome).add();
   }
 

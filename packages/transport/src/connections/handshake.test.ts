@@ -196,7 +196,7 @@ describe("control messages", () => {
         bytes[at % bytes.byteLength] = value;
         const cut = bytes.subarray(0, length % (bytes.byteLength + 1));
         const decoded = ControlProtocol.message.decode(cut);
-        if (!decoded.ok) expect(decoded.error.code).toMatch(/^MESSAGE_/);
+        if (!decoded.ok) expect(decoded.error.code).toMatch(/^(INVALID_VALUE|TOO_LARGE)$/);
       }),
       { numRuns: inject("fuzzCases") },
     );
