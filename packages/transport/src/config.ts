@@ -69,10 +69,8 @@ export const linkBacklogBytesMax = 16 * 1024 * 1024;
 /** Time that the other end of a closed link has to receive what was sent. */
 export const linkCloseTimeoutMs = 5_000;
 
-/** Intervals between attempts to replace a relayed connection by a direct one: first, growth, longest. */
-export const upgradeFirstMs = 2_000;
-export const upgradeFactor = 2;
-export const upgradeLongestMs = 300_000;
+/** The delays between attempts to replace a relayed connection with a direct connection. */
+export const upgradeBackoff = { firstMs: 2_400, longestMs: 300_000, jitter: 1 / 3 } as const;
 
 /** Limits of the question whether others can dial a node. */
 export const reachabilityLimits = {

@@ -3,6 +3,7 @@ import {
   every,
   type LogFacts,
   type Logger,
+  OncePerTurn,
   type PeerId,
   TokenBucket,
 } from "@mosaik/primitives";
@@ -71,7 +72,8 @@ export class Decisions<Peer extends DecidedPeer> {
   readonly #decisions = new Map<PeerId, Decision>();
   readonly #isOfCall: boolean;
   readonly #stopReviews: () => void;
-  #isReviewScheduled = false;
+  /** One review for all answers that arrive in a turn of the event loop. */
+  readonly #nextReview: OncePerTurn;
   #isClosed = false;
 
   constructor(
@@ -89,6 +91,9 @@ export class Decisions<Peer extends DecidedPeer> {
       readonly isOfCall?: boolean;
     },
   ) {
+    this.#nextReview = new OncePerTurn(init.clock, () => {
+      if (!this.#isClosed) this.#review();
+    });
     this.#rule = rule;
     this.#clock = init.clock;
     this.#review = init.review;
@@ -148,7 +153,7 @@ export class Decisions<Peer extends DecidedPeer> {
       decision.until = until;
       decision.pending = undefined;
       resolve();
-      this.#scheduleReview();
+      this.#nextReview.schedule();
     };
     const timer = this.#clock.after(decidingMsMax, () => {
       const message = "a rule about peers did not answer in time, so the peer is refused";
@@ -190,16 +195,6 @@ export class Decisions<Peer extends DecidedPeer> {
   #failed({ peer }: Peer, error: unknown): 0 {
     this.#report("a rule about peers threw an error, so the peer is refused", { peer, error });
     return 0;
-  }
-
-  /** Schedules one review for all answers of this turn of the event loop. */
-  #scheduleReview(): void {
-    if (this.#isReviewScheduled) return;
-    this.#isReviewScheduled = true;
-    this.#clock.soon(() => {
-      this.#isReviewScheduled = false;
-      if (!this.#isClosed) this.#review();
-    });
   }
 }
 

@@ -3,6 +3,7 @@ import {
   concatBytes,
   equalBytes,
   type Logger,
+  OncePerTurn,
   type PeerId,
   type Timer,
 } from "@mosaik/primitives";
@@ -309,7 +310,6 @@ export interface LinkWriterOwner {
  * together at the end of the turn. Bytes for which the channel has no room wait here, within limits.
  */
 export class LinkWriter {
-  readonly #clock: Clock;
   readonly #owner: LinkWriterOwner;
   #channel: Channel;
   #waiting: Uint8Array[] = [];
@@ -317,13 +317,14 @@ export class LinkWriter {
   #sent: (Sent | undefined)[] = [];
   #waitingBytes = 0;
   #bytesSent = 0;
-  #turnTaken = false;
+  /** Scheduled by the first write of a turn, which is sent at once. Later writes wait for it. */
+  readonly #turnEnd: OncePerTurn;
   #drainWanted = false;
   #isClosed = false;
 
   constructor(channel: Channel, clock: Clock, owner: LinkWriterOwner) {
     this.#channel = channel;
-    this.#clock = clock;
+    this.#turnEnd = new OncePerTurn(clock, () => this.#endTurn());
     this.#owner = owner;
   }
 
@@ -357,9 +358,8 @@ export class LinkWriter {
     this.#bytesSent += frames.byteLength;
     if (this.#channel.full) {
       if (this.#waitingBytes > linkBacklogBytesMax) this.#owner.overloaded();
-    } else if (!this.#turnTaken) {
-      this.#turnTaken = true;
-      this.#clock.soon(() => this.#endTurn());
+    } else if (!this.#turnEnd.isScheduled) {
+      this.#turnEnd.schedule();
       this.#flush();
     } else if (this.#waitingBytes >= coalesceBytesMax) {
       this.#flush();
@@ -398,7 +398,6 @@ export class LinkWriter {
   }
 
   #endTurn(): void {
-    this.#turnTaken = false;
     if (!this.#isClosed && !this.#channel.full) {
       this.#flush();
       this.drained();

@@ -1,4 +1,4 @@
-import { type Clock, MosaikError, type PeerId } from "@mosaik/primitives";
+import { type Clock, MosaikError, OncePerTurn, type PeerId } from "@mosaik/primitives";
 import { frameHeaderBytes, frameLength } from "./framing.ts";
 import {
   type CloseReason,
@@ -70,12 +70,11 @@ class LoopbackEnd<Value, Reasons extends ReasonTable> implements Link<Value, Rea
   /** Never full: bytes are not copied. Protocols limit what they send by credit. */
   readonly full = false;
   other: LoopbackEnd<Value, Reasons> | undefined;
-  readonly #clock: Clock;
   readonly #protocol: Protocol<Value, Reasons>;
   #listener: LinkListener<Value> | undefined;
   #reason: CloseReason | undefined;
   #waiting: Call<Value>[] = [];
-  #isScheduled = false;
+  readonly #delivery: OncePerTurn;
 
   constructor(
     protocol: Protocol<Value, Reasons>,
@@ -87,7 +86,7 @@ class LoopbackEnd<Value, Reasons extends ReasonTable> implements Link<Value, Rea
     this.version = versionOf(protocol.id);
     this.peer = peer;
     this.direction = direction;
-    this.#clock = clock;
+    this.#delivery = new OncePerTurn(clock, () => this.#deliverWaiting());
   }
 
   get closed(): boolean {
@@ -152,14 +151,14 @@ class LoopbackEnd<Value, Reasons extends ReasonTable> implements Link<Value, Rea
   }
 
   #schedule(): void {
+    if (this.#listener !== undefined && this.#waiting.length > 0) this.#delivery.schedule();
+  }
+
+  #deliverWaiting(): void {
     const listener = this.#listener;
-    if (this.#isScheduled || listener === undefined || this.#waiting.length === 0) return;
-    this.#isScheduled = true;
-    this.#clock.soon(() => {
-      this.#isScheduled = false;
-      const calls = this.#waiting;
-      this.#waiting = [];
-      for (const call of calls) if (!this.closed) call(listener);
-    });
+    if (listener === undefined) return;
+    const calls = this.#waiting;
+    this.#waiting = [];
+    for (const call of calls) if (!this.closed) call(listener);
   }
 }

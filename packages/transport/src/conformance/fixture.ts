@@ -5,6 +5,7 @@ import {
   networkId,
   type Random,
   silentLogger,
+  sleep,
 } from "@mosaik/primitives";
 import { ed25519 } from "@mosaik/primitives/system";
 import { expect } from "vitest";
@@ -143,7 +144,7 @@ export class Fixture {
 
   /** Lets time pass. */
   pause(ms: number): Promise<void> {
-    return new Promise((resolve) => void this.clock.after(ms, resolve));
+    return sleep(this.clock, ms);
   }
 
   /** Closes every transport. */

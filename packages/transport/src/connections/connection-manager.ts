@@ -1,12 +1,13 @@
-import { abortable, jitter, MosaikError, type PeerId, WatchSource } from "@mosaik/primitives";
 import {
-  reachabilityLimits,
-  simultaneousDialMs,
-  spareMs,
-  upgradeFactor,
-  upgradeFirstMs,
-  upgradeLongestMs,
-} from "../config.ts";
+  abortable,
+  backoffMs,
+  Deadline,
+  MosaikError,
+  type PeerId,
+  WatchSource,
+  waitAtMost,
+} from "@mosaik/primitives";
+import { reachabilityLimits, simultaneousDialMs, spareMs, upgradeBackoff } from "../config.ts";
 import { LinkMigrations, migrationProtocol } from "../link-migration.ts";
 import { Loopbacks } from "../loopback.ts";
 import type { CloseReason, Link, Protocol, ReasonTable } from "../protocol.ts";
@@ -357,17 +358,11 @@ export class ConnectionManager {
     if (peer === undefined) return undefined;
     const { local, clock, options } = this.#environment;
     if (local > peer) {
-      await new Promise<void>((resolve) => {
-        const done = (): void => {
-          timer.cancel();
-          subscription[Symbol.dispose]();
-          resolve();
-        };
-        const timer = clock.after(simultaneousDialMs, done);
-        const subscription = this.#open.subscribe((open) => {
-          if (open.has(peer)) done();
-        }, done);
-      });
+      const connected = Promise.withResolvers<void>();
+      using _ = this.#open.subscribe((open) => {
+        if (open.has(peer)) connected.resolve();
+      }, connected.resolve);
+      await waitAtMost(clock, simultaneousDialMs, connected.promise);
     }
     return this.#admitted.get(peer)?.[0];
   }
@@ -553,16 +548,11 @@ async function dialWithTimeout(
   target: DialTarget,
   { clock, options, signal }: ConnectionEnvironment,
 ): Promise<Connection> {
-  const deadline = new AbortController();
-  const message = "no answer in time";
-  const timer = clock.after(options.dialTimeoutMs, () => {
-    deadline.abort(new MosaikError("UNAVAILABLE", message, { detail: "unreachable" }));
+  using deadline = new Deadline(clock, options.dialTimeoutMs, {
+    signal,
+    reason: () => new MosaikError("UNAVAILABLE", "no answer in time", { detail: "unreachable" }),
   });
-  try {
-    return await transport.dial(target, { signal: AbortSignal.any([signal, deadline.signal]) });
-  } finally {
-    timer.cancel();
-  }
+  return await transport.dial(target, { signal: deadline.signal });
 }
 
 /**
@@ -574,11 +564,11 @@ function scheduleUpgrades(
   { clock, random }: ConnectionEnvironment,
   upgrade: () => Promise<boolean>,
 ): void {
-  let waitMs = upgradeFirstMs;
-  const arm = () => clock.after(jitter(random, waitMs, 0.2), () => void attempt());
+  let failures = 1; // the dial that ended at a relay counts as the first
+  const arm = () => clock.after(backoffMs(upgradeBackoff, failures, random), () => void attempt());
   const attempt = async (): Promise<void> => {
     const found = await upgrade();
-    waitMs = found ? upgradeFirstMs : Math.min(upgradeLongestMs, waitMs * upgradeFactor);
+    failures = found ? 1 : failures + 1;
     if (managed.isAdmitted) timer = arm();
   };
   let timer = arm();

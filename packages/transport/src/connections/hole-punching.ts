@@ -1,4 +1,11 @@
-import { type Clock, defineMessage, type Logger, type PeerId } from "@mosaik/primitives";
+import {
+  type Clock,
+  Deadline,
+  defineMessage,
+  type Logger,
+  type PeerId,
+  sleep,
+} from "@mosaik/primitives";
 import * as v from "valibot";
 import { holePunchingLimits as limits } from "../config.ts";
 import { defineProtocol, type Link } from "../protocol.ts";
@@ -75,18 +82,16 @@ export class HolePunching implements Disposable {
     const relayed = connections.connections.value.get(peer);
     const isMine = relayed?.direction === "outbound" && pathOf(relayed.address) === "relay";
     if (!isMine || seenAt.size === 0) return undefined;
-    const late = new AbortController();
-    const timer = clock.after(limits.totalMs, () => late.abort(new Error("no answer in time")));
+    using deadline = new Deadline(clock, limits.totalMs);
     let link: Link<PunchMessage> | undefined;
     try {
-      link = await connections.open(PunchProtocol, peer, { signal: late.signal });
-      return await this.#lead(link, late.signal);
+      link = await connections.open(PunchProtocol, peer, { signal: deadline.signal });
+      return await this.#lead(link, deadline.signal);
     } catch (error) {
       log.debug("hole punching failed: the peer is reached through a relay", { peer, error });
       return undefined;
     } finally {
       link?.close();
-      timer.cancel();
     }
   }
 
@@ -104,7 +109,7 @@ export class HolePunching implements Disposable {
     this.#opened.set(peer, pair.address);
     for (let dials = 1; dials <= limits.dialsMax && !signal.aborted; dials++) {
       link.send({ kind: "dial" });
-      await new Promise<void>((resolve) => void clock.after(roundTripMs / 2, resolve));
+      await sleep(clock, roundTripMs / 2);
       const connection = await this.#dial({ peer, ...pair, isInitiator: true }, signal);
       if (connection !== undefined) return connection;
     }
@@ -115,18 +120,12 @@ export class HolePunching implements Disposable {
   /** Dials once. Returns `undefined` where that fails. */
   async #dial(target: SimultaneousDial, signal: AbortSignal): Promise<Connection | undefined> {
     const { clock, log, dial } = this.#init;
-    const given = new AbortController(); // of its own: one that aborts later would close the connection
-    const abort = (): void => given.abort(signal.reason);
-    const timer = clock.after(limits.dialMs, () => given.abort(new Error("no answer in time")));
-    signal.addEventListener("abort", abort);
+    using deadline = new Deadline(clock, limits.dialMs, { signal });
     try {
-      return await dial(target, given.signal);
+      return await dial(target, deadline.signal);
     } catch (error) {
       log.debug("a simultaneous dial failed", { ...target, error });
       return undefined;
-    } finally {
-      timer.cancel();
-      signal.removeEventListener("abort", abort);
     }
   }
 

@@ -1,6 +1,7 @@
 import {
   type Clock,
   condition,
+  Deadline,
   type ErrorCode,
   type ErrorDetail,
   MosaikError,
@@ -46,16 +47,12 @@ export async function joinWithin(init: {
   readonly dials: () => Readonly<Record<string, readonly DialAttempt[]>>;
   readonly signal: AbortSignal;
 }): Promise<void> {
-  const late = new AbortController();
-  const timer = init.clock.after(init.withinMs, () => {
-    const message = `no seed answered within ${init.withinMs} ms`;
-    const failure = dialFailure(init.dials());
-    late.abort(failure ?? new MosaikError("UNAVAILABLE", message, { detail: "unreachable" }));
+  const message = `no seed answered within ${init.withinMs} ms`;
+  using deadline = new Deadline(init.clock, init.withinMs, {
+    signal: init.signal,
+    reason: () =>
+      dialFailure(init.dials()) ??
+      new MosaikError("UNAVAILABLE", message, { detail: "unreachable" }),
   });
-  try {
-    const signal = AbortSignal.any([init.signal, late.signal]);
-    for (const ready of init.ready) await condition(ready, (is) => is, { signal });
-  } finally {
-    timer.cancel();
-  }
+  for (const ready of init.ready) await condition(ready, (is) => is, { signal: deadline.signal });
 }

@@ -1,4 +1,4 @@
-import { defineMessage, type Infer, type PeerId } from "@mosaik/primitives";
+import { Deadline, defineMessage, type Infer, type PeerId } from "@mosaik/primitives";
 import * as v from "valibot";
 import { reachabilityLimits as limits } from "../config.ts";
 import { ReachabilitySection } from "../diagnostics/sections.ts";
@@ -142,11 +142,10 @@ export class Reachability implements ReachabilityWatch {
   async #ask(peer: PeerId, addresses: readonly string[]): Promise<void> {
     this.#answers.set(peer, "asked");
     const { connections, relays, clock, log } = this.#init;
-    const late = new AbortController();
-    const timer = clock.after(limits.answerMs, () => late.abort(new Error("no answer in time")));
+    using deadline = new Deadline(clock, limits.answerMs);
     try {
-      const link = await connections.open(ReachProtocol, peer, { signal: late.signal });
-      const answer = await replyOf(link, { kind: "dial", addresses }, late.signal);
+      const link = await connections.open(ReachProtocol, peer, { signal: deadline.signal });
+      const answer = await replyOf(link, { kind: "dial", addresses }, deadline.signal);
       link.close();
       if (this.#answers.get(peer) !== "asked") return; // the addresses changed, or it has gone
       if (answer.kind === "dialled" && answer.seenAt) this.#seenAt.set(peer, answer.seenAt);
@@ -160,7 +159,6 @@ export class Reachability implements ReachabilityWatch {
       this.#answers.delete(peer); // no answer: the next connection is asked
       log.debug("a peer did not say whether it can dial this node", { peer, error });
     } finally {
-      timer.cancel();
       this.#report();
     }
   }
@@ -208,10 +206,9 @@ export class Reachability implements ReachabilityWatch {
     const text = `this node has relayed as many bytes as it may in an hour: ${relayRemedy}`;
     this.#reportExhausted("self", text, resumesInMs);
     for (const peer of ends) {
-      const late = new AbortController();
-      const timer = clock.after(limits.answerMs, () => late.abort(new Error("no answer in time")));
+      const deadline = new Deadline(clock, limits.answerMs);
       connections
-        .open(ReachProtocol, peer, { signal: late.signal })
+        .open(ReachProtocol, peer, { signal: deadline.signal })
         .then((link) => {
           link.send({ kind: "exhausted", resumesInMs });
           link.close();
@@ -219,7 +216,7 @@ export class Reachability implements ReachabilityWatch {
         .catch((error) =>
           log.debug("a peer was not told why its connection ended", { peer, error }),
         )
-        .finally(() => timer.cancel());
+        .finally(() => deadline[Symbol.dispose]());
     }
   }
 

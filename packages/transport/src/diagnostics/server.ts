@@ -306,14 +306,19 @@ export class DiagnosticsServer {
  */
 export class RequestQueue {
   readonly #clock: Clock;
-  readonly #budget: CpuBudget;
+  /** Its tokens are milliseconds of work. */
+  readonly #budget: TokenBucket;
   readonly #waiting = new Set<() => void>();
   #timer: Timer | undefined;
 
   constructor(clock: Clock) {
-    const { answersShareMax: shareMax, answersBurstMs: burstMs } = diagnosticsLimits;
+    const { answersShareMax, answersBurstMs: burst } = diagnosticsLimits;
     this.#clock = clock;
-    this.#budget = new CpuBudget({ shareMax, burstMs, nowMs: clock.monotonic() });
+    this.#budget = new TokenBucket({
+      perSecond: answersShareMax * 1_000,
+      burst,
+      nowMs: clock.monotonic(),
+    });
   }
 
   /** Does the work now where nothing else waits and the budget allows it, else in its turn. */
@@ -350,49 +355,11 @@ export class RequestQueue {
     } finally {
       const { answerCostMaxMs, answerOverheadMs } = diagnosticsLimits;
       const tookMs = Math.min(this.#clock.monotonic() - from, answerCostMaxMs);
-      this.#budget.spent(from, from + tookMs + answerOverheadMs);
+      this.#budget.spend(from, tookMs + answerOverheadMs);
     }
   }
 
   #waitMs(): number {
     return this.#budget.waitMs(this.#clock.monotonic());
-  }
-}
-
-/** A budget that keeps work below a share of the time in the long run, with a burst allowed. */
-export class CpuBudget {
-  readonly #shareMax: number;
-  readonly #burstMs: number;
-  #leftMs: number;
-  #at: number;
-
-  constructor(init: {
-    readonly shareMax: number;
-    /** Milliseconds of work that may be done at once. */
-    readonly burstMs: number;
-    readonly nowMs: number;
-  }) {
-    this.#shareMax = init.shareMax;
-    this.#burstMs = init.burstMs;
-    this.#leftMs = init.burstMs;
-    this.#at = init.nowMs;
-  }
-
-  /** Records work that took from one moment to another. */
-  spent(fromMs: number, toMs: number): void {
-    this.#refill(toMs);
-    this.#leftMs -= toMs - fromMs;
-  }
-
-  /** Milliseconds until the next work may be done: a whole number, so that time passes. */
-  waitMs(nowMs: number): number {
-    this.#refill(nowMs);
-    return this.#leftMs >= 0 ? 0 : Math.ceil(-this.#leftMs / this.#shareMax);
-  }
-
-  #refill(nowMs: number): void {
-    const earned = Math.max(0, nowMs - this.#at) * this.#shareMax;
-    this.#leftMs = Math.min(this.#burstMs, this.#leftMs + earned);
-    this.#at = Math.max(this.#at, nowMs);
   }
 }

@@ -1,4 +1,4 @@
-import { MosaikError } from "@mosaik/primitives";
+import { MosaikError, sleep } from "@mosaik/primitives";
 import { systemClock as clock } from "@mosaik/primitives/system";
 import { type DBSchema, type IDBPDatabase, openDB } from "idb";
 
@@ -94,7 +94,7 @@ async function hold(name: string): Promise<(() => void) | undefined> {
     const isLast = clock.monotonic() >= endsAt;
     const release = await holdIfFree(name);
     if (release !== undefined || isLast) return release;
-    await new Promise<void>((resolve) => void clock.after(retryMs, resolve));
+    await sleep(clock, retryMs);
   }
 }
 

@@ -9,7 +9,7 @@ import {
   type Transport,
 } from "@libp2p/interface";
 import { peerIdFromString } from "@libp2p/peer-id";
-import { type Clock, type Logger, MosaikError } from "@mosaik/primitives";
+import { type Clock, type Logger, MosaikError, sleep } from "@mosaik/primitives";
 import { multiaddr } from "@multiformats/multiaddr";
 import type { DialTarget } from "../transport.ts";
 import { type Circuit, isWebSocket, loopbackLast, withoutPeer } from "./addresses.ts";
@@ -172,7 +172,7 @@ export class Circuits {
       if (signal.aborted) relayed.abort(new Error("the dial was aborted"));
       signal.throwIfAborted();
       if (clock.monotonic() >= endsAt) return relayed;
-      await new Promise<void>((resolve) => void clock.after(webRtcLookMs, resolve));
+      await sleep(clock, webRtcLookMs);
     }
     this.#closeLater(relayed);
     throw new MosaikError("UNAVAILABLE", "it has connected to us", { detail: "unreachable" });

@@ -1,5 +1,5 @@
 import type { ConnectionEncrypter, MessageStream, SecuredConnection } from "@libp2p/interface";
-import { concatBytes } from "@mosaik/primitives";
+import { concatBytes, microtasks, OncePerTurn } from "@mosaik/primitives";
 import type { Uint8ArrayList } from "uint8arraylist";
 import { heldWindowBytesMax, heldWindowsMax, joinedBytesMax, pieceBytesMax } from "./options.ts";
 
@@ -58,10 +58,8 @@ export function coalesceWrites(stream: MessageStream): void {
   const send = stream.send.bind(stream);
   const queue = new WriteQueue();
   const updates = new WindowUpdates();
-  let scheduled = false;
 
   const flush = (): void => {
-    scheduled = false;
     for (const frame of updates.take()) queue.push(frame);
     try {
       while (!stream.writableNeedsDrain) {
@@ -74,16 +72,15 @@ export function coalesceWrites(stream: MessageStream): void {
     }
   };
 
+  const nextFlush = new OncePerTurn(microtasks, flush);
+
   stream.send = (data: Uint8Array | Uint8ArrayList): boolean => {
     if (data instanceof Uint8Array) {
       if (updates.hold(data)) return !stream.writableNeedsDrain;
       queue.push(data);
     } else for (const buffer of data) queue.push(buffer);
     if (queue.byteLength >= joinedBytesMax) flush();
-    else if (!scheduled) {
-      scheduled = true;
-      queueMicrotask(flush);
-    }
+    else nextFlush.schedule();
     return !stream.writableNeedsDrain;
   };
 

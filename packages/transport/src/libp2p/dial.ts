@@ -1,4 +1,4 @@
-import { type Clock, isMosaikError, MosaikError, type Timer } from "@mosaik/primitives";
+import { type Clock, Deadline, isMosaikError, MosaikError, type Timer } from "@mosaik/primitives";
 import type { DialTarget } from "../transport.ts";
 import { circuitOf, parseAddress, withoutPeer } from "./addresses.ts";
 import { dialAddressesMax, dialAddressTimeoutMs, dialStaggerMs } from "./options.ts";
@@ -69,17 +69,17 @@ class Dialling<Won> {
   async #try(address: string): Promise<void> {
     const given = new AbortController();
     this.#running.add(given);
-    const slow = this.#plan.clock.after(dialAddressTimeoutMs, () => given.abort());
+    const deadline = new Deadline(this.#plan.clock, dialAddressTimeoutMs, { signal: given.signal });
     try {
-      const won = await this.#plan.attempt(address, given.signal);
+      const won = await this.#plan.attempt(address, deadline.signal);
       this.#running.delete(given); // a signal that aborts later would close the connection
       if (this.#over) this.#plan.discard(won);
       else this.#finish(() => this.#resolve(won));
     } catch (error) {
-      const reason = given.signal.aborted ? "no answer in time" : dialReason(error);
+      const reason = deadline.signal.aborted ? "no answer in time" : dialReason(error);
       this.#failures.push({ address, reason });
     } finally {
-      slow.cancel();
+      deadline[Symbol.dispose]();
       this.#running.delete(given);
     }
     if (!this.#over) this.#tryNext();

@@ -1,9 +1,16 @@
 import type { RemoteInfo } from "node:dgram";
 import { networkInterfaces } from "node:os";
-import type { Clock, Logger, NetworkId, Timer } from "@mosaik/primitives";
+import {
+  backoffMs,
+  type Clock,
+  type Logger,
+  type NetworkId,
+  type Random,
+  type Timer,
+} from "@mosaik/primitives";
 import multicastDns from "multicast-dns";
 import { isLocal, isLocalAddress } from "./addresses.ts";
-import { lanAddressesMax, lanQueryFactor, lanQueryFirstMs, lanQueryLongestMs } from "./options.ts";
+import { lanAddressesMax, lanQueryBackoff } from "./options.ts";
 
 /** Options of {@link LanDiscovery}. */
 export interface LanDiscoveryInit {
@@ -15,6 +22,7 @@ export interface LanDiscoveryInit {
   /** Called with the addresses of another node, with its id. */
   readonly found: (addresses: readonly string[]) => void;
   readonly clock: Clock;
+  readonly random: Random;
   readonly log: Logger;
 }
 
@@ -24,7 +32,7 @@ export class LanDiscovery {
   readonly #service: string;
   readonly #socket: multicastDns.MulticastDNS;
   #timer: Timer | undefined;
-  #pauseMs: number = lanQueryFirstMs;
+  #queries = 0;
 
   constructor(init: LanDiscoveryInit) {
     this.#init = init;
@@ -52,8 +60,8 @@ export class LanDiscovery {
   /** Asks now, and again after growing pauses: packets get lost, and networks join. */
   #query(): void {
     this.#socket.query([{ name: this.#service, type: "PTR" }]);
-    this.#timer = this.#init.clock.after(this.#pauseMs, () => this.#query());
-    this.#pauseMs = Math.min(lanQueryLongestMs, this.#pauseMs * lanQueryFactor);
+    const delayMs = backoffMs(lanQueryBackoff, ++this.#queries, this.#init.random);
+    this.#timer = this.#init.clock.after(delayMs, () => this.#query());
   }
 
   #answer(): void {

@@ -295,10 +295,13 @@ export const readBufferBytesMax = 1024 * 1024;
  */
 export const writeBufferBytesMax = 64 * 1024 * 1024;
 
-/** Pauses between queries by multicast DNS: first, growth, longest. Too short: traffic that wakes all machines. */
-export const lanQueryFirstMs = 1_000;
-export const lanQueryFactor = 3;
-export const lanQueryLongestMs = 60_000;
+/** The delays between mDNS queries. Shorter delays cause traffic that wakes every machine on the LAN. */
+export const lanQueryBackoff = {
+  firstMs: 1_000,
+  factor: 3,
+  longestMs: 60_000,
+  jitter: 0.2,
+} as const;
 
 /** Addresses of a node in an answer by multicast DNS, which must fit into a packet. */
 export const lanAddressesMax = 8;

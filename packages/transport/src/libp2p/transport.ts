@@ -121,11 +121,14 @@ class Libp2pTransport implements Transport {
 
   /** Begins to look for nodes on the LAN, which may connect to this one at once: it listens already. */
   async #discover(): Promise<void> {
-    const { network, clock, log } = this.#context;
+    const { network, clock, random, log } = this.#context;
     const { isThisMachineOnly = false } = this.#settings;
     const { peerId } = this.#node.libp2p;
     this.#lan = await this.#platform.discovery?.({
-      ...{ network, clock, log },
+      network,
+      clock,
+      random,
+      log,
       isThisMachineOnly,
       addresses: () =>
         this.#addresses.value.map((address) => `${withoutPeer(address)}/p2p/${peerId}`),

@@ -1,6 +1,6 @@
 import { networkInterfaces } from "node:os";
 import { networkId, silentLogger } from "@mosaik/primitives";
-import { systemClock as clock } from "@mosaik/primitives/system";
+import { systemClock as clock, systemRandom as random } from "@mosaik/primitives/system";
 import { waitFor } from "@mosaik/testing";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { LanDiscovery, type LanDiscoveryInit } from "../../src/libp2p/lan.ts";
@@ -21,7 +21,14 @@ afterEach(async () => {
 function look(own: string, options: Partial<LanDiscoveryInit> = {}): Set<string> {
   const found = new Set<string>();
   const log = silentLogger;
-  const init = { network: networkId("lan"), isThisMachineOnly: true, clock, log, ...options };
+  const init = {
+    network: networkId("lan"),
+    isThisMachineOnly: true,
+    clock,
+    random,
+    log,
+    ...options,
+  };
   const add = (addresses: readonly string[]): void => {
     for (const address of addresses) if (address !== own) found.add(address);
   };

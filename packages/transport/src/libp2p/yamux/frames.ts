@@ -1,4 +1,4 @@
-import type { Clock } from "@mosaik/primitives";
+import { type Clock, microtasks, OncePerTurn } from "@mosaik/primitives";
 import { pieceBytesMax } from "../options.ts";
 
 /** The length of the header of a frame: version, type, flags (16 bits), stream and length (32 bits each). */
@@ -130,7 +130,7 @@ export class YamuxWriter {
   #buffer = new Uint8Array(0);
   #from = 0;
   #to = 0;
-  #isScheduled = false;
+  readonly #nextFlush = new OncePerTurn(microtasks, () => this.flush());
   #isCorked = false;
 
   constructor(socket: FrameSocket) {
@@ -155,14 +155,11 @@ export class YamuxWriter {
       if (sent === undefined) this.#socket.write(data);
       else this.#socket.write(data, (error) => error ?? sent());
     }
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
-    queueMicrotask(() => this.flush());
+    this.#nextFlush.schedule();
   }
 
   /** Passes everything to the socket now. */
   flush(): void {
-    this.#isScheduled = false;
     if (this.#to > this.#from && !this.#socket.destroyed) {
       this.#socket.write(this.#buffer.subarray(this.#from, this.#to));
     }
