@@ -1,4 +1,6 @@
 import {
+  backoffMs,
+  Deadline,
   type ErrorDetail,
   isMosaikError,
   type PeerId,
@@ -7,7 +9,6 @@ import {
 } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { bootstrapLimits } from "./config.ts";
-import { backoffMs } from "./timing.ts";
 
 /**
  * Where a contact is from: `seed` was given to the node, `name` is a DNS name among its seeds, which stands for several
@@ -211,7 +212,8 @@ export class Bootstrap {
     contact.isDialling = false;
     if (this.#closed) return;
     if (found.length === 0) {
-      contact.nextAtMs = clock.monotonic() + backoffMs(contact.attempts, retries, random);
+      contact.nextAtMs =
+        clock.monotonic() + backoffMs(bootstrapLimits.backoff, contact.attempts, random);
     } else {
       answered(contact);
       contact.attempts = 0;
@@ -238,7 +240,8 @@ export class Bootstrap {
     contact.attempts += 1;
     const peer = await this.#connect(contact);
     contact.isDialling = false;
-    contact.nextAtMs = clock.monotonic() + backoffMs(contact.attempts, retries, random);
+    contact.nextAtMs =
+      clock.monotonic() + backoffMs(bootstrapLimits.backoff, contact.attempts, random);
     if (this.#closed) return;
     if (peer !== undefined) {
       contact.peer = peer;
@@ -255,21 +258,16 @@ export class Bootstrap {
     const { peer } = contact;
     if (peer !== undefined && connections.value.has(peer)) return peer; // it had no time to compare catalogs
     contact.failures ??= { sinceMs: clock.monotonic(), kind: undefined, problem: undefined };
-    const deadline = new AbortController();
-    const timer = clock.after(bootstrapLimits.dialTimeoutMs, () => deadline.abort());
-    try {
-      for (const address of contact.addresses) {
-        try {
-          return await this.#context.connect(address, { signal: deadline.signal });
-        } catch (error) {
-          log.debug("cannot connect to a seed or a discovered address", { address, error });
-          if (isSeed(contact) && !this.#closed) this.#failed(contact, address, error);
-        }
+    using deadline = new Deadline(clock, bootstrapLimits.dialTimeoutMs);
+    for (const address of contact.addresses) {
+      try {
+        return await this.#context.connect(address, { signal: deadline.signal });
+      } catch (error) {
+        log.debug("cannot connect to a seed or a discovered address", { address, error });
+        if (isSeed(contact) && !this.#closed) this.#failed(contact, address, error);
       }
-      return undefined;
-    } finally {
-      timer.cancel();
     }
+    return undefined;
   }
 
   /** Reports a seed once for each cause: at once if it refuses this node, otherwise while no peer is connected. */
@@ -293,8 +291,6 @@ export class Bootstrap {
     failures.problem = diagnostics.addProblem(name, message, { address, code, detail, error });
   }
 }
-
-const retries = { firstMs: bootstrapLimits.retryMs, maxMs: bootstrapLimits.retryMaxMs };
 
 function isSeed({ origin }: Contact): boolean {
   return origin === "seed" || origin === "name";

@@ -142,8 +142,7 @@ export const viewLimits = {
   /** Timeout of the answer to a request, once there is a connection. */
   requestTimeoutMs: 2_000,
   /** Wait before a peer that refused is asked again, doubled for each refusal up to the maximum. */
-  refusedBackoffMs: 1_000,
-  refusedBackoffMaxMs: 60_000,
+  refusedBackoff: { firstMs: 1_000, longestMs: 60_000 },
   /** Time for which a peer that violated the protocol is neither asked nor accepted. */
   bannedMs: 60_000,
   /** Interval at which the number of neighbours is checked. */
@@ -214,8 +213,7 @@ export const syncLimits = {
   /** Peers that wait for a session. */
   waitingMax: 256,
   /** Wait before a failed session is retried, doubled each time up to the maximum. */
-  retryMs: 250,
-  retryMaxMs: 15_000,
+  backoff: { firstMs: 250, longestMs: 15_000 },
   /** Attempts per peer. After that, the sync with other peers has to bring its entries. */
   attemptsMax: 6,
 } as const;
@@ -236,11 +234,10 @@ export const watchLimits = {
   /** Time for which a peer that was asked for by its id stays selected without a connection, ms. */
   peerMs: 60_000,
   /** Wait before a peer that failed as a source is asked again, ms, doubled each time up to the maximum. */
-  retryMs: 250,
-  retryMaxMs: 5_000,
+  backoff: { firstMs: 250, longestMs: 5_000 },
   /**
    * Time after the start of a source in which a watcher that had one before takes no answer for complete, ms: a seed
-   * that has restarted knows only the watchers that are back. Too short (below twice `retryMaxMs`): **a group whose
+   * that has restarted knows only the watchers that are back. Too short (below twice `backoff.longestMs`): **a group whose
    * members are not back yet may be bootstrapped again.**
    */
   returnMs: 12_000,
@@ -251,8 +248,7 @@ export const watchLimits = {
 /** Bootstrap: see `bootstrap.ts`. */
 export const bootstrapLimits = {
   /** Wait before a seed that did not answer is dialled again, doubled each time up to the maximum. */
-  retryMs: 250,
-  retryMaxMs: 5_000,
+  backoff: { firstMs: 250, longestMs: 5_000 },
   /**
    * Time without an answer of a seed after which a node without connections reports it, ms. Too short: nodes that
    * start together report each other.

@@ -1,5 +1,6 @@
 import {
   concatBytes,
+  Deadline,
   type Digest,
   decodeId,
   defineMessage,
@@ -188,24 +189,18 @@ export class OfferQueries {
   }
 
   async #ask(peer: PeerId, kind: string, ids: readonly Digest[]): Promise<ReadonlySet<Digest>> {
-    const deadline = new AbortController();
-    const timer = this.#after(offerQueryLimits.timeoutMs, () => deadline.abort());
-    try {
-      const { signal } = deadline;
-      const link = await this.#context.open(OffersProtocol, peer, { signal });
-      const question = {
-        kind: "ask",
-        offers: kind,
-        ids: concatBytes(...ids.map(encodeId)),
-      } as const;
-      const answer: OffersMessage = await replyOf(link, question, signal);
-      link.close(answer.kind === "answer" ? "done" : "protocol-violation");
-      if (answer.kind !== "answer") throw new Error("the peer asked instead of answering");
-      return new Set(split(answer.ids));
-    } finally {
-      timer.cancel();
-      this.#timers.delete(timer);
-    }
+    using deadline = new Deadline(this.#context.clock, offerQueryLimits.timeoutMs);
+    const { signal } = deadline;
+    const link = await this.#context.open(OffersProtocol, peer, { signal });
+    const question = {
+      kind: "ask",
+      offers: kind,
+      ids: concatBytes(...ids.map(encodeId)),
+    } as const;
+    const answer: OffersMessage = await replyOf(link, question, signal);
+    link.close(answer.kind === "answer" ? "done" : "protocol-violation");
+    if (answer.kind !== "answer") throw new Error("the peer asked instead of answering");
+    return new Set(split(answer.ids));
   }
 
   #after(ms: number, run: () => void): Timer {

@@ -1,4 +1,5 @@
 import {
+  backoffMs,
   equalBytes,
   fail,
   ok,
@@ -123,7 +124,7 @@ export class CatalogStore implements ReplicatedCatalog {
   #signed: SignedEntry | undefined;
   /** Time from which on a new coordinate is worth an announcement, monotonic ms. */
   #coordinateDueMs: number;
-  #coordinateWaitMs: number = coordinateWaits.firstMs;
+  #coordinateAnnouncements = 0;
 
   /** @throws MosaikError where the tags of the node are invalid or too many. */
   constructor(
@@ -257,8 +258,10 @@ export class CatalogStore implements ReplicatedCatalog {
     const now = this.#context.clock.monotonic();
     if (now < this.#coordinateDueMs) return;
     if (!this.#context.coordinates.isOutdated(this.#signed?.coordinate)) return;
-    this.#coordinateWaitMs = Math.min(coordinateWaits.longestMs, 2 * this.#coordinateWaitMs);
-    this.#coordinateDueMs = now + this.#coordinateWaitMs;
+    // The first wait began at the start of the node. Coordinates drift at different times, so they need no jitter.
+    this.#coordinateAnnouncements++;
+    const waits = 1 + this.#coordinateAnnouncements;
+    this.#coordinateDueMs = now + backoffMs(coordinateWaits, waits, "no-jitter");
     this.#own.renew();
     this.#listener.changed();
   }

@@ -1,4 +1,6 @@
 import {
+  backoffMs,
+  Deadline,
   isMosaikError,
   jitter,
   MosaikError,
@@ -10,7 +12,6 @@ import type { CloseReason, Link, ServiceContext } from "@mosaik/transport";
 import { summaryRowBytes, syncLimits } from "../config.ts";
 import { discoveryMetrics } from "../diagnostics.ts";
 import type { EntryVersion } from "../discovery.ts";
-import { backoffMs } from "../timing.ts";
 import { type SyncMessage, SyncProtocol } from "../wire.ts";
 import type { ReceivedEntry, ReplicatedCatalog } from "./store.ts";
 import { hello, referral, SyncSession } from "./sync-session.ts";
@@ -163,10 +164,9 @@ export class CatalogSync {
     init: Pick<Conversation, "suspected" | "onAnswered"> & { readonly withinMs?: number },
   ): Promise<void> {
     const { withinMs = syncLimits.deadlineMs, ...conversation } = init;
-    const deadline = new AbortController();
-    const timer = this.#after(withinMs, () =>
-      deadline.abort(new MosaikError("UNAVAILABLE", "it took too long")),
-    );
+    using deadline = new Deadline(this.#context.clock, withinMs, {
+      reason: () => new MosaikError("UNAVAILABLE", "it took too long"),
+    });
     let outcome: "complete" | CloseReason;
     try {
       const { signal } = deadline;
@@ -178,8 +178,6 @@ export class CatalogSync {
       });
     } catch (cause) {
       throw failed(peer, { cause });
-    } finally {
-      this.#cancel(timer);
     }
     if (outcome === "complete") return this.#synced();
     if (outcome.name !== "partial") throw failed(peer, { reason: outcome });
@@ -346,8 +344,7 @@ export class CatalogSync {
   #retry(peer: PeerId, turn: Turn): void {
     const { failures } = turn;
     if (failures >= syncLimits.attemptsMax || this.#closed) return;
-    const limits = { firstMs: syncLimits.retryMs, maxMs: syncLimits.retryMaxMs };
-    this.#after(backoffMs(failures, limits, this.#context.random), () => {
+    this.#after(backoffMs(syncLimits.backoff, failures, this.#context.random), () => {
       if (!this.#store.catalog.peers.has(peer) || this.#wanted.has(peer)) return;
       this.#wanted.set(peer, turn);
       this.#takeTurns();

@@ -61,11 +61,11 @@ test("a peer that refused is not asked again before its time, which doubles", ()
   const asked = (nowMs: number) => view.pick([smaller], nowMs).peers.length > 0;
   expect(asked(0)).toBe(true);
   view.refused(smaller, 0);
-  expect(asked(viewLimits.refusedBackoffMs / 2)).toBe(false);
-  expect(asked(viewLimits.refusedBackoffMs)).toBe(true);
+  expect(asked(viewLimits.refusedBackoff.firstMs / 2)).toBe(false);
+  expect(asked(viewLimits.refusedBackoff.firstMs)).toBe(true);
   view.refused(smaller, 0);
-  expect(asked(viewLimits.refusedBackoffMs)).toBe(false);
-  expect(asked(2 * viewLimits.refusedBackoffMs)).toBe(true);
+  expect(asked(viewLimits.refusedBackoff.firstMs)).toBe(false);
+  expect(asked(2 * viewLimits.refusedBackoff.firstMs)).toBe(true);
 });
 
 test("a peer that left may be asked at once", () => {

@@ -1,5 +1,7 @@
 import {
+  backoffMs,
   jitter,
+  OncePerTurn,
   type PeerId,
   type Random,
   randomInteger,
@@ -8,7 +10,6 @@ import {
 } from "@mosaik/primitives";
 import type { CloseReason, Link, ServiceContext } from "@mosaik/transport";
 import { viewLimits } from "../config.ts";
-import { backoffMs } from "../timing.ts";
 import { type GossipMessage, GossipProtocol } from "../wire.ts";
 
 type GossipLink = Link<GossipMessage, typeof GossipProtocol.reasons>;
@@ -37,7 +38,7 @@ export class Neighbours {
   readonly #pending = new Set<GossipLink>();
   readonly #served: Disposable;
   #timer: Timer | undefined;
-  #isFilling = false;
+  readonly #nextFill: OncePerTurn;
   #closed = false;
 
   constructor(
@@ -46,6 +47,7 @@ export class Neighbours {
     known: () => Iterable<PeerId>,
     listener: NeighboursListener,
   ) {
+    this.#nextFill = new OncePerTurn(context.clock, () => this.#fillNow());
     this.#context = context;
     this.#known = known;
     this.#listener = listener;
@@ -76,14 +78,13 @@ export class Neighbours {
 
   /** Asks for more neighbours where there are too few, at the end of this turn. */
   fill(): void {
-    if (this.#isFilling || this.#closed) return;
-    this.#isFilling = true;
-    this.#context.clock.soon(() => {
-      this.#isFilling = false;
-      if (this.#closed) return;
-      const { peers, priority } = this.#view.pick(this.#known(), this.#now());
-      for (const peer of peers) void this.#ask(peer, priority);
-    });
+    if (!this.#closed) this.#nextFill.schedule();
+  }
+
+  #fillNow(): void {
+    if (this.#closed) return;
+    const { peers, priority } = this.#view.pick(this.#known(), this.#now());
+    for (const peer of peers) void this.#ask(peer, priority);
   }
 
   /** Asks a peer that was unreachable, so that what was apart is connected again. */
@@ -364,8 +365,7 @@ export class ActiveView {
   refused(peer: PeerId, nowMs: number): void {
     this.#slots.delete(peer);
     const failures = (this.#backoffs.get(peer)?.failures ?? 0) + 1;
-    const { refusedBackoffMs: firstMs, refusedBackoffMaxMs: maxMs } = viewLimits;
-    const untilMs = nowMs + backoffMs(failures, { firstMs, maxMs }, this.#random);
+    const untilMs = nowMs + backoffMs(viewLimits.refusedBackoff, failures, this.#random);
     this.#backOff(peer, { failures, untilMs, isBan: false });
   }
 

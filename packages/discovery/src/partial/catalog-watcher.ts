@@ -1,4 +1,4 @@
-import { type Digest, every, type PeerId } from "@mosaik/primitives";
+import { type Digest, every, OncePerTurn, type PeerId } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { decodeEntryIds, type EntryId, encodeEntryIds } from "../catalog/entry.ts";
 import type { CatalogStore } from "../catalog/store.ts";
@@ -46,6 +46,7 @@ export class CatalogWatcher implements Dissemination {
   /** Peers with the full catalog, for when the source is lost. */
   readonly #spares = new Set<PeerId>();
   #unsent: string[] = [];
+  readonly #nextQuestion: OncePerTurn;
   /** The selectors of each `watch` message without an answer, in order. */
   #asked: (readonly string[])[] = [];
   /** The peers that the present source has not mentioned since it was first asked. */
@@ -60,6 +61,7 @@ export class CatalogWatcher implements Dissemination {
   readonly #stopSweeping: () => void;
 
   constructor(context: ServiceContext, store: CatalogStore, listener: WatcherListener) {
+    this.#nextQuestion = new OncePerTurn(context.clock, () => this.#ask());
     const { clock, random } = context;
     this.#context = context;
     this.#store = store;
@@ -97,7 +99,8 @@ export class CatalogWatcher implements Dissemination {
     const isFull = this.#wanted.size >= watchLimits.selectorsMax;
     if (isFull && selector !== selectors.all) return this.want(selectors.all);
     this.#wanted.set(selector, false);
-    if (this.#unsent.push(selector) === 1) this.#context.clock.soon(() => this.#ask());
+    this.#unsent.push(selector);
+    this.#nextQuestion.schedule();
     return false;
   }
 

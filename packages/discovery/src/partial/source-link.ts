@@ -1,7 +1,6 @@
-import { type PeerId, sample } from "@mosaik/primitives";
+import { backoffMs, type PeerId, sample } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { viewLimits, watchLimits } from "../config.ts";
-import { backoffMs } from "../timing.ts";
 import { type WatchLink, type WatchMessage, WatchProtocol } from "../wire.ts";
 
 /** Calls of a {@link SourceLink}. */
@@ -50,7 +49,7 @@ export class SourceLink {
     if (this.#link !== undefined || this.#isOpening || this.#closed) return;
     const nowMs = this.#context.clock.monotonic();
     for (const [peer, { untilMs }] of this.#backoffs) {
-      if (untilMs + watchLimits.retryMaxMs < nowMs) this.#backoffs.delete(peer);
+      if (untilMs + watchLimits.backoff.longestMs < nowMs) this.#backoffs.delete(peer);
     }
     const ready = [...this.#listener.candidates()].filter((peer) => !this.isWaitedFor(peer));
     for (const peer of sample(this.#context.random, ready, 1)) void this.#open(peer);
@@ -120,8 +119,7 @@ export class SourceLink {
   #failed(peer: PeerId): void {
     const { clock, random } = this.#context;
     const failures = (this.#backoffs.get(peer)?.failures ?? 0) + 1;
-    const limits = { firstMs: watchLimits.retryMs, maxMs: watchLimits.retryMaxMs };
-    const untilMs = clock.monotonic() + backoffMs(failures, limits, random);
+    const untilMs = clock.monotonic() + backoffMs(watchLimits.backoff, failures, random);
     if (!this.isBanned(peer)) this.#backoffs.set(peer, { failures, untilMs, isBan: false });
     this.fill();
   }

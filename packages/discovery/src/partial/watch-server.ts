@@ -1,4 +1,4 @@
-import { equalBytes, type PeerId, sample } from "@mosaik/primitives";
+import { equalBytes, OncePerTurn, type PeerId, sample } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { decodeEntryIds, type EntryId, encodeEntryIds } from "../catalog/entry.ts";
 import type { CatalogStore, ReceivedEntry } from "../catalog/store.ts";
@@ -47,10 +47,12 @@ export class WatchServer {
   readonly #listener: WatchServerListener;
   readonly #watchers = new Map<PeerId, Watcher>();
   readonly #changed = new Set<PeerId>();
+  readonly #nextSpread: OncePerTurn;
   readonly #served: Disposable;
   readonly #startedAtMs: number;
 
   constructor(context: ServiceContext, store: CatalogStore, listener: WatchServerListener) {
+    this.#nextSpread = new OncePerTurn(context.clock, () => this.#spread());
     this.#context = context;
     this.#store = store;
     this.#listener = listener;
@@ -61,8 +63,8 @@ export class WatchServer {
   /** Handles that a peer has a new entry, be it the same content, or was removed or restored. */
   changed(peer: PeerId): void {
     if (this.#watchers.size === 0) return;
-    if (this.#changed.size === 0) this.#context.clock.soon(() => this.#spread());
     this.#changed.add(peer);
+    this.#nextSpread.schedule();
   }
 
   /** Ends all links, after what has changed. */

@@ -1,5 +1,18 @@
-import { expect, test } from "vitest";
-import { ClockSteps } from "./clock.ts";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { ClockSteps, every } from "./clock.ts";
+import { systemClock } from "./system/node.ts";
+
+test("something that is repeated runs until it is ended, even if it ends itself", () => {
+  vi.useFakeTimers({ now: 0 });
+  onTestFinished(() => void vi.useRealTimers());
+  const at: number[] = [];
+  const end = every(systemClock, 100, () => {
+    at.push(Date.now());
+    if (at.length === 3) end();
+  });
+  vi.advanceTimersByTime(1_000);
+  expect(at).toEqual([100, 200, 300]);
+});
 
 test("a step of the wall clock is noticed once, time that passes and small corrections are not", () => {
   const times = { now: 1_000_000, monotonic: 5 };
