@@ -147,8 +147,7 @@ export const snapshotChunksMax: number = 2 ** 14;
  * Wait before the next attempt after a snapshot failed, ms; it doubles up to the maximum. Too
  * small: a lasting failure costs work all the time; too large: the log, which is in memory, grows.
  */
-export const snapshotRetryFirstMs = 1_000;
-export const snapshotRetryMaxMs = 300_000;
+export const snapshotBackoff = { firstMs: 1_000, longestMs: 300_000 } as const;
 /**
  * Chunks requested from one member at a time: enough for a round trip, and heartbeats wait for no
  * more.
@@ -216,8 +215,7 @@ export const slowWriteAlarmMs = 10_000;
 export const spaceEveryMs = 60_000;
 
 /** First and longest pause between attempts to open a storage that failed, ms. */
-export const reopenFirstMs = 1_000;
-export const reopenMaxMs = 30_000;
+export const reopenBackoff = { firstMs: 1_000, longestMs: 30_000 } as const;
 
 /**
  * Longest wait of `close()` for commands that the member took along from another instance, ms. They
@@ -246,8 +244,7 @@ export const bondLimits = {
   /** Head start of the peer with the lower id when both could dial, ms. */
   dialDeferMs: 200,
   /** First and longest wait between two dials, ms. */
-  retryFirstMs: 200,
-  retryMaxMs: 10_000,
+  backoff: { firstMs: 200, longestMs: 10_000 },
   /**
    * Failed proofs and protocol violations before a peer is banned, the window in which they count,
    * and the length of the ban, ms.
@@ -281,8 +278,7 @@ export const bondLimits = {
  * First and longest pause before an elected function that threw starts again on the same node, ms: time for
  * another node to start it.
  */
-export const electionRetryMs = 1_000;
-export const electionRetryMaxMs = 60_000;
+export const electionBackoff = { firstMs: 1_000, longestMs: 60_000, jitter: 0.2 } as const;
 /**
  * Elections without a leader after which nodes that elect one of them begin their group again. A busy
  * machine makes each up to four times as long.

@@ -1,5 +1,5 @@
 import {
-  abortable,
+  backoffMs,
   type Clock,
   checkType,
   condition,
@@ -10,14 +10,15 @@ import {
   MosaikError,
   type NetworkId,
   onAbort,
+  sleep,
   type Timer,
+  waitAtMost,
 } from "@mosaik/primitives";
 import { nextCronTime } from "@mosaik/primitives/cron";
 import type { Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
 import {
   electedStopMs,
-  electionRetryMaxMs,
-  electionRetryMs,
+  electionBackoff,
   groupTimings,
   leaderlessElectionsMax,
   scheduleWaitMaxMs,
@@ -180,10 +181,11 @@ class Campaigns {
   /** Ends all participations, and waits until others can lead, but not for functions that do not end. */
   async close(): Promise<void> {
     this.#closed.abort(new MosaikError("CLOSED", "the node is closed"));
-    const late = Promise.withResolvers<void>();
-    const timer = this.#context.clock.after(electedStopMs, () => late.resolve());
-    await Promise.race([Promise.allSettled(this.#running.values()), late.promise]);
-    timer.cancel();
+    await waitAtMost(
+      this.#context.clock,
+      electedStopMs,
+      Promise.allSettled(this.#running.values()),
+    );
   }
 
   /** Takes part in an election until `lead` has returned on this node. */
@@ -230,8 +232,8 @@ class Campaigns {
     signal: AbortSignal,
     electionMaxMs: number | undefined,
   ): Promise<Returned> {
-    const { clock, log } = this.#context;
-    for (let retryMs = electionRetryMs; ; ) {
+    const { clock, log, random } = this.#context;
+    for (let failures = 0; ; ) {
       signal.throwIfAborted();
       const joinedMs = clock.monotonic();
       const group = await join();
@@ -259,9 +261,8 @@ class Campaigns {
       } finally {
         await group.leave().catch(() => group.close()); // leaving is refused if the others are unreachable
       }
-      if (clock.monotonic() - joinedMs > electionRetryMaxMs) retryMs = electionRetryMs;
-      await sleep(clock, retryMs, signal);
-      retryMs = Math.min(2 * retryMs, electionRetryMaxMs);
+      if (clock.monotonic() - joinedMs > electionBackoff.longestMs) failures = 0;
+      await sleep(clock, backoffMs(electionBackoff, ++failures, random), signal);
     }
   }
 }
@@ -419,13 +420,4 @@ class ScheduledRuns {
       doneMs = await group.execute(Math.max(atMs, startedMs), { signal }); // several missed times count as one
     }
   }
-}
-
-/** @throws the reason of the signal. */
-function sleep(clock: Clock, ms: number, signal: AbortSignal): Promise<void> {
-  let timer: Timer | undefined;
-  const over = new Promise<void>((resolve) => {
-    timer = clock.after(ms, resolve);
-  });
-  return abortable(over, signal, () => timer?.cancel());
 }

@@ -34,7 +34,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/functions/src/caller/circuit-breaker.ts": [],
   "packages/functions/src/frame-writer.ts": ["@mosaik/primitives"],
   "packages/functions/src/frames.ts": ["@mosaik/primitives", "@mosaik/transport/advanced"],
-  "packages/groups/src/buffer-pool.ts": ["@mosaik/primitives"],
+  "packages/groups/src/write-buffers.ts": ["@mosaik/primitives"],
   "packages/groups/src/bytes.ts": ["@mosaik/primitives", "@mosaik/transport"],
   "packages/groups/src/peers/frames.ts": [
     "@mosaik/primitives",

@@ -1,4 +1,12 @@
-import { type Clock, MosaikError, type PeerId, type Random, type Timer } from "@mosaik/primitives";
+import {
+  backoffMs,
+  type Clock,
+  MosaikError,
+  OncePerTurn,
+  type PeerId,
+  type Random,
+  type Timer,
+} from "@mosaik/primitives";
 import {
   commandsBytesMax,
   commandsMax,
@@ -82,7 +90,8 @@ export class ClientSession<Result> {
   #key: string;
   /** Number of times that all was sent again: answers to earlier requests do not count. */
   #route = 0;
-  #isScheduled = false;
+  /** Sends the commands of one turn of the event loop together, with one append and one sync. */
+  readonly #nextFlush: OncePerTurn;
   /** Number of times that all was sent again while the oldest command got no result. */
   #vainRetries = 0;
   /** Timer for sending all pending commands again; `soon`: without the usual wait. */
@@ -91,6 +100,7 @@ export class ClientSession<Result> {
   #closed: MosaikError | undefined;
 
   constructor(init: ClientSessionInit<Result>) {
+    this.#nextFlush = new OncePerTurn(init.clock, () => this.#flush());
     this.#init = init;
     this.#key = sessionKey(init.peer, init.random);
   }
@@ -146,7 +156,7 @@ export class ClientSession<Result> {
       );
     }
     this.#expiry ??= clock.after(timeoutMs, () => this.#expire());
-    this.#scheduleFlush();
+    this.#nextFlush.schedule();
     return pending;
   }
 
@@ -212,16 +222,6 @@ export class ClientSession<Result> {
     }
   }
 
-  /** Sends the commands of one turn of the event loop together: with one append and one sync. */
-  #scheduleFlush(): void {
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
-    this.#init.clock.soon(() => {
-      this.#isScheduled = false;
-      this.#flush();
-    });
-  }
-
   #flush(): void {
     const { isOpen, submit } = this.#init;
     this.#shared = undefined;
@@ -263,7 +263,10 @@ export class ClientSession<Result> {
   #scheduleRetry(): void {
     if (this.#resendTimer !== undefined) return;
     const first = this.#inflight.oldest;
-    const waitMs = this.#init.retryMs * 2 ** Math.min(this.#vainRetries, retryDoublingsMax);
+    // This is a retransmission timeout: jitter would only send copies of commands that are still on their way.
+    const { retryMs } = this.#init;
+    const policy = { firstMs: retryMs, longestMs: retryMs * retryGrowthMax };
+    const waitMs = backoffMs(policy, this.#vainRetries + 1, "no-jitter");
     const timer = this.#init.clock.after(waitMs, () => {
       if (this.#inflight.oldest === first) {
         this.#vainRetries++;
@@ -322,8 +325,8 @@ export class ClientSession<Result> {
   }
 }
 
-/** Times that the wait before a retry is doubled at most. */
-const retryDoublingsMax = 5;
+/** The longest wait before a retry, as a multiple of the first wait. */
+const retryGrowthMax = 32;
 
 function unknownOutcome(): MosaikError {
   const message = "the leader did not confirm the command; it may or may not have been applied";

@@ -1,4 +1,4 @@
-import { type Clock, MosaikError, type Timer } from "@mosaik/primitives";
+import { type Clock, MosaikError, OncePerTurn, type Timer } from "@mosaik/primitives";
 import { queriesMax } from "../config.ts";
 import type { Frame } from "../peers/frames.ts";
 import type { GroupSettings } from "../raft/limits.ts";
@@ -219,10 +219,12 @@ export class ReadIndexQueue {
   #retryTimer: Timer | undefined;
   #expiry: Timer | undefined;
   #size = 0;
-  #isScheduled = false;
+  /** Collects the queries of one turn of the event loop into one request. */
+  readonly #nextRequest: OncePerTurn;
   #closed: MosaikError | undefined;
 
   constructor(init: ReadIndexQueueInit) {
+    this.#nextRequest = new OncePerTurn(init.clock, () => this.#ask());
     this.#init = init;
   }
 
@@ -251,7 +253,7 @@ export class ReadIndexQueue {
     this.#size++;
     this.#waiting.push({ deadlineMs: clock.monotonic() + timeoutMs, ready, failed });
     this.#expiry ??= clock.after(timeoutMs, () => this.#expire());
-    this.#askSoon();
+    this.#nextRequest.schedule();
   }
 
   /** Asks for the read index again, since the leader or the way to it has changed. */
@@ -274,7 +276,7 @@ export class ReadIndexQueue {
     this.#round = undefined;
     this.#indexed.push({ index, reads });
     this.advanced();
-    if (this.#waiting.length > 0) this.#askSoon(); // with the queries that follow from these answers
+    if (this.#waiting.length > 0) this.#nextRequest.schedule(); // with the queries that follow from these answers
   }
 
   /** Handles newly applied positions. */
@@ -301,16 +303,6 @@ export class ReadIndexQueue {
     this.#indexed = [];
     this.#waiting = [];
     for (const { failed } of open) failed(error);
-  }
-
-  /** Collects the queries of one turn of the event loop for one request. */
-  #askSoon(): void {
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
-    this.#init.clock.soon(() => {
-      this.#isScheduled = false;
-      this.#ask();
-    });
   }
 
   #ask(): void {

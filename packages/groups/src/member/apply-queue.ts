@@ -1,11 +1,10 @@
-import type { Clock, Logger } from "@mosaik/primitives";
+import { backoffMs, type Clock, type Logger } from "@mosaik/primitives";
 import {
   applyTurnBytes,
   applyTurnMs,
+  snapshotBackoff,
   snapshotChunksMax,
   snapshotPauseFactor,
-  snapshotRetryFirstMs,
-  snapshotRetryMaxMs,
   snapshotSliceMs,
 } from "../config.ts";
 import { UnknownVersion } from "../machine-versions.ts";
@@ -267,8 +266,8 @@ export class ApplyQueue<Result> {
     } catch (error) {
       if (this.#closed) return;
       log.error("taking a snapshot failed", { position: meta.index, error });
-      const waitMs = snapshotRetryFirstMs * 2 ** Math.min(this.#failures++, 20);
-      this.#notBeforeMs = clock.monotonic() + Math.min(waitMs, snapshotRetryMaxMs);
+      this.#notBeforeMs =
+        clock.monotonic() + backoffMs(snapshotBackoff, ++this.#failures, "no-jitter");
       snapshots.missed(error);
     }
   }

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "@mosaik/primitives";
+import { type Clock, type Timer, waitAtMost } from "@mosaik/primitives";
 import type { ClientSessions } from "../client/client-sessions.ts";
 import type { ReadIndexQueue } from "../client/leader-client.ts";
 import type { GroupMember } from "../groups.ts";
@@ -123,14 +123,12 @@ export class Departure {
   async handOver(withinMs: number): Promise<void> {
     const over = Promise.withResolvers<void>();
     const { id, clock, driver } = this.#init;
-    const timer = clock.after(withinMs, () => over.resolve());
     const check = (): void => {
       if ((driver.leader ?? id) !== id || this.staying.length === 0) over.resolve();
     };
     this.#checks.add(check);
     driver.post({ kind: "transfer", to: undefined });
-    await over.promise;
-    timer.cancel();
+    await waitAtMost(clock, withinMs, over.promise);
     this.#checks.delete(check);
   }
 }

@@ -1,6 +1,13 @@
-import { encodeHex, type GroupId, isMosaikError, MosaikError } from "@mosaik/primitives";
+import {
+  backoffMs,
+  encodeHex,
+  type GroupId,
+  isMosaikError,
+  MosaikError,
+  waitAtMost,
+} from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
-import { closeWaitMs, reopenFirstMs, reopenMaxMs, settleWaitMs } from "../config.ts";
+import { closeWaitMs, reopenBackoff, settleWaitMs } from "../config.ts";
 import type { GroupMember, GroupStatus, Preference } from "../groups.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
 import { type InstanceId, isMemoryInstance, noInstance } from "../raft/membership.ts";
@@ -243,10 +250,7 @@ export class JoinedGroup {
    */
   async #settle(member: AnyMember): Promise<void> {
     if (!member.bringsCommands) return;
-    const late = Promise.withResolvers<void>();
-    const timer = this.#init.context.clock.after(settleWaitMs, () => late.resolve());
-    await Promise.race([member.settled, late.promise]);
-    timer.cancel();
+    await waitAtMost(this.#init.context.clock, settleWaitMs, member.settled);
   }
 
   /** Gives up leadership and the vote if other members can take them. */
@@ -367,15 +371,14 @@ export class JoinedGroup {
   /** Opens the storage for the next member, with new attempts while that fails. */
   async #restart(predecessor: Predecessor, isRepair = false): Promise<void> {
     const { clock, log } = this.#init.context;
-    for (let waitMs = reopenFirstMs; !this.isEnding; waitMs = Math.min(2 * waitMs, reopenMaxMs)) {
+    for (let attempt = 1; !this.isEnding; attempt++) {
       try {
         await this.#open(predecessor, isRepair);
         return;
       } catch (error) {
-        if (waitMs === reopenFirstMs) log.warn("the member cannot continue yet", { error });
+        if (attempt === 1) log.warn("the member cannot continue yet", { error });
       }
-      const waited = new Promise<void>((resolve) => void clock.after(waitMs, resolve));
-      await Promise.race([waited, this.#ends.promise]);
+      await waitAtMost(clock, backoffMs(reopenBackoff, attempt, "no-jitter"), this.#ends.promise);
     }
   }
 }

@@ -1,9 +1,11 @@
 import {
   condition,
+  Deadline,
   encodeHex,
   isMosaikError,
   type Logger,
   MosaikError,
+  sleep,
   type Timer,
   type Watch,
 } from "@mosaik/primitives";
@@ -95,17 +97,15 @@ export class OperatorActions {
       if (driver.status.settings !== undefined) askLeader(wanted); // all members know the request then
       timer = clock.after(retryHeartbeats * limits.heartbeatMs, ask); // bonds and leaders change
     };
-    const late = new AbortController();
     const timeoutMs = Math.max(requestTimeoutMinMs, requestTimeoutElections * limits.electionMaxMs);
-    const deadline = clock.after(timeoutMs, () => late.abort(notConfigured(status.value)));
+    using deadline = new Deadline(clock, timeoutMs, { reason: () => notConfigured(status.value) });
     ask();
     try {
-      await condition(status, isDone, late);
+      await condition(status, isDone, { signal: deadline.signal });
     } catch (error) {
       throw isMosaikError(error, "CLOSED") ? notConfigured(status.value) : error;
     } finally {
       timer?.cancel();
-      deadline.cancel();
     }
   }
 
@@ -134,9 +134,7 @@ export class OperatorActions {
     const { context, driver, kind, staleMs } = this.#init;
     const hasLeader = (): boolean => driver.leader !== undefined;
     const waitMs = 2 * driver.status.limits.electionMaxMs - staleMs();
-    if (!hasLeader() && waitMs > 0) {
-      await new Promise<void>((resolve) => context.clock.after(waitMs, resolve));
-    }
+    if (!hasLeader() && waitMs > 0) await sleep(context.clock, waitMs);
     if (hasLeader()) throw new RangeError("the group has a leader: there is nothing to recover");
     if (!driver.hasLongestLog) {
       const kinds = "a witness or an observer cannot continue the group";

@@ -27,9 +27,9 @@ describe("a dial plan", () => {
       waits.push(one.nextMs - now);
       now = one.nextMs;
     }
-    expect(waits[0]).toBeLessThanOrEqual(bondLimits.retryFirstMs);
-    expect(Math.max(...waits)).toBeLessThanOrEqual(bondLimits.retryMaxMs);
-    expect(waits.at(-1)).toBeGreaterThanOrEqual(bondLimits.retryMaxMs / 2);
+    expect(waits[0]).toBeLessThanOrEqual(bondLimits.backoff.firstMs);
+    expect(Math.max(...waits)).toBeLessThanOrEqual(bondLimits.backoff.longestMs);
+    expect(waits.at(-1)).toBeGreaterThanOrEqual(bondLimits.backoff.longestMs / 2);
   });
 
   it("dials again soon after a bond is lost, also if dials failed before", () => {

@@ -1,4 +1,4 @@
-import { type PeerId, type Random, sample } from "@mosaik/primitives";
+import { backoffMs, type PeerId, type Random, sample } from "@mosaik/primitives";
 import { bondLimits } from "../config.ts";
 
 interface Prospect {
@@ -142,17 +142,16 @@ export class BondDialer {
   failed(peer: PeerId, nowMs: number): void {
     const prospect = this.#prospects.get(peer);
     if (!prospect || prospect.state === "bonded") return;
-    const { retryFirstMs, retryMaxMs } = bondLimits;
-    const waitMs = Math.min(retryMaxMs, retryFirstMs * 2 ** Math.min(prospect.failures, 20));
     prospect.state = "idle";
     prospect.failures++;
-    prospect.dialAtMs = nowMs + waitMs * (1 - this.#random.next() / 2);
+    prospect.dialAtMs = nowMs + backoffMs(bondLimits.backoff, prospect.failures, this.#random);
   }
 
   /** Postpones the next dial of a peer that does not help for now. */
   postpone(peer: PeerId, nowMs: number): void {
     const prospect = this.#prospects.get(peer);
-    if (prospect) prospect.dialAtMs = nowMs + bondLimits.retryMaxMs * (1 + this.#random.next());
+    if (prospect)
+      prospect.dialAtMs = nowMs + bondLimits.backoff.longestMs * (1 + this.#random.next());
   }
 
   /** Counts a protocol violation. True if the peer is banned now. */

@@ -1,17 +1,10 @@
-import {
-  concatBytes,
-  decodeHex,
-  type PeerId,
-  type Random,
-  type SharedBuffer,
-} from "@mosaik/primitives";
+import { concatBytes, decodeHex, type PeerId, type Random, SharedBuffer } from "@mosaik/primitives";
 import {
   frameHeaderBytes,
   frameKinds,
   frameLength,
   writeFrameHeader,
 } from "@mosaik/transport/advanced";
-import { takeBuffer } from "../buffer-pool.ts";
 import { ByteReader, ByteWriter, decodeTotal } from "../bytes.ts";
 import { batchCommandsMax, snapshotChunksMax } from "../config.ts";
 import {
@@ -28,6 +21,7 @@ import { type GroupSettings, settingNames } from "../raft/limits.ts";
 import type { InstanceId, MemberId } from "../raft/membership.ts";
 import type { InstallSnapshot, Message } from "../raft/messages.ts";
 import type { LeaveRequest, Refusal } from "../raft/node.ts";
+import { writeBuffers } from "../write-buffers.ts";
 
 /** The identity of a snapshot. */
 export interface SnapshotName {
@@ -155,7 +149,10 @@ const releasedFrameBytesMax = 256 * 1_024;
 /** Like {@link encodeFrame}, into a buffer that is used again when the caller and all links have released it. */
 export function encodeSharedFrame(frame: Frame): { bytes: Uint8Array; buffer: SharedBuffer } {
   const size = sizeOf(frame);
-  const buffer = takeBuffer(size, size <= releasedFrameBytesMax);
+  const buffer =
+    size <= releasedFrameBytesMax
+      ? writeBuffers.take(size)
+      : new SharedBuffer(new Uint8Array(size));
   return { bytes: encodeFrame(frame, buffer.bytes), buffer };
 }
 

@@ -6,6 +6,7 @@ import {
   type PreferredPeers,
 } from "@mosaik/discovery";
 import {
+  Deadline,
   decodeId,
   encodeId,
   every,
@@ -487,8 +488,7 @@ export class PeerLinks {
 
   async #open(peer: PeerId): Promise<void> {
     const { context } = this.#init;
-    const deadline = new AbortController();
-    const timer = context.clock.after(bondLimits.dialTimeoutMs, () => deadline.abort());
+    using deadline = new Deadline(context.clock, bondLimits.dialTimeoutMs);
     try {
       const link = await context.open(GroupProtocol, peer, { signal: deadline.signal });
       if (this.#closed) return link.close("left");
@@ -499,8 +499,6 @@ export class PeerLinks {
       if (isMosaikError(error, "UNSUPPORTED", "protocol")) this.#reportIncompatible(peer);
       if (this.#plan.isDialling(peer)) this.#plan.failed(peer, this.#now);
       this.#dial();
-    } finally {
-      timer.cancel();
     }
   }
 }

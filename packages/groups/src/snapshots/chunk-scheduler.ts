@@ -1,3 +1,4 @@
+import { backoffMs } from "@mosaik/primitives";
 import {
   snapshotChunksPerMember,
   snapshotChunkTimeoutMs,
@@ -203,7 +204,8 @@ function rest(provider: Provider, notBeforeMs: number): void {
 
 /** Pause after this many timeouts, ms. */
 function pauseMs(timeouts: number): number {
-  return snapshotChunkTimeoutMs * 2 ** Math.min(timeouts, 4);
+  const policy = { firstMs: snapshotChunkTimeoutMs, longestMs: 16 * snapshotChunkTimeoutMs };
+  return backoffMs(policy, timeouts + 1, "no-jitter");
 }
 
 /**

@@ -6,7 +6,7 @@ import {
   MosaikError,
 } from "@mosaik/primitives";
 import type { Directory, OpenFile } from "@mosaik/storage";
-import { takeBuffer } from "../buffer-pool.ts";
+import { writeBuffers } from "../write-buffers.ts";
 import { snapshotChunkBytesMax } from "./port.ts";
 import { markBytes } from "./records.ts";
 import type { LogBackendTraits } from "./recovery.ts";
@@ -182,7 +182,7 @@ export class FileLogBackend implements LogBackend {
     const isGrowing = end > this.#size;
     if (isGrowing) this.#size = end + this.#growthBytes;
     const length = (isGrowing ? this.#size : end) - this.#end;
-    const buffer = takeBuffer(length);
+    const buffer = writeBuffers.take(length);
     const bytes = buffer.bytes.subarray(0, length).fill(0, end - this.#end);
     new DataView(bytes.buffer).setUint32(0, record.byteLength);
     bytes.set(record, 4);

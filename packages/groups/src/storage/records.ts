@@ -5,9 +5,9 @@ import {
   equalBytes,
   type SharedBuffer,
 } from "@mosaik/primitives";
-import { takeBuffer } from "../buffer-pool.ts";
 import type { Entry, EntryKind, HardState, SnapshotMeta } from "../raft/log.ts";
 import type { Configuration } from "../raft/membership.ts";
+import { writeBuffers } from "../write-buffers.ts";
 
 /*
  * The encoding of a record: a batch, linked to all earlier records by a hash chain.
@@ -84,7 +84,7 @@ export function sealRecord(
 ): { record: Uint8Array; buffer: SharedBuffer } {
   const { entries, ...fields } = change;
   const head = JSON.stringify(fields);
-  const buffer = takeBuffer(headAt + 3 * head.length + entriesSize(entries) + chainBytes);
+  const buffer = writeBuffers.take(headAt + 3 * head.length + entriesSize(entries) + chainBytes);
   const { bytes } = buffer;
   const view = new DataView(bytes.buffer);
   const { written } = encoder.encodeInto(head, bytes.subarray(headAt));
