@@ -1,6 +1,7 @@
 import type { Discovery } from "@mosaik/discovery";
+import type { BufferPool } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
-import type { BufferSource, QueueLimits } from "./producer/outgoing-queue.ts";
+import type { QueueLimits } from "./producer/outgoing-queue.ts";
 
 /** Options of the streams service. */
 export interface StreamsOptions {
@@ -30,7 +31,7 @@ export interface RetryTimings {
   readonly factor: number;
   /** Longest wait. Too large: a producer that recovered stays unused. */
   readonly longestMs: number;
-  /** Fraction by which waits vary at random, so that consumers do not all retry at once. */
+  /** The largest fraction that is taken off a wait at random, so that consumers do not all retry at once. */
   readonly jitter: number;
   /** Longest wait before the first retry after an established subscription was lost. */
   readonly afterLossMs: number;
@@ -46,7 +47,7 @@ export interface StreamsEnvironment {
   readonly discovery: Discovery;
   readonly closeDeadlineMs: number;
   /** The send buffers of all producers. */
-  readonly buffers: BufferSource;
+  readonly buffers: BufferPool;
   /** The memory of the queues of all producers. */
   readonly queueMemory: QueueLimits;
   /** When all producers send what they collected. */
@@ -83,8 +84,7 @@ export const treeLimits = {
   /** Interval at which consumers get parents, and are told how far the producer is, ms. */
   reviewMs: 1_000,
   /** First and longest time that a consumer is fed by the producer after a parent failed, ms. */
-  retryFirstMs: 2_000,
-  retryMaxMs: 60_000,
+  backoff: { firstMs: 2_000, longestMs: 60_000 },
   /** Time for which a consumer that passed nothing on gets no children, ms. */
   unfitMs: 60_000,
 } as const;
@@ -122,8 +122,8 @@ export const queueMemory = {
   measureIntervalMs: 100,
 } as const;
 
-/** Free send buffers that a node keeps: as many as a producer fills in one turn, 4 MiB. */
-export const freeBuffersMax = 64;
+/** The bytes of free send buffers that a node keeps for each size: what a producer fills in one turn, about 4 MiB. */
+export const freeBufferBytesMax: number = 64 * batchBytes;
 
 /**
  * Items that a producer accepts in one turn of the event loop; then it is full until the next turn.

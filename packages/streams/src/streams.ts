@@ -4,14 +4,13 @@ import {
   checkOptions,
   decodeId,
   MosaikError,
+  OncePerTurn,
   type OptionNames,
   type StreamId,
 } from "@mosaik/primitives";
 import type { LinkListener, Service, ServiceFactory } from "@mosaik/transport";
 import {
-  batchBytes,
   closeDeadlineMsDefault,
-  freeBuffersMax,
   queuedBytesMaxDefault,
   type StreamsEnvironment,
   type StreamsOptions,
@@ -41,7 +40,7 @@ import { FanOut } from "./producer/fan-out.ts";
 import type { OwnHistory } from "./producer/own-history.ts";
 import { checkProduceOptions, type ProduceOptions } from "./producer/produce-options.ts";
 import { Producer } from "./producer/producer.ts";
-import { BufferPool, QueueMemory, TurnEnd } from "./producer/shared-resources.ts";
+import { createSendBuffers, QueueMemory, TurnEnd } from "./producer/shared-resources.ts";
 import { version } from "./version.ts";
 import {
   type FollowRequest,
@@ -79,7 +78,7 @@ export function streams(
     package: { name: "@mosaik/streams", version },
     dependencies: ["discovery"],
     create: (context, { discovery }) => {
-      const buffers = new BufferPool(batchBytes, freeBuffersMax);
+      const buffers = createSendBuffers();
       const queueMemory = new QueueMemory(context.clock, queuedBytesMax);
       const turnEnd = new TurnEnd(context.clock);
       return new Streams({ context, discovery, buffers, queueMemory, turnEnd, closeDeadlineMs });
@@ -107,12 +106,14 @@ export class Streams implements Service {
   readonly #closingProducers = new Set<Promise<void>>();
   readonly #server: Disposable;
   readonly #catalogListener: Disposable;
-  #isReviewScheduled = false;
+  /** One review for all catalog changes in a turn of the event loop. */
+  readonly #nextReview: OncePerTurn;
   /** The peers of the catalog at the last review. */
   #reviewedPeers: Catalog["peers"] | undefined;
   #closing: Promise<void> | undefined;
 
   constructor(environment: StreamsEnvironment) {
+    this.#nextReview = new OncePerTurn(environment.context.clock, () => this.#review());
     const { context, discovery } = environment;
     const acceptor = new SubscribeAcceptor(
       context.clock,
@@ -123,7 +124,7 @@ export class Streams implements Service {
     this.#environment = environment;
     this.#server = context.serve(StreamProtocol, (link) => acceptor.accept(link));
     this.#addDiagnostics();
-    this.#catalogListener = discovery.catalog.subscribe(() => this.#scheduleReview());
+    this.#catalogListener = discovery.catalog.subscribe(() => this.#nextReview.schedule());
   }
 
   /**
@@ -277,18 +278,12 @@ export class Streams implements Service {
     return info === undefined ? undefined : withRoundTrip(info, info.rttMs ?? link.rttMs);
   }
 
-  /** Schedules one review for all catalog changes of this turn of the event loop. */
-  #scheduleReview(): void {
-    if (this.#isReviewScheduled) return;
-    this.#isReviewScheduled = true;
-    this.#environment.context.clock.soon(() => {
-      this.#isReviewScheduled = false;
-      const { peers } = this.#environment.discovery.catalog.value;
-      const isNews = peers !== this.#reviewedPeers; // mostly it is, unless the own entry changed
-      this.#reviewedPeers = peers;
-      if (isNews) for (const { fanOut } of this.#producers.values()) fanOut.review();
-      for (const consumer of this.#consumers.keys()) consumer.review();
-    });
+  #review(): void {
+    const { peers } = this.#environment.discovery.catalog.value;
+    const isNews = peers !== this.#reviewedPeers; // mostly it is, unless the own entry changed
+    this.#reviewedPeers = peers;
+    if (isNews) for (const { fanOut } of this.#producers.values()) fanOut.review();
+    for (const consumer of this.#consumers.keys()) consumer.review();
   }
 
   #checkOpen(): void {

@@ -1,4 +1,4 @@
-import { BoundedQueue, type Clock } from "@mosaik/primitives";
+import { BoundedQueue, type Clock, OncePerTurn, waitAtMost } from "@mosaik/primitives";
 import { itemOverheadBytes, windowBytesMax } from "../config.ts";
 import type { GroupSource, RawListener } from "./incoming-stream.ts";
 import type { RawSource } from "./raw-source.ts";
@@ -98,15 +98,12 @@ export class Acknowledgements implements RawListener {
     const sources = [...this.#sources.values()];
     for (const source of sources) this.#inbox.discard(source);
     this.#inbox.onClose?.(); // iterations end when they ask for the next item, which acknowledges the last
-    await new Promise<void>((resolve) => {
-      const deadline = this.#clock.after(deadlineMs, resolve);
-      this.#onIdle = () => {
-        if (sources.some(({ isIdle }) => !isIdle)) return;
-        deadline.cancel();
-        resolve();
-      };
-      this.#onIdle();
-    });
+    const idle = Promise.withResolvers<void>();
+    this.#onIdle = () => {
+      if (sources.every(({ isIdle }) => isIdle)) idle.resolve();
+    };
+    this.#onIdle();
+    await waitAtMost(this.#clock, deadlineMs, idle.promise);
     for (const source of sources) source.report();
   }
 }
@@ -165,9 +162,11 @@ class MemberSource implements RawSource {
   #cost = 0;
   #taken = 0;
   #acknowledged = 0;
-  #isReporting = false;
+  /** One report for everything that is taken or acknowledged in a turn of the event loop. */
+  readonly #nextReport: OncePerTurn;
 
   constructor(source: GroupSource, owner: MemberSourceOwner) {
+    this.#nextReport = new OncePerTurn(owner, () => this.report());
     this.#source = source;
     this.#owner = owner;
   }
@@ -220,7 +219,7 @@ class MemberSource implements RawSource {
     if (iteration !== undefined) iteration.add(this, items);
     else if (this.isIdle) this.#acknowledged += items;
     else this.hold(items).isAcknowledged = true;
-    this.#reportSoon();
+    this.#nextReport.schedule();
   }
 
   countUnreadable(error: unknown): void {
@@ -251,7 +250,7 @@ class MemberSource implements RawSource {
       this.#held.shift();
       if (oldest === this.#latest) this.#latest = undefined;
     }
-    this.#reportSoon();
+    this.#nextReport.schedule();
     if (this.isIdle) this.#owner.onIdle();
   }
 
@@ -265,18 +264,11 @@ class MemberSource implements RawSource {
 
   /** Tells the producer what was taken and acknowledged since the last time. */
   report(): void {
-    this.#isReporting = false;
     const [cost, taken, acknowledged] = [this.#cost, this.#taken, this.#acknowledged];
     if (taken === 0 && acknowledged === 0) return;
     this.#cost = 0;
     this.#taken = 0;
     this.#acknowledged = 0;
     this.#source.report({ cost, taken, acknowledged });
-  }
-
-  #reportSoon(): void {
-    if (this.#isReporting) return;
-    this.#isReporting = true;
-    this.#owner.soon(() => this.report());
   }
 }

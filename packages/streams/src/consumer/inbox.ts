@@ -1,4 +1,10 @@
-import type { Clock, PeerId, TraceContext } from "@mosaik/primitives";
+import {
+  type Clock,
+  microtasks,
+  OncePerTurn,
+  type PeerId,
+  type TraceContext,
+} from "@mosaik/primitives";
 import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
 import { itemCost } from "../credit.ts";
 import { decodeItem, type StreamDefinition } from "../define-stream.ts";
@@ -310,7 +316,7 @@ export class InboxReader<Item, Delivery> {
   readonly #acknowledgements: Pick<Acknowledgements, "hold"> | undefined;
   /** Pending reads, each with its result after the end. */
   readonly #reads = new PendingCalls<{ take: Take<unknown>; whenEnded: unknown }, unknown>();
-  #isWaking = false;
+  readonly #waking = new OncePerTurn(microtasks, () => this.#serve());
   #isEnded = false;
 
   /** `acknowledgements`: of a consumer group's member. */
@@ -327,19 +333,16 @@ export class InboxReader<Item, Delivery> {
    * read costs more than an item.
    */
   wake(): void {
-    if (this.#isWaking || this.#reads.size === 0) return;
-    this.#isWaking = true;
-    queueMicrotask(this.#serve);
+    if (this.#reads.size > 0) this.#waking.schedule();
   }
 
-  readonly #serve = (): void => {
-    this.#isWaking = false;
+  #serve(): void {
     for (const { call, resolve } of this.#reads) {
       if (this.#inbox.empty) return;
       const value = call.take();
       if (value !== emptyInbox) resolve(value);
     }
-  };
+  }
 
   /** Ends pending and future reads, once the inbox is empty. */
   end(): void {
@@ -351,7 +354,7 @@ export class InboxReader<Item, Delivery> {
   /** Waits for the next item. `undefined` after the end. */
   receive(signal: AbortSignal | undefined): Promise<Item | undefined> {
     if (signal?.aborted) return Promise.reject(signal.reason);
-    if (this.#isWaking) this.#serve();
+    this.#waking.flush();
     const item = this.#inbox.take();
     if (item !== emptyInbox) return Promise.resolve(item);
     return this.#wait<Item | undefined>(() => this.#inbox.take(), undefined, signal);
@@ -389,7 +392,7 @@ export class InboxReader<Item, Delivery> {
     return {
       next: () => {
         if (isOver) return Promise.resolve(done);
-        if (this.#isWaking) this.#serve();
+        this.#waking.flush();
         held?.acknowledge();
         const result = takeResult();
         if (result !== emptyInbox) return Promise.resolve(result);

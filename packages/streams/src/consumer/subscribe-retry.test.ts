@@ -38,10 +38,10 @@ describe("the retry policy of a subscription", () => {
       subscription.end(0, "unreachable");
       const base = Math.min(10_000, 250 * 1.6 ** attempt);
       expect(wait(subscription, 0)).toBeGreaterThanOrEqual(base * 0.5);
-      expect(wait(subscription, 0)).toBeLessThanOrEqual(base * 1.5);
+      expect(wait(subscription, 0)).toBeLessThanOrEqual(base);
       longest = Math.max(longest, wait(subscription, 0));
     }
-    expect(longest).toBeGreaterThan(10_000);
+    expect(longest).toBeGreaterThan(9_000);
   });
 
   it("is retried when the wait is over, and not before", () => {

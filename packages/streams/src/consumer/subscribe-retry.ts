@@ -1,4 +1,4 @@
-import { jitter, type Random } from "@mosaik/primitives";
+import { backoffMs, jitter, type Random } from "@mosaik/primitives";
 import type { RetryTimings } from "../config.ts";
 import type { RefusalReason } from "../wire.ts";
 
@@ -73,22 +73,18 @@ export class SubscribeRetry {
     if (lasted >= this.#retry.settledMs) this.#attempts = 0;
     const isOutdated = state.state === "trying" && state.isOutdated;
     const isRare = isLasting(reason) && !isOutdated;
-    const waitMs = isRare ? this.#jittered(this.#retry.refusedMs) : this.#wait(reason, lasted >= 0);
+    const waitMs = isRare
+      ? jitter(this.#random, this.#retry.refusedMs, this.#retry.jitter)
+      : this.#wait(reason, lasted >= 0);
     this.#state = { state: "waiting", until: now + waitMs, reason };
   }
 
   #wait(reason: RefusalReason, wasSubscribed: boolean): number {
-    const { firstMs, factor, longestMs, afterLossMs } = this.#retry;
     const attempt = this.#attempts++;
     if (attempt === 0 && wasSubscribed && reason === "unreachable") {
-      return afterLossMs * this.#random.next();
+      return this.#retry.afterLossMs * this.#random.next();
     }
-    // The exponent is limited to keep the power finite; `longestMs` applies long before.
-    return this.#jittered(Math.min(longestMs, firstMs * factor ** Math.min(attempt, 64)));
-  }
-
-  #jittered(ms: number): number {
-    return jitter(this.#random, ms, this.#retry.jitter);
+    return backoffMs(this.#retry, attempt + 1, this.#random);
   }
 }
 

@@ -1,10 +1,9 @@
-import { concatBytes } from "@mosaik/primitives";
+import { BufferPool, concatBytes } from "@mosaik/primitives";
 import { frame, frameKinds } from "@mosaik/transport/advanced";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { EncodedBatch } from "./outgoing-queue.ts";
 import { BatchWriter, SendQueue } from "./send-queue.ts";
-import { BufferPool } from "./shared-resources.ts";
 
 /** Writes items, cutting where the writer asks for it and after those whose number is in `cuts`. */
 function write(
@@ -12,7 +11,7 @@ function write(
   cuts: ReadonlySet<number>,
   bufferBytes = 64,
 ): EncodedBatch[] {
-  const writer = new BatchWriter(new BufferPool(bufferBytes, 4));
+  const writer = new BatchWriter(new BufferPool([{ bytes: bufferBytes, freeMax: 4 }]));
   const batches: EncodedBatch[] = [];
   const cut = (): void => {
     const batch = writer.takeBatch();
@@ -43,7 +42,7 @@ describe("a batch writer", () => {
   });
 
   it("never changes a batch that was taken", () => {
-    const writer = new BatchWriter(new BufferPool(64, 4));
+    const writer = new BatchWriter(new BufferPool([{ bytes: 64, freeMax: 4 }]));
     writer.append(Uint8Array.of(1, 2));
     const batch = writer.takeBatch();
     const before = batch?.frames.slice();
@@ -53,7 +52,7 @@ describe("a batch writer", () => {
   });
 
   it("copies items, so that their buffers can be reused", () => {
-    const writer = new BatchWriter(new BufferPool(64, 4));
+    const writer = new BatchWriter(new BufferPool([{ bytes: 64, freeMax: 4 }]));
     const item = Uint8Array.of(9, 9);
     writer.append(item);
     item.fill(0);
@@ -66,7 +65,7 @@ describe("a batch writer", () => {
   });
 
   it("has no batch without an item", () => {
-    const writer = new BatchWriter(new BufferPool(64, 4));
+    const writer = new BatchWriter(new BufferPool([{ bytes: 64, freeMax: 4 }]));
     expect(writer.takeBatch()).toBeUndefined();
     writer.append(new Uint8Array(0));
     expect(writer.takeBatch()?.items).toBe(1);
@@ -83,7 +82,7 @@ describe("a batch writer", () => {
     let batches = 0;
     fc.assert(
       fc.property(fc.array(step, { minLength: 10, maxLength: 60 }), (steps) => {
-        const writer = new BatchWriter(new BufferPool(64, 4));
+        const writer = new BatchWriter(new BufferPool([{ bytes: 64, freeMax: 4 }]));
         const lag = { policy: "wait", itemsMax: 1e9, bytesMax: 1e9 } as const;
         const queues = [0, 1].map(() => new SendQueue({ lag, windowBytes: 1e6, sequence: 0 }));
         const next = [0, 0];

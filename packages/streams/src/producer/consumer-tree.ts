@@ -1,4 +1,4 @@
-import { type Clock, decodeId, encodeId, every, type PeerId } from "@mosaik/primitives";
+import { backoffMs, type Clock, decodeId, encodeId, every, type PeerId } from "@mosaik/primitives";
 import { treeLimits } from "../config.ts";
 import type { StreamLink, StreamMessage } from "../wire.ts";
 import type { EncodedBatch } from "./outgoing-queue.ts";
@@ -153,8 +153,7 @@ export class ConsumerTree {
     const nowMs = this.#producer.clock.monotonic();
     if (isStuck && parent !== undefined) parent.unfitUntilMs = nowMs + treeLimits.unfitMs;
     this.#detach(place);
-    const { retryFirstMs, retryMaxMs } = treeLimits;
-    place.staysUntilMs = nowMs + Math.min(retryMaxMs, retryFirstMs * 2 ** place.failures++);
+    place.staysUntilMs = nowMs + backoffMs(treeLimits.backoff, ++place.failures, "no-jitter");
     place.state = "direct";
     if (state === "relayed") this.#producer.resumeSending(place.stream, sequence);
   }

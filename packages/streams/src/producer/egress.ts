@@ -1,38 +1,17 @@
-import type { Clock, Timer } from "@mosaik/primitives";
+import { type Clock, type Timer, TokenBucket } from "@mosaik/primitives";
 import { egressBurstMs, egressChunkBytes } from "../config.ts";
 
 /**
- * Number of bytes that may be sent, which grows with time. A single item may exceed it; the excess is made up for
- * before the next one. So the average is exact, whatever the size of the items.
+ * Creates a bucket whose tokens are bytes. A single item may exceed it, and the debt is paid before the next item is
+ * sent. So the average is exact, whatever the size of the items.
  */
-class ByteBudget {
-  readonly #perMs: number;
-  readonly #burst: number;
-  #bytes: number;
-  #filledAtMs: number;
+function byteBudget(perSecond: number, nowMs: number): TokenBucket {
+  return new TokenBucket({ perSecond, burst: (perSecond / 1_000) * egressBurstMs, nowMs });
+}
 
-  constructor(perSecond: number, nowMs: number) {
-    this.#perMs = perSecond / 1_000;
-    this.#burst = this.#perMs * egressBurstMs;
-    this.#bytes = this.#burst;
-    this.#filledAtMs = nowMs;
-  }
-
-  /** Bytes that may be sent now; 0 or less: none. */
-  left(nowMs: number): number {
-    this.#bytes = Math.min(this.#burst, this.#bytes + (nowMs - this.#filledAtMs) * this.#perMs);
-    this.#filledAtMs = nowMs;
-    return this.#bytes;
-  }
-
-  spend(bytes: number): void {
-    this.#bytes -= bytes;
-  }
-
-  /** Time until half of the burst may be sent, so that few timers send many bytes each. */
-  waitMs(nowMs: number): number {
-    return Math.max(1, Math.ceil((this.#burst / 2 - this.left(nowMs)) / this.#perMs));
-  }
+/** The time until an empty budget is half full again, so that few timers send many bytes each. */
+function refillMs(budget: TokenBucket, nowMs: number): number {
+  return budget.waitMs(nowMs, budget.burst / 2);
 }
 
 /**
@@ -41,7 +20,7 @@ class ByteBudget {
  */
 export class SharedEgress {
   readonly #clock: Clock;
-  readonly #budget: ByteBudget;
+  readonly #budget: TokenBucket;
   /** Bytes that were sent to each consumer. One that has caught up starts again with the others. */
   readonly #received = new Map<Pace, number>();
   readonly #waiting = new Set<Pace>();
@@ -51,14 +30,14 @@ export class SharedEgress {
 
   constructor(clock: Clock, bytesPerSecond: number) {
     this.#clock = clock;
-    this.#budget = new ByteBudget(bytesPerSecond, clock.monotonic());
+    this.#budget = byteBudget(bytesPerSecond, clock.monotonic());
   }
 
   /** Bytes that a sender may send now. If there are none, its `onReady` is called when there are. */
   allowance(sender: Pace): number {
     if (this.#next === sender) {
       this.#next = undefined;
-      return Math.min(egressChunkBytes, this.#budget.left(this.#clock.monotonic()));
+      return Math.min(egressChunkBytes, this.#budget.available(this.#clock.monotonic()));
     }
     if (!this.#waiting.has(sender)) {
       this.#waiting.add(sender);
@@ -70,7 +49,7 @@ export class SharedEgress {
   }
 
   spend(sender: Pace, bytes: number): void {
-    this.#budget.spend(bytes);
+    this.#budget.spend(this.#clock.monotonic(), bytes);
     this.#received.set(sender, bytes + (this.#received.get(sender) ?? 0));
   }
 
@@ -82,8 +61,8 @@ export class SharedEgress {
   #serve(): void {
     while (this.#waiting.size > 0) {
       const now = this.#clock.monotonic();
-      if (this.#budget.left(now) <= 0) {
-        this.#clock.after(this.#budget.waitMs(now), () => this.#serve());
+      if (this.#budget.available(now) <= 0) {
+        this.#clock.after(refillMs(this.#budget, now), () => this.#serve());
         return;
       }
       const sender = this.#leastServed();
@@ -132,7 +111,7 @@ export class Pace {
   readonly onReady: () => void;
   readonly #clock: Clock;
   readonly #limits: PaceLimits;
-  readonly #budget: ByteBudget | undefined;
+  readonly #budget: TokenBucket | undefined;
   #nextAtMs = 0;
   #timer: Timer | undefined;
 
@@ -141,17 +120,17 @@ export class Pace {
     this.onReady = onReady;
     this.#clock = clock;
     this.#limits = limits;
-    this.#budget = bytesPerSecond ? new ByteBudget(bytesPerSecond, clock.monotonic()) : undefined;
+    this.#budget = bytesPerSecond ? byteBudget(bytesPerSecond, clock.monotonic()) : undefined;
   }
 
   /** Bytes that may be sent now. If there are none, `onReady` is called when there are. */
   allowance(): number {
     if (this.#timer !== undefined) return 0;
     const now = this.#clock.monotonic();
-    const own = this.#budget?.left(now) ?? Number.POSITIVE_INFINITY;
+    const own = this.#budget?.available(now) ?? Number.POSITIVE_INFINITY;
     const isEarly = now < this.#nextAtMs;
     if (!isEarly && own > 0) return Math.min(own, this.#limits.shared?.allowance(this) ?? own);
-    const waitMs = isEarly ? this.#nextAtMs - now : (this.#budget?.waitMs(now) ?? 0);
+    const waitMs = isEarly || !this.#budget ? this.#nextAtMs - now : refillMs(this.#budget, now);
     this.#timer = this.#clock.after(waitMs, () => {
       this.#timer = undefined;
       this.onReady();
@@ -161,7 +140,7 @@ export class Pace {
 
   /** Counts bytes that were sent. */
   spend(bytes: number): void {
-    this.#budget?.spend(bytes);
+    this.#budget?.spend(this.#clock.monotonic(), bytes);
     this.#limits.shared?.spend(this, bytes);
     const { everyMs } = this.#limits;
     if (everyMs !== undefined) this.#nextAtMs = this.#clock.monotonic() + everyMs;

@@ -1,5 +1,5 @@
 import type { PeerInfo } from "@mosaik/discovery";
-import { encodeHex, type Timer } from "@mosaik/primitives";
+import { encodeHex, type Timer, waitAtMost } from "@mosaik/primitives";
 import { frameHeaderBytes } from "@mosaik/transport/advanced";
 import {
   flushesBeforePause,
@@ -292,14 +292,10 @@ export class FanOut {
     this.#subscribers?.finish();
     this.#offer[Symbol.dispose]();
     this.connected.close();
-    await new Promise<void>((resolve) => {
-      if (!this.#subscribers?.all.length) return resolve();
-      const deadline = context.clock.after(closeDeadlineMs, resolve);
-      this.#onEmpty = () => {
-        deadline.cancel();
-        resolve();
-      };
-    });
+    const empty = Promise.withResolvers<void>();
+    this.#onEmpty = empty.resolve;
+    if (!this.#subscribers?.all.length) empty.resolve();
+    await waitAtMost(context.clock, closeDeadlineMs, empty.promise);
     this.#subscribers?.close(reason);
   }
 

@@ -1,11 +1,5 @@
 import type { SharedBuffer } from "@mosaik/primitives";
 
-/** The source of a producer's buffers. */
-export interface BufferSource {
-  /** A buffer with at least so many bytes, of any content; with room for many more unless `isLight`. */
-  take(bytes: number, isLight?: boolean): SharedBuffer;
-}
-
 /**
  * Encoded items, framed and stored back to back. All consumers share the bytes, which do not change
  * while one of them holds the buffer.

@@ -1,4 +1,4 @@
-import type { Counter, PeerId } from "@mosaik/primitives";
+import { type Counter, OncePerTurn, type PeerId } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { refusedMax } from "../config.ts";
 import type { SubscriptionInfo } from "../connected-peers.ts";
@@ -16,7 +16,7 @@ export class ProducerStats {
   readonly bytes: Counter;
   /** The most recently refused consumers: when (wall clock), and why. */
   readonly #refused = new Map<PeerId, { readonly at: number; readonly reason: string }>();
-  #isMeasuring = false;
+  #measurement: OncePerTurn | undefined;
   #hasWarned = false;
   #lost = 0;
   /** Dropped items by minute of the monotonic clock, the oldest first. */
@@ -81,14 +81,15 @@ export class ProducerStats {
     this.#emit("stream.returned", { consumer: info.peer, group, items: String(items) });
   }
 
-  /** Updates the number of items that members of groups have not acknowledged, at the end of this turn. */
+  /**
+   * Updates the number of items that members of groups have not acknowledged, at the end of this turn.
+   * The `read` function of the first call is kept for all later calls.
+   */
   measureUnacknowledged(read: () => number): void {
-    if (this.#isMeasuring) return;
-    this.#isMeasuring = true;
-    this.#context.clock.soon(() => {
-      this.#isMeasuring = false;
-      this.#context.meter.gauge(streamsMetrics.itemsUnacknowledged, this.#stream).set(read());
-    });
+    this.#measurement ??= new OncePerTurn(this.#context.clock, () =>
+      this.#context.meter.gauge(streamsMetrics.itemsUnacknowledged, this.#stream).set(read()),
+    );
+    this.#measurement.schedule();
   }
 
   setConsumers(count: number): void {

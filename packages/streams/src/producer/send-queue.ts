@@ -1,4 +1,4 @@
-import type { SharedBuffer } from "@mosaik/primitives";
+import type { BufferPool, SharedBuffer } from "@mosaik/primitives";
 import {
   frameHeaderBytes,
   frameKinds,
@@ -8,7 +8,6 @@ import {
 import { lightTurnBytes, smallBatchBytes } from "../config.ts";
 import { framesCost, itemCost, payloadBytes, SendCredit } from "../credit.ts";
 import type {
-  BufferSource,
   EncodedBatch,
   Lag,
   LagPolicy,
@@ -31,7 +30,7 @@ const smallBytes = 24;
  * 2. The bytes of a batch are not written again while its buffer has a holder.
  */
 export class BatchWriter {
-  readonly #pool: BufferSource;
+  readonly #pool: BufferPool;
   #shared: SharedBuffer | undefined;
   #buffer: Uint8Array = noBytes;
   #start = 0;
@@ -41,7 +40,7 @@ export class BatchWriter {
   #turnBytes = 0;
   #lastTurnBytes = 0;
 
-  constructor(pool: BufferSource) {
+  constructor(pool: BufferPool) {
     this.#pool = pool;
   }
 
@@ -57,7 +56,9 @@ export class BatchWriter {
     if (at + frameHeaderBytes + length > this.#buffer.byteLength) {
       this.#shared?.release();
       const isLight = Math.max(this.#turnBytes, this.#lastTurnBytes) < lightTurnBytes;
-      this.#shared = this.#pool.take(frameHeaderBytes + length, isLight);
+      // A busy producer asks for the largest size, so that many items share one batch.
+      const bytesMin = isLight ? 0 : this.#pool.largestBytes;
+      this.#shared = this.#pool.take(Math.max(bytesMin, frameHeaderBytes + length));
       this.#buffer = this.#shared.bytes;
       this.#start = 0;
       at = 0;

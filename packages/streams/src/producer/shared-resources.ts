@@ -1,42 +1,14 @@
 // The resources that all producers of a node share, so that a thousand of them cost little.
-import { type Clock, SharedBuffer } from "@mosaik/primitives";
-import { queueMemory, smallBatchBytes } from "../config.ts";
-import type {
-  BufferSource,
-  Lag,
-  LagPolicy,
-  MeasuredQueues,
-  MemoryShare,
-  QueueLimits,
-} from "./outgoing-queue.ts";
+import { BufferPool, type Clock, OncePerTurn } from "@mosaik/primitives";
+import { batchBytes, freeBufferBytesMax, queueMemory, smallBatchBytes } from "../config.ts";
+import type { Lag, LagPolicy, MeasuredQueues, MemoryShare, QueueLimits } from "./outgoing-queue.ts";
 
-/** The free buffers of a node, of two sizes. New ones cost more than the items that they carry. */
-export class BufferPool implements BufferSource {
-  readonly #bufferBytes: number;
-  readonly #smallBytes: number;
-  readonly #freeBytesMax: number;
-  readonly #free: Uint8Array[] = [];
-  readonly #freeSmall: Uint8Array[] = [];
-
-  /** `buffersMax`: number of large buffers that are kept, and so many bytes of small ones. */
-  constructor(bufferBytes: number, buffersMax: number) {
-    this.#bufferBytes = bufferBytes;
-    this.#smallBytes = Math.min(bufferBytes, smallBatchBytes);
-    this.#freeBytesMax = bufferBytes * buffersMax;
-  }
-
-  take(bytes: number, isLight = false): SharedBuffer {
-    if (bytes > this.#bufferBytes) return new SharedBuffer(new Uint8Array(bytes), () => {});
-    const isSmall = isLight && bytes <= this.#smallBytes;
-    const free = isSmall ? this.#freeSmall : this.#free;
-    const size = isSmall ? this.#smallBytes : this.#bufferBytes;
-    return new SharedBuffer(free.pop() ?? new Uint8Array(size), this.#recycle);
-  }
-
-  readonly #recycle = (bytes: Uint8Array): void => {
-    const free = bytes.byteLength === this.#smallBytes ? this.#freeSmall : this.#free;
-    if (free.length * bytes.byteLength < this.#freeBytesMax) free.push(bytes);
-  };
+/** Creates the pool of a node's send buffers: small buffers for quiet producers, large buffers for busy producers. */
+export function createSendBuffers(): BufferPool {
+  const sizes = [smallBatchBytes, batchBytes];
+  return new BufferPool(
+    sizes.map((bytes) => ({ bytes, freeMax: Math.floor(freeBufferBytesMax / bytes) })),
+  );
 }
 
 /**
@@ -114,21 +86,20 @@ class MemoryLag implements Lag {
  * each write costs as much as a hundred items.
  */
 export class TurnEnd {
-  readonly #clock: Clock;
+  readonly #task: OncePerTurn;
   #calls: (() => void)[] = [];
 
   constructor(clock: Clock) {
-    this.#clock = clock;
+    this.#task = new OncePerTurn(clock, () => {
+      const calls = this.#calls;
+      this.#calls = [];
+      for (const call of calls) call();
+    });
   }
 
   /** Adds a function that is called once, at the end of this turn. It must not throw. */
   add(call: () => void): void {
     this.#calls.push(call);
-    if (this.#calls.length > 1) return;
-    this.#clock.soon(() => {
-      const calls = this.#calls;
-      this.#calls = [];
-      for (const each of calls) each();
-    });
+    this.#task.schedule();
   }
 }
