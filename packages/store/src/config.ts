@@ -110,8 +110,8 @@ export const fetchStallMs = 5_000;
  */
 export const fetchBytesPerMsMin = 16;
 
-/** Intervals at which a reader reconnects to a history that failed: the first, doubling up to the last. */
-export const fetchRetryMs = { first: 200, last: 10_000 } as const;
+/** The delays before a reader reconnects to a history that failed. */
+export const fetchBackoff = { firstMs: 200, longestMs: 10_000 } as const;
 
 /** Time after which an unused connection to a history is closed. */
 export const fetchIdleMs = 10_000;
@@ -158,8 +158,8 @@ export const viewBytesPerMsMin = 256;
 /** Largest factor for the time that a server has: it doubles each time a server was too slow. */
 export const serverTimeoutFactorMax = 64;
 
-/** Intervals at which a reader connects to servers of a view: the first, doubling up to the last. */
-export const serverRetryMs = { first: 100, last: 5_000 } as const;
+/** The delays between the attempts of a reader to connect to a server of a view. */
+export const serverBackoff = { firstMs: 100, longestMs: 5_000 } as const;
 
 /**
  * Time between a change of a fold and its checkpoint; after a crash, this much is folded again. Too small:

@@ -5,6 +5,7 @@ import {
   encodeHex,
   encodeId,
   type Logger,
+  OncePerTurn,
   type PeerId,
   type StreamId,
 } from "@mosaik/primitives";
@@ -58,16 +59,20 @@ export class HistoryServer {
   readonly #streams = new Map<StreamId, ServedStream>();
   readonly #protocol: Disposable;
   readonly #catalogListener: Disposable;
-  #isReviewScheduled = false;
+  /** One review for all catalog changes in a turn of the event loop. */
+  readonly #nextReview: OncePerTurn;
 
   constructor(environment: HistoryEnvironment) {
+    this.#nextReview = new OncePerTurn(environment.context.clock, () => this.#review());
     this.#environment = environment;
     const acceptor = new ReaderAcceptor<HistoryMessage, HistoryLink>(
       environment.context.clock,
       (link, message, opened) => this.#admit(link, message, opened),
     );
     this.#protocol = environment.context.serve(HistoryProtocol, (link) => acceptor.accept(link));
-    this.#catalogListener = environment.discovery.catalog.subscribe(() => this.#scheduleReview());
+    this.#catalogListener = environment.discovery.catalog.subscribe(() =>
+      this.#nextReview.schedule(),
+    );
   }
 
   /** True if this node provides the initial state of a stream. */
@@ -85,7 +90,7 @@ export class HistoryServer {
     const stream = this.#stream(definition);
     const { clock, log } = this.#environment.context;
     stream.history = history;
-    const review = (): void => this.#scheduleReview();
+    const review = (): void => this.#nextReview.schedule();
     stream.accept = accept && new PeerDecisions(accept, { clock, log, review });
     return this.#offer("stream.history", definition, () => {
       stream.history = undefined;
@@ -109,16 +114,6 @@ export class HistoryServer {
     for (const { links } of this.#streams.values()) {
       for (const link of [...links.keys()]) link.close("going-away");
     }
-  }
-
-  /** Schedules one review for all catalog changes of this turn of the event loop. */
-  #scheduleReview(): void {
-    if (this.#isReviewScheduled) return;
-    this.#isReviewScheduled = true;
-    this.#environment.context.clock.soon(() => {
-      this.#isReviewScheduled = false;
-      this.#review();
-    });
   }
 
   /** Disconnects readers that `allow` no longer allows, by their last catalog entries. */

@@ -3,6 +3,7 @@ import {
   type Condition,
   checkOptions,
   condition,
+  OncePerTurn,
   type OptionNames,
   type PeerId,
   type Watch,
@@ -95,7 +96,8 @@ export class RetainedHistory {
   /** The number of damaged blocks that were counted. */
   #damagedCounted = 0;
   #problem: Disposable | undefined;
-  #isUpdateScheduled = false;
+  /** One status update for all changes in a turn of the event loop. */
+  readonly #nextUpdate: OncePerTurn;
   #closing: Promise<void> | undefined;
 
   /** `onClose` is called when closing starts. */
@@ -110,6 +112,11 @@ export class RetainedHistory {
     },
     onClose: () => void,
   ) {
+    this.#nextUpdate = new OncePerTurn(environment.context.clock, () => {
+      this.#countDamaged();
+      this.#status.set({ ...this.#status.value, ...this.#figures() });
+      this.#position.set(this.position);
+    });
     const { context } = environment;
     const limits = parseLimits(options);
     this.stream = stream;
@@ -120,7 +127,7 @@ export class RetainedHistory {
       log: options.log,
       clock: context.clock,
       logger: context.log.child(stream.name),
-      onChange: () => this.#scheduleUpdate(),
+      onChange: () => this.#nextUpdate.schedule(),
       onFailure: (error) => this.#fail(error),
     });
     this.#status = new WatchSource<HistoryStatus>({
@@ -150,7 +157,7 @@ export class RetainedHistory {
       windowBytes: retainWindowBytes,
       listener: {
         onItems: (origin, batch, _, atMs) => this.#retain(origin, batch, atMs),
-        onGap: () => this.#scheduleUpdate(),
+        onGap: () => this.#nextUpdate.schedule(),
         onLiveChanged: () => {},
       },
     });
@@ -219,18 +226,6 @@ export class RetainedHistory {
     this.#history.append(producer, { incarnation, sequence }, batch, atMs);
     const cost = framesCost(batch.frames, batch.items);
     this.#history.whenWritten(() => origin.acknowledge(cost));
-  }
-
-  /** Schedules one status update for all changes of this turn of the event loop. */
-  #scheduleUpdate(): void {
-    if (this.#isUpdateScheduled) return;
-    this.#isUpdateScheduled = true;
-    this.#environment.context.clock.soon(() => {
-      this.#isUpdateScheduled = false;
-      this.#countDamaged();
-      this.#status.set({ ...this.#status.value, ...this.#figures() });
-      this.#position.set(this.position);
-    });
   }
 
   #countDamaged(): void {

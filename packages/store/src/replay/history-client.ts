@@ -1,5 +1,6 @@
 import type { PeerPredicate } from "@mosaik/discovery";
 import {
+  backoffMs,
   decodeHex,
   decodeId,
   encodeHex,
@@ -11,9 +12,9 @@ import type { StreamIdentity } from "@mosaik/streams";
 import { framesCost, itemBytesMax, ReceiveCredit } from "@mosaik/streams/advanced";
 import type { LinkListener } from "@mosaik/transport";
 import {
+  fetchBackoff,
   fetchBytesPerMsMin,
   fetchIdleMs,
-  fetchRetryMs,
   fetchStallMs,
   type HistoryEnvironment,
   producerRunsMax,
@@ -149,8 +150,7 @@ export class HistoryClients {
 
   #failed(peer: PeerId): void {
     const count = (this.#failures.get(peer)?.count ?? 0) + 1;
-    const { first, last } = fetchRetryMs;
-    const waitMs = Math.min(last, first * 2 ** Math.min(count - 1, 16));
+    const waitMs = backoffMs(fetchBackoff, count, this.#init.environment.context.random);
     this.#failures.set(peer, { count, retryAt: this.#now() + waitMs });
     this.holdings.fail(peer);
     this.#init.onChange();

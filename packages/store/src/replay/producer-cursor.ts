@@ -1,4 +1,4 @@
-import type { PeerId } from "@mosaik/primitives";
+import { backoffMs, type PeerId } from "@mosaik/primitives";
 import { discoveryGraceMs, liveGapItemsMax, pollMs } from "../config.ts";
 import type { Frames } from "../frames.ts";
 import type { Offset } from "../position.ts";
@@ -83,7 +83,7 @@ interface Blocked {
   readonly since: number;
   /** Time of the next question to all histories, and the interval after it. */
   listAt: number;
-  intervalMs: number;
+  polls: number;
 }
 
 const never = Number.POSITIVE_INFINITY;
@@ -365,9 +365,11 @@ export class ProducerCursor<Source> {
     const blocked = this.#blocked;
     if (blocked === undefined) return idle(never);
     if (now < blocked.listAt) return idle(Math.min(blocked.listAt, until));
-    blocked.listAt = now + blocked.intervalMs;
-    const longest = until === never ? pollMs.atEnd : pollMs.last;
-    blocked.intervalMs = Math.min(longest, blocked.intervalMs * 2);
+    const policy = {
+      firstMs: pollMs.first,
+      longestMs: until === never ? pollMs.atEnd : pollMs.last,
+    };
+    blocked.listAt = now + backoffMs(policy, ++blocked.polls, "no-jitter");
     return { do: "list" };
   }
 
@@ -451,5 +453,5 @@ function idle(until: number): { readonly do: "idle"; readonly until: number } {
 }
 
 function blockedAt(since: number, isEnd: boolean, listAt: number): Blocked {
-  return { isEnd, since, listAt, intervalMs: pollMs.first };
+  return { isEnd, since, listAt, polls: 0 };
 }

@@ -1,5 +1,5 @@
 import type { PeerPredicate } from "@mosaik/discovery";
-import type { PeerId, Timer } from "@mosaik/primitives";
+import { OncePerTurn, type PeerId, type Timer } from "@mosaik/primitives";
 import type { StreamIdentity } from "@mosaik/streams";
 import {
   framesCost,
@@ -65,10 +65,12 @@ export class ReplayReader implements RawListener {
   readonly #cursors = new Map<PeerId, CursorState>();
   readonly #consumer: RawConsumer;
   readonly #catalogListener: Disposable;
-  #isReviewScheduled = false;
+  /** One review for all changes in a turn of the event loop. */
+  readonly #nextReview: OncePerTurn;
   #closed = false;
 
   constructor(init: ReplayReaderInit) {
+    this.#nextReview = new OncePerTurn(init.environment.context.clock, () => this.#review());
     this.#init = init;
     const { environment, definition, alsoReads, servers, readsOwnHistory, windowBytes, sinceMs } =
       init;
@@ -97,7 +99,7 @@ export class ReplayReader implements RawListener {
         this.#cursorOf(info.peer).cursor.wantsLive &&
         !this.#closed,
     });
-    this.#catalogListener = discovery.catalog.subscribe(() => this.#scheduleReview());
+    this.#catalogListener = discovery.catalog.subscribe(() => this.#nextReview.schedule());
     // `peers` was called for all producers in the catalog, so each one has a cursor now.
     context.clock.soon(() => this.#advanceAll());
   }
@@ -173,18 +175,12 @@ export class ReplayReader implements RawListener {
     return state;
   }
 
-  /** Schedules one review for all changes of this turn of the event loop. */
-  #scheduleReview(): void {
-    if (this.#isReviewScheduled) return;
-    this.#isReviewScheduled = true;
-    this.#init.environment.context.clock.soon(() => {
-      this.#isReviewScheduled = false;
-      if (this.#closed) return;
-      if (this.#histories.review()) this.#histories.list();
-      this.#consumer.review();
-      this.#advanceAll();
-      this.#init.listener.onLiveChanged();
-    });
+  #review(): void {
+    if (this.#closed) return;
+    if (this.#histories.review()) this.#histories.list();
+    this.#consumer.review();
+    this.#advanceAll();
+    this.#init.listener.onLiveChanged();
   }
 
   #holdingsChanged(): void {
@@ -223,7 +219,7 @@ export class ReplayReader implements RawListener {
     const { wantsLive, isLive } = state.cursor;
     if (wantsLive !== state.wantsLive) {
       state.wantsLive = wantsLive;
-      this.#scheduleReview();
+      this.#nextReview.schedule();
     }
     if (isLive !== state.isLive) {
       state.isLive = isLive;

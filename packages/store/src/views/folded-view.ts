@@ -1,5 +1,11 @@
 import type { PeerPredicate, PeerRule } from "@mosaik/discovery";
-import type { Digest, OptionNames, StreamId } from "@mosaik/primitives";
+import {
+  Deadline,
+  type Digest,
+  OncePerTurn,
+  type OptionNames,
+  type StreamId,
+} from "@mosaik/primitives";
 import { type NodeEnvironment, repairGapTimeoutMs, snapshotWaitMs } from "../config.ts";
 import type { History } from "../history.ts";
 import type { PeersByRole } from "../peers.ts";
@@ -75,7 +81,8 @@ export class FoldedView<Item, Value> extends View<Value> {
   #checkpoints: ViewCheckpoints<Item, Value> | undefined;
   /** Set while folding is suspended, because a better state is about to replace the current one. */
   #pause: { readonly over: Promise<void>; readonly end: () => void } | undefined;
-  #isPublishScheduled = false;
+  /** One publication for all items that are folded in a turn of the event loop. */
+  readonly #nextPublication: OncePerTurn;
   #closed = false;
 
   constructor(
@@ -86,6 +93,7 @@ export class FoldedView<Item, Value> extends View<Value> {
     onClose: () => void,
   ) {
     super(definition);
+    this.#nextPublication = new OncePerTurn(environment.context.clock, () => this.#publishFolded());
     this.#environment = environment;
     this.#server = server;
     this.#definition = definition;
@@ -190,23 +198,18 @@ export class FoldedView<Item, Value> extends View<Value> {
         this.#repair?.close(); // a new one looks at once
         this.#repair = undefined;
       }
-      this.#schedulePublish();
+      this.#nextPublication.schedule();
     }
   }
 
   /** Becomes ready when the known items are folded; after some time also if there is no producer. */
   async #setReadyWhenLive(replay: HistoryConsumer<Item>, then: () => void): Promise<void> {
     const { clock } = this.#environment.context;
-    const late = new AbortController();
-    const timer = clock.after(snapshotWaitMs, () => late.abort());
-    try {
-      await replay.when.live({ signal: late.signal }).then(
-        () => {},
-        () => {},
-      );
-    } finally {
-      timer.cancel();
-    }
+    using deadline = new Deadline(clock, snapshotWaitMs);
+    await replay.when.live({ signal: deadline.signal }).then(
+      () => {},
+      () => {},
+    );
     if (this.#closed) return;
     this.setReady();
     then();
@@ -229,19 +232,13 @@ export class FoldedView<Item, Value> extends View<Value> {
     };
   }
 
-  /** Schedules one publication for all items that are folded in this turn of the event loop. */
-  #schedulePublish(): void {
-    if (this.#isPublishScheduled) return;
-    this.#isPublishScheduled = true;
-    this.#environment.context.clock.soon(() => {
-      this.#isPublishScheduled = false;
-      if (this.#closed) return;
-      const changed = this.#fold.takeChanged();
-      this.publish(this.#fold.snapshot(), changed);
-      this.#checkpoints?.changed();
-      this.#offer?.changed(changed);
-      this.#updateRepair();
-    });
+  #publishFolded(): void {
+    if (this.#closed) return;
+    const changed = this.#fold.takeChanged();
+    this.publish(this.#fold.snapshot(), changed);
+    this.#checkpoints?.changed();
+    this.#offer?.changed(changed);
+    this.#updateRepair();
   }
 
   /** Looks for a better state while items are missing in this one. */

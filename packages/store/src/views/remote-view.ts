@@ -1,5 +1,6 @@
 import type { PeerPredicate } from "@mosaik/discovery";
 import {
+  backoffMs,
   type Codec,
   type Digest,
   decodeId,
@@ -12,7 +13,7 @@ import { framesCost, itemBytesMax, ReceiveCredit } from "@mosaik/streams/advance
 import type { LinkListener } from "@mosaik/transport";
 import {
   type NodeEnvironment,
-  serverRetryMs,
+  serverBackoff,
   serverStallMs,
   serverTimeoutFactorMax,
   staleServerMs,
@@ -157,9 +158,8 @@ export class ViewClient<Value> {
 
   #scheduleRetry(): void {
     if (this.#stop.signal.aborted) return;
-    const { first, last } = serverRetryMs;
-    const waitMs = Math.min(last, first * 2 ** Math.min(16, this.#failures++));
-    this.#retryTimer = this.#init.environment.context.clock.after(waitMs, () => {
+    const { clock, random } = this.#init.environment.context;
+    this.#retryTimer = clock.after(backoffMs(serverBackoff, ++this.#failures, random), () => {
       this.#retryTimer = undefined;
       this.#connect();
     });

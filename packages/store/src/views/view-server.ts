@@ -5,6 +5,7 @@ import {
   decodeHex,
   decodeId,
   encodeId,
+  OncePerTurn,
   type PeerId,
 } from "@mosaik/primitives";
 import { framesCost, itemBytesMax, SendCredit } from "@mosaik/streams/advanced";
@@ -49,22 +50,30 @@ export class ViewServer {
   readonly #views = new Map<Digest, RegisteredView>();
   readonly #protocol: Disposable;
   readonly #catalogListener: Disposable;
-  #isReviewScheduled = false;
+  /** One review for all catalog changes in a turn of the event loop. */
+  readonly #nextReview: OncePerTurn;
 
   constructor(environment: NodeEnvironment) {
+    this.#nextReview = new OncePerTurn(environment.context.clock, () => this.#review());
     this.#environment = environment;
     const acceptor = new ReaderAcceptor<ViewMessage, ViewLink>(
       environment.context.clock,
       (link, message, opened) => this.#admit(link, message, opened),
     );
     this.#protocol = environment.context.serve(ViewProtocol, (link) => acceptor.accept(link));
-    this.#catalogListener = environment.discovery.catalog.subscribe(() => this.#scheduleReview());
+    this.#catalogListener = environment.discovery.catalog.subscribe(() =>
+      this.#nextReview.schedule(),
+    );
   }
 
   /** Announces and serves a view until the result is disposed of. */
   serve(id: Digest, view: ServedView, rule: PeerRule): ViewOffer {
     const { clock, log } = this.#environment.context;
-    const accept = new PeerDecisions(rule, { clock, log, review: () => this.#scheduleReview() });
+    const accept = new PeerDecisions(rule, {
+      clock,
+      log,
+      review: () => this.#nextReview.schedule(),
+    });
     const registered: RegisteredView = { view, accept, connections: new Map() };
     this.#views.set(id, registered);
     const offer = this.#environment.discovery.offer("view.server", id);
@@ -85,16 +94,6 @@ export class ViewServer {
   close(): void {
     this.#protocol[Symbol.dispose]();
     this.#catalogListener[Symbol.dispose]();
-  }
-
-  /** Schedules one review for all catalog changes of this turn of the event loop. */
-  #scheduleReview(): void {
-    if (this.#isReviewScheduled) return;
-    this.#isReviewScheduled = true;
-    this.#environment.context.clock.soon(() => {
-      this.#isReviewScheduled = false;
-      this.#review();
-    });
   }
 
   /** Disconnects readers that `allow` no longer allows, by their last catalog entries. */
