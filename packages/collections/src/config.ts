@@ -60,7 +60,7 @@ export const jobLimits = {
   resendMs: 500,
   /** Longest time for which a queue that closes waits until its jobs are given back, ms. */
   releaseMs: 1_000,
-  /** Part by which the delay of an attempt varies, so that jobs that failed together do not return together. */
+  /** The largest fraction that is taken off a retry delay, so that jobs that failed together do not return together. */
   backoffJitter: 0.2,
   /** Characters of an error that are stored. */
   errorLengthMax: 4_096,
@@ -85,6 +85,5 @@ export const jobLimits = {
    * Delay of a job that has lost its worker for the second time, ms; doubled for each further loss, up to the
    * maximum. A job that crashes its process takes down one worker each time.
    */
-  lossBackoffMs: 1_000,
-  lossBackoffMaxMs: 600_000,
+  lossBackoff: { firstMs: 1_000, longestMs: 600_000 },
 } as const;

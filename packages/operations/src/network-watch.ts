@@ -3,11 +3,13 @@ import {
   type Clock,
   checkInteger,
   checkOptions,
+  Deadline,
   isMosaikError,
   MosaikError,
   type OptionNames,
   onAbort,
   type PeerId,
+  sleep,
 } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
 import type { NodeHandle } from "@mosaik/transport";
@@ -168,11 +170,11 @@ export class NetworkWatch implements Disposable {
         ({ isRead, access, before }) =>
           !isRead || (access !== "opening" && (access !== "open" || before)),
       );
-    while (!isComplete()) await this.#pause(networkWatchLimits.pollMs, signal);
+    while (!isComplete()) await sleep(this.#clock, networkWatchLimits.pollMs, signal);
     const until = this.#clock.monotonic() + networkWatchLimits.doubtMs;
     let health = this.assess();
     while (health.inDoubt && this.#clock.monotonic() < until) {
-      await this.#pause(networkWatchLimits.pollMs, signal);
+      await sleep(this.#clock, networkWatchLimits.pollMs, signal);
       health = this.assess();
     }
     return health;
@@ -268,7 +270,7 @@ export class NetworkWatch implements Disposable {
         Object.assign(watched, { access, failure, report: { peer }, before: undefined });
       }
       if (peer === this.#node.peer && !signal.aborted) this.#keepUp();
-      await this.#pause(this.#everyMs, signal).catch(() => {});
+      await sleep(this.#clock, this.#everyMs, signal).catch(() => {});
     }
     client?.close();
   }
@@ -308,27 +310,11 @@ export class NetworkWatch implements Disposable {
     signal: AbortSignal,
     request: (limit: AbortSignal) => Promise<Value>,
   ): Promise<Value> {
-    const late = new AbortController();
-    const timer = this.#clock.after(networkWatchLimits.answerMs, () =>
-      late.abort(new Error(`no answer in ${networkWatchLimits.answerMs / 1_000} s`)),
-    );
-    try {
-      return await request(AbortSignal.any([signal, late.signal]));
-    } finally {
-      timer.cancel();
-    }
-  }
-
-  #pause(ms: number, signal: AbortSignal): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const timer = this.#clock.after(ms, () => {
-        aborting[Symbol.dispose]();
-        resolve();
-      });
-      const aborting = onAbort(signal, (reason) => {
-        timer.cancel();
-        reject(reason);
-      });
+    const { answerMs } = networkWatchLimits;
+    using deadline = new Deadline(this.#clock, answerMs, {
+      signal,
+      reason: () => new Error(`no answer in ${answerMs / 1_000} s`),
     });
+    return await request(deadline.signal);
   }
 }

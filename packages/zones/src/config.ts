@@ -13,5 +13,8 @@ export const switchMs = 1_000;
 /** Longest time for which a new coordinator waits until all members have connected to it, ms. */
 export const takeoverMs = 5_000;
 
-/** Wait before a member connects to the coordinator again, ms. */
-export const retryMs = 500;
+/**
+ * The delays before a member connects to the coordinator again. The longest delay must stay well below
+ * {@link takeoverMs}.
+ */
+export const reconnectBackoff = { firstMs: 500, longestMs: 1_000 } as const;

@@ -1,7 +1,7 @@
 import { type Discovery, PeerDecisions, type PeerEntry } from "@mosaik/discovery";
-import { encodeId, type PeerId, type Timer } from "@mosaik/primitives";
+import { backoffMs, encodeId, type PeerId, type Timer } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
-import { retryMs, switchMs, takeoverMs } from "./config.ts";
+import { reconnectBackoff, switchMs, takeoverMs } from "./config.ts";
 import type { ZoneDefinition } from "./define-zone.ts";
 import { KeyRing } from "./key-ring.ts";
 import { type ZoneLink, type ZoneMessage, ZoneProtocol } from "./wire.ts";
@@ -215,10 +215,12 @@ export class ZoneMembership {
     const { signal } = stop;
     let link: ZoneLink | undefined;
     let timer: Timer | undefined;
+    let failures = 0;
     const retry = (reason: string): void => {
       if (signal.aborted) return;
       if (reason === "not-allowed") this.#logRefusal();
-      timer = this.#context.clock.after(retryMs, () => void connect());
+      const { clock, random } = this.#context;
+      timer = clock.after(backoffMs(reconnectBackoff, ++failures, random), () => void connect());
     };
     const connect = async (): Promise<void> => {
       try {
@@ -227,8 +229,9 @@ export class ZoneMembership {
         link = opened;
         opened.listen({
           message: (message) => {
-            if (message.kind === "keys") this.#takeKeys(message);
-            else opened.close("protocol-violation");
+            if (message.kind !== "keys") return opened.close("protocol-violation");
+            failures = 0;
+            this.#takeKeys(message);
           },
           closed: ({ name }) => retry(name),
         });

@@ -26,9 +26,8 @@ export const inspectorLimits = {
   openMax: 200,
   /** Time limit for opening an inspection, ms. */
   openTimeoutMs: 8_000,
-  /** Delay before a retry, ms. It doubles with each failure up to `retryMaxMs`. */
-  retryMs: 1_000,
-  retryMaxMs: 30_000,
+  /** The delays between attempts to inspect a node. */
+  backoff: { firstMs: 1_000, longestMs: 30_000 },
   /** With more inspections than this, each is updated proportionally less often. */
   inspectionsAtFullRate: 25,
 } as const;

@@ -1,5 +1,5 @@
-import type { PeerId } from "@mosaik/primitives";
-import { isMosaikError } from "@mosaik/primitives";
+import { backoffMs, Deadline, isMosaikError, type PeerId, sleep } from "@mosaik/primitives";
+import { systemClock, systemRandom } from "@mosaik/primitives/system";
 import {
   type DiagnosticsClient,
   type DiagnosticsService,
@@ -93,7 +93,8 @@ export class Inspections {
           access: { state: "failed", ...describeError(error) },
         });
       }
-      await pause(backoffMs(attempt), signal);
+      const delayMs = backoffMs(inspectorLimits.backoff, attempt + 1, systemRandom);
+      await sleep(systemClock, delayMs, signal).catch(() => {}); // an abort ends the loop
     }
   }
 
@@ -108,17 +109,17 @@ export class Inspections {
     this.#opening += 1;
     try {
       this.#facts.push({ kind: "access", peer, access: { state: "opening" } });
-      const limit = AbortSignal.any([signal, AbortSignal.timeout(inspectorLimits.openTimeoutMs)]);
+      using deadline = new Deadline(systemClock, inspectorLimits.openTimeoutMs, { signal });
       if (this.#mayWrite) {
         const tried = await this.#diagnostics
-          .inspect(peer, { grant: "write", signal: limit })
+          .inspect(peer, { grant: "write", signal: deadline.signal })
           .catch((error: unknown) => {
             if (isMosaikError(error, "NOT_ALLOWED", "diagnostics-key")) return undefined;
             throw error;
           });
         if (tried !== undefined) return tried;
       }
-      return await this.#diagnostics.inspect(peer, { signal: limit });
+      return await this.#diagnostics.inspect(peer, { signal: deadline.signal });
     } finally {
       this.#opening -= 1;
       this.#queue.shift()?.();
@@ -170,21 +171,4 @@ function describeError(error: unknown): { readonly code: string; readonly why: s
     return { code: "TIMEOUT", why: "the node did not answer in time" };
   }
   return { code: "FAILED", why: error instanceof Error ? error.message : String(error) };
-}
-
-function backoffMs(attempt: number): number {
-  const { retryMs, retryMaxMs } = inspectorLimits;
-  return Math.min(retryMaxMs, retryMs * 2 ** attempt);
-}
-
-function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const done = (): void => {
-      clearTimeout(timer);
-      signal.removeEventListener("abort", done);
-      resolve();
-    };
-    const timer = setTimeout(done, ms);
-    signal.addEventListener("abort", done);
-  });
 }

@@ -1,5 +1,5 @@
 import { type Discovery, discovery } from "@mosaik/discovery";
-import type { Logger } from "@mosaik/primitives";
+import { Deadline, type Logger } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
 import {
   type ComposeNodeOptions,
@@ -129,13 +129,8 @@ async function whenJoined(node: CliNode, seeds: number, deadline: AbortSignal): 
 
 /** Waits until a node was found by multicast DNS, which a transport without seeds uses. @throws `nothing` if none is. */
 async function whenFound(node: CliNode, deadline: AbortSignal, nothing: CliError): Promise<void> {
-  const late = new AbortController();
-  const timer = systemClock.after(searchMs, () => late.abort(nothing));
-  try {
-    await whenConnected(node, AbortSignal.any([deadline, late.signal]));
-  } finally {
-    timer.cancel();
-  }
+  using search = new Deadline(systemClock, searchMs, { signal: deadline, reason: () => nothing });
+  await whenConnected(node, search.signal);
 }
 
 /** Nodes on the LAN answer within a fraction of a second; the second query comes after one. */
@@ -176,10 +171,9 @@ export interface NodeSession<Node> {
 /** A signal that aborts when the command is interrupted, or after `--timeout`. */
 export function deadlineOf(environment: Environment, options: JoinFlags): AbortSignal {
   const ms = options.timeout ?? timeoutDefaultMs;
-  const late = new AbortController();
-  const message = `not finished after ${ms / 1_000} s`;
-  systemClock.after(ms, () => late.abort(new CliError("TIMEOUT", message)));
-  return AbortSignal.any([environment.signal, late.signal]);
+  const reason = () => new CliError("TIMEOUT", `not finished after ${ms / 1_000} s`);
+  // It is never disposed of: it ends by itself, and its timer does not keep the process alive.
+  return new Deadline(systemClock, ms, { signal: environment.signal, reason }).signal;
 }
 
 /**

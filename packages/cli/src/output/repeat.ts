@@ -1,3 +1,4 @@
+import { sleep } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
 import type { Environment } from "../environment.ts";
 import type { Printer } from "./printer.ts";
@@ -28,18 +29,7 @@ export async function repeat(
 
 /** Waits for a time. Rejects with the reason of `signal` when it aborts. */
 export function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve, reject) => {
-    if (signal.aborted) return reject(signal.reason);
-    const abort = (): void => {
-      timer.cancel();
-      reject(signal.reason);
-    };
-    const timer = systemClock.after(ms, () => {
-      signal.removeEventListener("abort", abort);
-      resolve();
-    });
-    signal.addEventListener("abort", abort, { once: true });
-  });
+  return sleep(systemClock, ms, signal);
 }
 
 /** Rejects with the reason of `signal` when it aborts, and never resolves. */

@@ -1,4 +1,3 @@
-import type { Clock } from "@mosaik/primitives";
 import type { WaitOptions } from "../collection.ts";
 import type { ChangeOutcome, EncodedChange } from "../machine.ts";
 import { type CollectionAccess, CollectionOperation, executeOperations } from "../operations.ts";
@@ -27,9 +26,4 @@ export async function execute(
   );
   const [outcome] = await executeOperations(access, [operation], options);
   return outcome;
-}
-
-/** Resolves after a time. */
-export function later(clock: Clock, ms: number): Promise<void> {
-  return new Promise((resolve) => void clock.after(ms, resolve));
 }

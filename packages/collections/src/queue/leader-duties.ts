@@ -1,4 +1,4 @@
-import { isMosaikError, type PeerId, type Timer } from "@mosaik/primitives";
+import { backoffMs, isMosaikError, type PeerId, type Timer } from "@mosaik/primitives";
 import { nextCronTime } from "@mosaik/primitives/cron";
 import { jobLimits } from "../config.ts";
 import type { EncodedChange } from "../machine.ts";
@@ -184,8 +184,7 @@ function lostWorker(
   const later: [key: string, atMs: number][] = [];
   for (const { key, losses } of machine.runBy(id)) {
     if (losses === 0) continue;
-    const delayMs = jobLimits.lossBackoffMs * 2 ** (losses - 1);
-    later.push([key, nowMs + Math.min(delayMs, jobLimits.lossBackoffMaxMs)]);
+    later.push([key, nowMs + backoffMs(jobLimits.lossBackoff, losses, "no-jitter")]);
   }
   return ["leave", id, beats, later];
 }

@@ -1,9 +1,11 @@
 import {
+  backoffMs,
   condition,
+  Deadline,
   encodeHex,
   isMosaikError,
-  jitter,
   MosaikError,
+  sleep,
   type Timer,
   WatchSource,
 } from "@mosaik/primitives";
@@ -11,7 +13,7 @@ import { chunkBytesMax, jobLimits } from "../config.ts";
 import type { EncodedChange } from "../machine.ts";
 import type { CollectionAccess } from "../operations.ts";
 import { approximateBytes, encodeArgument, type Values } from "../values.ts";
-import { execute, later, machineOf } from "./access.ts";
+import { execute, machineOf } from "./access.ts";
 import type { StoredJob } from "./job.ts";
 import type { WorkerFields } from "./job-machine.ts";
 
@@ -39,7 +41,10 @@ export type JobHandler<Value, Result> = (value: Value, run: JobRun) => Result | 
 export interface JobRetry {
   /** Number of runs that may fail; the last one makes the job a dead letter. Default: 5. */
   readonly attempts?: number;
-  /** Delay after the first failure, ms. Doubles with each further one. Default: 1,000. */
+  /**
+   * The delay after the first failure, in milliseconds. It doubles with each further failure, and up
+   * to 20 % is taken off at random. Default: 1,000.
+   */
   readonly backoffMs?: number;
   /** Longest delay, ms. Default: an hour. */
   readonly backoffMaxMs?: number;
@@ -146,10 +151,10 @@ export class Worker implements JobWorker {
     if (this.#isClosed) return;
     this.#end(new MosaikError("CLOSED", "the queue was closed on this node"));
     const { access } = this.#init;
-    const late = new AbortController();
-    const timer = access.context.clock.after(jobLimits.releaseMs, () => late.abort());
-    await execute(access, ["leave", this.#id, null, []], { signal: late.signal }).catch(() => {}); // or the lease ends
-    timer.cancel();
+    using deadline = new Deadline(access.context.clock, jobLimits.releaseMs);
+    await execute(access, ["leave", this.#id, null, []], { signal: deadline.signal }).catch(
+      () => {},
+    ); // or the lease ends
   };
 
   async #finish(): Promise<void> {
@@ -245,8 +250,12 @@ export class Worker implements JobWorker {
     const { retry, access } = this.#init;
     const { clock, random, log } = access.context;
     const isFinal = failures + 1 >= retry.attempts;
-    const backoffMs = Math.min(retry.backoffMs * 2 ** failures, retry.backoffMaxMs);
-    const atMs = clock.now() + (isFinal ? 0 : jitter(random, backoffMs, jobLimits.backoffJitter));
+    const policy = {
+      firstMs: retry.backoffMs,
+      longestMs: retry.backoffMaxMs,
+      jitter: jobLimits.backoffJitter,
+    };
+    const atMs = clock.now() + (isFinal ? 0 : backoffMs(policy, failures + 1, random));
     const text = error instanceof Error ? (error.stack ?? String(error)) : String(error);
     if (isFinal)
       log.warn("a job failed and is a dead letter now", { queue: access.name, key, error });
@@ -270,7 +279,7 @@ export class Worker implements JobWorker {
     do {
       // With a free slot, no job waits for these reports: others may join them, as each command costs a sync.
       if (this.#runs.size < concurrency && this.#state === "working")
-        await later(access.context.clock, jobLimits.reportDelayMs);
+        await sleep(access.context.clock, jobLimits.reportDelayMs);
       const reports = this.#nextReports();
       const sentMs = access.context.clock.monotonic();
       await this.#untilSent(["report", this.#id, reports]);
@@ -318,7 +327,7 @@ export class Worker implements JobWorker {
           this.#end(error);
           return;
         }
-        await later(clock, jobLimits.resendMs);
+        await sleep(clock, jobLimits.resendMs);
       }
     }
   }
