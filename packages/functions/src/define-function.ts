@@ -56,7 +56,7 @@ export interface FunctionDefinition<Input, Output, Errors extends DeclaredErrors
   readonly errors: { readonly [Code in keyof Errors]: Schema<Errors[Code]> };
   /** True if running a call twice does no harm. */
   readonly idempotent: boolean;
-  /** Returns the key that decides which handler gets a call. */
+  /** Returns the key that decides which handler gets a call. A key can run on two handlers while they change. */
   shardBy?(input: Input): string;
   /** Creates an error for the handler to throw. The caller gets it as it is. */
   error<Code extends keyof Errors & string>(
@@ -99,8 +99,13 @@ export interface FunctionOptions<Input, Output, Errors extends DeclaredErrors> {
    */
   readonly idempotent?: boolean;
   /**
-   * Returns the key of a call. Calls with the same key go to the same handler; only the keys of a
-   * handler that joins or leaves move. Default: the handler with the least load gets a call.
+   * Returns the key of a call. Calls with the same key go to the same handler, which suits caches; only
+   * the keys of a handler that joins or leaves move. Default: the handler with the least load gets a call.
+   *
+   * **This is not a lock: a key can run on two handlers at the same time.** When a handler joins, leaves,
+   * is full or cannot be reached, new calls go to another handler while earlier ones still run. One handler
+   * also runs the calls of a key concurrently. For exclusive work, use `node.elect`, or a consumer group of
+   * a stream with `partitionBy`.
    */
   readonly shardBy?: (input: Input) => string;
 }

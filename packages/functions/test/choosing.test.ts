@@ -185,6 +185,36 @@ describe("calls", () => {
       expect(moved).toEqual(keys.filter((_, index) => before[index] === "h2"));
     }));
 
+  it("with the same key can run on two handlers at once while a handler joins, as documented", () =>
+    inCluster(async (cluster) => {
+      const [caller, first, second] = [
+        await cluster.node(),
+        await cluster.node(),
+        await cluster.node(),
+      ];
+      const running = new Map<string, Set<Node>>();
+      const finished = Promise.withResolvers<string>();
+      const serve = (node: Node) =>
+        node.functions.serve(Owner, (key) => {
+          running.set(key, (running.get(key) ?? new Set<Node>()).add(node));
+          return finished.promise;
+        });
+      const keys = Array.from({ length: 40 }, (_, index) => `account ${index}`);
+      const callEach = () => keys.map((key) => caller.functions.call(Owner, key));
+      const atFirst = serve(first);
+      const early = callEach();
+      await cluster.until(() => atFirst.running === 40);
+      const atSecond = serve(second);
+      await caller.functions.when.available(Owner, { atLeast: 2 });
+      const late = callEach();
+      await cluster.until(() => atFirst.running + atSecond.running === 80);
+      const doubled = keys.filter((key) => running.get(key)?.size === 2);
+      expect(doubled.length).toBeGreaterThan(0);
+      expect(doubled).toHaveLength(atSecond.running); // every key that moved, and no other
+      finished.resolve("done");
+      await Promise.all([...early, ...late]);
+    }));
+
   it("to all handlers return one result each, errors included", () =>
     inCluster(async (cluster) => {
       const { caller, handlers } = await start(cluster, 2, Where);
