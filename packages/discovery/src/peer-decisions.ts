@@ -1,6 +1,6 @@
-import { checkOptions, checkType, type Logger } from "@mosaik/primitives";
+import { checkOptions, checkType, type Logger, isPromise } from "@mosaik/primitives";
 import type { PeerDecision, ServiceContext, TicketRule } from "@mosaik/transport";
-import { Decisions, endOf, isPromise } from "@mosaik/transport/advanced";
+import { Decisions, endOf } from "@mosaik/transport/advanced";
 import type { PeerInfo } from "./discovery.ts";
 
 /**

@@ -35,6 +35,17 @@ describe("a call", () => {
       expect(error.data.sku).toBe("A1");
     }));
 
+  it("returns an object with a `then` field as a value, and awaits one with a `then` method", () =>
+    inCluster(async (cluster) => {
+      const node = await cluster.node();
+      const Rule = defineFunction<boolean, Record<string, string>>("rule");
+      const rule = JSON.parse('{ "if": "rain", "then": "close the window" }');
+      const ready = node.functions.when.available(Rule); // has a `then` method, but is no Promise
+      node.functions.serve(Rule, (isLater) => (isLater ? (ready as PromiseLike<never>) : rule));
+      expect(await node.functions.call(Rule, false)).toEqual(rule);
+      expect(await node.functions.call(Rule, true)).toBeUndefined();
+    }));
+
   it("needs no input and no answer, and reaches the node's own handler", () =>
     inCluster(async (cluster) => {
       const node = await cluster.node();

@@ -109,3 +109,12 @@ export function abortable<Value>(
     );
   });
 }
+
+/**
+ * True if `await` would wait for a value: it has a `then` method. An object whose `then` field is not a
+ * function, such as `{ if: "rain", then: "close the window" }`, is an ordinary value.
+ */
+export function isPromise(value: unknown): value is PromiseLike<unknown> {
+  const isObject = (typeof value === "object" && value !== null) || typeof value === "function";
+  return isObject && "then" in value && typeof value.then === "function";
+}

@@ -9,7 +9,7 @@ export {
   encodeUtf8,
   equalBytes,
 } from "./bytes.ts";
-export { abortable, Cleanup, onAbort } from "./cleanup.ts";
+export { abortable, Cleanup, isPromise, onAbort } from "./cleanup.ts";
 export { type Clock, ClockSteps, every, type Timer } from "./clock.ts";
 export { type Binary, bytesOf, isBinary } from "./codec/binary.ts";
 export { type Codec, codecDepthMax, jsonCodec, rawCodec } from "./codec/codec.ts";

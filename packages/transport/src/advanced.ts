@@ -8,7 +8,7 @@ export {
 export { replyOf } from "./connections/reply.ts";
 export { type Revocation, signRevocation, ticketId } from "./connections/revocations.ts";
 // For services that decide about peers.
-export { Decisions, endOf, isPromise } from "./decisions.ts";
+export { Decisions, endOf } from "./decisions.ts";
 // For services that send raw data beside messages: the format of data frames.
 export {
   type FrameKind,

@@ -27,3 +27,11 @@ it("any number of strangers that are refused displaces no member", async () => {
   expect(decisions.allows(member)).toBe(true);
   decisions.close();
 });
+
+it("an answer with a `then` field that is not a function counts at once", () => {
+  const clock = new World({ seed: 1 }).clock();
+  const answer = JSON.parse(`{ "until": ${clock.now() + 1_000}, "then": "ask again" }`);
+  const decisions = new Decisions(() => answer, { clock, review() {}, log: { error() {} } });
+  expect(decisions.allows(peer(0))).toBe(true);
+  decisions.close();
+});

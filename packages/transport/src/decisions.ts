@@ -1,6 +1,7 @@
 import {
   type Clock,
   every,
+  isPromise,
   type LogFacts,
   type Logger,
   OncePerTurn,
@@ -209,9 +210,4 @@ export function endOf(answer: unknown): number | undefined {
 
 function isNewer(one: DecidedPeer["version"], other: DecidedPeer["version"]): boolean {
   return one.epoch === other.epoch ? one.sequence > other.sequence : one.epoch > other.epoch;
-}
-
-/** True for an answer that a rule gives later. */
-export function isPromise(value: unknown): value is PromiseLike<unknown> {
-  return typeof value === "object" && value !== null && "then" in value;
 }

@@ -1,16 +1,9 @@
 import { allRules, checkRule, type PeerRule } from "@mosaik/discovery";
 import type { FunctionPolicy } from "@mosaik/functions";
-import {
-  type Codec,
-  checkDefineArguments,
-  checkType,
-  type Digest,
-  digest,
-  type OptionNames,
-} from "@mosaik/primitives";
+import { type Codec, checkDefineArguments, checkType, type Digest, digest, type OptionNames, isPromise } from "@mosaik/primitives";
 import type { StreamIdentity, StreamPolicy } from "@mosaik/streams";
 import type { PeerDecision } from "@mosaik/transport";
-import { endOf, isPromise } from "@mosaik/transport/advanced";
+import { endOf } from "@mosaik/transport/advanced";
 
 /** The rules of a zone. Where one is missing, all members may. */
 export interface ZoneRules {

@@ -1,6 +1,7 @@
 import { allRules, PeerDecisions, type PeerRule } from "@mosaik/discovery";
 import {
   checkInteger,
+  isPromise,
   type LogFacts,
   type Logger,
   type Meter,
@@ -315,8 +316,4 @@ function metersOf(meter: Meter, name: string) {
     failed: meter.counter(functionMetrics.failed, name),
     running: meter.gauge(functionMetrics.running, name),
   };
-}
-
-function isPromise(value: unknown): value is PromiseLike<unknown> {
-  return typeof value === "object" && value !== null && "then" in value;
 }
