@@ -1,4 +1,4 @@
-import { checkOptions, checkType, type Logger, isPromise } from "@mosaik/primitives";
+import { checkOptions, checkType, detached, isPromise, type Logger } from "@mosaik/primitives";
 import type { PeerDecision, ServiceContext, TicketRule } from "@mosaik/transport";
 import { Decisions, endOf } from "@mosaik/transport/advanced";
 import type { PeerInfo } from "./discovery.ts";
@@ -59,7 +59,7 @@ export function safePredicate(predicate: PeerPredicate, log: Pick<Logger, "error
   let isPromiseReported = false;
   return (peer) => {
     try {
-      const answer: unknown = predicate(peer);
+      const answer: unknown = detached(() => predicate(peer));
       if (!isPromise(answer)) return answer === true;
       answer.then(undefined, () => {}); // nobody waits for it, and a rejection would end the process
       if (!isPromiseReported) {

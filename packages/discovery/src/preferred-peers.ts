@@ -1,4 +1,4 @@
-import type { PeerId } from "@mosaik/primitives";
+import { detached, type PeerId } from "@mosaik/primitives";
 import type { PeerInfo } from "./discovery.ts";
 
 /**
@@ -53,7 +53,8 @@ export class PreferredPeers {
   scoreOf(info: PeerInfo): number | undefined {
     if (this.#prefer === "least-busy") return 0;
     const rttMs = info.rttMs ?? info.estimatedRttMs;
-    const score = this.#prefer === "nearest" ? rttMs : this.#prefer(info);
+    const prefer = this.#prefer;
+    const score = prefer === "nearest" ? rttMs : detached(() => prefer(info));
     if (score !== undefined && !Number.isNaN(score)) return score;
     return rttMs === undefined ? undefined : Number.MAX_VALUE;
   }

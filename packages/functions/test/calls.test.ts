@@ -38,10 +38,10 @@ describe("a call", () => {
   it("returns an object with a `then` field as a value, and awaits one with a `then` method", () =>
     inCluster(async (cluster) => {
       const node = await cluster.node();
-      const Rule = defineFunction<boolean, Record<string, string>>("rule");
+      const Rule = defineFunction<boolean, unknown>("rule");
       const rule = JSON.parse('{ "if": "rain", "then": "close the window" }');
       const ready = node.functions.when.available(Rule); // has a `then` method, but is no Promise
-      node.functions.serve(Rule, (isLater) => (isLater ? (ready as PromiseLike<never>) : rule));
+      node.functions.serve(Rule, (isLater) => (isLater ? ready : rule));
       expect(await node.functions.call(Rule, false)).toEqual(rule);
       expect(await node.functions.call(Rule, true)).toBeUndefined();
     }));

@@ -4,6 +4,7 @@ import {
   checkType,
   condition,
   decodeUtf8,
+  detached,
   digest,
   encodeId,
   encodeUtf8,
@@ -334,9 +335,13 @@ async function whileLeading<Joined extends AnyGroup, Returned>(
     using _ = group.status.subscribe((now) => {
       if (!isLeading(now) || now.term !== token) lose();
     }, lose);
-    const signal = AbortSignal.any([ended, lost.signal]);
+    // Not `AbortSignal.any`: the function's abort listeners would run in the context of whoever ends the election.
+    const over = new AbortController();
+    const { signal } = over;
+    using _ended = onAbort(ended, (reason) => detached(() => over.abort(reason)));
+    using _lost = onAbort(lost.signal, (reason) => over.abort(reason));
     try {
-      const returned = await lead(group, { signal, token });
+      const returned = await detached(() => lead(group, { signal, token }));
       if (!lost.signal.aborted) return returned;
     } catch (error) {
       if (!lost.signal.aborted) throw error;
@@ -412,7 +417,7 @@ class ScheduledRuns {
         await sleep(clock, Math.min(atMs - clock.now(), scheduleWaitMaxMs), signal);
       const startedMs = clock.now();
       try {
-        await this.#run({ ...leadership, at: new Date(atMs) });
+        await detached(() => this.#run({ ...leadership, at: new Date(atMs) }));
       } catch (error) {
         if (!signal.aborted) log.error("a scheduled run failed", { name: this.#name, error });
       }

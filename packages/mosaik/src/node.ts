@@ -1,4 +1,10 @@
-import { checkOptions, checkType, type Logger, type OptionNames } from "@mosaik/primitives";
+import {
+  checkOptions,
+  checkType,
+  detached,
+  type Logger,
+  type OptionNames,
+} from "@mosaik/primitives";
 import {
   type CheckedServices,
   type ComposeNodeOptions,
@@ -129,7 +135,8 @@ export async function createNode(options: AllOptions): Promise<NodeHandle> {
     });
     if (dhtSecret !== undefined) {
       const { Rendezvous } = await import("#platform");
-      rendezvous = await Rendezvous.open({ node, secret: dhtSecret, log: log.child("dht") });
+      const init = { node, secret: dhtSecret, log: log.child("dht") };
+      rendezvous = await detached(() => Rendezvous.open(init));
     }
     return node;
   } catch (error) {

@@ -15,6 +15,7 @@ export { type Binary, bytesOf, isBinary } from "./codec/binary.ts";
 export { type Codec, codecDepthMax, jsonCodec, rawCodec } from "./codec/codec.ts";
 export { superjsonCodec, superjsonText } from "./codec/superjson.ts";
 export { Deadline, type DeadlineOptions, sleep, waitAtMost } from "./deadline.ts";
+export { detached } from "./detached.ts";
 export {
   checkDefinition,
   checkInteger,

@@ -1,4 +1,5 @@
 import { onAbort } from "./cleanup.ts";
+import { detached } from "./detached.ts";
 import { MosaikError } from "./error.ts";
 
 /** A value that changes over time, for readers. */
@@ -107,10 +108,10 @@ export class WatchSource<Value> implements Watch<Value> {
   }
 }
 
-/** Calls a listener; its errors become uncaught errors. */
+/** Calls a listener outside the context of whoever made the change. Its errors become uncaught errors. */
 function report(call: () => void): void {
   try {
-    call();
+    detached(call);
   } catch (error) {
     queueMicrotask(() => {
       throw error;

@@ -1,5 +1,6 @@
 import {
   type Clock,
+  detached,
   every,
   isPromise,
   type LogFacts,
@@ -120,7 +121,7 @@ export class Decisions<Peer extends DecidedPeer> {
     if (isAsked) return now < known.until;
     let answer: unknown;
     try {
-      answer = this.#rule(peer, now);
+      answer = detached(() => this.#rule(peer, now));
     } catch (error) {
       if (this.#isOfCall) throw error;
       return now < this.#failed(peer, error);

@@ -1,6 +1,7 @@
 import {
   type Clock,
   concatBytes,
+  detached,
   equalBytes,
   type Logger,
   OncePerTurn,
@@ -280,10 +281,13 @@ export class FramedLink<Value, Reasons extends ReasonTable>
     this.#aborting.set(channel, timer);
   }
 
-  /** Calls a listener, whose errors must not affect the connection. */
+  /**
+   * Calls a listener, whose errors must not affect the connection. A link outlives the request that opened it, so
+   * the listener does not run in that request's context.
+   */
   #guard(run: () => void): void {
     try {
-      run();
+      detached(run);
     } catch (error) {
       this.#init.log.error("the listener of a link threw an error: the link is closed", {
         protocol: this.protocol,

@@ -4,6 +4,7 @@ import {
   checkOptions,
   checkStrings,
   checkType,
+  detached,
   type Ed25519,
   type Identity,
   isId,
@@ -27,6 +28,7 @@ import { type ConnectionTuning, connectionDefaults, ticketLimits } from "./confi
 import { ConnectionManager } from "./connections/connection-manager.ts";
 import { joinWithin } from "./connections/joining.ts";
 import type { TicketRule } from "./decisions.ts";
+import { detachedLogger, detachedMeter } from "./detached-ports.ts";
 import type { Diagnostics, NodeStatus } from "./diagnostics/diagnostics.ts";
 import { addLogDiagnostics, createNodeMeter, DiagnosticsRegistry } from "./diagnostics/registry.ts";
 import { NodeSection } from "./diagnostics/sections.ts";
@@ -243,7 +245,14 @@ const reservedNames: readonly string[] = [
  * console.log(node.peer.length); // 64
  * ```
  */
-export async function composeNode<const M extends ServiceFactories>(
+export function composeNode<const M extends ServiceFactories>(
+  init: ComposeNodeOptions<M>,
+): Promise<NodeWith<M>> {
+  // A node that is created lazily, inside the first request, must not keep the context of that request.
+  return detached(() => startNode(init));
+}
+
+async function startNode<const M extends ServiceFactories>(
   init: ComposeNodeOptions<M>,
 ): Promise<NodeWith<M>> {
   const fault = runtimeFault();
@@ -262,7 +271,7 @@ export async function composeNode<const M extends ServiceFactories>(
   const clock = system?.clock ?? systemClock;
   const random = system?.random ?? systemRandom;
   const crypto = system?.ed25519 ?? ed25519;
-  const log = init.log ?? silentLogger;
+  const log = init.log === undefined ? silentLogger : detachedLogger(init.log);
   const identity: Identity = crypto.identity(
     init.identity?.secretKey ?? init.secretKey ?? random.bytes(32),
   );
@@ -270,7 +279,7 @@ export async function composeNode<const M extends ServiceFactories>(
   const diagnostics = new DiagnosticsRegistry({ clock, log: log.child("diagnostics"), keys });
   const own = log.child("transport");
   const context = { network: id, identity, clock, random, log: own };
-  const meter = createNodeMeter(diagnostics, init.meter);
+  const meter = createNodeMeter(diagnostics, init.meter && detachedMeter(init.meter));
   const transport = await init.transport({
     ...context,
     isProtected: secrets.length > 0 || init.admit !== undefined,
@@ -278,7 +287,7 @@ export async function composeNode<const M extends ServiceFactories>(
     diagnostics: diagnostics.scope(own),
     meter,
   });
-  addLogDiagnostics(diagnostics, log);
+  addLogDiagnostics(diagnostics, init.log ?? silentLogger);
   addNodeSection({
     ...init,
     diagnostics,
@@ -364,7 +373,8 @@ export async function composeNode<const M extends ServiceFactories>(
     const { revocations } = connections.context;
     watchIdentity(init.identity, revocations, diagnostics.scope(log), log.child("data"));
   }
-  const aborting = onAbort(init.signal, () => void cleanup.close());
+  const close = (): Promise<void> => detached(() => cleanup.close());
+  const aborting = onAbort(init.signal, () => void close());
   cleanup.add(() => aborting[Symbol.dispose]());
   const closing = new AbortController();
   cleanup.add(() => closing.abort(new MosaikError("CLOSED", "the node was closed")));
@@ -406,8 +416,8 @@ export async function composeNode<const M extends ServiceFactories>(
       return connections.connectToSeed(addresses, signal);
     },
     closing: closing.signal,
-    close: () => cleanup.close(),
-    [Symbol.asyncDispose]: () => cleanup.close(),
+    close,
+    [Symbol.asyncDispose]: close,
   };
   return Object.defineProperties(
     handle,

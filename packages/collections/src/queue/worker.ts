@@ -1,14 +1,4 @@
-import {
-  backoffMs,
-  condition,
-  Deadline,
-  encodeHex,
-  isMosaikError,
-  MosaikError,
-  sleep,
-  type Timer,
-  WatchSource,
-} from "@mosaik/primitives";
+import { backoffMs, condition, Deadline, encodeHex, isMosaikError, MosaikError, sleep, type Timer, WatchSource, detached } from "@mosaik/primitives";
 import { chunkBytesMax, jobLimits } from "../config.ts";
 import type { EncodedChange } from "../machine.ts";
 import type { CollectionAccess } from "../operations.ts";
@@ -177,7 +167,7 @@ export class Worker implements JobWorker {
   }
 
   #abort(reason: unknown): void {
-    for (const { controller } of this.#runs.values()) controller?.abort(reason);
+    for (const { controller } of this.#runs.values()) detached(() => controller?.abort(reason));
   }
 
   /** Registers this worker under a new id. */
@@ -209,7 +199,7 @@ export class Worker implements JobWorker {
     for (const [key, { attempt, controller }] of this.#runs) {
       if (assigned.get(key)?.attempt === attempt) continue;
       this.#runs.delete(key);
-      controller?.abort(leaseLost());
+      detached(() => controller?.abort(leaseLost()));
     }
     for (const job of isAssigned ? assigned.values() : [])
       if (!this.#runs.has(job.key)) void this.#run(job);
@@ -235,7 +225,7 @@ export class Worker implements JobWorker {
     };
     await undefined; // not in the turn in which the change is applied
     try {
-      const result = await handler(job.value, { key, attempt, signal, progress });
+      const result = await detached(() => handler(job.value, { key, attempt, signal, progress }));
       const output = result === undefined ? undefined : limited(results.encodeInput(result));
       this.#report(["completed", key, attempt, access.context.clock.now(), output]);
     } catch (error) {

@@ -1,5 +1,11 @@
 import type { PeerInfo } from "@mosaik/discovery";
-import { type Clock, MosaikError, type Timer, type TraceContext } from "@mosaik/primitives";
+import {
+  type Clock,
+  detached,
+  MosaikError,
+  type Timer,
+  type TraceContext,
+} from "@mosaik/primitives";
 import {
   type Caller,
   type CallFunction,
@@ -107,9 +113,13 @@ export class RunningCall implements CallContext {
     if (this.#endReason !== undefined) return;
     this.#endReason = new MosaikError("CLOSED", `the call ended early: ${why}`);
     this.#timer?.cancel();
-    this.#abort?.abort(this.#endReason);
-    this.input?.end({ error: this.#endReason });
-    this.output?.stop();
+    const error = this.#endReason;
+    // This runs code of the handler: its abort listeners, and the `finally` blocks of its generator.
+    detached(() => {
+      this.#abort?.abort(error);
+      this.input?.end({ error });
+      this.output?.stop();
+    });
   }
 
   /** Records that the handler has returned. */

@@ -1,6 +1,7 @@
 import { allRules, PeerDecisions, type PeerRule } from "@mosaik/discovery";
 import {
   checkInteger,
+  detached,
   isPromise,
   type LogFacts,
   type Logger,
@@ -146,6 +147,15 @@ export class FunctionServer implements ServedFunction {
       });
     }
     if (refusal !== undefined) return this.#refuse(refusal);
+    // Calls of many requests arrive together. Each one gets an empty context of its own.
+    return detached(() => this.#start(call, value, send));
+  }
+
+  #start(
+    call: RunningCall,
+    value: Uint8Array,
+    send: (frame: HandlerFrame) => void,
+  ): CallRefusal | undefined {
     let input: unknown;
     try {
       input = this.#input(call, value, send);

@@ -1,4 +1,4 @@
-import { backoffMs, type Clock, type Logger } from "@mosaik/primitives";
+import { backoffMs, type Clock, type Logger, detached } from "@mosaik/primitives";
 import {
   applyTurnBytes,
   applyTurnMs,
@@ -111,7 +111,7 @@ export class ApplyQueue<Result> {
   push(entries: readonly Entry[], snapshot?: SnapshotMeta, when: "now" | "soon" = "now"): void {
     this.#waiting.push({ kind: "entries", entries, snapshot });
     if (this.#running) return;
-    if (when === "now") return void this.#run();
+    if (when === "now") return this.#runNow();
     this.#running = true;
     this.#init.clock.soon(() => void this.#run());
   }
@@ -122,7 +122,7 @@ export class ApplyQueue<Result> {
    */
   restore(meta: SnapshotMeta, durable: Promise<void> | undefined): void {
     this.#waiting.push({ kind: "restore", meta, durable });
-    if (!this.#running) void this.#run();
+    if (!this.#running) this.#runNow();
   }
 
   /** Applies nothing more. */
@@ -151,6 +151,11 @@ export class ApplyQueue<Result> {
     }
     replica?.settle();
     listener.advanced(this.#position);
+  }
+
+  /** Starts on the queue. Snapshots and restores must not inherit the context of the request that led here. */
+  #runNow(): void {
+    void detached(() => this.#run());
   }
 
   /** Processes the queue; as much as fits into this turn before it returns. */

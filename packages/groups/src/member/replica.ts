@@ -1,4 +1,4 @@
-import { equalBytes, invariant } from "@mosaik/primitives";
+import { detached, equalBytes, invariant } from "@mosaik/primitives";
 import { ByteWriter, decodeTotal } from "../bytes.ts";
 import { stateHashInterval } from "../config.ts";
 import { UnknownVersion, VersionedMachine } from "../machine-versions.ts";
@@ -66,7 +66,7 @@ export class Replica<Command, Result, Query, Answer> {
     this.#definition = definition;
     this.#onThrow = onThrow;
     this.#startsOver = startsOver;
-    this.#machine = definition.create();
+    this.#machine = detached(() => definition.create());
     if (this.versions !== undefined) this.versions.isShown = !startsOver;
   }
 
@@ -83,7 +83,7 @@ export class Replica<Command, Result, Query, Answer> {
   #begin(): void {
     const startsOver = this.#startsOver;
     this.#startsOver = false;
-    this.#machine.begins?.(startsOver);
+    detached(() => this.#machine.begins?.(startsOver));
   }
 
   get position(): number {
@@ -92,7 +92,7 @@ export class Replica<Command, Result, Query, Answer> {
 
   /** Queries the machine. @throws errors of the machine. */
   query(query: Query): Answer {
-    return this.#machine.query(query);
+    return detached(() => this.#machine.query(query));
   }
 
   /** Applies the next entry. Returns the result if it holds commands. */
@@ -109,7 +109,7 @@ export class Replica<Command, Result, Query, Answer> {
     if (!this.#unsettled) return;
     this.#unsettled = false;
     try {
-      this.#machine.settled?.();
+      detached(() => this.#machine.settled?.());
     } catch (error) {
       this.#onThrow(error, this.#position);
     }
@@ -201,7 +201,9 @@ export class Replica<Command, Result, Query, Answer> {
     if (!decoded.ok) return rejected("the command cannot be decoded");
     try {
       const context = { position, term, session };
-      return { kind: "result", result: this.#machine.apply(decoded.value, context) };
+      // The commands of many requests are applied in one turn.
+      const result = detached(() => this.#machine.apply(decoded.value, context));
+      return { kind: "result", result };
     } catch (error) {
       if (error instanceof Rejection) return rejected(error.reason);
       if (error instanceof UnknownVersion) throw error; // the member stops: the others have other rules

@@ -10,9 +10,11 @@ import {
 import { performance } from "node:perf_hooks"; // the global is a getter, called each time
 import { concatBytes, decodeHex } from "../bytes.ts";
 import type { Clock } from "../clock.ts";
+import { detached, setDetach } from "../detached.ts";
 import { encodeId, isId, type PeerId, peerId } from "../ids.ts";
 import type { Ed25519 } from "../keys.ts";
 import type { Random } from "../random.ts";
+import { createDetach } from "./empty-context.ts";
 import { pooledRandom, startTimer } from "./portable.ts";
 
 // The DER envelopes of RFC 8410 around the 32 bytes of a key.
@@ -57,12 +59,17 @@ export function systemSha256(bytes: Uint8Array): Uint8Array {
   return digest;
 }
 
-/** The clock of the machine. */
+setDetach(createDetach());
+
+/**
+ * The clock of the machine. Its callbacks run with every `AsyncLocalStorage` empty: one timer often serves many
+ * requests, not only the request that happened to start it.
+ */
 export const systemClock: Clock = {
   now: () => Date.now(),
   monotonic: () => performance.now(),
-  after: startTimer,
-  soon: (run) => void setImmediate(run),
+  after: (ms, run) => detached(() => startTimer(ms, run)),
+  soon: (run) => void detached(() => setImmediate(run)),
 };
 
 /** Randomness of the operating system. */

@@ -1,4 +1,4 @@
-import { encodeUtf8, type PeerId } from "@mosaik/primitives";
+import { detached, encodeUtf8, type PeerId } from "@mosaik/primitives";
 import { viewKeyBytesMax } from "../config.ts";
 import type { Position } from "../position.ts";
 import type { HistoryDelivery } from "../replay/replay-inbox.ts";
@@ -73,7 +73,7 @@ export class Fold<Item, Value> {
     const { sequence, item } = delivery;
     if (sequence < first) return;
     try {
-      this.#reduce(item, { producer, incarnation, sequence });
+      detached(() => this.#reduce(item, { producer, incarnation, sequence }));
     } catch (error) {
       this.#onError(error);
     }

@@ -1,12 +1,4 @@
-import {
-  abortable,
-  backoffMs,
-  Deadline,
-  MosaikError,
-  type PeerId,
-  WatchSource,
-  waitAtMost,
-} from "@mosaik/primitives";
+import { abortable, backoffMs, Deadline, MosaikError, type PeerId, WatchSource, waitAtMost, detached } from "@mosaik/primitives";
 import { reachabilityLimits, simultaneousDialMs, spareMs, upgradeBackoff } from "../config.ts";
 import { LinkMigrations, migrationProtocol } from "../link-migration.ts";
 import { Loopbacks } from "../loopback.ts";
@@ -371,7 +363,10 @@ export class ConnectionManager {
   #dial(target: string, to: DialTarget): Promise<ManagedConnection> {
     const underWay = this.#dialling.get(target);
     if (underWay !== undefined) return underWay;
-    const dial = this.#dialAndAdmit(to).finally(() => this.#dialling.delete(target));
+    // A socket keeps the context in which it was created, and this connection will serve all requests.
+    const dial = detached(() => this.#dialAndAdmit(to)).finally(() =>
+      this.#dialling.delete(target),
+    );
     this.#history.dialling(target, dial); // also handles its rejection, as the caller may have aborted
     this.#dialling.set(target, dial);
     return dial;

@@ -1,0 +1,27 @@
+import { AsyncResource } from "node:async_hooks";
+import type { Detach } from "../detached.ts";
+
+/**
+ * The descriptions of the symbols under which a resource keeps the context that it was created in: one for each
+ * `AsyncLocalStorage` in Node 22, and one for all of them since Node 24.
+ */
+const contextKeys: readonly unknown[] = ["kResourceStore", "context_frame"];
+
+/** Creates the function that runs others with every `AsyncLocalStorage` empty. */
+export function createDetach(): Detach {
+  // Node has no public way to get an empty context. The present one is not good enough: a program that imports
+  // mosaik lazily loads this module inside its first request. So we erase what the resource has inherited.
+  const root = new AsyncResource("mosaik");
+  const inherited = Object.getOwnPropertySymbols(root).filter(({ description }) =>
+    contextKeys.includes(description),
+  );
+  for (const key of inherited) Reflect.set(root, key, undefined);
+
+  // Each function gets a resource of its own, because `enterWith()` of Node 22 writes to the current resource.
+  // Deriving it from the root takes a fraction of the time of the constructor.
+  if (inherited.length > 0) {
+    return (run) => (Object.create(root) as AsyncResource).runInAsyncScope(run);
+  }
+  // Other runtimes keep the context in private fields. There, functions get the context in which mosaik was loaded.
+  return (run) => root.runInAsyncScope(() => new AsyncResource("mosaik").runInAsyncScope(run));
+}
