@@ -2,7 +2,7 @@ import {
   type Codec,
   checkDefineArguments,
   checkOptions,
-  type Schema,
+  type SchemaOption,
   superjsonCodec,
   waitOptions,
 } from "@mosaik/primitives";
@@ -39,7 +39,7 @@ import {
 } from "./operations.ts";
 import {
   addReadable,
-  isSame,
+  isExpected,
   type Stored,
   type UpdateArgument,
   type Updates,
@@ -53,12 +53,17 @@ export interface CellView<Value> {
 }
 
 /** The write methods of a cell, for immediate use or in a batch. */
-export interface CellWrites<Value, Known extends Updates<Value>, Mode extends WriteVariant> {
-  set(value: Value, ...options: WriteArguments<Mode>): WriteReturn<Mode, WriteOutcome<Value>>;
+export interface CellWrites<
+  Value,
+  Known extends Updates<Value>,
+  Mode extends WriteVariant,
+  Input = Value,
+> {
+  set(value: Input, ...options: WriteArguments<Mode>): WriteReturn<Mode, WriteOutcome<Value>>;
   /** Replaces the value if it equals `expected`. `undefined` means no value. */
   compareAndSet(
     expected: Value | undefined,
-    next: Value | undefined,
+    next: Input | undefined,
     ...options: WriteArguments<Mode>
   ): WriteReturn<Mode, WriteOutcome<Value>>;
   /** Changes the value with an update of the definition, which runs on every member. */
@@ -77,16 +82,16 @@ export interface CellReader<Value>
     CellView<Value> {}
 
 /** A cell that can be read and written. */
-export interface CellWriter<Value, Known extends Updates<Value> = Updates<Value>>
+export interface CellWriter<Value, Known extends Updates<Value> = Updates<Value>, Input = Value>
   extends CellReader<Value>,
-    CellWrites<Value, Known, "now"> {
+    CellWrites<Value, Known, "now", Input> {
   /**
    * Executes several changes atomically.
    *
    * @throws as every write
    */
   batch<const Operations extends readonly CollectionOperation<unknown>[]>(
-    build: (to: CellWrites<Value, Known, "batch">) => Operations,
+    build: (to: CellWrites<Value, Known, "batch", Input>) => Operations,
     options?: WriteOptions,
   ): Promise<ResultsOf<Operations>>;
 }
@@ -105,13 +110,17 @@ export interface CellWriter<Value, Known extends Updates<Value> = Updates<Value>
  * console.log(Motd.kind); // cell
  * ```
  */
-export function defineCell<Value, const Known extends Updates<Value> = Record<never, never>>(
+export function defineCell<
+  Value,
+  const Known extends Updates<Value> = Record<never, never>,
+  Input = Value,
+>(
   name: string,
-  options: ValuesInit<Value, Known>,
+  options: ValuesInit<Value, Known, Input>,
 ): CollectionDefinition<
   CellReader<Value>,
-  CellWriter<Value, Known>,
-  CellWrites<Value, Known, "batch">
+  CellWriter<Value, Known, Input>,
+  CellWrites<Value, Known, "batch", Input>
 > {
   checkDefineArguments("defineCell", name, options, valuesOptions);
   const { values, codecId, updateNames } = valueRules(options);
@@ -125,7 +134,7 @@ export function defineCell<Value, const Known extends Updates<Value> = Record<ne
 
 /** Creates the operations of a cell. */
 export class CellOperations<Value, Known extends Updates<Value>>
-  implements CellWrites<Value, Known, "batch">
+  implements CellWrites<Value, Known, "batch", unknown>
 {
   readonly #to: OperationEncoder<never, Value>;
 
@@ -133,18 +142,18 @@ export class CellOperations<Value, Known extends Updates<Value>>
     this.#to = to;
   }
 
-  set(value: Value): CollectionOperation<WriteOutcome<Value>> {
+  set(value: unknown): CollectionOperation<WriteOutcome<Value>> {
     return this.#to.value("set", value, () => [this.#to.encodeValue(value)]);
   }
 
   compareAndSet(
     expected: Value | undefined,
-    next: Value | undefined,
+    next: unknown,
   ): CollectionOperation<WriteOutcome<Value>> {
-    const values = [expected, next];
-    return this.#to.value("swap", next, () =>
-      values.map((value) => this.#to.encodeOptional(value)),
-    );
+    return this.#to.value("swap", next, () => [
+      expected === undefined ? undefined : this.#to.expected(expected),
+      this.#to.encodeOptional(next),
+    ]);
   }
 
   update(name: string, argument: unknown): CollectionOperation<WriteOutcome<Value>> {
@@ -232,9 +241,8 @@ export class CellMachine<Value> implements Machine<CellEvent<Stored<Value>>> {
         return once && previous ? { applied: false, previous } : this.#put(next, events);
       }
       case "swap": {
-        const wanted = values.storeOptional(parts[0]);
         const next = values.storeOptional(parts[1]);
-        if (!isSame(previous, wanted?.bytes)) return { applied: false, previous };
+        if (!isExpected(previous, parts[0])) return { applied: false, previous };
         return { ...this.#put(next, events), applied: true };
       }
       case "update":
@@ -279,9 +287,9 @@ export class CellMachine<Value> implements Machine<CellEvent<Stored<Value>>> {
 }
 
 /** The write method of a write-once value, for immediate use or in a batch. */
-export interface OnceWrites<Value, Mode extends WriteVariant> {
+export interface OnceWrites<Value, Mode extends WriteVariant, Input = Value> {
   /** Sets the value permanently. Not applied if there is one, which is then returned as `previous`. */
-  set(value: Value, ...options: WriteArguments<Mode>): WriteReturn<Mode, WriteOutcome<Value>>;
+  set(value: Input, ...options: WriteArguments<Mode>): WriteReturn<Mode, WriteOutcome<Value>>;
 }
 
 /** A write-once value that can be read. */
@@ -297,7 +305,9 @@ export interface OnceReader<Value>
 }
 
 /** A write-once value that can be read and written. */
-export interface OnceWriter<Value> extends OnceReader<Value>, OnceWrites<Value, "now"> {}
+export interface OnceWriter<Value, Input = Value>
+  extends OnceReader<Value>,
+    OnceWrites<Value, "now", Input> {}
 
 /**
  * Defines a write-once value: the first write sets it permanently. All members use the same definition.
@@ -313,14 +323,18 @@ export interface OnceWriter<Value> extends OnceReader<Value>, OnceWrites<Value, 
  * console.log(Genesis.kind); // once
  * ```
  */
-export function defineOnce<Value>(
+export function defineOnce<Value, Input = Value>(
   name: string,
   options: CollectionOptions & {
-    readonly schema: Schema<Value>;
+    readonly schema: SchemaOption<Value, Input>;
     /** Codec for the value. Default: superjson. */
     readonly codec?: Codec<Value>;
   },
-): CollectionDefinition<OnceReader<Value>, OnceWriter<Value>, OnceWrites<Value, "batch">> {
+): CollectionDefinition<
+  OnceReader<Value>,
+  OnceWriter<Value, Input>,
+  OnceWrites<Value, "batch", Input>
+> {
   checkDefineArguments("defineOnce", name, options, {
     schema: true,
     ...sharedOptions,
@@ -336,14 +350,14 @@ export function defineOnce<Value>(
 }
 
 /** Creates the operations of a write-once value. */
-export class OnceOperations<Value> implements OnceWrites<Value, "batch"> {
+export class OnceOperations<Value> implements OnceWrites<Value, "batch", unknown> {
   readonly #to: OperationEncoder<never, Value>;
 
   constructor(to: OperationEncoder<never, Value>) {
     this.#to = to;
   }
 
-  set(value: Value): CollectionOperation<WriteOutcome<Value>> {
+  set(value: unknown): CollectionOperation<WriteOutcome<Value>> {
     return this.#to.value("set", value, () => [this.#to.encodeValue(value)]);
   }
 }

@@ -3,11 +3,11 @@ import type { GroupPolicy } from "@mosaik/groups";
 import {
   type Codec,
   checkInteger,
-  checkRepeatable,
   checkSchemas,
   checkType,
   type OptionNames,
   type Schema,
+  type SchemaOption,
   superjsonCodec,
 } from "@mosaik/primitives";
 import * as v from "valibot";
@@ -146,19 +146,20 @@ function signatureOf(
 }
 
 /** Options of collections with values of any type. */
-export interface ValuesInit<Value, Known extends Updates<Value>> extends CollectionOptions {
+export interface ValuesInit<Value, Known extends Updates<Value>, Input = Value>
+  extends CollectionOptions {
   /** The schema of values, from any Standard Schema library. */
-  readonly schema: Schema<Value>;
+  readonly schema: SchemaOption<Value, Input>;
   /** Codec for values. Default: superjson. */
   readonly codec?: Codec<Value>;
-  /** Functions that `update` can call by name. */
+  /** Functions that `update` can call by name. They cannot be combined with a schema that converts values. */
   readonly updates?: Known;
 }
 
 /** Options of collections with keys and values. */
-export interface KeyedInit<Key, Value, Known extends Updates<Value>>
-  extends ValuesInit<Value, Known> {
-  /** The schema of keys. Default: any string. */
+export interface KeyedInit<Key, Value, Known extends Updates<Value>, Input = Value>
+  extends ValuesInit<Value, Known, Input> {
+  /** The schema of keys. It may normalize them, as `trim()` does, but not convert them. Default: any string. */
   readonly key?: Schema<Key>;
 }
 
@@ -187,7 +188,9 @@ export function keysOf<Key>({ key }: { readonly key?: Schema<Key> }): Schema<Key
 }
 
 /** The settings of a collection's machine, and the parts of its signature. */
-export function valueRules<Value, Known extends Updates<Value>>(init: ValuesInit<Value, Known>) {
+export function valueRules<Value, Known extends Updates<Value>>(
+  init: ValuesInit<Value, Known, unknown>,
+) {
   const codec = init.codec ?? (superjsonCodec as Codec<Value>); // the schema checks the values
   const updates = init.updates ?? {};
   const values = new Values(codec, init.schema, updates);
@@ -197,8 +200,6 @@ export function valueRules<Value, Known extends Updates<Value>>(init: ValuesInit
 /**
  * Creates the definition of a collection. `signature`: what all members must have in common, beside the
  * shared options; the id of the codec first.
- *
- * @throws `TypeError` if a schema has a transform, see `checkRepeatable`.
  */
 export function createDefinition<Reader extends object, Writer, Batch extends object>(
   kind: string,
@@ -217,8 +218,6 @@ export function createDefinition<Reader extends object, Writer, Batch extends ob
     schema !== undefined,
   );
   checkSchemas(`"${name}"`, init, ["schema", "key"]);
-  checkRepeatable(`the keys of "${name}"`, init.key);
-  checkRepeatable(`the values of "${name}"`, init.schema);
   const collections = [{ name, kind, machine, codec: signature[0] ?? "" }];
   return {
     ...versionsOf(kind, name, init, collections, signature),

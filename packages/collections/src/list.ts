@@ -35,7 +35,7 @@ import {
   type CollectionKey,
   decodeIndex,
   decodeList,
-  isSame,
+  isExpected,
   reading,
   type Stored,
   type UpdateArgument,
@@ -56,36 +56,41 @@ export interface ListView<Value> extends Iterable<Value> {
  * The write methods of a list, for immediate use or in a batch. An index refers to the list at the time when
  * the change is applied. A change with an index that does not exist is refused with `REJECTED`.
  */
-export interface ListWrites<Value, Known extends Updates<Value>, Mode extends WriteVariant> {
+export interface ListWrites<
+  Value,
+  Known extends Updates<Value>,
+  Mode extends WriteVariant,
+  Input = Value,
+> {
   /** Adds a value at the end. */
-  push(value: Value, ...options: WriteArguments<Mode>): WriteReturn<Mode, WriteOutcome<never>>;
+  push(value: Input, ...options: WriteArguments<Mode>): WriteReturn<Mode, WriteOutcome<never>>;
   /**
    * Adds many values at the end. More than about 64 KiB or 256 values are sent as several commands: **each
    * command is atomic, the whole call is not.** Use a batch if it has to be.
    */
   pushMany(
-    values: Iterable<Value>,
+    values: Iterable<Input>,
     ...options: WriteArguments<Mode>
   ): WriteReturn<Mode, BulkOutcome>;
   /** Adds a value at the start. */
-  unshift(value: Value, ...options: WriteArguments<Mode>): WriteReturn<Mode, WriteOutcome<never>>;
+  unshift(value: Input, ...options: WriteArguments<Mode>): WriteReturn<Mode, WriteOutcome<never>>;
   /** Inserts a value before an index, or at the end if the index is the size. */
   insert(
     index: number,
-    value: Value,
+    value: Input,
     ...options: WriteArguments<Mode>
   ): WriteReturn<Mode, WriteOutcome<never>>;
   /** Replaces the value at an index. */
   set(
     index: number,
-    value: Value,
+    value: Input,
     ...options: WriteArguments<Mode>
   ): WriteReturn<Mode, WriteOutcome<Value>>;
-  /** Replaces the value at an index if it equals `expected`. Values are equal if their encoded bytes are. */
+  /** Replaces the value at an index if it equals `expected`. `expected` is a value as it is read. */
   compareAndSet(
     index: number,
     expected: Value,
-    next: Value,
+    next: Input,
     ...options: WriteArguments<Mode>
   ): WriteReturn<Mode, WriteOutcome<Value>>;
   /**
@@ -121,16 +126,16 @@ export interface ListReader<Value>
     ListView<Value> {}
 
 /** A list that can be read and written. */
-export interface ListWriter<Value, Known extends Updates<Value> = Updates<Value>>
+export interface ListWriter<Value, Known extends Updates<Value> = Updates<Value>, Input = Value>
   extends ListReader<Value>,
-    ListWrites<Value, Known, "now"> {
+    ListWrites<Value, Known, "now", Input> {
   /**
    * Executes several changes atomically: all of them or, if one is refused, none.
    *
    * @throws as every write; `TOO_LARGE` from 512 KiB on.
    */
   batch<const Operations extends readonly CollectionOperation<unknown>[]>(
-    build: (to: ListWrites<Value, Known, "batch">) => Operations,
+    build: (to: ListWrites<Value, Known, "batch", Input>) => Operations,
     options?: WriteOptions,
   ): Promise<ResultsOf<Operations>>;
 }
@@ -150,13 +155,17 @@ export interface ListWriter<Value, Known extends Updates<Value> = Updates<Value>
  * console.log(Steps.kind); // list
  * ```
  */
-export function defineList<Value, const Known extends Updates<Value> = Record<never, never>>(
+export function defineList<
+  Value,
+  const Known extends Updates<Value> = Record<never, never>,
+  Input = Value,
+>(
   name: string,
-  options: ValuesInit<Value, Known>,
+  options: ValuesInit<Value, Known, Input>,
 ): CollectionDefinition<
   ListReader<Value>,
-  ListWriter<Value, Known>,
-  ListWrites<Value, Known, "batch">
+  ListWriter<Value, Known, Input>,
+  ListWrites<Value, Known, "batch", Input>
 > {
   checkDefineArguments("defineList", name, options, valuesOptions);
   const { values, codecId, updateNames } = valueRules(options);
@@ -170,7 +179,7 @@ export function defineList<Value, const Known extends Updates<Value> = Record<ne
 
 /** Creates the operations of a list. */
 export class ListOperations<Value, Known extends Updates<Value>>
-  implements ListWrites<Value, Known, "batch">
+  implements ListWrites<Value, Known, "batch", unknown>
 {
   readonly #to: OperationEncoder<never, Value>;
 
@@ -178,39 +187,35 @@ export class ListOperations<Value, Known extends Updates<Value>>
     this.#to = to;
   }
 
-  push(value: Value): CollectionOperation<WriteOutcome<never>> {
+  push(value: unknown): CollectionOperation<WriteOutcome<never>> {
     return this.#to.plain("push", value, () => [[this.#to.encodeValue(value)]]);
   }
 
-  pushMany(values: Iterable<Value>): CollectionOperation<BulkOutcome> {
+  pushMany(values: Iterable<unknown>): CollectionOperation<BulkOutcome> {
     const value = [...values];
     const parts = (): unknown[] => [value.map((each) => this.#to.encodeValue(each))];
     const read = (_: unknown, version: number): BulkOutcome => ({ count: value.length, version });
     return this.#to.make("push", value, parts, read);
   }
 
-  unshift(value: Value): CollectionOperation<WriteOutcome<never>> {
+  unshift(value: unknown): CollectionOperation<WriteOutcome<never>> {
     return this.#to.plain("unshift", value, () => [[this.#to.encodeValue(value)]]);
   }
 
-  insert(index: number, value: Value): CollectionOperation<WriteOutcome<never>> {
+  insert(index: number, value: unknown): CollectionOperation<WriteOutcome<never>> {
     return this.#to.plain("insert", value, () => [index, [this.#to.encodeValue(value)]]);
   }
 
-  set(index: number, value: Value): CollectionOperation<WriteOutcome<Value>> {
+  set(index: number, value: unknown): CollectionOperation<WriteOutcome<Value>> {
     return this.#to.value("set", value, () => [index, this.#to.encodeValue(value)]);
   }
 
   compareAndSet(
     index: number,
     expected: Value,
-    next: Value,
+    next: unknown,
   ): CollectionOperation<WriteOutcome<Value>> {
-    const parts = (): unknown[] => [
-      index,
-      this.#to.encodeValue(expected),
-      this.#to.encodeValue(next),
-    ];
+    const parts = (): unknown[] => [index, this.#to.expected(expected), this.#to.encodeValue(next)];
     return this.#to.value("swap-value", next, parts);
   }
 
@@ -365,10 +370,9 @@ export class ListMachine<Value> implements Machine<ListEvent<Stored<Value>>> {
         return this.#set(decodeIndex(parts[0], lastIndex), values.collection(parts[1]), events);
       case "swap-value": {
         const index = decodeIndex(parts[0], lastIndex);
-        const wanted = values.collection(parts[1]);
         const next = values.collection(parts[2]);
         const previous = this.#items.get(index)?.bytes;
-        if (!isSame(previous, wanted.bytes)) return { applied: false, previous };
+        if (!isExpected(previous, parts[1])) return { applied: false, previous };
         return this.#set(index, next, events);
       }
       case "update": {

@@ -43,7 +43,7 @@ import {
   compareKeys,
   decodeKey,
   decodeList,
-  isSame,
+  isExpected,
   reading,
   readKey,
   type Stored,
@@ -65,27 +65,32 @@ export interface MapView<Key, Value> extends Iterable<[Key, Value]> {
 }
 
 /** The write methods of a map, for immediate use or in a batch. */
-export interface MapWrites<Key, Value, Known extends Updates<Value>, Mode extends WriteVariant> {
+export interface MapWrites<
+  Key,
+  Value,
+  Known extends Updates<Value>,
+  Mode extends WriteVariant,
+  Input = Value,
+> {
   /** Sets the value of a key. */
   set(
     key: Key,
-    value: Value,
+    value: Input,
     ...options: WriteArguments<Mode>
   ): WriteReturn<Mode, WriteOutcome<Value>>;
   /** Sets the value of a key that has none. */
   setIfAbsent(
     key: Key,
-    value: Value,
+    value: Input,
     ...options: WriteArguments<Mode>
   ): WriteReturn<Mode, WriteOutcome<Value>>;
   /**
-   * Replaces a value if it equals `expected`. `undefined` means no value. Values are equal if their encoded
-   * bytes are.
+   * Replaces a value if it equals `expected`. `undefined` means no value. `expected` is a value as it is read.
    */
   compareAndSet(
     key: Key,
     expected: Value | undefined,
-    next: Value | undefined,
+    next: Input | undefined,
     ...options: WriteArguments<Mode>
   ): WriteReturn<Mode, WriteOutcome<Value>>;
   /** Changes a value with an update of the definition, which runs on every member. */
@@ -103,7 +108,7 @@ export interface MapWrites<Key, Value, Known extends Updates<Value>, Mode extend
    * large, none is written.
    */
   setMany(
-    entries: Iterable<readonly [Key, Value]>,
+    entries: Iterable<readonly [Key, Input]>,
     ...options: WriteArguments<Mode>
   ): WriteReturn<Mode, BulkOutcome>;
   /** Removes many keys, with the same limits as `setMany`. */
@@ -118,16 +123,16 @@ export interface MapReader<Key, Value>
     MapView<Key, Value> {}
 
 /** A map that can be read and written. */
-export interface MapWriter<Key, Value, Known extends Updates<Value> = Updates<Value>>
+export interface MapWriter<Key, Value, Known extends Updates<Value> = Updates<Value>, Input = Value>
   extends MapReader<Key, Value>,
-    MapWrites<Key, Value, Known, "now"> {
+    MapWrites<Key, Value, Known, "now", Input> {
   /**
    * Executes several changes atomically: all of them or, if one is refused, none.
    *
    * @throws as every write; `TOO_LARGE` from 512 KiB on.
    */
   batch<const Operations extends readonly CollectionOperation<unknown>[]>(
-    build: (to: MapWrites<Key, Value, Known, "batch">) => Operations,
+    build: (to: MapWrites<Key, Value, Known, "batch", Input>) => Operations,
     options?: WriteOptions,
   ): Promise<ResultsOf<Operations>>;
 }
@@ -154,13 +159,14 @@ export function defineMap<
   Key extends CollectionKey = string,
   Value = unknown,
   const Known extends Updates<Value> = Record<never, never>,
+  Input = Value,
 >(
   name: string,
-  options: KeyedInit<Key, Value, Known>,
+  options: KeyedInit<Key, Value, Known, Input>,
 ): CollectionDefinition<
   MapReader<Key, Value>,
-  MapWriter<Key, Value, Known>,
-  MapWrites<Key, Value, Known, "batch">
+  MapWriter<Key, Value, Known, Input>,
+  MapWrites<Key, Value, Known, "batch", Input>
 > {
   checkDefineArguments("defineMap", name, options, keyedOptions);
   const { values, codecId, updateNames } = valueRules(options);
@@ -174,7 +180,7 @@ export function defineMap<
 
 /** Creates the operations of a map. */
 export class MapOperations<Key extends CollectionKey, Value, Known extends Updates<Value>>
-  implements MapWrites<Key, Value, Known, "batch">
+  implements MapWrites<Key, Value, Known, "batch", unknown>
 {
   readonly #to: OperationEncoder<Key, Value>;
 
@@ -182,23 +188,23 @@ export class MapOperations<Key extends CollectionKey, Value, Known extends Updat
     this.#to = to;
   }
 
-  set(key: Key, value: Value): CollectionOperation<WriteOutcome<Value>> {
+  set(key: Key, value: unknown): CollectionOperation<WriteOutcome<Value>> {
     return this.#to.value("set", value, () => [this.#to.key(key), this.#to.encodeValue(value)]);
   }
 
-  setIfAbsent(key: Key, value: Value): CollectionOperation<WriteOutcome<Value>> {
+  setIfAbsent(key: Key, value: unknown): CollectionOperation<WriteOutcome<Value>> {
     return this.#to.value("add", value, () => [this.#to.key(key), this.#to.encodeValue(value)]);
   }
 
   compareAndSet(
     key: Key,
     expected: Value | undefined,
-    next: Value | undefined,
+    next: unknown,
   ): CollectionOperation<WriteOutcome<Value>> {
-    const values = [expected, next];
     return this.#to.value("swap", next, () => [
       this.#to.key(key),
-      ...values.map((value) => this.#to.encodeOptional(value)),
+      expected === undefined ? undefined : this.#to.expected(expected),
+      this.#to.encodeOptional(next),
     ]);
   }
 
@@ -211,7 +217,7 @@ export class MapOperations<Key extends CollectionKey, Value, Known extends Updat
     return this.#to.value("remove", key, () => [this.#to.key(key)]);
   }
 
-  setMany(entries: Iterable<readonly [Key, Value]>): CollectionOperation<BulkOutcome> {
+  setMany(entries: Iterable<readonly [Key, unknown]>): CollectionOperation<BulkOutcome> {
     return this.#to.many("set-many", entries, ([key, value]) => [
       this.#to.key(key),
       this.#to.encodeValue(value),
@@ -436,10 +442,9 @@ export class MapMachine<Key extends CollectionKey, Value>
   ): ChangeOutcome {
     const { values } = this.#rules;
     const key = decodeKey<Key>(part);
-    const wanted = values.storeOptional(expected);
     const value = values.storeOptional(next);
     const previous = this.#tree.get(key)?.bytes;
-    if (!isSame(previous, wanted?.bytes)) return { applied: false, previous };
+    if (!isExpected(previous, expected)) return { applied: false, previous };
     if (value !== undefined) return this.#put(key, value, events);
     return previous === undefined ? { applied: true } : this.#remove(key, events);
   }

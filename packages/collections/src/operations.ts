@@ -23,6 +23,7 @@ import type { CollectionCommand, CollectionResult, CollectionState } from "./sta
 import {
   approximateBytes,
   type CollectionKey,
+  type Expected,
   encodeArgument,
   type Values,
   validateKey,
@@ -126,7 +127,8 @@ export function encoding<Encoded>(value: unknown, encode: () => Encoded): Encode
   try {
     return encode();
   } catch (cause) {
-    const message = "a key or value does not match the schema or codec of the collection";
+    const why = cause instanceof Error ? `: ${cause.message}` : "";
+    const message = `a key or value does not match the schema or codec of the collection${why}`;
     throw new MosaikError("INVALID_VALUE", message, { cause, data: { value } });
   }
 }
@@ -217,13 +219,18 @@ export class OperationEncoder<Key extends CollectionKey, Value> {
   }
 
   /** Validates and encodes a value. */
-  encodeValue(value: Value): Uint8Array {
+  encodeValue(value: unknown): Uint8Array {
     return this.#values.encodeInput(value);
   }
 
   /** Validates and encodes a value that may be `undefined`. */
-  encodeOptional(value: Value | undefined): Uint8Array | undefined {
+  encodeOptional(value: unknown): Uint8Array | undefined {
     return this.#values.encodeOptionalInput(value);
+  }
+
+  /** The value that a comparison expects. The machine's `prepare` turns it into bytes. */
+  expected(value: Value): Expected {
+    return this.#values.expect(value);
   }
 
   /** Encodes the argument of an update. */

@@ -24,7 +24,7 @@ import {
   compareKeys,
   decodeKey,
   decodeList,
-  isSame,
+  isExpected,
   reading,
   readKey,
   type Stored,
@@ -255,11 +255,10 @@ export class QueueMachine<Key extends CollectionKey, Value>
   ): ChangeOutcome {
     const { values } = this.#rules;
     const key = decodeKey<Key>(part);
-    const expected = values.collection(wanted);
     const value = values.storeOptional(next);
     const before = this.#byKey.get(key);
     const previous = before?.value.bytes;
-    if (before === undefined || !isSame(previous, expected.bytes)) {
+    if (before === undefined || !isExpected(previous, wanted)) {
       return { applied: false, previous };
     }
     if (value === undefined) return this.#remove(key, events);

@@ -56,6 +56,7 @@ export interface PriorityQueueWrites<
   Value,
   Known extends Updates<Value>,
   Mode extends WriteVariant,
+  Input = Value,
 > {
   /**
    * Sets the priority and value of a key. If the queue is full, the lowest entry is evicted. Not applied if
@@ -64,14 +65,14 @@ export interface PriorityQueueWrites<
   set(
     priority: number,
     key: Key,
-    value: Value,
+    value: Input,
     ...options: WriteArguments<Mode>
   ): WriteReturn<Mode, WriteOutcome<Value>>;
   /** Sets the priority and value of a new key. */
   setIfAbsent(
     priority: number,
     key: Key,
-    value: Value,
+    value: Input,
     ...options: WriteArguments<Mode>
   ): WriteReturn<Mode, WriteOutcome<Value>>;
   /**
@@ -80,7 +81,7 @@ export interface PriorityQueueWrites<
    * written.
    */
   setMany(
-    entries: Iterable<QueueEntry<Key, Value>>,
+    entries: Iterable<QueueEntry<Key, Input>>,
     ...options: WriteArguments<Mode>
   ): WriteReturn<Mode, BulkOutcome>;
   /** Changes the priority of an existing key. */
@@ -92,14 +93,14 @@ export interface PriorityQueueWrites<
   /** Changes the value of an existing key. */
   setValue(
     key: Key,
-    value: Value,
+    value: Input,
     ...options: WriteArguments<Mode>
   ): WriteReturn<Mode, WriteOutcome<Value>>;
   /** Replaces a value if it equals `expected`; removes the key if `next` is `undefined`. */
   compareAndSet(
     key: Key,
     expected: Value,
-    next: Value | undefined,
+    next: Input | undefined,
     ...options: WriteArguments<Mode>
   ): WriteReturn<Mode, WriteOutcome<Value>>;
   /** Changes the value of an existing key with an update of the definition. */
@@ -132,16 +133,20 @@ export interface PriorityQueueReader<Key, Value>
     PriorityQueueView<Key, Value> {}
 
 /** A priority queue that can be read and written. */
-export interface PriorityQueueWriter<Key, Value, Known extends Updates<Value> = Updates<Value>>
-  extends PriorityQueueReader<Key, Value>,
-    PriorityQueueWrites<Key, Value, Known, "now"> {
+export interface PriorityQueueWriter<
+  Key,
+  Value,
+  Known extends Updates<Value> = Updates<Value>,
+  Input = Value,
+> extends PriorityQueueReader<Key, Value>,
+    PriorityQueueWrites<Key, Value, Known, "now", Input> {
   /**
    * Executes several changes atomically: all of them or, if one is refused, none.
    *
    * @throws as every write; `TOO_LARGE` from 512 KiB on.
    */
   batch<const Operations extends readonly CollectionOperation<unknown>[]>(
-    build: (to: PriorityQueueWrites<Key, Value, Known, "batch">) => Operations,
+    build: (to: PriorityQueueWrites<Key, Value, Known, "batch", Input>) => Operations,
     options?: WriteOptions,
   ): Promise<ResultsOf<Operations>>;
 }
@@ -169,16 +174,17 @@ export function definePriorityQueue<
   Key extends CollectionKey = string,
   Value = unknown,
   const Known extends Updates<Value> = Record<never, never>,
+  Input = Value,
 >(
   name: string,
-  options: KeyedInit<Key, Value, Known> & {
+  options: KeyedInit<Key, Value, Known, Input> & {
     /** Largest number of entries. If it is exceeded, the lowest entry is evicted. Default: no limit. */
     readonly capacity?: number;
   },
 ): CollectionDefinition<
   PriorityQueueReader<Key, Value>,
-  PriorityQueueWriter<Key, Value, Known>,
-  PriorityQueueWrites<Key, Value, Known, "batch">
+  PriorityQueueWriter<Key, Value, Known, Input>,
+  PriorityQueueWrites<Key, Value, Known, "batch", Input>
 > {
   checkDefineArguments("definePriorityQueue", name, options, { ...keyedOptions, capacity: true });
   const { capacity = Number.POSITIVE_INFINITY } = options;
@@ -210,7 +216,7 @@ const rangeOptions: OptionNames<PriorityRange> = {
 
 /** Creates the operations of a priority queue. */
 export class QueueOperations<Key extends CollectionKey, Value, Known extends Updates<Value>>
-  implements PriorityQueueWrites<Key, Value, Known, "batch">
+  implements PriorityQueueWrites<Key, Value, Known, "batch", unknown>
 {
   readonly #to: OperationEncoder<Key, Value>;
   readonly #values: Values<Value>;
@@ -220,15 +226,19 @@ export class QueueOperations<Key extends CollectionKey, Value, Known extends Upd
     this.#values = values;
   }
 
-  set(priority: number, key: Key, value: Value): CollectionOperation<WriteOutcome<Value>> {
+  set(priority: number, key: Key, value: unknown): CollectionOperation<WriteOutcome<Value>> {
     return this.#to.value("set", value, () => this.#entry({ priority, key, value }));
   }
 
-  setIfAbsent(priority: number, key: Key, value: Value): CollectionOperation<WriteOutcome<Value>> {
+  setIfAbsent(
+    priority: number,
+    key: Key,
+    value: unknown,
+  ): CollectionOperation<WriteOutcome<Value>> {
     return this.#to.value("add", value, () => this.#entry({ priority, key, value }));
   }
 
-  setMany(entries: Iterable<QueueEntry<Key, Value>>): CollectionOperation<BulkOutcome> {
+  setMany(entries: Iterable<QueueEntry<Key, unknown>>): CollectionOperation<BulkOutcome> {
     return this.#to.many("set-many", entries, (entry) => this.#entry(entry));
   }
 
@@ -236,7 +246,7 @@ export class QueueOperations<Key extends CollectionKey, Value, Known extends Upd
     return this.#to.value("set-priority", priority, () => [this.#to.key(key), finite(priority)]);
   }
 
-  setValue(key: Key, value: Value): CollectionOperation<WriteOutcome<Value>> {
+  setValue(key: Key, value: unknown): CollectionOperation<WriteOutcome<Value>> {
     return this.#to.value("set-value", value, () => [
       this.#to.key(key),
       this.#to.encodeValue(value),
@@ -246,11 +256,11 @@ export class QueueOperations<Key extends CollectionKey, Value, Known extends Upd
   compareAndSet(
     key: Key,
     expected: Value,
-    next: Value | undefined,
+    next: unknown,
   ): CollectionOperation<WriteOutcome<Value>> {
     return this.#to.value("swap", next, () => [
       this.#to.key(key),
-      this.#to.encodeValue(expected),
+      this.#to.expected(expected),
       this.#to.encodeOptional(next),
     ]);
   }
@@ -290,7 +300,7 @@ export class QueueOperations<Key extends CollectionKey, Value, Known extends Upd
     return this.#to.plain("clear", undefined, () => []);
   }
 
-  #entry({ priority, key, value }: QueueEntry<Key, Value>): readonly unknown[] {
+  #entry({ priority, key, value }: QueueEntry<Key, unknown>): readonly unknown[] {
     return [finite(priority), this.#to.key(key), this.#to.encodeValue(value)];
   }
 

@@ -1,8 +1,13 @@
 import {
   type Codec,
+  copyValue,
   encodeUtf8,
   equalBytes,
+  isPlainData,
+  isSameValue,
   MosaikError,
+  type PreparedValue,
+  prepareValue,
   type Schema,
   superjsonCodec,
   superjsonText,
@@ -46,16 +51,32 @@ export class Stored<Value> {
 /** Longest value that is kept as text, bytes: with longer ones little would be saved. */
 const shortBytesMax = 1_024;
 
+/** In a comparison, this stands in place of the expected bytes if no stored value can be the expected one. */
+const nothing = false;
+
+/** The value that a comparison expects, and the bytes that it is stored as if those follow from the value. */
+export class Expected {
+  readonly value: unknown;
+  readonly bytes: Uint8Array | typeof nothing;
+
+  constructor(value: unknown, bytes: Uint8Array | typeof nothing) {
+    this.value = value;
+    this.bytes = bytes;
+  }
+}
+
 /** Validates, encodes and decodes the values of a collection. */
 export class Values<Value> {
   readonly #codec: Codec<Value>;
   readonly #schema: Schema<Value>;
   readonly #updates: AnyUpdates;
+  readonly #hasUpdates: boolean;
 
   constructor(codec: Codec<Value>, schema: Schema<Value>, updates: Updates<Value> = {}) {
     this.#codec = codec;
     this.#schema = schema;
     this.#updates = updates;
+    this.#hasUpdates = Object.keys(updates).length > 0;
   }
 
   /** The same codec and updates with the schema of other values. */
@@ -69,10 +90,9 @@ export class Values<Value> {
    * @throws MosaikError if the value is not valid.
    */
   encodeInput(value: unknown): Uint8Array {
-    const validated = validate(this.#schema, value);
-    if (!validated.ok) throw validated.error;
-    if (validated.value === undefined) throw new TypeError("a value must not be undefined");
-    return this.#codec.encode(validated.value);
+    const prepared = this.#prepare(value);
+    if (prepared.value === undefined) throw new TypeError("a value must not be undefined");
+    return prepared.encodedInput ?? this.#codec.encode(prepared.value);
   }
 
   /**
@@ -138,10 +158,16 @@ export class Values<Value> {
    * @throws `UNREADABLE_VALUE`
    */
   decode(bytes: Uint8Array, key?: CollectionKey): Value {
-    const decoded = this.#codec.decode(bytes);
-    const validated = decoded.ok ? validate(this.#schema, decoded.value) : decoded;
-    if (validated.ok) return validated.value;
-    throw unreadable("value", key, validated.error);
+    try {
+      const decoded = this.#decode(bytes);
+      // An update may have stored a value that no writer has checked.
+      if (decoded.ok && this.#hasUpdates) return this.#prepare(decoded.value).value;
+      const validated = decoded.ok ? validate(this.#schema, decoded.value) : decoded;
+      if (!validated.ok) throw validated.error;
+      return validated.value;
+    } catch (error) {
+      throw unreadable("value", key, error as Error); // schemas and codecs fail with errors
+    }
   }
 
   /** The value without a schema, as other nodes may have written it; `undefined` if it cannot be decoded. */
@@ -151,22 +177,56 @@ export class Values<Value> {
   }
 
   /**
-   * The bytes that a comparison expects: those that were committed if this node reads them as the value that
-   * the caller expects. They differ if another release wrote the value, for example without a new field.
+   * Takes the value that a comparison expects from the application, which has read it: it is an output of
+   * the schema, and must not be converted again.
+   *
+   * @throws `TypeError` if it cannot be compared.
    */
-  expected(stored: Stored<Value> | undefined, bytes: unknown): unknown {
-    if (stored === undefined || !(bytes instanceof Uint8Array)) return bytes;
-    if (equalBytes(stored.bytes, bytes)) return bytes;
+  expect(value: unknown): Expected {
+    if (value === undefined) throw new TypeError("a value must not be undefined");
+    const validated = validate(this.#schema, copyValue(value));
+    if (validated.ok && isSameValue(validated.value, value)) {
+      return new Expected(validated.value, this.#codec.encode(validated.value));
+    }
+    if (isPlainData(value)) return new Expected(copyValue(value), nothing);
+    throw new TypeError(
+      "the expected value contains an instance of a class, which cannot be compared",
+    );
+  }
+
+  /**
+   * The bytes that a comparison expects: those that were committed if this node reads them as the value that
+   * the caller expects. They differ from the value's own bytes if the schema converts values, or if another
+   * release wrote the value, for example without a new field.
+   */
+  expected(stored: Stored<Value> | undefined, expected: unknown): unknown {
+    if (!(expected instanceof Expected)) return expected;
+    const { value, bytes } = expected;
+    if (stored === undefined || isExpected(stored.bytes, bytes)) return bytes;
     try {
-      return equalBytes(this.#codec.encode(this.read(stored)), bytes) ? stored.bytes : bytes;
+      return isSameValue(this.read(stored), value) ? stored.bytes : bytes;
     } catch {
       return bytes; // this node cannot read the value, so the caller expects another one
     }
   }
 
+  #prepare(value: unknown): PreparedValue<Value> {
+    const prepared = prepareValue(this.#schema, this.#codec, value);
+    if (prepared.encodedInput === undefined || !this.#hasUpdates) return prepared;
+    // Updates run without the schema, so they would see euros where readers see cents.
+    throw new TypeError(
+      "the schema converts this value, which a collection with `updates` does not support: use compareAndSet instead of updates, or convert values before you write them",
+    );
+  }
+
+  /** Decodes a value that shares no memory with the committed bytes, which the raw codec would return. */
+  #decode(bytes: Uint8Array): ReturnType<Codec<Value>["decode"]> {
+    return this.#codec.decode(this.#codec === superjsonCodec ? bytes : new Uint8Array(bytes));
+  }
+
   /** @throws RefusedChange */
   #committed(bytes: Uint8Array): Value {
-    const decoded = this.#codec.decode(bytes);
+    const decoded = this.#decode(bytes);
     if (!decoded.ok) throw new RefusedChange("a value cannot be decoded");
     return freezeDeep(decoded.value);
   }
@@ -198,7 +258,7 @@ export function readKey<Key extends CollectionKey>(key: Key, schema: Schema<Key>
  * key that is not valid unchanged, since no value has it.
  */
 export function writtenKey<Key extends CollectionKey>(key: Key, schema: Schema<Key>): Key {
-  const validated = validate(schema, key);
+  const validated = validate(schema, copyValue(key));
   return validated.ok && isCollectionKey(validated.value) ? normalKey(validated.value) : key;
 }
 
@@ -279,10 +339,10 @@ export function decodeIndex(part: unknown, max: number): number {
   return part;
 }
 
-/** True if two encoded values are equal or both missing. */
-export function isSame(one: Uint8Array | undefined, other: Uint8Array | undefined): boolean {
-  if (one === undefined || other === undefined) return one === other;
-  return equalBytes(one, other);
+/** True if a stored value is the one that a comparison in a command expects, or if both are missing. */
+export function isExpected(stored: Uint8Array | undefined, expected: unknown): boolean {
+  if (stored === undefined) return expected === undefined || expected === null;
+  return expected instanceof Uint8Array && equalBytes(stored, expected);
 }
 
 /**
@@ -291,9 +351,14 @@ export function isSame(one: Uint8Array | undefined, other: Uint8Array | undefine
  * @throws an error that says what is wrong.
  */
 export function validateKey<Key extends CollectionKey>(key: Key, schema: Schema<Key>): Key {
-  const validated = validate(schema, key);
-  if (!validated.ok) throw validated.error;
-  if (isCollectionKey(validated.value)) return normalKey(validated.value);
+  const { value, encodedInput } = prepareValue(schema, superjsonCodec, key);
+  if (encodedInput !== undefined) {
+    // A key that was read is used to look up and to write, so it would be converted again.
+    throw new TypeError(
+      "the schema converts this key: it may only normalize keys, as trim() does; convert the key before you use it",
+    );
+  }
+  if (isCollectionKey(value)) return normalKey(value);
   throw new TypeError(
     "a key must be a string, a number, a bigint with 64 bits, a boolean or a list of these",
   );
@@ -455,8 +520,11 @@ export function formatKey(key: CollectionKey): string {
 export function parseKey(text: string, schema: Schema<CollectionKey>): CollectionKey | undefined {
   for (const candidate of [keyFromJson(text), text]) {
     if (candidate === undefined) continue;
-    const validated = validate(schema, candidate);
-    if (validated.ok && isCollectionKey(validated.value)) return normalKey(validated.value);
+    try {
+      return validateKey(candidate, schema);
+    } catch {
+      // The other reading of the text may fit.
+    }
   }
   return undefined;
 }

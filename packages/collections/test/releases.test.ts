@@ -1,7 +1,7 @@
 import { memoryStorage } from "@mosaik/groups/memory";
 import { expect, it } from "vitest";
 import { z } from "zod";
-import { defineCollections, defineMap, defineSet, type MapEvent } from "../src/index.ts";
+import { defineCollections, defineMap, type MapEvent } from "../src/index.ts";
 import { inCluster } from "./cluster.ts";
 import { range } from "./scenarios/play.ts";
 
@@ -90,7 +90,7 @@ it("a comparison expects what its node reads, also if another release wrote it",
     expect(applied).toBe(true);
   }));
 
-it("keys are trimmed once, in writes and in reads, and a schema with a transform is refused", () =>
+it("keys are trimmed once, in writes and in reads", () =>
   inCluster(async (cluster) => {
     const key = z.string().trim().toLowerCase();
     const value = z.string().trim();
@@ -101,16 +101,6 @@ it("keys are trimmed once, in writes and in reads, and a schema with a transform
     expect([...users]).toEqual([["abc", "x"]]);
     expect([users.get("ABC "), users.has("Abc"), users.get("abc")]).toEqual(["x", true, "x"]);
     expect((await users.remove("ABC")).applied).toBe(true);
-
-    const mark = z.string().transform((text) => `${text}!`);
-    const options = { durability: "memory", key, schema: mark } as const;
-    expect(() => defineMap("notes", options)).toThrow(
-      /^the schema of the values of "notes" has a transform/,
-    );
-    expect(() => defineMap("notes", { ...options, key: mark, schema: value })).toThrow(
-      /the keys of "notes"/,
-    );
-    expect(() => defineSet("notes", { durability: "memory", schema: mark })).toThrow(TypeError);
   }));
 
 it("a new version of the updates applies once all members have it, and the data stays", () =>

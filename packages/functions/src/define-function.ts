@@ -9,7 +9,10 @@ import {
   isMosaikError,
   MosaikError,
   type OptionNames,
+  type PreparedValue,
+  prepareValue,
   type Schema,
+  type SchemaOption,
   superjsonCodec,
   validate,
 } from "@mosaik/primitives";
@@ -46,9 +49,19 @@ export interface FunctionIdentity {
 /** The data of a function's errors, by their codes. */
 export type DeclaredErrors = Readonly<Record<string, ErrorData>>;
 
-/** A typed function: its name, and the schemas of what goes in and comes out. */
-export interface FunctionDefinition<Input, Output, Errors extends DeclaredErrors = DeclaredErrors>
-  extends FunctionIdentity {
+/**
+ * A typed function: its name, and the schemas of what goes in and comes out. `Input`, `Output` and `Errors` are
+ * the types that arrive. `Given`, `Returned` and `Thrown` are the types that callers give and that handlers return
+ * and throw; they differ from the first three if a schema has defaults or transforms.
+ */
+export interface FunctionDefinition<
+  Input,
+  Output,
+  Errors extends DeclaredErrors = DeclaredErrors,
+  Given = Input,
+  Returned = Output,
+  Thrown = Errors,
+> extends FunctionIdentity {
   readonly codec: Codec;
   /** Schemas that validate values on both sides. If undefined, values are what the codec returns. */
   readonly input: Schema<Input> | undefined;
@@ -58,11 +71,13 @@ export interface FunctionDefinition<Input, Output, Errors extends DeclaredErrors
   readonly idempotent: boolean;
   /** Returns the key that decides which handler gets a call. A key can run on two handlers while they change. */
   shardBy?(input: Input): string;
-  /** Creates an error for the handler to throw. The caller gets it as it is. */
+  /** Exists only for the compiler, to carry the types that callers give and handlers return. */
+  "~send"?(given: Given, returned: Returned): void;
+  /** Creates an error for the handler to throw. The caller gets it with the output of its schema as `data`. */
   error<Code extends keyof Errors & string>(
     code: Code,
-    data: Errors[Code],
-  ): DeclaredError<Code, Errors[Code]>;
+    data: Thrown[Code & keyof Thrown],
+  ): DeclaredError<Code, Thrown[Code & keyof Thrown] & ErrorData>;
   /** True if an error is the one with this code that the function declares. */
   isError<Code extends keyof Errors & string>(
     error: unknown,
@@ -72,15 +87,24 @@ export interface FunctionDefinition<Input, Output, Errors extends DeclaredErrors
 
 /** Any function, whatever its types. */
 // biome-ignore lint/suspicious/noExplicitAny: the one type that definitions of all types fit
-export type AnyFunction = FunctionDefinition<any, any, any>;
+export type AnyFunction = FunctionDefinition<any, any, any, any, any, any>;
 
 /** Options of {@link defineFunction}. */
-export interface FunctionOptions<Input, Output, Errors extends DeclaredErrors> {
+export interface FunctionOptions<
+  Input,
+  Output,
+  Errors extends DeclaredErrors,
+  Given = Input,
+  Returned = Output,
+  Thrown = Errors,
+> {
   /** Schema of any Standard Schema library. Default: none, and no input. */
-  readonly input?: Schema<Input>;
-  readonly output?: Schema<Output>;
+  readonly input?: SchemaOption<Input, Given>;
+  readonly output?: SchemaOption<Output, Returned>;
   /** Schemas of the data of errors that callers can expect, by their codes. */
-  readonly errors?: { readonly [Code in keyof Errors]: Schema<Errors[Code]> };
+  readonly errors?: { readonly [Code in keyof Errors]: Schema<Errors[Code]> } & {
+    readonly [Code in keyof Thrown]: SchemaOption<unknown, Thrown[Code]>;
+  };
   /**
    * Rules for the peers that may serve and call the function, such as `jwtTickets()`. Those of `serve({ allow })` and
    * `call({ peers })` apply as well. Default: all nodes of the network.
@@ -143,10 +167,13 @@ export function defineFunction<
   Input = void,
   Output = void,
   Errors extends DeclaredErrors = Record<never, ErrorData>,
+  Given = Input,
+  Returned = Output,
+  Thrown = Errors,
 >(
   name: string,
-  options: FunctionOptions<Input, Output, Errors> = {},
-): FunctionDefinition<Input, Output, Errors> {
+  options: FunctionOptions<Input, Output, Errors, Given, Returned, Thrown> = {},
+): FunctionDefinition<Input, Output, Errors, Given, Returned, Thrown> {
   checkDefineArguments("defineFunction", name, options, functionOptions);
   checkPolicy("allow", options.allow, { serve: true, call: true });
   checkSchemas(`the function "${name}"`, options, ["input", "output"]);
@@ -167,7 +194,7 @@ export function defineFunction<
     idempotent: options.idempotent ?? false,
     ...(options.allow && { allow: options.allow }),
     ...(shardBy && { shardBy }),
-    error: (code, data) => new DeclaredError(name, code, data),
+    error: (code, data) => new DeclaredError(name, code, data as typeof data & ErrorData),
     isError: (error, code): error is DeclaredError<typeof code, Errors[typeof code]> =>
       isDeclaredError(error, name) && error.code === code,
   };
@@ -183,14 +210,35 @@ type ValueErrorCode = "INVALID_VALUE" | "UNREADABLE_VALUE";
  * `TOO_LARGE`.
  */
 export function encodeValue(
-  { name, codec }: Pick<AnyFunction, "name" | "codec">,
+  definition: Pick<AnyFunction, "name" | "codec">,
   schema: Schema | undefined,
   value: unknown,
   code: ValueErrorCode,
 ): Uint8Array {
+  return encodeValid(definition, validateValue(definition, schema, value, code), code);
+}
+
+function validateValue(
+  { name, codec }: Pick<AnyFunction, "name" | "codec">,
+  schema: Schema | undefined,
+  value: unknown,
+  code: ValueErrorCode,
+): PreparedValue<unknown> {
+  try {
+    return prepareValue(schema, codec, value);
+  } catch (cause) {
+    throw invalid(name, code, cause);
+  }
+}
+
+function encodeValid(
+  { name, codec }: Pick<AnyFunction, "name" | "codec">,
+  { value, encodedInput }: PreparedValue<unknown>,
+  code: ValueErrorCode,
+): Uint8Array {
   let bytes: Uint8Array;
   try {
-    bytes = codec.encode(schema === undefined ? value : parse(schema, value));
+    bytes = encodedInput ?? codec.encode(value);
   } catch (cause) {
     throw invalid(name, code, cause);
   }
@@ -208,12 +256,23 @@ export function encodeValue(
 export function encodeInput(
   definition: AnyFunction,
   input: unknown,
-): { readonly value: Uint8Array; readonly items: AsyncIterable<unknown> | undefined } {
+): {
+  readonly value: Uint8Array;
+  readonly items: AsyncIterable<unknown> | undefined;
+  /** The input as the handler will get it. */
+  readonly valid: unknown;
+} {
   const code = "INVALID_VALUE";
   if (itemSchemaOf(definition.input) === undefined) {
-    return { value: encodeValue(definition, definition.input, input, code), items: undefined };
+    const prepared = validateValue(definition, definition.input, input, code);
+    return {
+      value: encodeValid(definition, prepared, code),
+      items: undefined,
+      valid: prepared.value,
+    };
   }
-  return { value: new Uint8Array(0), items: itemsIn(definition, definition.input, input, code) };
+  const items = itemsIn(definition, definition.input, input, code);
+  return { value: new Uint8Array(0), items, valid: items };
 }
 
 /**
@@ -251,6 +310,40 @@ export function decodeValue(
   } catch (cause) {
     throw invalid(name, code, cause);
   }
+}
+
+/** The errors that calls of this process were answered with, and how to get their data as it was sent. */
+const receivedErrors = new WeakMap<DeclaredError, () => unknown>();
+
+/**
+ * Decodes an error that a function declares.
+ *
+ * @throws `UNREADABLE_VALUE` if its data does not fit the schema or the codec.
+ */
+export function decodeError(
+  definition: AnyFunction,
+  code: string,
+  bytes: Uint8Array,
+): DeclaredError {
+  const decode = (schema: Schema | undefined, from: Uint8Array): unknown =>
+    decodeValue(definition, schema, from, "UNREADABLE_VALUE");
+  const data = decode(definition.errors[code], bytes) as ErrorData; // by its schema
+  const error = new DeclaredError(definition.name, code, data);
+  const sent = new Uint8Array(bytes); // a view would keep all that arrived with it in memory
+  receivedErrors.set(error, () => decode(undefined, sent));
+  return error;
+}
+
+/**
+ * Encodes the data of an error that a handler threw.
+ *
+ * @throws `UNREADABLE_VALUE` if it does not fit the schema or the codec.
+ */
+export function encodeError(definition: AnyFunction, error: DeclaredError): Uint8Array {
+  // A handler that forwards its call may let the error of the next handler pass. Its `data` has been through
+  // the schema already, and must not be transformed again.
+  const data = receivedErrors.get(error)?.() ?? error.data;
+  return encodeValue(definition, definition.errors[error.code], data, "UNREADABLE_VALUE");
 }
 
 function parse(schema: Schema, value: unknown): unknown {

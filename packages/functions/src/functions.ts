@@ -154,9 +154,16 @@ export class Functions implements Service {
    * (`data.served`), or `CLOSED` if the service is closed. `RangeError` if an option is out of
    * range.
    */
-  serve<Input, Output, Errors extends DeclaredErrors>(
-    definition: FunctionDefinition<Input, Output, Errors>,
-    handler: Handler<Input, Output>,
+  serve<
+    Input,
+    Output,
+    Errors extends DeclaredErrors,
+    Given = Input,
+    Returned = Output,
+    Thrown = Errors,
+  >(
+    definition: FunctionDefinition<Input, Output, Errors, Given, Returned, Thrown>,
+    handler: Handler<Input, NoInfer<Returned>>,
     options: ServeOptions = {},
   ): ServedFunction {
     checkDefinition(definition, "defineFunction");
@@ -201,9 +208,16 @@ export class Functions implements Service {
    * `UNAVAILABLE` where peers that must be asked for the nodes, such as the source of a partial catalog, do not
    * answer in time.
    */
-  callAll<Input, Output, Errors extends DeclaredErrors>(
-    definition: FunctionDefinition<Input, Output, Errors>,
-    input: Input,
+  callAll<
+    Input,
+    Output,
+    Errors extends DeclaredErrors,
+    Given = Input,
+    Returned = Output,
+    Thrown = Errors,
+  >(
+    definition: FunctionDefinition<Input, Output, Errors, Given, Returned, Thrown>,
+    input: NoInfer<Given>,
     options?: CallOptions,
   ): Promise<PeerResult<Output>[]> {
     const results = this.#caller.callAll(definition, input, options);

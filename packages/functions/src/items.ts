@@ -1,10 +1,11 @@
-import { BoundedQueue, type Schema } from "@mosaik/primitives";
+import { BoundedQueue, type Schema, type SchemaOption } from "@mosaik/primitives";
 import { itemsWindowBytes, streamedItemOverheadBytes, valueBytesMax } from "./config.ts";
 
 const brand = Symbol.for("mosaik.items");
 
 /** A schema for any number of items, which are sent one by one. */
-export interface ItemsSchema<Item> extends Schema<AsyncIterable<Item>> {
+export interface ItemsSchema<Item, Input = Item>
+  extends Schema<AsyncIterable<Item>, AsyncIterable<Input>> {
   /** Schema of one item. If undefined, items are what the codec returns. */
   readonly [brand]: { readonly item: Schema<Item> | undefined };
 }
@@ -22,7 +23,9 @@ export interface ItemsSchema<Item> extends Schema<AsyncIterable<Item>> {
  * console.log(Search.name); // search
  * ```
  */
-export function itemsOf<Item = unknown>(item?: Schema<Item>): ItemsSchema<Item> {
+export function itemsOf<Item = unknown, Input = Item>(
+  item?: SchemaOption<Item, Input>,
+): ItemsSchema<Item, Input> {
   return {
     [brand]: { item },
     "~standard": {

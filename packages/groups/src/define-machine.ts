@@ -5,7 +5,7 @@ import {
   checkInteger,
   digest,
   type OptionNames,
-  type Schema,
+  type SchemaOption,
   superjsonCodec,
 } from "@mosaik/primitives";
 import { VersionedMachine, withVersionCommands } from "./machine-versions.ts";
@@ -18,7 +18,7 @@ import {
 } from "./state-machine.ts";
 
 /** Options of {@link defineMachine}. */
-export interface MachineOptions<Command, Result, Query, Answer> {
+export interface MachineOptions<Command, Result, Query, Answer, Input = Command> {
   /**
    * Version of its behaviour: raise it with every change of what a command does. **A new version without
    * `previous` is another group, which starts empty.** Default: 1.
@@ -36,10 +36,11 @@ export interface MachineOptions<Command, Result, Query, Answer> {
    */
   readonly migrate?: (chunks: Iterable<Uint8Array>) => Iterable<Uint8Array>;
   /**
-   * Schema of commands, checked where they are given. Members apply what was committed without it,
-   * so that those with another schema do the same.
+   * Schema of commands, applied once by the node that executes a command. Its output is what is
+   * committed, so the codec must support it. Members apply commands without the schema, so that members with
+   * different schemas stay equal.
    */
-  readonly command?: Schema<Command>;
+  readonly command?: SchemaOption<Command, Input>;
   /** Codec of commands. Default: superjson. */
   readonly commandCodec?: Codec<Command>;
   /** Codec of results, which are kept to answer retries. Default: superjson. */
@@ -103,10 +104,10 @@ const machineOptions: OptionNames<MachineOptions<never, never, never, never>> = 
  * console.log(Counter.create().apply({ add: 2 }, { position: 1, term: 1 })); // 2
  * ```
  */
-export function defineMachine<Command, Result, Query, Answer>(
+export function defineMachine<Command, Result, Query, Answer, Input = Command>(
   name: string,
-  options: MachineOptions<Command, Result, Query, Answer>,
-): MachineDefinition<Command, Result, Query, Answer> {
+  options: MachineOptions<Command, Result, Query, Answer, Input>,
+): MachineDefinition<Command, Result, Query, Answer, Input> {
   checkDefineArguments("defineMachine", name, options, machineOptions);
   checkPolicy("allow", options.allow, { read: true, write: true });
   const { version = 1 } = options;

@@ -1,9 +1,10 @@
 import {
   abortable,
   condition,
+  encodeOutput,
   type GroupId,
+  isMosaikError,
   MosaikError,
-  validate,
   type Watch,
   WatchSource,
 } from "@mosaik/primitives";
@@ -230,17 +231,15 @@ export class GroupHandle<Command, Result, Query, Answer>
     const { rules } = this.#member.replica.versions ?? {};
     const schema = command instanceof VersionCommand ? undefined : rules?.schema;
     try {
-      if (schema === undefined) return codec.encode(command);
-      const fitted = validate(schema, command);
-      if (!fitted.ok) throw fitted.error;
-      return codec.encode(fitted.value as Command); // it matches the schema of the commands
+      return encodeOutput(schema, codec, command);
     } catch (cause) {
       const { name, versions } = this.#init.definition;
       const isEarlier = rules !== undefined && rules !== versions.at(-1);
       const which = isEarlier
         ? `version ${rules.version} of '${name}', which applies until all members have the new release`
         : `'${name}'`;
-      const message = `the command does not match the schema or codec of ${which}`;
+      const why = isMosaikError(cause) ? `: ${cause.message}` : "";
+      const message = `the command does not match the schema or codec of ${which}${why}`;
       throw new MosaikError("INVALID_VALUE", message, { cause, data: { command } });
     }
   }

@@ -19,9 +19,9 @@ export interface Groups extends Service {
    * @throws `CLOSED`, `ALREADY_EXISTS` or `STORAGE_FAILED`;
    * `RangeError` where an option is out of range.
    */
-  join<Command, Result, Query, Answer>(
-    options: JoinOptions<Command, Result, Query, Answer>,
-  ): Promise<Group<Command, Result, Query, Answer>>;
+  join<Command, Result, Query, Answer, Input = Command>(
+    options: JoinOptions<Command, Result, Query, Answer, Input>,
+  ): Promise<Group<Input, Result, Query, Answer>>;
   /** The storage of members that are given none. */
   readonly storage: LogStorage;
   /** The groups that this node is in. */
@@ -46,14 +46,14 @@ export type Preference = "normal" | "reluctant" | "observer" | "witness";
  * `timings` are for a new group: later `configure` changes them, and members that have joined with
  * others use those of the group.
  */
-export interface JoinOptions<Command, Result, Query, Answer> {
+export interface JoinOptions<Command, Result, Query, Answer, Input = Command> {
   /**
    * The key of the group. A list is for changing it without an interruption: the member proves the first
    * one and accepts all. Restart all members with `[present, next]`, then with `[next, present]`, then
    * with `next`. `renewGroupKey` creates the next one.
    */
   readonly key: GroupKey | readonly GroupKey[];
-  readonly machine: MachineDefinition<Command, Result, Query, Answer>;
+  readonly machine: MachineDefinition<Command, Result, Query, Answer, Input>;
   /**
    * Members that bootstrap the group. Ignored once the group exists.
    *

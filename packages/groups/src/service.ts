@@ -87,7 +87,14 @@ class GroupsService implements Groups {
     return all.every(({ present }) => present?.status.value.settled === true);
   }
 
-  async join<Command, Result, Query, Answer>(
+  join<Command, Result, Query, Answer, Input = Command>(
+    options: JoinOptions<Command, Result, Query, Answer, Input>,
+  ): Promise<Group<Input, Result, Query, Answer>> {
+    // A handle passes every command through the schema, which turns an `Input` into a `Command`.
+    return this.#joinChecked<unknown, Result, Query, Answer>(options);
+  }
+
+  async #joinChecked<Command, Result, Query, Answer>(
     given: JoinOptions<Command, Result, Query, Answer>,
   ): Promise<Group<Command, Result, Query, Answer>> {
     checkType(

@@ -88,8 +88,11 @@ export interface MachineDefinition<
   Result = unknown,
   Query = unknown,
   Answer = unknown,
+  Input = Command,
 > {
   readonly name: string;
+  /** Exists only for the compiler, to carry the input type of the commands' schema. */
+  "~execute"?(command: Input): void;
   /** A part of the group's id: members with different signatures are in different groups. */
   readonly signature: string;
   readonly command: {

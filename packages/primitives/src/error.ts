@@ -105,8 +105,17 @@ export function fail<Failure>(error: Failure): Result<never, Failure> {
   return { ok: false, error };
 }
 
-/** A schema of any library that implements Standard Schema: zod, valibot, arktype and others. */
-export type Schema<Output = unknown> = StandardSchemaV1<unknown, Output>;
+/**
+ * A schema of any library that implements Standard Schema: zod, valibot, arktype, effect and others. Readers
+ * get values of the type `Output`, and writers give values of the type `Input`.
+ */
+export type Schema<Output = unknown, Input = unknown> = StandardSchemaV1<Input, Output>;
+
+/**
+ * A schema in the options of a definition. It lets the compiler infer both of the schema's types, and also
+ * accepts a schema that does not declare its input type.
+ */
+export type SchemaOption<Output, Input> = Schema<Output, Input> | Schema<Output>;
 
 /** The type that a schema describes. */
 export type Infer<S extends StandardSchemaV1> = StandardSchemaV1.InferOutput<S>;
@@ -129,14 +138,7 @@ export function validate<Output>(
 ): Result<Output, MosaikError<"INVALID_VALUE">> {
   try {
     const outcome = schema["~standard"].validate(value);
-    if ("then" in outcome) {
-      outcome.then(undefined, () => {}); // its outcome is of no use: only its being a promise is
-      return fail(
-        new MosaikError("INVALID_VALUE", "the schema validates asynchronously", {
-          detail: "async-schema",
-        }),
-      );
-    }
+    if ("then" in outcome) return fail(promiseError(outcome));
     if (outcome.issues === undefined) return ok(outcome.value);
     const issues = outcome.issues.slice(0, issuesMax).map(describe);
     const message = `the value does not fit its schema: ${issues.join("; ")}`;
@@ -146,23 +148,6 @@ export function validate<Output>(
       new MosaikError("INVALID_VALUE", "the schema's validator threw", { detail: "schema", cause }),
     );
   }
-}
-
-/**
- * Checks the schema of values that several nodes validate: where they are written, and again wherever they are
- * read. So it must return its own output unchanged, as with `trim`, `toLowerCase` and `default`. Functions that
- * make another value of their input are found in schemas of zod, valibot and arktype. `owner` says in the error
- * whose schema it is.
- *
- * @throws `TypeError` where the schema has such a function.
- */
-export function checkRepeatable(owner: string, schema: StandardSchemaV1 | undefined): void {
-  if (!hasTransform(schema, new Set())) return;
-  const allowed =
-    "only changes that do nothing the second time are allowed, such as trim() or default()";
-  throw new TypeError(
-    `the schema of ${owner} has a transform, which would run again wherever a value is read: ${allowed}; transform the value before you write it or after you read it`,
-  );
 }
 
 /**
@@ -228,19 +213,20 @@ export function checkSchemas(owner: string, options: object, names: readonly str
   }
 }
 
-function hasTransform(part: unknown, seen: Set<unknown>): boolean {
-  if ((typeof part !== "object" && typeof part !== "function") || part === null) return false;
-  if (seen.has(part)) return false;
-  seen.add(part);
-  if (typeof part === "function") return Reflect.get(part, "includesTransform") === true; // arktype
-  const zod: unknown = Reflect.get(part, "_zod");
-  const node: object = typeof zod === "object" && zod !== null ? Reflect.get(zod, "def") : part;
-  // zod calls it `transform`, valibot `operation`.
-  for (const name of ["transform", "operation"])
-    if (typeof Reflect.get(node, name) === "function") return true;
-  return Object.keys(node).some(
-    (name) => !/^default/.test(name) && hasTransform(Reflect.get(node, name), seen),
+/**
+ * zod answers with a rejected promise if a synchronous check throws, and we cannot look into a promise now.
+ * So the message names both reasons, and the check's error becomes the cause as soon as it is known.
+ */
+function promiseError(outcome: PromiseLike<unknown>): MosaikError<"INVALID_VALUE"> {
+  const error = new MosaikError(
+    "INVALID_VALUE",
+    "the schema returned a promise: either one of its checks threw for this value (see `cause`), or it validates asynchronously, which is not supported",
+    { detail: "async-schema" },
   );
+  outcome.then(undefined, (cause: unknown) => {
+    error.cause = cause;
+  });
+  return error;
 }
 
 function describe(issue: StandardSchemaV1.Issue): string {

@@ -19,7 +19,6 @@ export { detached } from "./detached.ts";
 export {
   checkDefinition,
   checkInteger,
-  checkRepeatable,
   checkSchemas,
   checkStrings,
   checkType,
@@ -33,6 +32,7 @@ export {
   ok,
   type Result,
   type Schema,
+  type SchemaOption,
   validate,
 } from "./error.ts";
 export type { ErrorCode, ErrorDetail } from "./error-codes.ts";
@@ -100,7 +100,7 @@ export {
   readTuning,
   waitOptions,
 } from "./options.ts";
-
+export { encodeOutput, type PreparedValue, prepareValue } from "./prepare-value.ts";
 export { BoundedQueue, EventStream, type EventStreamInit } from "./queues.ts";
 export { jitter, type Random, randomInteger, sample, seededRandom } from "./random.ts";
 export { hashText, rendezvousScore } from "./rendezvous.ts";
@@ -113,4 +113,5 @@ export {
   type TraceContext,
   traceBytesMax,
 } from "./trace-context.ts";
+export { copyValue, isPlainData, isSameValue } from "./value-tree.ts";
 export { type Condition, condition, type Watch, WatchSource } from "./watch.ts";

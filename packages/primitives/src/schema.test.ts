@@ -3,7 +3,7 @@ import { type } from "arktype";
 import * as v from "valibot";
 import { describe, expect, expectTypeOf, it } from "vitest";
 import * as z from "zod";
-import { checkRepeatable, type Infer, type Schema, validate } from "./error.ts";
+import { type Infer, type Schema, validate } from "./error.ts";
 
 const schemas = {
   zod: z.object({ id: z.string(), temp: z.number() }),
@@ -70,6 +70,15 @@ describe("validate", () => {
     });
   });
 
+  it("names a check that threw, which zod reports as a promise", async () => {
+    const hook = z.string().refine((text) => new URL(text).protocol === "https:");
+    expect(validate(hook, "https://example.com").ok).toBe(true);
+    const checked = validate(hook, "example.com");
+    expect(checked).toHaveProperty("error.message", expect.stringContaining("checks threw"));
+    await new Promise(setImmediate);
+    expect(checked).toHaveProperty("error.cause.message", "Invalid URL");
+  });
+
   it("turns what a validator throws into a mismatch", () => {
     const throwing = own(() => {
       throw new Error("a bad validator");
@@ -105,36 +114,5 @@ describe("validate", () => {
       ok: false,
       error: { code: "INVALID_VALUE", detail: "schema" },
     });
-  });
-});
-
-describe("a schema of values that several nodes validate", () => {
-  const twice = {
-    "a transform of zod": z.object({ name: z.array(z.string().transform((text) => text.length)) }),
-    "a codec of zod": z.codec(z.string(), z.number(), { decode: Number, encode: String }),
-    "a transform of valibot": v.object({ name: v.pipe(v.string(), v.transform(Number)) }),
-    "a morph of arktype": type("string").pipe((text) => text.length),
-  };
-  it.each(Object.entries(twice))("must not have %s", (_name, schema) => {
-    expect(() => checkRepeatable('the stream "a"', schema)).toThrow(
-      /^the schema of the stream "a" has a transform/,
-    );
-  });
-
-  it("may trim, fill in defaults, refine and refer to itself", () => {
-    interface Tree {
-      readonly children: readonly Tree[];
-    }
-    const tree: z.ZodType<Tree> = z.object({ children: z.array(z.lazy(() => tree)) });
-    const text = z.string().trim().toLowerCase();
-    const once = z.object({ text, at: z.date().default(() => new Date()), tree });
-    for (const schema of [
-      once.refine(() => true),
-      v.pipe(v.string(), v.trim(), v.minLength(1)),
-      type({ name: "string", "tags?": "string[]" }),
-      undefined,
-    ]) {
-      expect(() => checkRepeatable("a", schema)).not.toThrow();
-    }
   });
 });

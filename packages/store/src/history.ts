@@ -136,7 +136,7 @@ export class History implements Service {
    * @throws `CLOSED`; `RangeError` if an option is out of range.
    */
   consume<Item>(
-    definition: StreamDefinition<Item>,
+    definition: StreamDefinition<Item, never>,
     options: HistoryConsumeOptions = {},
   ): HistoryConsumer<Item> {
     this.#checkOpen();
@@ -156,9 +156,9 @@ export class History implements Service {
    * @throws `ALREADY_EXISTS` if this node already provides one for the stream,
    * or `CLOSED`.
    */
-  provideInitialState<Item>(
-    producer: Producer<Item>,
-    initialState: InitialState<Item>,
+  provideInitialState<Item, Input = Item>(
+    producer: Producer<Item, Input>,
+    initialState: InitialState<NoInfer<Input>>,
   ): Disposable {
     this.#checkOpen();
     const { definition } = producer;

@@ -4,14 +4,17 @@ import {
   checkDefineArguments,
   checkInteger,
   checkOptions,
-  checkRepeatable,
   checkSchemas,
   concatBytes,
   hashText,
+  isMosaikError,
   type Logger,
   MosaikError,
   type OptionNames,
+  type PreparedValue,
+  prepareValue,
   type Schema,
+  type SchemaOption,
   type StreamId,
   streamId,
   superjsonCodec,
@@ -46,7 +49,8 @@ export interface StreamIdentity {
 
 /**
  * Functions that bridge an earlier version of a stream. One of the two is enough: `read` at consumers of the new
- * release, or `write` at its producers. Neither should throw: consumers get a gap in place of the item.
+ * release, or `write` at its producers. Neither should throw: consumers get a gap in place of the item. Both work
+ * on what producers send, before the transforms of a schema.
  */
 export interface PreviousVersion<Item> {
   /** Converts an item of the earlier version, for consumers. The schema validates the result. */
@@ -55,29 +59,34 @@ export interface PreviousVersion<Item> {
   write?(item: Item): unknown;
 }
 
-/** A typed stream: its name and the schema and codec of its items. */
-export interface StreamDefinition<Item> extends StreamIdentity {
+/**
+ * A typed stream: its name and the schema and codec of its items. Producers send an `Input` and consumers get
+ * an `Item`; the two differ if the schema has defaults or transforms.
+ */
+export interface StreamDefinition<Item, Input = Item> extends StreamIdentity {
   readonly codec: Codec<Item>;
   /** Schema that validates items on both sides. If undefined, items are what the codec returns. */
   readonly schema: Schema<Item> | undefined;
   /** Earlier versions that can be exchanged too, by their numbers. */
-  readonly previous: ReadonlyMap<number, PreviousVersion<Item>>;
+  readonly previous: ReadonlyMap<number, PreviousVersion<unknown>>;
   partitionBy?(item: Item): string | number;
+  /** Exists only for the compiler, to carry the type that producers send. */
+  "~send"?(item: Input): void;
 }
 
 /** Options of {@link defineStream}. */
-export interface StreamOptions<Item> {
-  /** Schema of any Standard Schema library. Validates items on both sides. */
-  readonly schema?: Schema<Item>;
+export interface StreamOptions<Item, Input = Item> {
+  /** Schema of any Standard Schema library. Validates items on both sides; a transform is applied once. */
+  readonly schema?: SchemaOption<Item, Input>;
   /** Encoding of the items. Default: superjson. */
-  readonly codec?: Codec<Item>;
+  readonly codec?: Codec<Item> | Codec<NoInfer<Input>>;
   /** Version of the schema. Increase it with every change that old peers cannot read. Default: 1. */
   readonly version?: number;
   /**
    * Earlier versions that this definition reads or writes too, by their numbers, so that peers of both
    * releases exchange items. Each must be below `version`; at most 64.
    */
-  readonly previous?: Readonly<Record<number, PreviousVersion<Item>>>;
+  readonly previous?: Readonly<Record<number, PreviousVersion<NoInfer<Input>>>>;
   /**
    * Key of an item. In a consumer group, items with the same key go to the same member, in order. Producers
    * call it. Default: none, and items go to the least busy member.
@@ -106,8 +115,7 @@ const streamOptions: OptionNames<StreamOptions<never>> = {
  * Defines a stream. It starts nothing: producers and consumers import the same definition.
  *
  * @throws `RangeError` if the name is empty or longer than 128 characters, or if a version is not an
- * integer from 0 to 65535. `TypeError` if the schema has a transform: it would run at the producer and again
- * at each consumer.
+ * integer from 0 to 65535.
  * @example
  * ```ts
  * import { defineStream } from "@mosaik/streams";
@@ -119,10 +127,10 @@ const streamOptions: OptionNames<StreamOptions<never>> = {
  * console.log(Reading.codec.id); // superjson/2
  * ```
  */
-export function defineStream<Item = unknown>(
+export function defineStream<Item = unknown, Input = Item>(
   name: string,
-  options: StreamOptions<Item> = {},
-): StreamDefinition<Item> {
+  options: StreamOptions<Item, Input> = {},
+): StreamDefinition<Item, Input> {
   checkDefineArguments("defineStream", name, options, streamOptions);
   checkPolicy("allow", options.allow, { produce: true, consume: true });
   for (const [version, conversions] of Object.entries(options.previous ?? {})) {
@@ -139,7 +147,6 @@ export function defineStream<Item = unknown>(
   }
   const version = options.version ?? 1;
   checkInteger("version", version, 0, 0xffff);
-  checkRepeatable(`the stream "${name}"`, options.schema);
   const previous = Object.entries(options.previous ?? {}).map(
     ([key, each]) => [+key, each] as const,
   );
@@ -149,7 +156,7 @@ export function defineStream<Item = unknown>(
     name,
     id: streamId(name),
     version,
-    codec: options.codec ?? (superjsonCodec as Codec<Item>), // the schema, if any, checks the rest
+    codec: (options.codec ?? superjsonCodec) as Codec<Item>, // the schema, if any, checks the rest
     schema: options.schema,
     previous: new Map(previous),
     ...(options.partitionBy && { partitionBy: options.partitionBy }),
@@ -163,17 +170,20 @@ export function defineStream<Item = unknown>(
  *
  * @throws `INVALID_VALUE`.
  */
-export function validateItem<Item>({ schema, name }: StreamDefinition<Item>, item: Item): Item {
-  if (schema === undefined) return item;
+export function validateItem<Item>(
+  { schema, codec, name }: StreamDefinition<Item, never>,
+  item: unknown,
+): PreparedValue<Item> {
   try {
-    return parse(schema, item);
+    return prepareValue(schema, codec, item);
   } catch (cause) {
     throw invalidItem(name, item, cause);
   }
 }
 
 function invalidItem(stream: string, item: unknown, cause: unknown): MosaikError {
-  const message = `the item does not match the schema or codec of the stream "${stream}"`;
+  const why = isMosaikError(cause) ? `: ${cause.message}` : "";
+  const message = `the item does not match the schema or codec of the stream "${stream}"${why}`;
   return new MosaikError("INVALID_VALUE", message, { cause, data: { item } });
 }
 
@@ -182,7 +192,10 @@ function invalidItem(stream: string, item: unknown, cause: unknown): MosaikError
  *
  * @throws `INVALID_VALUE` or `TOO_LARGE`.
  */
-export function encodeItem<Item>(definition: StreamDefinition<Item>, item: Item): Uint8Array {
+export function encodeItem<Item, Input>(
+  definition: StreamDefinition<Item, Input>,
+  item: Input,
+): Uint8Array {
   return encodeValidItem(definition, validateItem(definition, item));
 }
 
@@ -192,12 +205,12 @@ export function encodeItem<Item>(definition: StreamDefinition<Item>, item: Item)
  * @throws `INVALID_VALUE` or `TOO_LARGE`.
  */
 export function encodeValidItem<Item>(
-  { codec, name }: StreamDefinition<Item>,
-  item: Item,
+  { codec, name }: StreamDefinition<Item, never>,
+  { value: item, encodedInput }: PreparedValue<Item>,
 ): Uint8Array {
   let bytes: Uint8Array;
   try {
-    bytes = codec.encode(item);
+    bytes = encodedInput ?? codec.encode(item);
   } catch (cause) {
     throw invalidItem(name, item, cause);
   }
@@ -213,7 +226,7 @@ export function encodeValidItem<Item>(
  * @throws MosaikError of the codec, or with `INVALID_VALUE`; errors of the function that reads the version.
  */
 export function decodeItem<Item>(
-  definition: StreamDefinition<Item>,
+  definition: StreamDefinition<Item, never>,
   bytes: Uint8Array,
   version: number = definition.version,
 ): Item {
@@ -222,7 +235,7 @@ export function decodeItem<Item>(
   if (!decoded.ok) throw decoded.error;
   const read = version === definition.version ? undefined : definition.previous.get(version)?.read;
   const item = read === undefined ? decoded.value : read(decoded.value as never); // it has that version
-  return schema === undefined ? item : parse(schema, item);
+  return schema === undefined ? (item as Item) : parse(schema, item);
 }
 
 /** Encoded items in earlier versions, for the consumers that a producer has. */
@@ -245,7 +258,7 @@ const unreadable = Uint8Array.of(0xc1);
  * converted.
  */
 export function translationOf<Item>(
-  definition: StreamDefinition<Item>,
+  definition: StreamDefinition<Item, never>,
   log: () => Logger,
 ): Translation {
   const { codec, previous } = definition;
@@ -288,8 +301,11 @@ export function translationOf<Item>(
     keyOf,
     keyOfEncoded: (item) => {
       if (definition.partitionBy === undefined) return 0;
-      const decoded = codec.decode(item);
-      return decoded.ok ? keyOf(decoded.value) : 0;
+      try {
+        return keyOf(decodeItem(definition, item));
+      } catch {
+        return 0; // the member that gets the item cannot read it either, and reports a gap
+      }
     },
   };
 }

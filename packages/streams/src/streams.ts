@@ -134,7 +134,10 @@ export class Streams implements Service {
    * is that producer), or `CLOSED` if the service is closed. `RangeError` if an option is out of
    * range.
    */
-  produce<Item>(definition: StreamDefinition<Item>, options: ProduceOptions = {}): Producer<Item> {
+  produce<Item, Input = Item>(
+    definition: StreamDefinition<Item, Input>,
+    options: ProduceOptions = {},
+  ): Producer<Item, Input> {
     this.#checkOpen();
     checkDefinition(definition, "defineStream");
     checkProduceOptions(options);
@@ -173,7 +176,7 @@ export class Streams implements Service {
    * of range, such as a filter with an unknown operator.
    */
   consume<Item>(
-    definition: StreamDefinition<Item>,
+    definition: StreamDefinition<Item, never>,
     options: ConsumeOptions<NoInfer<Item>> = {},
   ): Consumer<Item> {
     checkDefinition(definition, "defineStream");

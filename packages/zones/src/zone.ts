@@ -51,7 +51,10 @@ export class Zone implements Disposable {
    *
    * @throws as `streams.produce()`
    */
-  produce<Item>(stream: StreamDefinition<Item>, options: ProduceOptions = {}): Producer<Item> {
+  produce<Item, Input = Item>(
+    stream: StreamDefinition<Item, Input>,
+    options: ProduceOptions = {},
+  ): Producer<Item, Input> {
     return this.#services.streams.produce(this.stream(stream), options);
   }
 
@@ -61,7 +64,7 @@ export class Zone implements Disposable {
    * @throws as `streams.consume()`
    */
   consume<Item>(
-    stream: StreamDefinition<Item>,
+    stream: StreamDefinition<Item, never>,
     options: ConsumeOptions<Item> = {},
   ): Consumer<Item> {
     return this.#services.streams.consume(this.stream(stream), options);
@@ -72,9 +75,16 @@ export class Zone implements Disposable {
    *
    * @throws as `functions.serve()`
    */
-  serve<Input, Output, Errors extends DeclaredErrors>(
-    definition: FunctionDefinition<Input, Output, Errors>,
-    handler: Handler<Input, Output>,
+  serve<
+    Input,
+    Output,
+    Errors extends DeclaredErrors,
+    Given = Input,
+    Returned = Output,
+    Thrown = Errors,
+  >(
+    definition: FunctionDefinition<Input, Output, Errors, Given, Returned, Thrown>,
+    handler: Handler<Input, NoInfer<Returned>>,
     options: ServeOptions = {},
   ): ServedFunction {
     return this.#services.functions.serve(this.function(definition), handler, options);
@@ -85,9 +95,16 @@ export class Zone implements Disposable {
    *
    * @throws as `functions.call()`
    */
-  call<Input, Output, Errors extends DeclaredErrors>(
-    definition: FunctionDefinition<Input, Output, Errors>,
-    input: Input,
+  call<
+    Input,
+    Output,
+    Errors extends DeclaredErrors,
+    Given = Input,
+    Returned = Output,
+    Thrown = Errors,
+  >(
+    definition: FunctionDefinition<Input, Output, Errors, Given, Returned, Thrown>,
+    input: NoInfer<Given>,
     options: CallOptions = {},
   ): Promise<Output> {
     return this.#services.functions.call(this.function(definition), input, options);
@@ -97,7 +114,9 @@ export class Zone implements Disposable {
    * The definition of a stream as it is in the zone, with its rules and the keys of this node: for services that read
    * the history of the stream.
    */
-  stream<Item>(definition: StreamDefinition<Item>): StreamDefinition<Item> {
+  stream<Item, Input = Item>(
+    definition: StreamDefinition<Item, Input>,
+  ): StreamDefinition<Item, Input> {
     const { codec, name } = definition;
     const allow = streamPolicy(this.definition.rules, definition.allow);
     const encrypted = this.#encrypted(codec, `stream ${name}`);
@@ -105,9 +124,16 @@ export class Zone implements Disposable {
   }
 
   /** The definition of a function with the rules of the zone: the same rules each time, so that decisions are kept. */
-  function<Input, Output, Errors extends DeclaredErrors>(
-    definition: FunctionDefinition<Input, Output, Errors>,
-  ): FunctionDefinition<Input, Output, Errors> {
+  function<
+    Input,
+    Output,
+    Errors extends DeclaredErrors,
+    Given = Input,
+    Returned = Output,
+    Thrown = Errors,
+  >(
+    definition: FunctionDefinition<Input, Output, Errors, Given, Returned, Thrown>,
+  ): FunctionDefinition<Input, Output, Errors, Given, Returned, Thrown> {
     const known = this.#functions.get(definition);
     const allow = known ?? functionPolicy(this.definition.rules, definition.allow);
     this.#functions.set(definition, allow);

@@ -7,6 +7,7 @@ import {
   encodeHex,
   type OptionNames,
   type Schema,
+  type SchemaOption,
   superjsonCodec,
   waitOptions,
 } from "@mosaik/primitives";
@@ -177,24 +178,25 @@ export interface QueueReader<Value, Result>
 }
 
 /** A queue that can be read and written, and whose jobs can be run. */
-export interface QueueWriter<Value, Result>
+export interface QueueWriter<Value, Result, Input = Value, Returned = Result>
   extends QueueReader<Value, Result>,
-    QueueWrites<Value, "now"> {
+    QueueWrites<Input, "now"> {
   /**
    * Runs jobs on this node, until the worker or the queue is closed. A job runs **at least once**: again if its
    * handler throws, or if its worker is lost.
    *
    * @throws `RangeError` if an option is out of range.
    */
-  work(handler: JobHandler<Value, Result>, options?: WorkOptions): JobWorker;
+  work(handler: JobHandler<Value, Returned>, options?: WorkOptions): JobWorker;
 }
 
 /** Options of {@link defineQueue}. Those below the line may differ between members and versions of a program. */
-export interface QueueInit<Value, Result> extends CollectionOptions {
+export interface QueueInit<Value, Result, Input = Value, Returned = Result>
+  extends CollectionOptions {
   /** The schema of jobs, from any Standard Schema library. */
-  readonly schema: Schema<Value>;
+  readonly schema: SchemaOption<Value, Input>;
   /** Schema of what handlers return. Default: anything that the codec supports. */
-  readonly result?: Schema<Result>;
+  readonly result?: SchemaOption<Result, Returned>;
   /** Codec for values and results. Default: superjson. */
   readonly codec?: Codec<unknown>;
 
@@ -233,13 +235,13 @@ const queueOptions: OptionNames<QueueInit<never, never>> = {
  * console.log(Mails.kind); // queue
  * ```
  */
-export function defineQueue<Value, Result = unknown>(
+export function defineQueue<Value, Result = unknown, Input = Value, Returned = Result>(
   name: string,
-  options: QueueInit<Value, Result>,
+  options: QueueInit<Value, Result, Input, Returned>,
 ): CollectionDefinition<
   QueueReader<Value, Result>,
-  QueueWriter<Value, Result>,
-  QueueWrites<Value, "batch">
+  QueueWriter<Value, Result, Input, Returned>,
+  QueueWrites<Input, "batch">
 > {
   checkDefineArguments("defineQueue", name, options, queueOptions);
   checkOptions("retry", options.retry, { attempts: true, backoffMs: true, backoffMaxMs: true });
@@ -258,12 +260,12 @@ export function defineQueue<Value, Result = unknown>(
   checkRules(rules);
   const definition = createDefinition<
     QueueReader<Value, Result>,
-    QueueWriter<Value, Result>,
-    QueueWrites<Value, "batch">
+    QueueWriter<Value, Result, Input, Returned>,
+    QueueWrites<Input, "batch">
   >("queue", name, options, [codec.id], {
     machine: (latest) => new JobMachine(readBy(rules, latest)),
     reader: (access) => new QueueHandle<Value, Result>(access, rules),
-    batch: (collection) => new QueueOperations<Value>(collection, rules.values),
+    batch: (collection) => new QueueOperations<Input>(collection, rules.values),
   });
   return {
     ...definition,

@@ -73,14 +73,14 @@ const callOptions: OptionNames<CallOptions> = {
 
 /** The signature of a call: the types are those of the definition. */
 export interface CallFunction {
-  <Output, Errors extends DeclaredErrors>(
-    definition: FunctionDefinition<void, Output, Errors>,
+  <Output, Errors extends DeclaredErrors, Returned = Output, Thrown = Errors>(
+    definition: FunctionDefinition<void, Output, Errors, void, Returned, Thrown>,
     input?: undefined,
     options?: CallOptions,
   ): Promise<Output>;
-  <Input, Output, Errors extends DeclaredErrors>(
-    definition: FunctionDefinition<Input, Output, Errors>,
-    input: Input,
+  <Input, Output, Errors extends DeclaredErrors, Given = Input, Returned = Output, Thrown = Errors>(
+    definition: FunctionDefinition<Input, Output, Errors, Given, Returned, Thrown>,
+    input: NoInfer<Given>,
     options?: CallOptions,
   ): Promise<Output>;
 }
@@ -262,8 +262,8 @@ export class Caller implements CallerContext {
       throw new RangeError(`timeoutMs must be ${allowed}, got ${timeoutMs}`);
     }
     if (trace !== undefined) checkTrace(trace);
-    const { value, items } = encodeInput(definition, input);
-    const key = definition.shardBy?.(input);
+    const { value, items, valid } = encodeInput(definition, input);
+    const key = definition.shardBy?.(valid);
     const content = { definition, value, items, timeoutMs, signal, trace };
     return { ...content, from: from && this.#decisionsOf(from), prefer, key, only: undefined };
   }

@@ -1,7 +1,6 @@
 import type { PeerEntry } from "@mosaik/discovery";
 import { isMosaikError, MosaikError, onAbort, type PeerId } from "@mosaik/primitives";
-import { type AnyFunction, decodeValue, encodeValue } from "../define-function.ts";
-import { DeclaredError } from "../errors.ts";
+import { type AnyFunction, decodeError, decodeValue, encodeValue } from "../define-function.ts";
 import type { CallFrame, CallRefusal } from "../frames.ts";
 import { ItemReceiver, ItemSender, itemSchemaOf } from "../items.ts";
 import type { CallContent, OutgoingCall } from "./handler-link.ts";
@@ -291,10 +290,9 @@ export class PendingCall implements OutgoingCall {
       return new MosaikError("UNREADABLE_VALUE", message, { data });
     }
     try {
-      const data = decodeValue(definition, schema, value, "UNREADABLE_VALUE");
-      return new DeclaredError(definition.name, code, data as DeclaredError["data"]); // by its schema
+      return decodeError(definition, code, value);
     } catch (error) {
-      return error as Error; // of `decodeValue`
+      return error as Error; // of `decodeError`
     }
   }
 

@@ -19,6 +19,7 @@ import {
 import {
   type AnyFunction,
   decodeValue,
+  encodeError,
   encodeValue,
   type FunctionIdentity,
   itemsIn,
@@ -278,11 +279,8 @@ export class FunctionServer implements ServedFunction {
     const { definition } = this;
     if (call.isAborted) return { kind: "failed" };
     if (!isDeclaredError(error, definition.name)) return this.#fail(call, error);
-    const { code, data } = error;
-    const schema = definition.errors[code];
     try {
-      const value = encodeValue(definition, schema, data, "UNREADABLE_VALUE");
-      return { kind: "error", code, value };
+      return { kind: "error", code: error.code, value: encodeError(definition, error) };
     } catch (invalid) {
       return this.#fail(call, invalid);
     }

@@ -77,7 +77,7 @@ const consumeOptions: OptionNames<HistoryConsumeOptions> = {
  * stops reading and `close()` ends the replay.
  */
 export class HistoryConsumer<Item> implements AsyncIterable<Item> {
-  readonly definition: StreamDefinition<Item>;
+  readonly definition: StreamDefinition<Item, never>;
   readonly #inbox: ReplayInbox<Item>;
   readonly #inboxReader: InboxReader<Item, HistoryDelivery<Item>>;
   readonly #reader: ReplayReader;
@@ -90,7 +90,7 @@ export class HistoryConsumer<Item> implements AsyncIterable<Item> {
 
   constructor(
     environment: HistoryEnvironment,
-    definition: StreamDefinition<Item>,
+    definition: StreamDefinition<Item, never>,
     options: HistoryConsumeOptions,
     onClose: () => void,
   ) {

@@ -20,7 +20,7 @@ export interface FoldContext {
 /** A fold of a stream into entries by key. Created by {@link defineView}. */
 export interface ViewDefinition<Item, Value> {
   readonly name: string;
-  readonly from: StreamDefinition<Item>;
+  readonly from: StreamDefinition<Item, never>;
   /** Hash of the definition without its functions. Only nodes with equal ids share states. */
   readonly id: Digest;
   readonly version: number;
@@ -32,7 +32,7 @@ export interface ViewDefinition<Item, Value> {
 
 /** Options of {@link defineView}. */
 export interface ViewOptions<Item, Value> {
-  readonly from: StreamDefinition<Item>;
+  readonly from: StreamDefinition<Item, never>;
   /**
    * The key of the entry to which an item belongs; `undefined` to ignore the item. Default: one entry for all
    * items, with an empty key.

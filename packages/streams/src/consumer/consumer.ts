@@ -13,7 +13,7 @@ import type { ConsumerTotals, RawConsumer } from "./raw-consumer.ts";
  * the iteration but not the subscriptions, `close()` ends both.
  */
 export class Consumer<Item> implements AsyncIterable<Item> {
-  readonly definition: StreamDefinition<Item>;
+  readonly definition: StreamDefinition<Item, never>;
   readonly #inbox: Inbox<Item>;
   readonly #raw: RawConsumer;
   readonly #leave: (() => Promise<void>) | undefined;
@@ -21,7 +21,7 @@ export class Consumer<Item> implements AsyncIterable<Item> {
 
   /** `leave` waits until a member of a consumer group has acknowledged its items. */
   constructor(
-    definition: StreamDefinition<Item>,
+    definition: StreamDefinition<Item, never>,
     inbox: Inbox<Item>,
     raw: RawConsumer,
     leave?: () => Promise<void>,

@@ -83,7 +83,7 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
   readonly reader: InboxReader<Item, Delivery<Item>>;
   /** The acknowledgements, if the consumer is a member of a group. */
   readonly acknowledgements: Acknowledgements | undefined;
-  readonly #definition: StreamDefinition<Item>;
+  readonly #definition: StreamDefinition<Item, never>;
   readonly #matches: InboxSelection["matches"];
   readonly #isConflating: boolean;
   /** Cost of the taken items that were not acknowledged. */
@@ -91,7 +91,7 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
   #entries: (Entry | undefined)[] = [];
   #head = 0;
 
-  constructor(definition: StreamDefinition<Item>, selection: InboxSelection = {}) {
+  constructor(definition: StreamDefinition<Item, never>, selection: InboxSelection = {}) {
     this.#definition = definition;
     this.#matches = selection.matches;
     this.#isConflating = selection.isConflating ?? false;

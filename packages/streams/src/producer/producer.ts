@@ -3,6 +3,7 @@ import {
   checkTrace,
   MosaikError,
   type OptionNames,
+  type PreparedValue,
   type TraceContext,
   waitOptions,
 } from "@mosaik/primitives";
@@ -30,18 +31,18 @@ const trySendOptions: OptionNames<Pick<SendOptions, "trace">> = { trace: true };
 
 /** An item that `send()` was called with, after validation, and as encoded. */
 interface PendingSend<Item> {
-  readonly item: Item;
+  readonly item: unknown;
   readonly valid: Item;
   readonly bytes: Uint8Array;
 }
 
 /** The sending side of a stream. Created by `streams.produce()`. */
-export class Producer<Item> {
-  readonly definition: StreamDefinition<Item>;
+export class Producer<Item, Input = Item> {
+  readonly definition: StreamDefinition<Item, Input>;
   readonly #fanOut: FanOut;
   #sends: PendingCalls<PendingSend<Item>> | undefined;
 
-  constructor(definition: StreamDefinition<Item>, fanOut: FanOut) {
+  constructor(definition: StreamDefinition<Item, Input>, fanOut: FanOut) {
     this.definition = definition;
     this.#fanOut = fanOut;
     fanOut.onOutcome = () => this.#settleSends();
@@ -79,7 +80,7 @@ export class Producer<Item> {
    * `TOO_LARGE`, or `OVERLOADED` if 65,536 sends are pending already; the reason of
    * `signal` if it aborts.
    */
-  send(item: Item, options?: SendOptions): Promise<void> {
+  send(item: Input, options?: SendOptions): Promise<void> {
     try {
       checkOptions("send()", options, sendOptions);
       const signal = options?.signal;
@@ -94,7 +95,7 @@ export class Producer<Item> {
       const bytes = this.#encode(valid, trace);
       this.#sends ??= new PendingCalls();
       if (this.#sends.size >= pendingSendsMax) throw fullError(item);
-      return this.#sends.add({ item, valid, bytes }, signal);
+      return this.#sends.add({ item, valid: valid.value, bytes }, signal);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -107,7 +108,7 @@ export class Producer<Item> {
    *
    * @throws `INVALID_VALUE` or `TOO_LARGE`.
    */
-  trySend(item: Item, options?: Pick<SendOptions, "trace">): SendOutcome {
+  trySend(item: Input, options?: Pick<SendOptions, "trace">): SendOutcome {
     checkOptions("trySend()", options, trySendOptions);
     const { outcome } = this.#fanOut;
     if (outcome !== "sent") return outcome;
@@ -131,7 +132,7 @@ export class Producer<Item> {
    * A `WritableStream` that sends items with {@link send}. Its end waits until they were passed to the network; the
    * producer stays open. For a stream of Node: `Writable.fromWeb(producer.writable())`.
    */
-  writable(): WritableStream<Item> {
+  writable(): WritableStream<Input> {
     return writableOf(
       (item, options) => this.send(item, options),
       () => this.flush(),
@@ -152,15 +153,16 @@ export class Producer<Item> {
   }
 
   /** Appends a valid item. It is not encoded if no consumer wants it. */
-  #append(item: Item, trace: TraceContext | undefined): void {
+  #append(valid: PreparedValue<Item>, trace: TraceContext | undefined): void {
+    const item = valid.value; // filters and keys see what consumers will get
     if (this.#fanOut.isPlain && trace === undefined) {
-      this.#fanOut.append(encodeValidItem(this.definition, item), item);
-    } else if (this.#fanOut.isWanted(item)) this.#fanOut.append(this.#encode(item, trace), item);
+      this.#fanOut.append(encodeValidItem(this.definition, valid), item);
+    } else if (this.#fanOut.isWanted(item)) this.#fanOut.append(this.#encode(valid, trace), item);
     else this.#fanOut.skip(item);
   }
 
-  #encode(item: Item, trace: TraceContext | undefined): Uint8Array {
-    const bytes = encodeValidItem(this.definition, item);
+  #encode(valid: PreparedValue<Item>, trace: TraceContext | undefined): Uint8Array {
+    const bytes = encodeValidItem(this.definition, valid);
     if (trace === undefined && !this.#fanOut.traces) return bytes;
     if (trace !== undefined) checkTrace(trace);
     if (this.#fanOut.traces) return withTrace(bytes, trace);

@@ -1,0 +1,251 @@
+import { rawCodec } from "@mosaik/primitives";
+import { expect, expectTypeOf, it } from "vitest";
+import { z } from "zod";
+import { SimulatedNetwork } from "../../discovery/test/simulated-network.ts";
+import {
+  collections,
+  discovery,
+  functions,
+  groups,
+  history,
+  streams,
+  views,
+} from "../src/advanced.ts";
+import {
+  createGroupKey,
+  defineCell,
+  defineFunction,
+  defineList,
+  defineMachine,
+  defineMap,
+  definePriorityQueue,
+  defineQueue,
+  defineSet,
+  defineStream,
+  defineView,
+  itemsOf,
+} from "../src/index.ts";
+import { defineZone, zones } from "../src/zones.ts";
+
+const cents = z.number().transform((euros) => euros * 100);
+/** Its input and output have different types, so the compiler checks which one each side has. */
+const Price = z.object({ price: z.string().transform(Number).pipe(cents) });
+const durability = "memory";
+
+const start = (network: SimulatedNetwork) =>
+  network.start({
+    discovery: discovery(),
+    streams: streams(),
+    functions: functions(),
+    history: history(),
+    views: views(),
+    groups: groups(),
+    collections: collections(),
+    zones: zones(),
+  });
+type TestNode = Awaited<ReturnType<typeof start>>;
+
+function withTwoNodes(
+  test: (one: TestNode, other: TestNode, network: SimulatedNetwork) => Promise<void>,
+): Promise<void> {
+  const network = new SimulatedNetwork();
+  return network.run(async () => test(await start(network), await start(network), network));
+}
+
+async function take<Item>(items: AsyncIterable<Item>, count: number): Promise<Item[]> {
+  const taken: Item[] = [];
+  for await (const item of items) if (taken.push(item) === count) break;
+  return taken;
+}
+
+it("consumers, filters, keys, histories and views of a stream see items converted once", () =>
+  withTwoNodes(async (shop, bank, network) => {
+    const keys = new Set<number>();
+    const partitionBy = ({ price }: { price: number }): number => keys.add(price).size;
+    const Prices = defineStream("prices", { schema: Price, partitionBy });
+    const Total = defineView("total", {
+      from: Prices,
+      key: () => "all",
+      initial: () => 0,
+      reduce: (total, { price }) => total + price,
+    });
+    await shop.history.retain(Prices);
+    const all = bank.streams.consume(Prices);
+    const dear = bank.streams.consume(Prices, { filter: { price: { $gte: 600 } } });
+    const member = bank.streams.consume(Prices, { group: "tills" });
+    const producer = shop.streams.produce(Prices);
+    shop.history.provideInitialState(producer, () => [{ price: "9" }]);
+    await network.sleep(2_000);
+    await producer.send({ price: "5" });
+    expect(producer.trySend({ price: "6" })).toBe("sent");
+    // @ts-expect-error producers send the input type
+    await expect(producer.send({ price: 500 })).rejects.toThrow("expected string");
+
+    const both = [{ price: 500 }, { price: 600 }];
+    expect(await take<{ price: number }>(all, 2)).toEqual(both);
+    expect(await take(dear, 1)).toEqual([{ price: 600 }]);
+    expect(await take(member, 2)).toEqual(both);
+    expect([...keys]).toEqual([500, 600]);
+    expect(await take(bank.history.consume(Prices, { start: "first" }), 2)).toEqual(both);
+    const initial = bank.history.consume(Prices, { start: "initial-state" });
+    expect(await take(initial, 1)).toEqual([{ price: 900 }]);
+    const total = bank.views.fold(Total);
+    await network.sleep(10_000);
+    expect(total.get("all")).toBe(1_100);
+  }));
+
+it("inputs, outputs, items and errors of a function are converted once", () =>
+  withTwoNodes(async (shop, bank) => {
+    const keys: number[] = [];
+    const Quote = defineFunction("quote", {
+      input: Price,
+      output: Price,
+      errors: { TooDear: Price },
+      shardBy: ({ price }) => String(keys.push(price)),
+    });
+    shop.functions.serve(Quote, ({ price }) => {
+      if (price > 500) throw Quote.error("TooDear", { price: "7" });
+      return { price: String(price + 1) };
+    });
+    const quote = await bank.functions.call(Quote, { price: "5" });
+    expectTypeOf(quote).toEqualTypeOf<{ price: number }>();
+    expect(quote).toEqual({ price: 50_100 });
+    const error = await bank.functions.call(Quote, { price: "6" }).catch((it: unknown) => it);
+    expect(Quote.isError(error, "TooDear") && error.data.price).toBe(700);
+    expect(keys).toEqual([500, 600]);
+    // @ts-expect-error callers give the input type
+    await expect(bank.functions.call(Quote, { price: 5 })).rejects.toThrow("expected string");
+
+    const Echo = defineFunction("echo", { input: itemsOf(Price), output: itemsOf(Price) });
+    shop.functions.serve(Echo, async function* (items) {
+      for await (const { price } of items) yield { price: String(price + 1) };
+    });
+    const given = (async function* () {
+      yield { price: "5" };
+    })();
+    expect(await take(await bank.functions.call(Echo, given), 1)).toEqual([{ price: 50_100 }]);
+  }));
+
+it("an error that a handler passes on from another handler is not converted again", () =>
+  withTwoNodes(async (shop, bank) => {
+    const Forward = defineFunction("forward", {
+      input: z.number(),
+      errors: { TooDear: z.object({ limit: cents }) },
+    });
+    shop.functions.serve(Forward, async (hops) => {
+      if (hops === 0) throw Forward.error("TooDear", { limit: 5 });
+      await shop.functions.call(Forward, hops - 1);
+    });
+    await expect(bank.functions.call(Forward, 2)).rejects.toHaveProperty("data", { limit: 500 });
+  }));
+
+it("items and calls in a zone are converted once", () =>
+  withTwoNodes(async (shop, bank) => {
+    const Trading = defineZone("trading", { join: () => true });
+    const [atShop, atBank] = [await shop.zones.join(Trading), await bank.zones.join(Trading)];
+    const Read = defineFunction("read", { input: Price, output: z.number() });
+    atShop.serve(Read, ({ price }) => price);
+    expect(await atBank.call(Read, { price: "5" })).toBe(500);
+    const Prices = defineStream("prices", { schema: Price });
+    const consumer = atBank.consume(Prices);
+    await atShop.produce(Prices).send({ price: "5" });
+    expect(await take(consumer, 1)).toEqual([{ price: 500 }]);
+  }));
+
+it("a machine gets commands that are converted once", () =>
+  withTwoNodes(async (shop) => {
+    const machine = defineMachine("till", {
+      command: Price,
+      create: () => ({
+        apply: ({ price }) => price,
+        query: () => undefined,
+        snapshot: () => [],
+        restore: () => {},
+      }),
+    });
+    const till = await shop.groups.join({ key: createGroupKey(), machine, founders: 1 });
+    expect(await till.execute({ price: "5" })).toBe(500);
+  }));
+
+it("values of collections are converted once, and compareAndSet expects what was read", () =>
+  withTwoNodes(async (shop, bank, network) => {
+    const options = { key: createGroupKey(), founders: 1 };
+    const Prices = defineMap("prices", { durability, schema: cents });
+    const prices = await shop.collections.writer(Prices, options);
+    const copy = await bank.collections.reader(Prices, options);
+    await prices.setMany([
+      ["nail", 5],
+      ["house", 500],
+    ]);
+    expect(await prices.compareAndSet("nail", 5, 6)).toMatchObject({
+      applied: false,
+      previous: 500,
+    });
+    expect((await prices.compareAndSet("house", 500, 6)).applied).toBe(false);
+    expect((await prices.compareAndSet("nail", 500, 6)).applied).toBe(true);
+    await network.sleep(5_000);
+    expect(Object.fromEntries(copy)).toEqual({ nail: 600, house: 50_000 });
+
+    const init = { durability, schema: Price } as const;
+    const [five, six, read] = [{ price: "5" }, { price: "6" }, { price: 500 }];
+    const cell = await shop.collections.writer(defineCell("cell", init), options);
+    await cell.set(five);
+    await cell.compareAndSet(read, six);
+    const list = await shop.collections.writer(defineList("list", init), options);
+    await list.push(five);
+    await list.compareAndSet(0, read, six);
+    const ranking = await shop.collections.writer(definePriorityQueue("ranking", init), options);
+    await ranking.set(1, "a", five);
+    await ranking.compareAndSet("a", read, six);
+    const values = [cell.value, ...list, (await ranking.popMin()).previous?.value];
+    expect(values).toEqual([{ price: 600 }, { price: 600 }, { price: 600 }]);
+  }));
+
+it("jobs and their results are converted once", () =>
+  withTwoNodes(async (shop) => {
+    const Orders = defineQueue("orders", { durability, schema: Price, result: Price });
+    const orders = await shop.collections.writer(Orders, { key: createGroupKey(), founders: 1 });
+    orders.work(({ price }) => ({ price: String(price + 1) }));
+    expect(await orders.waitFor(await orders.add({ price: "5" }))).toEqual({ price: 50_100 });
+  }));
+
+it("keys and updates that would be converted twice are refused", () =>
+  withTwoNodes(async (shop) => {
+    const options = { key: createGroupKey(), founders: 1 };
+    const ByPrice = defineMap("by-price", { durability, key: cents, schema: z.string() });
+    const byPrice = await shop.collections.writer(ByPrice, options);
+    await expect(byPrice.set(5, "nail")).rejects.toThrow("the schema converts this key");
+    const Seen = defineSet("seen", { durability, schema: cents });
+    const seen = await shop.collections.writer(Seen, options);
+    await expect(seen.add(5)).rejects.toThrow("the schema converts this key");
+
+    const updates = { raise: (price = 0, by: number) => price + by };
+    const Prices = defineMap("prices", { durability, schema: cents, updates });
+    const prices = await shop.collections.writer(Prices, options);
+    await expect(prices.set("nail", 5)).rejects.toThrow("a collection with `updates`");
+    await prices.update("nail", "raise", 100);
+    expect(() => prices.get("nail")).toThrow("a collection with `updates`");
+  }));
+
+it("a value with 200 KiB of bytes is stored, and readers cannot change what was committed", () =>
+  withTwoNodes(async (shop) => {
+    const options = { key: createGroupKey(), founders: 1 };
+    const schema = z.instanceof(Buffer);
+    const Photos = defineMap("photos", { durability, schema: z.object({ data: schema }) });
+    const photos = await shop.collections.writer(Photos, options);
+    const data = Buffer.alloc(200 * 1_024, 200);
+    await photos.set("cat", { data });
+    expect(photos.get("cat")?.data.equals(data)).toBe(true);
+    photos.get("cat")?.data.fill(0);
+    expect((await photos.remove("cat")).previous?.data.equals(data)).toBe(true);
+
+    const Raw = defineCell("raw", {
+      durability,
+      schema: z.instanceof(Uint8Array),
+      codec: rawCodec,
+    });
+    const raw = await shop.collections.writer(Raw, options);
+    await raw.set(data);
+    raw.value?.fill(0);
+    expect((await raw.clear()).previous?.[0]).toBe(200);
+  }));
