@@ -22,7 +22,7 @@ export const longTests: readonly string[] = globSync(
     "packages/mosaik/test/{problems,reach}.test.ts",
     // large simulations, and searches through many faults
     "packages/cli/test/{faults,trials}.test.ts",
-    "packages/cli/src/network/network-watch.test.ts",
+    "packages/operations/test/large-network.test.ts",
     "packages/collections/test/queue/{processes,simulation}.test.ts",
     "packages/discovery/test/simulation/{admission,clocks,large,many-offers}.test.ts",
     "packages/functions/test/simulation/at-most-once.test.ts",

@@ -22,7 +22,7 @@ describe("bundled for browsers", () => {
     ["@mosaik/groups", 102],
     ["@mosaik/groups/memory", 13],
     ["@mosaik/groups/browser", 12],
-    ["@mosaik/operations", 75],
+    ["@mosaik/operations", 28],
     ["@mosaik/storage", 2],
     ["@mosaik/storage/browser", 2],
     ["@mosaik/storage/memory", 4],
