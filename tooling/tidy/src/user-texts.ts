@@ -31,7 +31,7 @@ function errorLines(node: ts.Node): string[] {
 }
 
 /** The folders of texts that the inspector shows: its own, and the problems of a network. */
-const shown = /^(?:apps\/inspector\/src|packages\/transport\/src\/diagnostics)\/(.+)\//;
+const shown = /^(?:apps\/inspector\/src|packages\/operations\/src(?=\/health))\/(.+)\//;
 
 /** The texts of the inspector, a line each under the name of the folder that shows them. */
 export function inspectorPage({ modules }: Repository): string {
