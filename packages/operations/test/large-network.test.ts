@@ -18,4 +18,3 @@ test("all nodes of a large network count, also those whose diagnostics are not r
     expect(roles).toEqual([{ role: "sensor", now: 70, usual: 70 }]);
   });
 });
-
