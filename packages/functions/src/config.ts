@@ -87,8 +87,8 @@ export const dialsAtOnce = 2;
 /** Time after which a caller closes a link without calls, milliseconds. As connections of the transport. */
 export const idleLinkMs = 60_000;
 
-/** Waits between attempts to open a link to a handler: first, growth, longest; jitter. */
-export const linkRetry = { firstMs: 100, factor: 2, longestMs: 5_000, jitter: 0.5 } as const;
+/** The delays between attempts to open a link to a handler. */
+export const linkBackoff = { firstMs: 100, longestMs: 5_000 } as const;
 
 /** Links of callers that a node accepts, and of one peer. A caller needs one, or two while it changes. */
 export const callerLinksMax = 4_096;

@@ -1,4 +1,4 @@
-import { type Clock, concatBytes } from "@mosaik/primitives";
+import { type Clock, concatBytes, OncePerTurn } from "@mosaik/primitives";
 import { busyCalls, frameMemoryBytes, writeBytesMax } from "./config.ts";
 import { type CallFrame, encodeCallFrame } from "./frames.ts";
 
@@ -14,18 +14,17 @@ interface WritableLink {
  */
 export class FrameWriter {
   readonly #link: WritableLink;
-  readonly #clock: Pick<Clock, "soon">;
   #waiting: (Uint8Array | undefined)[] = [];
   #waitingBytes = 0;
   /** Memory for the next small frames, one behind the other, so that they can be sent without a copy. */
   #memory = new Uint8Array(0);
   #memoryUsed = 0;
   #written = 0;
-  #isScheduled = false;
+  readonly #nextDrain: OncePerTurn;
 
   constructor(link: WritableLink, clock: Pick<Clock, "soon">) {
     this.#link = link;
-    this.#clock = clock;
+    this.#nextDrain = new OncePerTurn(clock, () => this.drain());
   }
 
   /** Bytes that wait. */
@@ -42,12 +41,7 @@ export class FrameWriter {
     }
     this.#waitingBytes += frame.byteLength;
     const number = this.#written + this.#waiting.push(frame);
-    if (this.#isScheduled || this.#link.full) return number;
-    this.#isScheduled = true;
-    this.#clock.soon(() => {
-      this.#isScheduled = false;
-      this.drain();
-    });
+    if (!this.#link.full) this.#nextDrain.schedule();
     return number;
   }
 

@@ -15,6 +15,7 @@ import {
   condition,
   MosaikError,
   type OptionNames,
+  waitAtMost,
 } from "@mosaik/primitives";
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import { Caller, type CallFunction, type CallOptions, type PeerResult } from "./caller/caller.ts";
@@ -248,11 +249,10 @@ export class Functions implements Service {
     const closed = new Promise<void>((resolve) => {
       this.#onLinksClosed = resolve;
     });
-    const timer = context.clock.after(Math.min(closeDeadlineMs, answersDeadlineMs), () => {
-      for (const { link } of [...this.#links]) link.close("going-away");
-    });
+    if (await waitAtMost(context.clock, Math.min(closeDeadlineMs, answersDeadlineMs), closed))
+      return;
+    for (const { link } of [...this.#links]) link.close("going-away");
     await closed;
-    timer.cancel();
   }
 
   #accept(link: FunctionLink): void {

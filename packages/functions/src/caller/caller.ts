@@ -10,8 +10,10 @@ import {
   checkOptions,
   checkTrace,
   condition,
+  Deadline,
   fail,
   MosaikError,
+  OncePerTurn,
   type OptionNames,
   ok,
   type PeerId,
@@ -110,13 +112,14 @@ export class Caller implements CallerContext {
   /** The decisions of the rules that calls were given as `peers`. */
   readonly #decisions = new WeakMap<PeerRule, PeerDecisions>();
   readonly #rules = new WeakMap<PeerRule, { readonly serve: PeerRule; readonly rule: PeerRule }>();
-  #isReviewScheduled = false;
+  readonly #nextReview: OncePerTurn;
   #sweep: Timer | undefined;
   /** The next review of the handlers that have calls with a `peers`. */
   #handlerReview: Timer | undefined;
   #isClosed = false;
 
   constructor(environment: FunctionsEnvironment) {
+    this.#nextReview = new OncePerTurn(environment.context.clock, () => this.#reviewWaiting());
     this.#environment = environment;
     this.#deadlines = new Deadlines(environment.context.clock, this.#calls);
     this.#catalogListener = environment.discovery.catalog.subscribe(() => this.#scheduleReview());
@@ -173,20 +176,18 @@ export class Caller implements CallerContext {
     const { definition, timeoutMs } = request;
     const { discovery, context } = this.#environment;
     const startedMs = context.clock.monotonic();
-    const late = new AbortController();
-    const timer = context.clock.after(Math.min(timeoutMs, timeoutMsMax), () => {
-      const message = `peers did not say in time which nodes serve "${definition.name}": no node was called`;
-      late.abort(new MosaikError("UNAVAILABLE", message));
+    const message = `peers did not say in time which nodes serve "${definition.name}": no node was called`;
+    using deadline = new Deadline(context.clock, Math.min(timeoutMs, timeoutMsMax), {
+      signal: request.signal,
+      reason: () => new MosaikError("UNAVAILABLE", message),
     });
-    const signal = AbortSignal.any([late.signal, ...(request.signal ? [request.signal] : [])]);
+    const { signal } = deadline;
     const isAnswered = (): boolean => !discovery.isAsking(handlerOffer, definition.id);
     try {
       await condition(discovery.catalog, isAnswered, { signal });
     } catch (error) {
       if (signal.aborted) throw error;
       throw new MosaikError("CLOSED", "the functions service is closed");
-    } finally {
-      timer.cancel();
     }
     const leftMs = timeoutMs - (context.clock.monotonic() - startedMs);
     return { ...request, timeoutMs: Math.max(1, leftMs) };
@@ -351,14 +352,13 @@ export class Caller implements CallerContext {
 
   /** Schedules one review of the waiting calls for all changes of this turn of the event loop. */
   #scheduleReview(): void {
-    if (this.#isReviewScheduled || this.#waiting.size === 0) return;
-    this.#isReviewScheduled = true;
-    this.#environment.context.clock.soon(() => {
-      this.#isReviewScheduled = false;
-      const calls = [...this.#waiting];
-      this.#waiting.clear();
-      for (const call of calls) call.attempt();
-    });
+    if (this.#waiting.size > 0) this.#nextReview.schedule();
+  }
+
+  #reviewWaiting(): void {
+    const calls = [...this.#waiting];
+    this.#waiting.clear();
+    for (const call of calls) call.attempt();
   }
 
   /** Closes links without calls, and forgets those to peers that no longer serve a function. */

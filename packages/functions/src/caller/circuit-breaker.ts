@@ -1,3 +1,4 @@
+import { backoffMs } from "@mosaik/primitives";
 import type { CircuitOptions } from "../config.ts";
 
 /**
@@ -10,7 +11,8 @@ import type { CircuitOptions } from "../config.ts";
 export class CircuitBreaker {
   readonly #options: CircuitOptions;
   #failures = 0;
-  #waitMs = 0;
+  /** How often the circuit has opened since the last success. */
+  #openings = 0;
   /** Time from which a call is allowed; `undefined` while the circuit is closed. */
   #openUntil: number | undefined;
   #isTrying = false;
@@ -37,19 +39,19 @@ export class CircuitBreaker {
   /** Records that the handler answered a call. */
   succeed(): void {
     this.#failures = 0;
-    this.#waitMs = 0;
+    this.#openings = 0;
     this.#openUntil = undefined;
     this.#isTrying = false;
   }
 
   /** Records that the handler failed. Returns true if that opened the circuit. */
   fail(now: number): boolean {
-    const { failures, firstMs, longestMs } = this.#options;
+    const { failures } = this.#options;
     const wasOpen = this.isOpen;
     if (++this.#failures < failures || (wasOpen && !this.#isTrying)) return false;
     this.#isTrying = false;
-    this.#waitMs = Math.min(longestMs, this.#waitMs === 0 ? firstMs : this.#waitMs * 2);
-    this.#openUntil = now + this.#waitMs;
+    // Each caller sends a single trial call, and the application has chosen these times, so they are exact.
+    this.#openUntil = now + backoffMs(this.#options, ++this.#openings, "no-jitter");
     return !wasOpen;
   }
 

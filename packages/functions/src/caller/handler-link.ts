@@ -1,7 +1,7 @@
 import {
+  backoffMs,
   encodeId,
   invariant,
-  jitter,
   type PeerId,
   type Timer,
   type TraceContext,
@@ -11,7 +11,7 @@ import {
   type FunctionsEnvironment,
   functionsPerLinkMax,
   idleLinkMs,
-  linkRetry,
+  linkBackoff,
 } from "../config.ts";
 import type { FunctionId, FunctionIdentity } from "../define-function.ts";
 import { FrameWriter } from "../frame-writer.ts";
@@ -244,9 +244,7 @@ export class HandlerLink implements LinkListener<FunctionMessage> {
   /** The link has ended, or was not opened: waits before the next attempt. */
   #ended(): void {
     const { clock, random } = this.#environment.context;
-    const { firstMs, factor, longestMs } = linkRetry;
-    const waitMs = Math.min(longestMs, firstMs * factor ** this.#failures++);
-    const ms = jitter(random, waitMs, linkRetry.jitter);
+    const ms = backoffMs(linkBackoff, ++this.#failures, random);
     this.#state = { state: "closed", retryAt: clock.monotonic() + ms };
     this.#retryTimer?.cancel();
     if (this.#abort.signal.aborted) return;

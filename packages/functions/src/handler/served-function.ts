@@ -8,6 +8,7 @@ import {
   type Meter,
   type OptionNames,
   TokenBucket,
+  waitAtMost,
 } from "@mosaik/primitives";
 import { handlerOffer } from "../caller/known-handlers.ts";
 import {
@@ -204,14 +205,10 @@ export class FunctionServer implements ServedFunction {
   /** Waits for the calls that run, and aborts those that take too long. */
   async #finish(): Promise<void> {
     const { closeDeadlineMs, context } = this.#environment;
-    const timer = context.clock.after(closeDeadlineMs, () => {
-      for (const call of this.#running.keys()) call.abort("its handler closes");
-      this.#onIdle?.();
-    });
-    await new Promise<void>((resolve) => {
-      this.#onIdle = resolve;
-    });
-    timer.cancel();
+    const idle = Promise.withResolvers<void>();
+    this.#onIdle = idle.resolve;
+    if (await waitAtMost(context.clock, closeDeadlineMs, idle.promise)) return;
+    for (const call of this.#running.keys()) call.abort("its handler closes");
   }
 
   #refusalOf(call: RunningCall): CallRefusal | undefined {
