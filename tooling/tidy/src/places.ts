@@ -55,7 +55,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/store/src/history/retained-blocks.ts": [],
   "packages/store/src/position.ts": [],
   "packages/store/src/replay/holdings.ts": [],
-  "packages/store/src/replay/producer-cursor.ts": [],
+  "packages/store/src/replay/producer-cursor.ts": ["@mosaik/primitives"],
   "packages/store/src/replay/replay-inbox.ts": [
     "@mosaik/streams/advanced",
     "@mosaik/transport/advanced",
