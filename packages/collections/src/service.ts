@@ -2,9 +2,9 @@ import { type Discovery, isAllowed } from "@mosaik/discovery";
 import {
   defineMachine,
   type GroupKey,
-  type GroupLimits,
   type Groups,
   type GroupTimings,
+  type GroupTuning,
   type JoinOptions,
   type LogStorage,
   type MachineDefinition,
@@ -129,10 +129,10 @@ class CollectionsService implements Collections {
       throw new MosaikError("CLOSED", "the collections service is closed");
     }
     const { name, durability, collections: parts } = definition;
-    const { key, founders, minVoters, timings, limits, allow, prefer } = options;
+    const { key, founders, timings, tuning, allow, prefer } = options;
     const machine = machineOf(definition, new CollectionState());
     const group = await this.#groups.join({
-      ...given({ founders, minVoters, timings, limits, allow, prefer, preference }),
+      ...given({ founders, timings, tuning, allow, prefer, preference }),
       key,
       storage: this.#storageOf(definition, options),
       machine,
@@ -282,16 +282,12 @@ export interface OpenOptions {
    */
   readonly founders?: JoinOptions<never, never, never, never>["founders"];
   /**
-   * Smallest number of voters of a new group. Writers that do not answer lose their vote as long as more
-   * remain. Default: 2.
-   */
-  readonly minVoters?: number;
-  /**
    * Timings of a new group. Default: those of `@mosaik/groups`; use `lanTimings` in one data centre.
    * `mosaik groups configure` changes them later.
    */
   readonly timings?: Partial<GroupTimings>;
-  readonly limits?: Partial<GroupLimits>;
+  /** Limits of the group for experts, such as `minVoters` and how often snapshots are taken. */
+  readonly tuning?: GroupTuning;
   /** Nodes that may be members in addition to knowing the key. Default: all. */
   readonly allow?: JoinOptions<never, never, never, never>["allow"];
   /** The members that an observer receives the state from, such as the `nearest` ones. Default: `least-busy`. */
@@ -302,9 +298,8 @@ const openOptions: OptionNames<OpenOptions> = {
   key: true,
   storage: true,
   founders: true,
-  minVoters: true,
   timings: true,
-  limits: true,
+  tuning: true,
   allow: true,
   prefer: true,
 };

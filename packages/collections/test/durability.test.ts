@@ -51,8 +51,8 @@ class Trio {
     const disk = this.disks[at];
     if (disk === undefined) throw new Error("no such disk");
     const storage = memoryStorage({ disk });
-    const limits = { snapshotEntries: 16, snapshotTrailing: 4 };
-    const options = { storage, founders: 3, limits };
+    const tuning = { snapshotEntries: 16, snapshotTrailing: 4 };
+    const options = { storage, founders: 3, tuning };
     this.writers[at] = await this.#cluster.writer(Kept, options, this.#node(at));
   }
 
@@ -116,8 +116,8 @@ it("no acknowledged write is lost while a collection is open with another schema
       const node = await cluster.node({ secretKey });
       const value = z.number().max(max);
       const definition = defineMap("kept", { durability: "fsync", key: z.number(), schema: value });
-      const limits = { snapshotEntries: 16, snapshotTrailing: 4 };
-      const options = { storage: memoryStorage({ disk }), founders: 1, limits };
+      const tuning = { snapshotEntries: 16, snapshotTrailing: 4 };
+      const options = { storage: memoryStorage({ disk }), founders: 1, tuning };
       const kept = await cluster.writer(definition, options, node);
       await cluster.online(kept);
       await kept.read({ consistency: "strong" });

@@ -10,7 +10,7 @@ const Counts = defineMap("counts", {
   schema: z.number(),
   updates: { add: (count = 0, by: number) => count + by },
 });
-const often: Opening = { limits: { snapshotEntries: 8, snapshotTrailing: 2 } };
+const often: Opening = { tuning: { snapshotEntries: 8, snapshotTrailing: 2 } };
 
 type Told = CollectionChange<MapView<number, number>, MapEvent<number, number>>;
 

@@ -15,6 +15,7 @@ import {
   type Result,
   readTuning,
   WatchSource,
+  waitOptions,
 } from "@mosaik/primitives";
 import type { ServiceContext, ServiceFactory } from "@mosaik/transport";
 import { type AddressBook, PeerMemory } from "./address-book.ts";
@@ -103,6 +104,15 @@ export function discovery(options: DiscoveryOptions = {}): ServiceFactory<Discov
     create: (context) => new RunningDiscovery(context, { ...complete, isPartial }, addressBook),
   };
 }
+
+type WantedPeers = NonNullable<Parameters<Discovery["when"]["discovered"]>[0]>;
+
+const discoveredNames: OptionNames<WantedPeers> = {
+  atLeast: true,
+  tags: true,
+  peers: true,
+  signal: true,
+};
 
 class RunningDiscovery implements Discovery {
   readonly when: Discovery["when"];
@@ -226,6 +236,7 @@ class RunningDiscovery implements Discovery {
     peer: PeerId,
     options: { readonly signal?: AbortSignal } = {},
   ): Promise<PeerInfo | undefined> {
+    checkOptions("find()", options, waitOptions);
     const isAnswered = ({ peers }: Catalog): boolean =>
       this.#watcher?.wantPeer(peer) !== false || peers.has(peer);
     await condition(this.catalog, isAnswered, options);
@@ -238,6 +249,7 @@ class RunningDiscovery implements Discovery {
   }
 
   events(options: { readonly signal?: AbortSignal } = {}): AsyncIterable<DiscoveryEvent> {
+    checkOptions("events()", options, waitOptions);
     const events = new EventStream<DiscoveryEvent>({
       backlogMax: this.#options.eventBacklogMax,
       lagged: (missed) => ({ kind: "lagged", missed }),
@@ -278,6 +290,7 @@ class RunningDiscovery implements Discovery {
   }
 
   async sync(peer: PeerId, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
+    checkOptions("sync()", options, waitOptions);
     const { signal } = options;
     signal?.throwIfAborted();
     if (this.#cleanup.closed) {
@@ -418,7 +431,8 @@ class RunningDiscovery implements Discovery {
     this.#context.diagnostics.emit(`peer.${event.kind}`, { peer: event.entry.peer, ...facts });
   }
 
-  #whenDiscovered(wanted: Parameters<Discovery["when"]["discovered"]>[0] = {}): Condition {
+  #whenDiscovered(wanted: WantedPeers = {}): Condition {
+    checkOptions("when.discovered()", wanted, discoveredNames);
     const { signal, tags: [tag] = [], atLeast = 1, peers } = wanted;
     checkRule("peers", peers);
     if (tag !== undefined) this.#watcher?.want(selectors.tag(tag));

@@ -64,7 +64,7 @@ export class Cluster {
   /** How often nodes were started: a node draws other random numbers in each of its lives. */
   #starts = 0;
 
-  constructor(init: WorldOptions & Partial<MemoryConditions>) {
+  constructor(init: Pick<WorldOptions, "seed" | "onRecord"> & Partial<MemoryConditions>) {
     const { seed, onRecord, ...conditions } = init;
     this.world = new World({ seed, ...(onRecord === undefined ? {} : { onRecord }) });
     this.memory = createMemoryNetwork({

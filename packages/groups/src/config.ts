@@ -11,21 +11,22 @@ export type GroupTimings = Pick<
   | "promoteAfterMs"
 >;
 
-/** Bounds that each member may set for itself. */
-export type GroupLimits = Pick<
-  RaftLimits,
-  | "appendEntriesMax"
-  | "appendBytesMax"
-  | "inflightMessagesMax"
-  | "inflightBytesMax"
-  | "proposalsMax"
-  | "uncommittedBytesMax"
-  | "readsMax"
-  | "snapshotEntries"
-  | "snapshotTrailing"
-  | "snapshotTimeoutMs"
-  | "snapshotHeldBytesMax"
-  | "peerFetchEntries"
+/**
+ * The `tuning` of a group, for experts and tests. `minVoters` counts only for a new group. Each member may choose the
+ * other values for itself.
+ */
+export type GroupTuning = Partial<
+  Pick<
+    RaftLimits,
+    | "minVoters"
+    | "membersMax"
+    | "appendEntriesMax"
+    | "inflightMessagesMax"
+    | "snapshotEntries"
+    | "snapshotTrailing"
+    | "snapshotTimeoutMs"
+    | "peerFetchEntries"
+  >
 >;
 
 /** Timings for members anywhere. */

@@ -1,6 +1,7 @@
 import {
   backoffMs,
   type Clock,
+  checkOptions,
   checkType,
   condition,
   decodeUtf8,
@@ -10,6 +11,7 @@ import {
   encodeUtf8,
   MosaikError,
   type NetworkId,
+  type OptionNames,
   onAbort,
   sleep,
   type Timer,
@@ -50,6 +52,13 @@ export interface ElectionOptions
   readonly signal?: AbortSignal;
 }
 
+const electionNames: OptionNames<ElectionOptions> = {
+  key: true,
+  founders: true,
+  timings: true,
+  signal: true,
+};
+
 /** The elections of a node. */
 export interface Elections extends Service {
   /**
@@ -77,6 +86,8 @@ export interface ScheduledRunOptions extends ElectionOptions {
   /** The time zone of the expression as an IANA name, such as `Europe/Berlin`. Default: UTC. */
   readonly timeZone?: string;
 }
+
+const scheduleNames: OptionNames<ScheduledRunOptions> = { ...electionNames, timeZone: true };
 
 /** A function that runs on a schedule; `at` is the time of the schedule. */
 export type ScheduledRun = (leadership: Leadership & { readonly at: Date }) => unknown;
@@ -114,10 +125,17 @@ export function elections(): ServiceFactory<Elections, { groups: Groups }> {
         name: string,
         run: (leadership: Leadership) => Result | PromiseLike<Result>,
         options: ElectionOptions = {},
-      ): Promise<Result> => {
-        checkType("the second argument of elect", "a function", run, typeof run === "function");
-        return campaigns.start(name, noMachine, async (_, leadership) => run(leadership), options);
-      };
+      ): Promise<Result> =>
+        rejectingOnError(() => {
+          checkOptions("elect()", options, electionNames);
+          checkType("the second argument of elect", "a function", run, typeof run === "function");
+          return campaigns.start(
+            name,
+            noMachine,
+            async (_, leadership) => run(leadership),
+            options,
+          );
+        });
       return Object.assign(elect, { close: () => campaigns.close() });
     },
   };
@@ -143,23 +161,37 @@ export function schedules(): ServiceFactory<Schedules, { groups: Groups }> {
         cron: string,
         run: ScheduledRun,
         options: ScheduledRunOptions = {},
-      ): Promise<void> => {
-        checkType("the third argument of schedule", "a function", run, typeof run === "function");
-        const { timeZone = "UTC" } = options;
-        const next = (afterMs: number): number =>
-          nextCronTime(cron, timeZone, afterMs) ?? Number.POSITIVE_INFINITY;
-        next(context.clock.now()); // throws at once if the expression is not valid
-        const runs = new ScheduledRuns(context, name, next, run);
-        return campaigns.start(
-          name,
-          scheduleMachine((doneMs) => runs.seen(doneMs)),
-          (group, leadership) => runs.follow(group, leadership),
-          options,
-        );
-      };
+      ): Promise<void> =>
+        rejectingOnError(() => {
+          checkOptions("schedule()", options, scheduleNames);
+          checkType("the third argument of schedule", "a function", run, typeof run === "function");
+          const { timeZone = "UTC" } = options;
+          const next = (afterMs: number): number =>
+            nextCronTime(cron, timeZone, afterMs) ?? Number.POSITIVE_INFINITY;
+          next(context.clock.now()); // fails at once if the expression is not valid
+          const runs = new ScheduledRuns(context, name, next, run);
+          return campaigns.start(
+            name,
+            scheduleMachine((doneMs) => runs.seen(doneMs)),
+            (group, leadership) => runs.follow(group, leadership),
+            options,
+          );
+        });
       return Object.assign(schedule, { close: () => campaigns.close() });
     },
   };
+}
+
+/**
+ * Turns an error that `start` throws into a rejection. An async function would not do: it returns a new promise,
+ * whose rejection at the close of the node would be unhandled if the caller does not await it.
+ */
+function rejectingOnError<Result>(start: () => Promise<Result>): Promise<Result> {
+  try {
+    return start();
+  } catch (error) {
+    return Promise.reject(error);
+  }
 }
 
 /** The key of an election without a secret: every node of the network can derive it. */
@@ -200,6 +232,7 @@ class Campaigns {
     { key, founders, timings, signal: given }: ElectionOptions,
   ): Promise<Returned> {
     checkType("the name of an election or a schedule", "a string", name, typeof name === "string");
+    checkOptions("timings", timings, groupTimings);
     if (this.#running.has(name))
       throw new RangeError(
         `this node already takes part in "${name}": use another name, or end that first`,

@@ -1,12 +1,15 @@
 import {
   abortable,
+  checkOptions,
   condition,
   encodeOutput,
   type GroupId,
   isMosaikError,
   MosaikError,
+  type OptionNames,
   type Watch,
   WatchSource,
+  waitOptions,
 } from "@mosaik/primitives";
 import type { ClientSession, PendingCommand } from "./client/client-sessions.ts";
 import { batchCommandsMax } from "./config.ts";
@@ -23,6 +26,18 @@ import type { MachineDefinition } from "./state-machine.ts";
 interface Wait {
   readonly signal?: AbortSignal;
 }
+
+const queryNames: OptionNames<QueryOptions> = { consistency: true, signal: true };
+const settingNames: OptionNames<GroupSettings> = {
+  heartbeatMs: true,
+  electionMinMs: true,
+  electionMaxMs: true,
+  bootstrapDelayMs: true,
+  demoteAfterMs: true,
+  promoteAfterMs: true,
+  minVoters: true,
+  votersMax: true,
+};
 
 export interface GroupHandleInit<Command, Result, Query, Answer> {
   readonly id: GroupId;
@@ -76,13 +91,13 @@ export class GroupHandle<Command, Result, Query, Answer>
   }
 
   async execute(command: Command, options?: Wait): Promise<Result> {
-    const outcome = (await this.#send([command], options, awaitOutcomes<Result>))[0];
+    const outcome = (await this.#send("execute()", [command], options, awaitOutcomes<Result>))[0];
     if (outcome?.kind === "result") return outcome.result;
     throw rejected({ reason: outcome?.reason ?? "no outcome" });
   }
 
   async executeMany(commands: readonly Command[], options?: Wait): Promise<Result[]> {
-    const outcomes = await this.#send(commands, options, awaitOutcomes<Result>);
+    const outcomes = await this.#send("executeMany()", commands, options, awaitOutcomes<Result>);
     return outcomes.map((outcome) => {
       if (outcome.kind === "result") return outcome.result;
       throw rejected({ reason: outcome.reason, outcomes });
@@ -90,16 +105,21 @@ export class GroupHandle<Command, Result, Query, Answer>
   }
 
   feed(command: Command, options?: Wait): Promise<number> {
-    return this.feedMany([command], options);
+    return this.#send("feed()", [command], options, awaitPosition);
   }
 
   feedMany(commands: readonly Command[], options?: Wait): Promise<number> {
-    return this.#send(commands, options, awaitPosition);
+    return this.#send("feedMany()", commands, options, awaitPosition);
   }
 
   async query(query: Query, options: QueryOptions = {}): Promise<Answered<Answer>> {
     const member = this.#member;
+    checkOptions("query()", options, queryNames);
     const { consistency = "weak", signal } = options;
+    // A misspelt "strong" would otherwise read stale data.
+    if (consistency !== "weak" && consistency !== "strong") {
+      throw new RangeError(`unknown consistency "${consistency}": expected "weak" or "strong"`);
+    }
     signal?.throwIfAborted();
     this.#checkOpen();
     if (member.isWitness) throw noState();
@@ -120,7 +140,10 @@ export class GroupHandle<Command, Result, Query, Answer>
     this.#member.transfer(to);
   }
 
-  async configure(settings: Partial<GroupSettings>, { signal }: Wait = {}): Promise<void> {
+  async configure(settings: Partial<GroupSettings>, options: Wait = {}): Promise<void> {
+    checkOptions("a group", settings, settingNames);
+    checkOptions("configure()", options, waitOptions);
+    const { signal } = options;
     signal?.throwIfAborted();
     this.#checkOpen();
     const done = this.#member.operator.configure(settings);
@@ -182,7 +205,7 @@ export class GroupHandle<Command, Result, Query, Answer>
   async #executeUpgrade(command: VersionCommand): Promise<void> {
     let isApplied = true;
     try {
-      await this.#send([command as Command], undefined, awaitOutcomes<Result>);
+      await this.#send("execute()", [command as Command], undefined, awaitOutcomes<Result>);
     } catch {
       isApplied = false; // tried again after the next change of the status
     }
@@ -192,12 +215,14 @@ export class GroupHandle<Command, Result, Query, Answer>
 
   /** Sends commands; all errors reject the promise. */
   #send<Value>(
+    method: string,
     commands: readonly Command[],
     options: Wait | undefined,
     awaits: Awaits<Result, Value>,
   ): Promise<Value> {
     const signal = options?.signal;
     const done = new Promise<Value>((resolve, failed) => {
+      checkOptions(method, options, waitOptions);
       signal?.throwIfAborted();
       this.#checkOpen();
       if (this.#member.isWitness) throw noState();
@@ -298,12 +323,15 @@ function conditions(status: Watch<GroupStatus>): GroupConditions {
         ({ commit, applied }) => commit >= position && applied >= position,
         options,
       ),
-    bonded: ({ atLeast = 0, peers = [] }, options) =>
-      condition(
+    bonded: (wanted, options) => {
+      checkOptions("when.bonded()", wanted, { atLeast: true, peers: true });
+      const { atLeast = 0, peers = [] } = wanted;
+      return condition(
         status,
         ({ bonds }) => bonds.length >= atLeast && peers.every((peer) => bonds.includes(peer)),
         options,
-      ),
+      );
+    },
   };
 }
 

@@ -1,7 +1,7 @@
 import type { PeerPreference, PeerRule } from "@mosaik/discovery";
 import type { Condition, GroupId, PeerId, Watch } from "@mosaik/primitives";
 import type { Service } from "@mosaik/transport";
-import type { GroupLimits, GroupTimings } from "./config.ts";
+import type { GroupTimings, GroupTuning } from "./config.ts";
 import type { GroupKey } from "./group-key.ts";
 import type { GroupSettings } from "./raft/limits.ts";
 import type { MemberId, MemberKind } from "./raft/membership.ts";
@@ -42,8 +42,8 @@ export interface Groups extends Service {
 export type Preference = "normal" | "reluctant" | "observer" | "witness";
 
 /**
- * Options of `groups.join`. The group's id follows from key and machine. `founders`, `minVoters` and
- * `timings` are for a new group: later `configure` changes them, and members that have joined with
+ * Options of `groups.join`. The group's id follows from key and machine. `founders`, `timings` and
+ * `tuning.minVoters` are for a new group: later `configure` changes them, and members that have joined with
  * others use those of the group.
  */
 export interface JoinOptions<Command, Result, Query, Answer, Input = Command> {
@@ -66,11 +66,6 @@ export interface JoinOptions<Command, Result, Query, Answer, Input = Command> {
    * apart merge when they meet.
    */
   readonly founders?: number | readonly string[];
-  /**
-   * Voters that always remain: members that fall silent are demoted only down to this number.
-   * Default: 2.
-   */
-  readonly minVoters?: number;
   /** Timings of the group. Default: `groupTimings`; `lanTimings` suits one data centre. */
   readonly timings?: Partial<GroupTimings>;
   /**
@@ -86,12 +81,13 @@ export interface JoinOptions<Command, Result, Query, Answer, Input = Command> {
    * Others have bonds with all members. Default: `least-busy`.
    */
   readonly prefer?: PeerPreference;
-  readonly limits?: Partial<GroupLimits>;
   /**
    * A rule for peers that know the key: a group has bonds only with those that it allows. Default: all are accepted.
    * With a rule, peers that are not in the catalog are refused.
    */
   readonly allow?: PeerRule;
+  /** Limits for experts, such as how often snapshots are taken. The defaults suit most groups. */
+  readonly tuning?: GroupTuning;
 }
 
 /** A member as listed in the status. */

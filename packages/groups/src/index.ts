@@ -1,6 +1,6 @@
 export {
-  type GroupLimits,
   type GroupTimings,
+  type GroupTuning,
   groupTimings,
   lanTimings,
   stateChunkBytesMax,

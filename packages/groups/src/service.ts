@@ -1,6 +1,8 @@
 import { allRules, checkRule, type Discovery, isAllowed, PreferredPeers } from "@mosaik/discovery";
 import {
   checkDefinition,
+  checkInteger,
+  checkOptions,
   checkType,
   type Digest,
   digest,
@@ -8,10 +10,11 @@ import {
   encodeId,
   type GroupId,
   MosaikError,
+  type OptionNames,
 } from "@mosaik/primitives";
 import { systemSha256 } from "@mosaik/primitives/system";
 import type { ServiceContext, ServiceFactory } from "@mosaik/transport";
-import { groupTimings, lowPriorityFactor } from "./config.ts";
+import { type GroupTuning, groupTimings, lowPriorityFactor } from "./config.ts";
 import { describeGroups } from "./diagnostics.ts";
 import { GroupHandle } from "./group.ts";
 import { announcedIds, type GroupIdentity, groupIdentity } from "./group-key.ts";
@@ -34,6 +37,8 @@ export interface GroupsOptions {
   readonly storage?: LogStorage;
 }
 
+const optionNames: OptionNames<GroupsOptions> = { storage: true };
+
 /**
  * Groups of nodes that share a key, elect a leader and replicate a state machine, for
  * `composeNode`.
@@ -48,6 +53,7 @@ export interface GroupsOptions {
 export function groups(
   options: GroupsOptions = {},
 ): ServiceFactory<Groups, { discovery: Discovery }> {
+  checkOptions("groups()", options, optionNames);
   return {
     package: { name: "@mosaik/groups", version },
     dependencies: ["discovery"],
@@ -103,6 +109,7 @@ class GroupsService implements Groups {
       given,
       Object(given) === given,
     );
+    checkJoinOptions(given);
     checkDefinition(given.machine, "defineMachine");
     checkRule("allow", given.allow);
     const options = { ...given, storage: given.storage ?? this.storage };
@@ -236,6 +243,42 @@ class GroupsService implements Groups {
   }
 }
 
+type AnyJoinOptions = Omit<JoinOptions<never, never, never, never>, "machine">;
+
+const joinNames: OptionNames<JoinOptions<never, never, never, never>> = {
+  key: true,
+  machine: true,
+  founders: true,
+  timings: true,
+  storage: true,
+  preference: true,
+  prefer: true,
+  allow: true,
+  tuning: true,
+};
+const tuningNames: OptionNames<GroupTuning> = {
+  minVoters: true,
+  membersMax: true,
+  appendEntriesMax: true,
+  inflightMessagesMax: true,
+  snapshotEntries: true,
+  snapshotTrailing: true,
+  snapshotTimeoutMs: true,
+  peerFetchEntries: true,
+};
+const preferences: readonly Preference[] = ["normal", "reluctant", "observer", "witness"];
+
+function checkJoinOptions(options: AnyJoinOptions): void {
+  checkOptions("join()", options, joinNames);
+  checkOptions("timings", options.timings, groupTimings);
+  checkOptions("the tuning of a group", options.tuning, tuningNames);
+  const { preference } = options;
+  // A misspelt "observer" would otherwise vote.
+  if (preference !== undefined && !preferences.includes(preference)) {
+    throw new RangeError(`unknown preference "${preference}": expected ${preferences.join(", ")}`);
+  }
+}
+
 function announcedKey(announced: Digest): string {
   return encodeHex(encodeId(announced));
 }
@@ -246,7 +289,7 @@ function kindOf(preference: Preference): MemberKind {
 
 type Limiting = Pick<
   JoinOptions<never, never, never, never>,
-  "timings" | "limits" | "founders" | "minVoters" | "preference"
+  "timings" | "tuning" | "founders" | "preference"
 > & { readonly storage: LogStorage };
 
 /** Browser tabs come and go: by default they observe. */
@@ -273,24 +316,22 @@ function isName(name: unknown): boolean {
   return typeof name === "string" && name.length > 0;
 }
 
+/** Leaves out the values that are `undefined`, so that they do not replace defaults. */
+function definedOf<Values extends object>(values: Values | undefined): Partial<Values> {
+  const defined = Object.entries(values ?? {}).filter(([, value]) => value !== undefined);
+  return Object.fromEntries(defined) as Partial<Values>; // some of the same entries
+}
+
 function limitsOf(options: Limiting): RaftLimits {
   const limits: RaftLimits = {
     ...raftLimits,
     ...groupTimings,
-    ...options.timings,
-    ...options.limits,
+    ...definedOf(options.timings),
+    ...definedOf(options.tuning),
     founders: foundersOf(options),
-    minVoters: options.minVoters ?? raftLimits.minVoters,
     electionTimeoutFactor: options.preference === "reluctant" ? lowPriorityFactor : 1,
   };
-  if (
-    limits.appendEntriesMax > raftLimits.fetchEntriesMax ||
-    limits.appendBytesMax > raftLimits.appendBytesMax
-  ) {
-    throw new RangeError(
-      `an append may have at most ${raftLimits.fetchEntriesMax} entries and ${raftLimits.appendBytesMax} bytes`,
-    );
-  }
+  checkInteger("appendEntriesMax", limits.appendEntriesMax, 1, raftLimits.fetchEntriesMax);
   const { founders, minVoters } = limits;
   for (const count of [founders, minVoters]) {
     if (!Number.isInteger(count) || count < 1 || count > foundersMax) {

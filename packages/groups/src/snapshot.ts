@@ -1,4 +1,12 @@
-import { encodeHex, equalBytes, type GroupId, MosaikError } from "@mosaik/primitives";
+import {
+  checkOptions,
+  encodeHex,
+  equalBytes,
+  type GroupId,
+  MosaikError,
+  type OptionNames,
+  waitOptions,
+} from "@mosaik/primitives";
 import { systemSha256 } from "@mosaik/primitives/system";
 import type { DiagnosticsClient } from "@mosaik/transport/diagnostics";
 import { GroupSnapshotSection, RestoreAction } from "./diagnostics.ts";
@@ -26,8 +34,10 @@ import type { MachineDefinition, StateMachine } from "./state-machine.ts";
 export async function* downloadSnapshot(
   inspection: DiagnosticsClient,
   group: GroupId,
-  { signal }: { readonly signal?: AbortSignal } = {},
+  options: { readonly signal?: AbortSignal } = {},
 ): AsyncGenerator<Uint8Array, SnapshotHead> {
+  checkOptions("downloadSnapshot()", options, waitOptions);
+  const { signal } = options;
   let name: string | undefined;
   let chain = emptyChain;
   for (let chunk = 0; ; chunk++) {
@@ -58,6 +68,8 @@ export interface UploadOptions {
   readonly signal?: AbortSignal;
 }
 
+const uploadNames: OptionNames<UploadOptions> = { discards: true, signal: true };
+
 /**
  * Replaces the state of a group by that of a file written by {@link downloadSnapshot}: an inspected
  * member continues the group alone with it, in a new instance, whose id is returned. Other members
@@ -72,8 +84,10 @@ export async function uploadSnapshot(
   inspection: DiagnosticsClient,
   group: GroupId,
   file: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-  { discards = 0, signal }: UploadOptions = {},
+  options: UploadOptions = {},
 ): Promise<string> {
+  checkOptions("uploadSnapshot()", options, uploadNames);
+  const { discards = 0, signal } = options;
   let head: SnapshotHead | undefined;
   let last: Uint8Array | undefined;
   let chunk = 0;

@@ -100,8 +100,8 @@ export class Cluster extends SimulatedNetwork {
     options: Partial<CounterOptions> = {},
   ): Promise<{ nodes: Node[]; members: CounterGroup[] }> {
     const nodes = await this.nodes(count);
-    const own = (at: number) => ({ storage: memoryStorage(), founders: count, ...options, at });
-    const members = await Promise.all(nodes.map((node, at) => this.join(node, own(at))));
+    const own = () => ({ storage: memoryStorage(), founders: count, ...options });
+    const members = await Promise.all(nodes.map((node) => this.join(node, own())));
     await this.until(() => members.every(({ status: { value } }) => value.online), 20_000);
     return { nodes, members };
   }

@@ -87,7 +87,7 @@ it("an elected function that throws starts elsewhere, and one that returns makes
         { timings: lanTimings },
       ),
     );
-    expect(() => at(nodes, 0).elect("nightly", () => {})).toThrow(RangeError);
+    await expect(at(nodes, 0).elect("nightly", () => {})).rejects.toThrow(RangeError);
     const ended = await cluster.within(60_000, Promise.all(results));
     expect(ended.sort()).toEqual([2, 3, 4]);
     expect(runs[1]).not.toBe(runs[0]);
@@ -213,5 +213,7 @@ it("a schedule runs once at each time, and again elsewhere if its node is lost m
     cluster.kill(at(runs, 1).node);
     await cluster.sleep(40_000);
     expect(runs.map((run) => run.at)).toEqual([30, 60, 60, 90]);
-    expect(() => at(nodes, 0).schedule("other", "61 * * * *", () => {})).toThrow(RangeError);
+    await expect(at(nodes, 0).schedule("other", "61 * * * *", () => {})).rejects.toThrow(
+      RangeError,
+    );
   }));

@@ -253,7 +253,7 @@ describe("under partitions, stalls, lost connections and slow links", () => {
       inCluster(
         async (cluster) => {
           const nodes = await cluster.nodes(5);
-          const limits = { snapshotEntries: 40, snapshotTrailing: 4 };
+          const tuning = { snapshotEntries: 40, snapshotTrailing: 4 };
           const members = await Promise.all(
             nodes.map((node) =>
               node.groups.join({
@@ -263,7 +263,7 @@ describe("under partitions, stalls, lost connections and slow links", () => {
                 storage: memoryStorage({ disk: new MemoryDisk() }),
                 timings: lanTimings,
                 founders: 5,
-                limits,
+                tuning,
               }),
             ),
           );
@@ -334,7 +334,7 @@ describe("a group under load", () => {
   it("keeps every acknowledged command while it repeatedly loses its leader", () =>
     inCluster(async (cluster) => {
       const { members, nodes } = await cluster.group(3, {
-        limits: { snapshotEntries: 200, snapshotTrailing: 20 },
+        tuning: { snapshotEntries: 200, snapshotTrailing: 20 },
       });
       let sum = 0;
       for (let round = 0; round < 3; round++) {

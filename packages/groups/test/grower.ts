@@ -2,9 +2,9 @@ import type { PeerId } from "@mosaik/primitives";
 import {
   defineMachine,
   type Group,
-  type GroupLimits,
   type Groups,
   type GroupTimings,
+  type GroupTuning,
   lanTimings,
 } from "../src/index.ts";
 import type { SnapshotMeta } from "../src/raft/log.ts";
@@ -45,7 +45,7 @@ export type GrowerGroup = Group<number, number, "records", readonly Uint8Array[]
 /** Options of a member in a test's group. */
 export interface GrowerInit {
   readonly timings?: GroupTimings;
-  readonly limits?: Partial<GroupLimits>;
+  readonly tuning?: GroupTuning;
 }
 
 /** A member that counts the reads of snapshot chunks from its storage. */
@@ -70,7 +70,7 @@ export class Member<Node extends { readonly peer: PeerId; readonly groups: Group
     return this.#group;
   }
 
-  async join(founders: number, { timings = lanTimings, limits }: GrowerInit = {}): Promise<void> {
+  async join(founders: number, { timings = lanTimings, tuning }: GrowerInit = {}): Promise<void> {
     const storage = memoryStorage();
     const watched: LogStorage = {
       ...storage,
@@ -83,7 +83,7 @@ export class Member<Node extends { readonly peer: PeerId; readonly groups: Group
       storage: watched,
       timings,
       founders,
-      limits: { snapshotEntries, snapshotTrailing: 2, ...limits },
+      tuning: { snapshotEntries, snapshotTrailing: 2, ...tuning },
     });
   }
 

@@ -57,7 +57,7 @@ const options = (storage = memoryStorage()) => ({
   timings: lanTimings,
   founders: 3,
   storage,
-  limits: { snapshotEntries: 32, snapshotTrailing: 8 },
+  tuning: { snapshotEntries: 32, snapshotTrailing: 8 },
 });
 
 it("the previous version applies until all members know the next one; then all switch at one position", () =>

@@ -278,14 +278,14 @@ describe("voters", () => {
   it("members that left are forgotten, so that over time many more can join than the limit", () =>
     inCluster(async (cluster) => {
       const { members } = await cluster.group(3);
-      const limits = { membersMax: 8 } as never; // not a public option; the limit is 256
+      const tuning = { membersMax: 8 }; // by default 256
       const [first] = members;
       if (!first) throw new Error("no member");
       for (let round = 0; round < 4; round++) {
         const guests: [Node, CounterGroup][] = [];
         for (const preference of ["normal", "normal", "normal"] satisfies Preference[]) {
           const node = await cluster.node();
-          guests.push([node, await cluster.join(node, { preference, limits })]);
+          guests.push([node, await cluster.join(node, { preference, tuning })]);
         }
         for (const [, guest] of guests) await cluster.within(20_000, guest.when.online());
         for (const [node] of guests) cluster.kill(node);
@@ -384,15 +384,15 @@ describe("a rolling restart of members in memory", () => {
 
 it("a member in memory continues the group with its state after most voters restarted at once", () =>
   inCluster(async (cluster) => {
-    const limits = { snapshotEntries: 20, snapshotTrailing: 2 };
-    const { nodes, members } = await cluster.group(3, { limits });
+    const tuning = { snapshotEntries: 20, snapshotTrailing: 2 };
+    const { nodes, members } = await cluster.group(3, { tuning });
     for (let count = 0; count < 50; count++) await at(members, 0).execute({ add: 1 });
     const keys = nodes.map((node) => cluster.keyOf(node));
     for (const node of nodes.slice(1)) cluster.kill(node);
     const again = [];
     for (const secretKey of keys.slice(1)) {
       const node = await cluster.node({ secretKey });
-      again.push(await cluster.join(node, { founders: 3, limits }));
+      again.push(await cluster.join(node, { founders: 3, tuning }));
     }
     const all = [at(members, 0), ...again];
     await cluster.until(() => all.every(({ status }) => status.value.settled), 60_000);

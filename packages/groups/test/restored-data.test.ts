@@ -1,5 +1,5 @@
 import { describe, expect, inject, it } from "vitest";
-import type { GroupLimits } from "../src/index.ts";
+import type { GroupTuning } from "../src/index.ts";
 import { MemoryDisk, memoryStorage } from "../src/storage/memory/index.ts";
 import { at, type Cluster, type CounterGroup, inCluster, leaderOf, type Node } from "./cluster.ts";
 
@@ -11,15 +11,15 @@ class Members {
   readonly nodes: Node[] = [];
   readonly handles: CounterGroup[] = [];
 
-  readonly #limits: Partial<GroupLimits>;
+  readonly #tuning: GroupTuning;
 
   readonly #founders: number | undefined;
 
   /** `founders`: as many as there are members by default. */
-  constructor(cluster: Cluster, limits: Partial<GroupLimits> = {}, founders?: number) {
+  constructor(cluster: Cluster, tuning: GroupTuning = {}, founders?: number) {
     this.#founders = founders;
     this.cluster = cluster;
-    this.#limits = limits;
+    this.#tuning = tuning;
   }
 
   async begin(count = 3): Promise<void> {
@@ -66,7 +66,7 @@ class Members {
     return this.cluster.join(node, {
       storage,
       founders: this.#founders ?? this.nodes.length,
-      limits: this.#limits,
+      tuning: this.#tuning,
     });
   }
 }
@@ -246,8 +246,8 @@ describe("a member whose log is damaged", () => {
 
   it("also finds a damaged snapshot, and gets another one", () =>
     inCluster(async (cluster) => {
-      const limits = { snapshotEntries: 20, snapshotTrailing: 2 };
-      const members = new Members(cluster, limits);
+      const tuning = { snapshotEntries: 20, snapshotTrailing: 2 };
+      const members = new Members(cluster, tuning);
       await members.begin();
       await members.write(60);
       members.kill(1);

@@ -250,8 +250,8 @@ describe("joining", () => {
       await expect(cluster.join(node, { timings })).rejects.toThrow(RangeError);
       await expect(cluster.join(node, { founders: 0 })).rejects.toThrow(RangeError);
       // More than the others would take.
-      const limits = { appendEntriesMax: 4_096 };
-      await expect(cluster.join(node, { limits })).rejects.toThrow(RangeError);
+      const tuning = { appendEntriesMax: 4_096 };
+      await expect(cluster.join(node, { tuning })).rejects.toThrow(RangeError);
     }));
 
   it("ends when the node closes, also while it is in progress", () =>

@@ -114,7 +114,7 @@ describe("executing", () => {
 
   it("refuses invalid and oversized commands before they are sent", () =>
     inCluster(async (cluster) => {
-      const { members } = await cluster.group(1, { minVoters: 1 });
+      const { members } = await cluster.group(1, { tuning: { minVoters: 1 } });
       const group = leaderOf(members);
       const wrong = { add: "1" } as unknown as { add: number };
       await expect(group.execute(wrong)).rejects.toMatchObject({ code: "INVALID_VALUE" });

@@ -96,22 +96,22 @@ describe("a member that is behind", () => {
     }));
 
   it.each([
-    { how: "in one go", limits: {} },
-    { how: "in many small appends", limits: { appendEntriesMax: 7 } },
-    { how: "from others, leader spared", limits: { peerFetchEntries: 50 } },
-    { how: "by a snapshot", limits: { snapshotEntries: 100, snapshotTrailing: 10 } },
-  ])("catches up with two hundred commands $how, and gives two hundred more", ({ limits }) =>
+    { how: "in one go", tuning: {} },
+    { how: "in many small appends", tuning: { appendEntriesMax: 7 } },
+    { how: "from others, leader spared", tuning: { peerFetchEntries: 50 } },
+    { how: "by a snapshot", tuning: { snapshotEntries: 100, snapshotTrailing: 10 } },
+  ])("catches up with two hundred commands $how, and gives two hundred more", ({ tuning }) =>
     inCluster(async (cluster) => {
       const nodes = await cluster.nodes(3);
-      const leader = await cluster.join(at(nodes, 0), { limits });
+      const leader = await cluster.join(at(nodes, 0), { tuning });
       await cluster.within(11_000, leader.when.isLeader());
       await Promise.all(Array.from({ length: 200 }, (_, add) => leader.execute({ add })));
-      const one = await cluster.join(at(nodes, 1), { limits });
+      const one = await cluster.join(at(nodes, 1), { tuning });
       await cluster.within(20_000, one.when.committed(leader.status.value.commit));
       expect(await total(one)).toBe(19_900);
       await cluster.within(20_000, one.when.online());
       await Promise.all(Array.from({ length: 200 }, (_, add) => one.execute({ add })));
-      const two = await cluster.join(at(nodes, 2), { limits });
+      const two = await cluster.join(at(nodes, 2), { tuning });
       await cluster.within(20_000, two.when.committed(leader.status.value.commit));
       for (const member of [leader, one, two]) {
         expect((await member.query("total", { consistency: "strong" })).value).toBe(39_800);
@@ -121,10 +121,10 @@ describe("a member that is behind", () => {
 
   it("catches up while commands continue, also if another member dies meanwhile", () =>
     inCluster(async (cluster) => {
-      const limits = { appendEntriesMax: 10, inflightMessagesMax: 1 };
+      const tuning = { appendEntriesMax: 10, inflightMessagesMax: 1 };
       const nodes = await cluster.nodes(5);
       const old = await Promise.all(
-        nodes.slice(0, 4).map((node) => cluster.join(node, { founders: 4, limits })),
+        nodes.slice(0, 4).map((node) => cluster.join(node, { founders: 4, tuning })),
       );
       await cluster.until(() => old.every(({ status: { value } }) => value.online), 20_000);
       const leader = leaderOf(old);
@@ -134,7 +134,7 @@ describe("a member that is behind", () => {
       const load = (async () => {
         for (; !isOver; sum++) await leader.execute({ add: 1 });
       })();
-      const joiner = await cluster.join(at(nodes, 4), { founders: 4, limits });
+      const joiner = await cluster.join(at(nodes, 4), { founders: 4, tuning });
       await cluster.until(() => joiner.status.value.applied > 100, 20_000);
       expect(joiner.status.value.lag).toBeGreaterThan(500);
       cluster.kill(nodeOf(nodes, at(followersOf(old), 0)));
@@ -146,8 +146,8 @@ describe("a member that is behind", () => {
 
   it("does not apply a command twice if its retry follows a snapshot", () =>
     inCluster(async (cluster) => {
-      const limits = { snapshotEntries: 20, snapshotTrailing: 2 };
-      const { nodes, members } = await cluster.group(3, { limits });
+      const tuning = { snapshotEntries: 20, snapshotTrailing: 2 };
+      const { nodes, members } = await cluster.group(3, { tuning });
       const leader = leaderOf(members);
       const [one, two] = [at(followersOf(members), 0), at(followersOf(members), 1)];
       const stall = cluster.memory.stall(nodeOf(nodes, one).peer, nodeOf(nodes, two).peer);
@@ -175,11 +175,11 @@ async function again(cluster: Cluster, node: Node, key: Uint8Array): Promise<Nod
 
 describe("a member that restarts", () => {
   it.each([
-    { from: "the log", limits: {} },
-    { from: "snapshots", limits: { snapshotEntries: 5, snapshotTrailing: 1 } },
+    { from: "the log", tuning: {} },
+    { from: "snapshots", tuning: { snapshotEntries: 5, snapshotTrailing: 1 } },
   ])(
     "is the same member with its disk; the whole group restarts from $from and loses nothing",
-    ({ limits }) =>
+    ({ tuning }) =>
       inCluster(async (cluster) => {
         const keys = [0, 1, 2].map((fill) => new Uint8Array(32).fill(fill + 1));
         const disks = keys.map(() => memoryStorage({ disk: new MemoryDisk() }));
@@ -188,7 +188,7 @@ describe("a member that restarts", () => {
           for (const secretKey of keys) nodes.push(await cluster.node({ secretKey }));
           const members = await Promise.all(
             nodes.map((node, index) =>
-              cluster.join(node, { storage: at(disks, index), founders: 3, limits }),
+              cluster.join(node, { storage: at(disks, index), founders: 3, tuning }),
             ),
           );
           await cluster.until(() => members.every(({ status: { value } }) => value.online), 20_000);

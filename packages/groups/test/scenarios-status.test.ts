@@ -43,7 +43,7 @@ describe("a condition of a group", () => {
 
   it("is rejected once the group is closed", () =>
     inCluster(async (cluster) => {
-      const { members } = await cluster.group(1, { minVoters: 1 });
+      const { members } = await cluster.group(1, { tuning: { minVoters: 1 } });
       const member = leaderOf(members);
       const { when } = member;
       const waits = [
@@ -124,8 +124,8 @@ describe("the status", () => {
       const nodes = await cluster.nodes(2);
       const [a, b] = nodes;
       if (!a || !b) throw new Error("too few nodes");
-      const limits = { appendEntriesMax: 10, inflightMessagesMax: 1 };
-      const leader = await cluster.join(a, { limits });
+      const tuning = { appendEntriesMax: 10, inflightMessagesMax: 1 };
+      const leader = await cluster.join(a, { tuning });
       await cluster.within(11_000, leader.when.isLeader());
       await Promise.all(Array.from({ length: 300 }, () => leader.execute({ add: 1 })));
       const joiner = await cluster.join(b);
@@ -161,8 +161,7 @@ describe("a member that cannot take snapshots", () => {
         machine: Fragile,
         storage: memoryStorage(),
         timings: lanTimings,
-        limits: { snapshotEntries: 10, snapshotTrailing: 0 },
-        minVoters: 1,
+        tuning: { snapshotEntries: 10, snapshotTrailing: 0, minVoters: 1 },
       });
       await cluster.within(20_000, member.when.online());
       const write = async (): Promise<void> => {

@@ -21,7 +21,11 @@ describe("the settings of a group", () => {
       await agreed(cluster, members);
       const lines: string[] = [];
       const node = await cluster.node({ log: logInto(lines) });
-      const other = await cluster.join(node, { timings: groupTimings, minVoters: 3, founders: 5 });
+      const other = await cluster.join(node, {
+        timings: groupTimings,
+        tuning: { minVoters: 3 },
+        founders: 5,
+      });
       await cluster.within(20_000, Promise.resolve(other.when.online()));
       expect(other.id).toBe(at(members, 0).id);
       expect(new Set([other, ...members].map(({ status }) => status.value.instance)).size).toBe(1);
@@ -48,7 +52,7 @@ describe("the settings of a group", () => {
                 storage: memoryStorage({ disk: new MemoryDisk() }),
                 founders: 3,
                 timings: at(timings, index),
-                minVoters: index + 1,
+                tuning: { minVoters: index + 1 },
               }),
             ),
           );

@@ -15,10 +15,10 @@ interface Scene {
 }
 
 /** A group of three with a state of a number of records, and a current snapshot at each member. */
-async function scene(cluster: Cluster, records: number, limits = {}): Promise<Scene> {
+async function scene(cluster: Cluster, records: number, tuning = {}): Promise<Scene> {
   const nodes = await cluster.nodes(5);
   const members = nodes.slice(0, 3).map((node) => new Member(node));
-  await Promise.all(members.map((member) => member.join(3, { limits })));
+  await Promise.all(members.map((member) => member.join(3, { tuning })));
   await cluster.until(() => members.every(({ group }) => group.status.value.online), 20_000);
   const [any] = members;
   await any?.group.execute(records);
@@ -37,9 +37,9 @@ async function sameState(one: Member, other: Member): Promise<boolean> {
   return a.length === b.length && a.every((record, at) => equalBytes(record, b[at] ?? noData));
 }
 
-async function joins(cluster: Cluster, node: Node, from: Member, limits = {}): Promise<Member> {
+async function joins(cluster: Cluster, node: Node, from: Member, tuning = {}): Promise<Member> {
   const joiner = new Member(node);
-  await joiner.join(3, { limits });
+  await joiner.join(3, { tuning });
   const { commit } = from.group.status.value;
   await cluster.within(120_000, joiner.group.when.committed(commit));
   expect(await sameState(joiner, from)).toBe(true);

@@ -1,5 +1,6 @@
 import { onAbort } from "./cleanup.ts";
 import { checkInteger } from "./error.ts";
+import { checkOptions, type OptionNames } from "./options.ts";
 
 /** A first-in, first-out queue with a maximum length. Adding and taking an item is O(1). */
 export class BoundedQueue<Item> {
@@ -66,6 +67,13 @@ export interface EventStreamInit<Event> {
   readonly signal?: AbortSignal | undefined;
 }
 
+const initNames: OptionNames<EventStreamInit<unknown>> = {
+  backlogMax: true,
+  lagged: true,
+  onEnd: true,
+  signal: true,
+};
+
 /**
  * A stream of events for one reader. Beyond its limit the oldest events are dropped, and the reader
  * is told how many.
@@ -91,6 +99,7 @@ export class EventStream<Event> implements AsyncIterableIterator<Event> {
   #ended = false;
 
   constructor(init: EventStreamInit<Event>) {
+    checkOptions("EventStream", init, initNames);
     this.#backlog = new BoundedQueue(init.backlogMax);
     this.#init = init;
     this.#aborting = onAbort(init.signal, () => this.end());

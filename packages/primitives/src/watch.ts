@@ -1,6 +1,7 @@
 import { onAbort } from "./cleanup.ts";
 import { detached } from "./detached.ts";
 import { MosaikError } from "./error.ts";
+import { checkOptions, waitOptions } from "./options.ts";
 
 /** A value that changes over time, for readers. */
 export interface Watch<Value> {
@@ -71,6 +72,7 @@ export class WatchSource<Value> implements Watch<Value> {
   }
 
   async *changes(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<Value> {
+    checkOptions("changes()", options, waitOptions);
     const { signal } = options;
     let fresh = true;
     let wake: (() => void) | undefined;
@@ -152,6 +154,7 @@ export function condition<Value>(
   test: (value: Value) => boolean,
   options: { readonly signal?: AbortSignal | undefined } = {},
 ): Condition {
+  checkOptions("a condition", options, waitOptions);
   const waited = (): Promise<void> => wait(watch, test, options.signal);
   return {
     get met() {

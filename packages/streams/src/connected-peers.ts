@@ -97,7 +97,7 @@ export class ConnectedPeers {
       subscribed: (options = {}) => {
         checkOptions("when.subscribed()", options, { ...countOptions, ...waitOptions });
         const wanted = checkedCount(options, log);
-        return condition(this.#peers, (peers) => isMet(wanted, peers), options);
+        return condition(this.#peers, (peers) => isMet(wanted, peers), { signal: options.signal });
       },
       unsubscribed: (options) => {
         checkOptions("when.unsubscribed()", options, waitOptions);

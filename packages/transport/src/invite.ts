@@ -1,4 +1,4 @@
-import { defineMessage, MosaikError } from "@mosaik/primitives";
+import { checkOptions, defineMessage, MosaikError, type OptionNames } from "@mosaik/primitives";
 import * as v from "valibot";
 import { fromBase64Url, toBase64Url } from "./base64url.ts";
 import { secretsMax } from "./config.ts";
@@ -17,6 +17,14 @@ export interface Invite {
   readonly readKey?: string | undefined;
   readonly writeKey?: string | undefined;
 }
+
+const inviteNames: OptionNames<Invite> = {
+  network: true,
+  seeds: true,
+  secret: true,
+  readKey: true,
+  writeKey: true,
+};
 
 const prefix = "mosaik:";
 const keyLengthMax = 256;
@@ -45,6 +53,7 @@ export function isInvite(text: string): boolean {
  * @throws `TOO_LARGE`.
  */
 export function formatInvite(invite: Invite): string {
+  checkOptions("formatInvite()", invite, inviteNames);
   const bytes = InviteMessage.encode(invite);
   return prefix + toBase64Url(bytes);
 }

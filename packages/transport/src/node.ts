@@ -21,6 +21,7 @@ import {
   type StoredIdentity,
   silentLogger,
   type Watch,
+  waitOptions,
 } from "@mosaik/primitives";
 import { runtimeFault } from "@mosaik/primitives/runtime";
 import { ed25519, systemClock, systemRandom } from "@mosaik/primitives/system";
@@ -407,7 +408,7 @@ async function startNode<const M extends ServiceFactories>(
       });
     },
     connect: async (seed, options = {}) => {
-      checkOptions("connect()", options, { signal: true });
+      checkOptions("connect()", options, waitOptions);
       const { signal } = options;
       checkType("seed", "an address or an invite", seed, typeof seed === "string");
       const { seeds: addresses } = resolveSeeds({ network: init.network, seeds: [seed] });

@@ -37,7 +37,7 @@ export async function readCollectionViews(
   type Told = Readonly<Record<string, ReportedCollection>>;
   const results = await inspectNodes<Told>(node, peers, init, async (inspection) =>
     inspection.sections.has(CollectionsSection.name)
-      ? inspection.read(CollectionsSection, init)
+      ? inspection.read(CollectionsSection, { signal: deadline })
       : {},
   );
   const collections = new Map<

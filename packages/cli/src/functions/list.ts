@@ -31,7 +31,7 @@ export async function readFunctions(
   const init = { key: await readKeyOf(environment, options), signal: deadline };
   const results = await inspectNodes(node, peers, init, async (inspection) => {
     if (!inspection.sections.has(FunctionsSection.name)) return { served: {}, called: {} };
-    return inspection.read(FunctionsSection, init);
+    return inspection.read(FunctionsSection, { signal: deadline });
   });
   const reported = [...results].flatMap(([by, result]) =>
     result.ok ? [{ by, ...result.value }] : [],

@@ -58,9 +58,12 @@ async function readGroups(
 ): Promise<Pick<NodeReport, "groups" | "collections">> {
   const { sections } = inspection;
   if (!sections.has(GroupsSection.name)) return {};
-  const groups = await inspection.read(GroupsSection, init);
+  const groups = await inspection.read(GroupsSection, { signal: init.signal });
   if (!sections.has(CollectionsSection.name)) return { groups };
-  return { groups, collections: await inspection.read(CollectionsSection, init) };
+  return {
+    groups,
+    collections: await inspection.read(CollectionsSection, { signal: init.signal }),
+  };
 }
 
 /** The groups in the reports of nodes, sorted by name, with the health that follows from them. */

@@ -111,7 +111,7 @@ export async function printGraph(
     const { peers } = node.discovery.catalog.value;
     const init = { key: await readKeyOf(environment, options), signal: deadline };
     const results = await inspectNodes(node, peers.keys(), init, (inspection) =>
-      inspection.read(ConnectionsSection, init),
+      inspection.read(ConnectionsSection, { signal: deadline }),
     );
     const vertices = [...peers.values()].map(({ peer, tags }) => ({
       peer,

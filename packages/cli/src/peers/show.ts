@@ -42,9 +42,12 @@ async function factsOf(
   const others = inspectablePeers(node);
   const init = { key: await readKeyOf(environment, options), signal: deadline };
   const results = await inspectNodes(node, others, init, async (inspection) => ({
-    dials: (await inspection.read(DialsSection, init))[peer] ?? [],
-    entry: await inspection.read(CatalogEntrySection, { query: { peer }, ...init }),
-    self: inspection.peer === peer ? await inspection.read(NodeSection, init) : undefined,
+    dials: (await inspection.read(DialsSection, { signal: deadline }))[peer] ?? [],
+    entry: await inspection.read(CatalogEntrySection, { query: { peer }, signal: deadline }),
+    self:
+      inspection.peer === peer
+        ? await inspection.read(NodeSection, { signal: deadline })
+        : undefined,
   }));
   const own = results.get(peer);
   const reported = [...results].flatMap(([by, result]) =>

@@ -36,7 +36,9 @@ export async function readQueues(
   const init = { key: await readKeyOf(environment, options), signal: deadline };
   type Told = Readonly<Record<string, ReportedQueue>>;
   const results = await inspectNodes<Told>(node, peers, init, async (inspection) =>
-    inspection.sections.has(QueuesSection.name) ? inspection.read(QueuesSection, init) : {},
+    inspection.sections.has(QueuesSection.name)
+      ? inspection.read(QueuesSection, { signal: deadline })
+      : {},
   );
   const queues = new Map<string, QueueReport>();
   for (const [peer, result] of results) {

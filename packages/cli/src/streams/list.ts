@@ -38,7 +38,10 @@ export async function readStreams(
   const init = { key: await readKeyOf(environment, options), signal: deadline };
   const results = await inspectNodes(node, peers, init, async (inspection) => {
     if (!inspection.sections.has(StreamsSection.name)) return { produced: {}, consumed: {}, at: 0 };
-    return { ...(await inspection.read(StreamsSection, init)), at: performance.now() };
+    return {
+      ...(await inspection.read(StreamsSection, { signal: deadline })),
+      at: performance.now(),
+    };
   });
   const reported = [...results].flatMap(([by, result]) =>
     result.ok ? [{ by, ...result.value }] : [],

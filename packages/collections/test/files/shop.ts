@@ -23,7 +23,7 @@ const Kept = defineMap("kept", {
 export type KeptWriter = MapWriter<number, string>;
 
 /** Frequent snapshots, so that every test has some. */
-const limits = { snapshotEntries: 8, snapshotTrailing: 2 };
+const tuning = { snapshotEntries: 8, snapshotTrailing: 2 };
 
 /** A long value, so that snapshots have several chunks. */
 export function valueAt(key: number): string {
@@ -94,7 +94,7 @@ export class Shop {
         storage: fileStorage(this.path(at)),
         founders: this.#count,
         timings: lanTimings,
-        limits,
+        tuning,
       });
       this.#running.set(at, { writer, close: () => node.close() });
       return writer;

@@ -24,7 +24,7 @@ export interface Scenario<Writer> {
 }
 
 /** Frequent snapshots, so that late members receive one. */
-export const often: Opening = { limits: { snapshotEntries: 4, snapshotTrailing: 1 } };
+export const often: Opening = { tuning: { snapshotEntries: 4, snapshotTrailing: 1 } };
 
 /**
  * Runs a scenario. After each step, all members must have the expected state and the same hash, also those that

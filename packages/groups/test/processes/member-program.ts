@@ -33,7 +33,7 @@ const group = await network.groups.join({
   storage: fileStorage(directory),
   founders: ports.length,
   timings: lanTimings,
-  limits: { snapshotEntries: 500, snapshotTrailing: 50 },
+  tuning: { snapshotEntries: 500, snapshotTrailing: 50 },
 });
 
 say({ kind: "joined", me: group.me });

@@ -242,7 +242,7 @@ export class SimNode {
     const { swarm, registersMachine } = this.#sim;
     const { preference, durable } = this.plan;
     const storage: LogStorage = durable
-      ? memoryStorage({ disk: this.#disk, segmentBytesMax: 2_048 })
+      ? memoryStorage({ disk: this.#disk, tuning: { segmentBytesMax: 2_048 } })
       : memoryStorage();
     while (process.isAlive) {
       try {
@@ -250,7 +250,7 @@ export class SimNode {
         const names = Array.from({ length: founders }, (_, number) => tagOf(number));
         const isOther = swarm.faults.has("configure") && this.number % 2 === 1;
         const heartbeatMs = timings.heartbeatMs / (isOther ? 2 : 1); // the group's settings replace it
-        const own = { key, machine: registersMachine, storage, preference, limits };
+        const own = { key, machine: registersMachine, storage, preference, tuning: limits };
         return await service.join({
           ...own,
           timings: { ...timings, heartbeatMs },

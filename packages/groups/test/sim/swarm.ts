@@ -1,5 +1,5 @@
 import { type Random, randomInteger, sample } from "@mosaik/primitives";
-import type { GroupLimits, GroupTimings, Preference } from "../../src/index.ts";
+import type { GroupTimings, GroupTuning, Preference } from "../../src/index.ts";
 
 /** The kinds of faults. Each run has a random subset of them, as in swarm testing. */
 export const faultKinds = [
@@ -79,7 +79,7 @@ export interface Swarm {
   /** The seeds of each node: the first node, or all nodes that exist from the start. */
   readonly seeds: "first" | "all";
   readonly timings: GroupTimings;
-  readonly limits: Partial<GroupLimits>;
+  readonly limits: GroupTuning;
   readonly faults: ReadonlySet<FaultKind>;
   /** True if faults wait until the group was bootstrapped. */
   readonly startsCalm: boolean;

@@ -20,7 +20,7 @@ flushCompileCache(); // a killed process leaves none by itself
 const { positionals } = parseArgs({ allowPositionals: true });
 const [directory = "", number = "0"] = positionals;
 
-const storage = fileStorage(directory, { segmentBytesMax: 8 * 1_024 });
+const storage = fileStorage(directory, { tuning: { segmentBytesMax: 8 * 1_024 } });
 const log = await storage.open({
   group: groupOf("a"),
   peer: nodeOf("a"),

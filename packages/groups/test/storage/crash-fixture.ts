@@ -51,7 +51,7 @@ export async function run(operations: readonly StorageOperation[], watch: Watche
 
 /** A storage with small segments, so that there are many. */
 export function storageOn(disk: MemoryDisk): LogStorage {
-  return memoryStorage({ disk, segmentBytesMax: 1_024 });
+  return memoryStorage({ disk, tuning: { segmentBytesMax: 1_024 } });
 }
 
 /** Opens the log that all these tests use. */

@@ -45,10 +45,10 @@ function join(node: Node, disk: MemoryDisk): Promise<NumbersGroup> {
   return node.groups.join({
     key: testKey(),
     machine: Numbers,
-    storage: memoryStorage({ disk, segmentBytesMax: 2_048 }),
+    storage: memoryStorage({ disk, tuning: { segmentBytesMax: 2_048 } }),
     founders: 3,
     timings: lanTimings,
-    limits: { snapshotEntries: 40, snapshotTrailing: 8 },
+    tuning: { snapshotEntries: 40, snapshotTrailing: 8 },
   });
 }
 

@@ -1,4 +1,11 @@
-import { type Digest, MosaikError, type Random, seededRandom } from "@mosaik/primitives";
+import {
+  checkOptions,
+  type Digest,
+  MosaikError,
+  type OptionNames,
+  type Random,
+  seededRandom,
+} from "@mosaik/primitives";
 import type { Directory, OpenFile } from "../directory.ts";
 
 /**
@@ -16,6 +23,8 @@ export interface MemoryDiskOptions {
   /** Source of randomness for crashes. Default: always the same numbers. */
   readonly random?: Random;
 }
+
+const optionNames: OptionNames<MemoryDiskOptions> = { onCall: true, random: true };
 
 /**
  * An in-memory disk for tests, with directories that are named by digests. It outlives the nodes that
@@ -40,6 +49,7 @@ export class MemoryDisk {
   #calls = 0;
 
   constructor(options: MemoryDiskOptions = {}) {
+    checkOptions("MemoryDisk", options, optionNames);
     this.#onCall = options.onCall ?? (() => "done");
     this.#random = options.random ?? seededRandom(1);
   }

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { mkdir, open, readlink, rename, rm, stat, symlink } from "node:fs/promises";
 import { dirname, relative, resolve } from "node:path";
-import { isMosaikError, MosaikError } from "@mosaik/primitives";
+import { checkOptions, isMosaikError, MosaikError, type OptionNames } from "@mosaik/primitives";
 import type { Directory } from "../directory.ts";
 import { BlockingWrites } from "./blocking-writes.ts";
 import { takeLock } from "./directory-lock.ts";
@@ -16,6 +16,8 @@ export interface OpenDirectoryOptions {
    */
   readonly allowBlockingWrites?: boolean;
 }
+
+const optionNames: OptionNames<OpenDirectoryOptions> = { allowBlockingWrites: true };
 
 /**
  * Opens or creates a directory of the file system, and locks it against other processes until it is
@@ -40,6 +42,7 @@ export async function openDirectory(
   path: string,
   options: OpenDirectoryOptions = {},
 ): Promise<Directory> {
+  checkOptions("openDirectory()", options, optionNames);
   const { allowBlockingWrites = false } = options;
   const at = resolve(path);
   try {

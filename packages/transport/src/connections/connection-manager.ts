@@ -1,4 +1,15 @@
-import { abortable, backoffMs, Deadline, MosaikError, type PeerId, WatchSource, waitAtMost, detached } from "@mosaik/primitives";
+import {
+  abortable,
+  backoffMs,
+  checkOptions,
+  Deadline,
+  detached,
+  MosaikError,
+  type PeerId,
+  WatchSource,
+  waitAtMost,
+  waitOptions,
+} from "@mosaik/primitives";
 import { reachabilityLimits, simultaneousDialMs, spareMs, upgradeBackoff } from "../config.ts";
 import { LinkMigrations, migrationProtocol } from "../link-migration.ts";
 import { Loopbacks } from "../loopback.ts";
@@ -141,8 +152,14 @@ export class ConnectionManager {
         this.#unreachable.settled(peer);
       },
       serve: (protocol, accept) => this.#serveProtocol(protocol, accept),
-      open: (protocol, peer, options) => this.#openLink(protocol, peer, within(options?.signal)),
-      connect: (address, options) => this.#connect(address, within(options?.signal)),
+      open: async (protocol, peer, options) => {
+        checkOptions("open()", options, waitOptions);
+        return await this.#openLink(protocol, peer, within(options?.signal));
+      },
+      connect: async (address, options) => {
+        checkOptions("connect()", options, waitOptions);
+        return await this.#connect(address, within(options?.signal));
+      },
     };
   }
 

@@ -1,12 +1,15 @@
 import {
+  checkOptions,
   type ErrorCode,
   type ErrorDetail,
   EventStream,
   MosaikError,
+  type OptionNames,
   onAbort,
   type PeerId,
   validate,
   WatchSource,
+  waitOptions,
 } from "@mosaik/primitives";
 import { diagnosticsLimits } from "../config.ts";
 import type { CloseReason } from "../protocol.ts";
@@ -21,6 +24,8 @@ export interface ReadSectionOptions<Query> {
   readonly query?: Query;
   readonly signal?: AbortSignal;
 }
+
+const readNames: OptionNames<ReadSectionOptions<unknown>> = { query: true, signal: true };
 
 /** A request that waits for answers. */
 interface PendingRequest {
@@ -115,8 +120,10 @@ export class DiagnosticsClient implements AsyncDisposable {
    */
   async read<Value, Query>(
     { name, version, value }: Section<Value, Query>,
-    { query, signal }: ReadSectionOptions<Query> = {},
+    options: ReadSectionOptions<Query> = {},
   ): Promise<Value> {
+    checkOptions("read()", options, readNames);
+    const { query, signal } = options;
     const asked = { name, version, query: query as Plain }; // the encoder refuses what is not
     const answer = await this.#request((id) => ({ kind: "read", id, ...asked }), signal);
     return checked(value, answer);
@@ -130,8 +137,10 @@ export class DiagnosticsClient implements AsyncDisposable {
   async act<Input, Output>(
     { name, version, output }: Action<Input, Output>,
     input: Input,
-    { signal }: { readonly signal?: AbortSignal } = {},
+    options: { readonly signal?: AbortSignal } = {},
   ): Promise<Output> {
+    checkOptions("act()", options, waitOptions);
+    const { signal } = options;
     const asked = { name, version, input: input as Plain }; // the encoder refuses what is not
     const answer = await this.#request((id) => ({ kind: "act", id, ...asked }), signal);
     return checked(output, answer);
@@ -148,6 +157,7 @@ export class DiagnosticsClient implements AsyncDisposable {
     { name, version, value: schema }: Section<Value, Query>,
     options: ReadSectionOptions<Query> & { readonly everyMs?: number } = {},
   ): AsyncGenerator<Value> {
+    checkOptions("follow()", options, { ...readNames, everyMs: true });
     const { query, signal, everyMs = diagnosticsLimits.freshMs } = options;
     const latest = new WatchSource<{ readonly value: Plain } | undefined>(undefined);
     let failure: MosaikError | undefined;
@@ -188,6 +198,7 @@ export class DiagnosticsClient implements AsyncDisposable {
   events(
     options: { readonly after?: number; readonly signal?: AbortSignal } = {},
   ): AsyncIterable<DiagnosticEvent | MissedEvents> {
+    checkOptions("events()", options, { after: true, signal: true });
     const { after = 0, signal } = options;
     const stream = new EventStream<DiagnosticEvent | MissedEvents>({
       backlogMax: diagnosticsLimits.eventsMax,

@@ -1,4 +1,10 @@
-import { abortable, MosaikError, type PeerId } from "@mosaik/primitives";
+import {
+  abortable,
+  checkOptions,
+  MosaikError,
+  type OptionNames,
+  type PeerId,
+} from "@mosaik/primitives";
 import { diagnosticsLimits } from "../config.ts";
 import type { Service, ServiceContext, ServiceFactory } from "../service.ts";
 import { version } from "../version.ts";
@@ -27,6 +33,13 @@ export interface DiagnosticsOptions {
   readonly localKey?: () => Promise<string | undefined>;
 }
 
+const optionNames: OptionNames<DiagnosticsOptions> = {
+  readKey: true,
+  writeKey: true,
+  loopback: true,
+  localKey: true,
+};
+
 /** Options of {@link DiagnosticsService.inspect}. */
 export interface InspectPeerOptions {
   /** Default: `read`. */
@@ -38,6 +51,8 @@ export interface InspectPeerOptions {
   readonly key?: string;
   readonly signal?: AbortSignal;
 }
+
+const inspectNames: OptionNames<InspectPeerOptions> = { grant: true, key: true, signal: true };
 
 /**
  * The diagnostics service: serves what the parts of this node say of themselves, and connects to the
@@ -62,6 +77,7 @@ export interface InspectPeerOptions {
  * ```
  */
 export function diagnostics(options: DiagnosticsOptions = {}): ServiceFactory<DiagnosticsService> {
+  checkOptions("diagnostics", options, optionNames);
   const { readKey: read, writeKey: write, loopback = true } = options;
   const { localKey = async () => undefined } = options;
   const access = {
@@ -110,6 +126,7 @@ export class DiagnosticsService implements Service {
    * `ServiceContext.open` does.
    */
   async inspect(peer: PeerId, options: InspectPeerOptions = {}): Promise<DiagnosticsClient> {
+    checkOptions("inspect()", options, inspectNames);
     const { grant = "read", signal } = options;
     const { context, registry } = this.#resources;
     const keys = keyFor(grant, registry.keys) ?? keyFor(grant, this.#ownKeys);

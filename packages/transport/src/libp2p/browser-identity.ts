@@ -1,4 +1,4 @@
-import { MosaikError, sleep } from "@mosaik/primitives";
+import { checkOptions, MosaikError, type OptionNames, sleep } from "@mosaik/primitives";
 import { systemClock as clock } from "@mosaik/primitives/system";
 import { type DBSchema, type IDBPDatabase, openDB } from "idb";
 
@@ -12,6 +12,8 @@ export interface BrowserIdentityOptions {
    */
   readonly whenTaken?: "fresh" | "refuse";
 }
+
+const optionNames: OptionNames<BrowserIdentityOptions> = { name: true, whenTaken: true };
 
 /** The identity of a page, until it is released or the page is closed. */
 export interface BrowserIdentity extends Disposable {
@@ -51,6 +53,7 @@ export interface BrowserIdentity extends Disposable {
 export async function browserIdentity(
   options: BrowserIdentityOptions = {},
 ): Promise<BrowserIdentity> {
+  checkOptions("browserIdentity()", options, optionNames);
   const { name = "default", whenTaken = "fresh" } = options;
   if (!globalThis.isSecureContext || !navigator.locks) {
     throw new MosaikError(

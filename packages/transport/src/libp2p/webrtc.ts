@@ -1,4 +1,5 @@
 import { start, stop, type Transport } from "@libp2p/interface";
+import { checkOptions, type OptionNames } from "@mosaik/primitives";
 import {
   channelsMaxDefault,
   type WebRtc,
@@ -22,6 +23,8 @@ export interface WebRtcOptions {
   readonly certificate?: WebRtcCertificate;
 }
 
+const optionNames: OptionNames<WebRtcOptions> = { iceServers: true, certificate: true };
+
 /** A STUN or TURN server, in the format of browsers. */
 export interface IceServer {
   /** Such as `stun:stun.example:3478`. */
@@ -29,6 +32,8 @@ export interface IceServer {
   readonly username?: string;
   readonly credential?: string;
 }
+
+const serverNames: OptionNames<IceServer> = { urls: true, username: true, credential: true };
 
 /** A certificate of the curve P-256 for webrtc-direct. */
 export interface WebRtcCertificate {
@@ -62,6 +67,8 @@ export interface WebRtcCertificate {
  * ```
  */
 export function webrtc(options: WebRtcOptions = {}): WebRtc {
+  checkOptions("webrtc()", options, optionNames);
+  for (const server of options.iceServers ?? []) checkOptions("an ICE server", server, serverNames);
   const iceServers = (options.iceServers ?? []).map((server) => ({ ...server }));
   return {
     load: async (): Promise<WebRtcTransports> => {

@@ -1,4 +1,4 @@
-import type { PeerId } from "@mosaik/primitives";
+import { checkOptions, type OptionNames, type PeerId } from "@mosaik/primitives";
 import type { TransportFactory } from "../transport.ts";
 import { Links, type MemoryConditions, type MemoryNetworkOptions } from "./links.ts";
 import { AddressTable, isMemoryAddress, MemoryTransport } from "./transport.ts";
@@ -42,6 +42,20 @@ export interface MemoryNetwork {
   thaw(peer: PeerId): void;
 }
 
+const conditionNames: OptionNames<MemoryConditions> = {
+  latencyMs: true,
+  bytesPerSecond: true,
+  connectFailure: true,
+  connectionLoss: true,
+  split: true,
+};
+const optionNames: OptionNames<MemoryNetworkOptions> = {
+  clock: true,
+  random: true,
+  trace: true,
+  ...conditionNames,
+};
+
 /**
  * Creates a network within one process: for programs of several nodes, with a real clock, and for
  * simulations, with a virtual one. The same seed gives the same run.
@@ -62,6 +76,7 @@ export interface MemoryNetwork {
  * ```
  */
 export function createMemoryNetwork(options: MemoryNetworkOptions): MemoryNetwork {
+  checkOptions("createMemoryNetwork()", options, optionNames);
   const links = new Links(options);
   const table = new AddressTable(links);
   const { faults } = links;
@@ -77,13 +92,16 @@ export function createMemoryNetwork(options: MemoryNetworkOptions): MemoryNetwor
     };
   };
   return {
-    transport({ address } = {}) {
+    transport(transportOptions = {}) {
+      checkOptions("transport()", transportOptions, { address: true });
+      const { address } = transportOptions;
       if (address !== undefined && !isMemoryAddress(address)) {
         throw new RangeError(`invalid address "${address}": expected /memory/<number>`);
       }
       return (context) => new MemoryTransport(table, context, address ?? table.freshAddress());
     },
     change(conditions) {
+      checkOptions("change()", conditions, conditionNames);
       links.conditions = { ...links.conditions, ...conditions };
     },
     partition: (...groups) =>

@@ -1,4 +1,4 @@
-import { type GroupId, sha256 } from "@mosaik/primitives";
+import { checkOptions, type GroupId, type OptionNames, sha256 } from "@mosaik/primitives";
 import { takeLock } from "@mosaik/storage/browser";
 import {
   type DBSchema,
@@ -25,6 +25,8 @@ export interface IndexedDbStorageOptions {
    */
   readonly persist?: boolean;
 }
+
+const optionNames: OptionNames<IndexedDbStorageOptions> = { name: true, persist: true };
 
 /** A {@link LogStorage} in a browser. */
 export interface IndexedDbStorage extends LogStorage {
@@ -57,6 +59,7 @@ export interface IndexedDbStorage extends LogStorage {
  * ```
  */
 export function indexedDbStorage(options: IndexedDbStorageOptions = {}): IndexedDbStorage {
+  checkOptions("indexedDbStorage()", options, optionNames);
   const { name = "mosaik", persist = false } = options;
   if (!globalThis.indexedDB || !globalThis.navigator?.locks) {
     throw new TypeError(

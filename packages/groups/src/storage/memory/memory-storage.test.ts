@@ -10,6 +10,6 @@ logStorageSuite({
 logStorageSuite({
   name: "memory with a disk",
   createEnvironment: () => ({
-    storage: memoryStorage({ disk: new MemoryDisk(), segmentBytesMax: 4_096 }),
+    storage: memoryStorage({ disk: new MemoryDisk(), tuning: { segmentBytesMax: 4_096 } }),
   }),
 });

@@ -1,4 +1,4 @@
-import { MosaikError } from "@mosaik/primitives";
+import { checkOptions, MosaikError, type OptionNames, readTuning } from "@mosaik/primitives";
 import { systemSha256 } from "@mosaik/primitives/system";
 import type { MemoryDisk } from "@mosaik/storage/memory";
 import type { SnapshotMeta } from "../../raft/log.ts";
@@ -11,9 +11,13 @@ import { openWriteAheadLog, SnapshotStore } from "../write-ahead-log.ts";
 export interface MemoryStorageOptions {
   /** An in-memory disk that keeps the log in the format of files: for tests. */
   readonly disk?: MemoryDisk;
-  /** On a disk: size of a segment after which a new one starts, bytes. */
-  readonly segmentBytesMax?: number;
+  readonly tuning?: {
+    /** With a `disk`, the size in bytes after which a new segment of the log starts. Default: 64 KiB. */
+    readonly segmentBytesMax?: number;
+  };
 }
+
+const optionNames: OptionNames<MemoryStorageOptions> = { disk: true, tuning: true };
 
 /**
  * An in-memory storage: **it forgets everything when the process stops.** Every start is a new
@@ -21,7 +25,10 @@ export interface MemoryStorageOptions {
  * With a `disk` for tests it remembers as long as the disk does.
  */
 export function memoryStorage(options: MemoryStorageOptions = {}): LogStorage {
-  const { disk, segmentBytesMax = 64 * 1_024 } = options;
+  checkOptions("memoryStorage()", options, optionNames);
+  const { disk, tuning } = options;
+  const defaults = { segmentBytesMax: 64 * 1_024 };
+  const { segmentBytesMax } = readTuning("the tuning of memoryStorage()", tuning, defaults);
   return disk ? diskStorage(disk, segmentBytesMax) : volatileStorage();
 }
 

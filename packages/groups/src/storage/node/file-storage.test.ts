@@ -12,7 +12,7 @@ logStorageSuite({
   createEnvironment: async () => {
     const directory = await mkdtemp(join(tmpdir(), "mosaik-storage-"));
     return {
-      storage: fileStorage(join(directory, "new", "data"), { segmentBytesMax: 4_096 }),
+      storage: fileStorage(join(directory, "new", "data"), { tuning: { segmentBytesMax: 4_096 } }),
       close: () => rm(directory, { recursive: true }),
     };
   },

@@ -1,7 +1,7 @@
 import { statfs } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
 import { setTimeout } from "node:timers/promises";
-import type { GroupId } from "@mosaik/primitives";
+import { checkOptions, type GroupId, type OptionNames } from "@mosaik/primitives";
 import { systemSha256 } from "@mosaik/primitives/system";
 import { archiveDirectory, deleteDirectory, followLink, openDirectory } from "@mosaik/storage/node";
 import { FileLogBackend, storageFailure } from "../backend.ts";
@@ -10,6 +10,16 @@ import { openWriteAheadLog } from "../write-ahead-log.ts";
 
 /** Options of {@link fileStorage}. */
 export interface FileStorageOptions {
+  /**
+   * False if a damaged log must stay where it is, and the group cannot be joined until an operator
+   * has decided. Default: `true`: it is archived, and the member gets the data from others.
+   */
+  readonly repairs?: boolean;
+  /** Settings for experts. The defaults suit most disks. */
+  readonly tuning?: FileStorageTuning;
+}
+
+interface FileStorageTuning {
   /**
    * Size of a log segment after which a new one starts, bytes. Snapshots free whole segments.
    * Default: 8 MiB. Too small: frequent new files, each with two more syncs.
@@ -21,12 +31,13 @@ export interface FileStorageOptions {
    * write blocks. Default: `true`. Use `false` if the process must never wait for a disk.
    */
   readonly allowBlockingWrites?: boolean;
-  /**
-   * False if a damaged log must stay where it is, and the group cannot be joined until an operator
-   * has decided. Default: `true`: it is archived, and the member gets the data from others.
-   */
-  readonly repairs?: boolean;
 }
+
+const optionNames: OptionNames<FileStorageOptions> = { repairs: true, tuning: true };
+const tuningNames: OptionNames<FileStorageTuning> = {
+  segmentBytesMax: true,
+  allowBlockingWrites: true,
+};
 
 /**
  * A durable storage in a directory, with a subdirectory per group: an append-only log with
@@ -43,12 +54,11 @@ export interface FileStorageOptions {
  * ```
  */
 export function fileStorage(directory: string, options: FileStorageOptions = {}): LogStorage {
+  checkOptions("fileStorage()", options, optionNames);
+  checkOptions("the tuning of fileStorage()", options.tuning, tuningNames);
   const root = resolve(directory);
-  const {
-    segmentBytesMax = 8 * 1_024 * 1_024,
-    allowBlockingWrites = true,
-    repairs = true,
-  } = options;
+  const { repairs = true, tuning = {} } = options;
+  const { segmentBytesMax = 8 * 1_024 * 1_024, allowBlockingWrites = true } = tuning;
   const pathOf = (group: GroupId, earlierId?: GroupId): Promise<string> =>
     followLink(join(root, group), earlierId && join(root, earlierId));
   return {

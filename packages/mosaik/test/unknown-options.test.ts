@@ -1,0 +1,143 @@
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { downloadSnapshot, uploadSnapshot } from "@mosaik/groups";
+import { EventStream } from "@mosaik/primitives";
+import { systemClock as clock, systemRandom as random } from "@mosaik/primitives/system";
+import { MemoryDisk } from "@mosaik/storage/memory";
+import { openDirectory } from "@mosaik/storage/node";
+import { ConnectionsSection, LogNamespacesAction } from "@mosaik/transport/diagnostics";
+import { webrtc } from "@mosaik/transport/webrtc";
+import { afterAll, expect, test } from "vitest";
+import {
+  browserIdentity,
+  composeNode,
+  createMemoryNetwork,
+  diagnostics,
+  discovery,
+  fileStorage,
+  formatInvite,
+  groups,
+  indexedDbStorage,
+  libp2pTransport,
+  memoryStorage,
+  noMachine,
+  type Service,
+  type ServiceContext,
+  type ServiceFactory,
+} from "../src/advanced.ts";
+import { createGroupKey, createNode } from "../src/index.ts";
+
+/** Hands out the context that services get. */
+const probe: ServiceFactory<Service & { context: ServiceContext }> = {
+  dependencies: [],
+  create: (context) => ({ context, close: async () => {} }),
+};
+
+const network = "options";
+const memory = createMemoryNetwork({ clock, random });
+const transport = memory.transport();
+const node = await createNode({ network, transport, services: { probe } });
+const joining = { key: createGroupKey(), machine: noMachine };
+const group = await node.groups.join(joining);
+const client = await node.diagnostics.inspect(node.peer);
+const { context } = node.probe;
+afterAll(() => node.close());
+
+/** Options with a name that no function has, as a program without a type checker may pass them. */
+const bad = { colour: "red" } as never;
+const and = (valid: object) => ({ ...valid, colour: "red" }) as never;
+const none = undefined as never;
+const composed = { network, transport, services: {} };
+const folder = join(tmpdir(), "mosaik-never-created");
+const first = (items: AsyncIterable<unknown>) => items[Symbol.asyncIterator]().next();
+
+test.each<[owner: string, call: () => Promise<unknown>]>([
+  ["createNode()", () => createNode(and({ network }))],
+  ["relay", () => createNode({ network, relay: bad })],
+  ["diagnostics", () => createNode({ network, diagnostics: bad })],
+  ["tuning", () => createNode({ network, tuning: bad })],
+  ["tuning.connections", () => createNode({ network, tuning: { connections: bad } })],
+  ["tuning.system", () => createNode({ network, tuning: { system: bad } })],
+  ["the tuning of discovery", () => createNode({ network, tuning: { discovery: bad } })],
+  ["the tuning of the transport", () => createNode({ network, tuning: { transport: bad } })],
+  ["composeNode()", () => composeNode(and(composed))],
+  ["tuning", () => composeNode({ ...composed, tuning: bad })],
+  ["connect()", () => node.connect("/memory/9", bad)],
+  ["changes()", () => first(node.status.changes(bad))],
+  ["open()", () => context.open(none, node.peer, bad)],
+  ["connect()", () => context.connect("/memory/9", bad)],
+  ["browserIdentity()", () => browserIdentity(bad)],
+  ["inspect()", () => node.diagnostics.inspect(node.peer, bad)],
+  ["read()", () => client.read(ConnectionsSection, bad)],
+  ["act()", () => client.act(LogNamespacesAction, none, bad)],
+  ["follow()", () => first(client.follow(ConnectionsSection, bad))],
+  ["find()", () => node.discovery.find(node.peer, bad)],
+  ["sync()", () => node.discovery.sync(node.peer, bad)],
+  ["join()", () => node.groups.join(and(joining))],
+  ["timings", () => node.groups.join({ ...joining, timings: bad })],
+  ["the tuning of a group", () => node.groups.join({ ...joining, tuning: bad })],
+  ["execute()", () => group.execute(none, bad)],
+  ["executeMany()", () => group.executeMany([none], bad)],
+  ["feed()", () => group.feed(none, bad)],
+  ["feedMany()", () => group.feedMany([none], bad)],
+  ["query()", () => group.query(none, bad)],
+  ["a group", () => group.configure(bad)],
+  ["configure()", () => group.configure({}, bad)],
+  ["elect()", () => node.elect("job", () => {}, bad)],
+  ["timings", () => node.elect("job", () => {}, { timings: bad })],
+  ["schedule()", () => node.schedule("job", "* * * * *", () => {}, bad)],
+  ["downloadSnapshot()", () => first(downloadSnapshot(client, group.id, bad))],
+  ["uploadSnapshot()", () => uploadSnapshot(client, group.id, [], bad)],
+  ["openDirectory()", () => openDirectory(folder, bad)],
+])("an unknown option of %s rejects the promise", async (owner, call) => {
+  await expect(call()).rejects.toThrow(`${owner} has no option "colour"`);
+});
+
+test.each<[owner: string, call: () => unknown]>([
+  ["invite()", () => node.invite(bad)],
+  ["formatInvite()", () => formatInvite(and({ network, seeds: ["/memory/1"] }))],
+  ["libp2pTransport()", () => libp2pTransport(bad)],
+  ["webrtc()", () => webrtc(bad)],
+  ["an ICE server", () => webrtc({ iceServers: [bad] })],
+  ["createMemoryNetwork()", () => createMemoryNetwork(and({ clock, random }))],
+  ["transport()", () => memory.transport(bad)],
+  ["change()", () => memory.change(bad)],
+  ["diagnostics", () => diagnostics(bad)],
+  ["events()", () => client.events(bad)],
+  ["discovery()", () => discovery(bad)],
+  ["events()", () => node.discovery.events(bad)],
+  ["when.discovered()", () => node.discovery.when.discovered(bad)],
+  ["groups()", () => groups(bad)],
+  ["when.bonded()", () => group.when.bonded(bad)],
+  ["a condition", () => group.when.online(bad)],
+  ["memoryStorage()", () => memoryStorage(bad)],
+  ["the tuning of memoryStorage()", () => memoryStorage({ tuning: bad })],
+  ["fileStorage()", () => fileStorage(folder, bad)],
+  ["the tuning of fileStorage()", () => fileStorage(folder, { tuning: bad })],
+  ["indexedDbStorage()", () => indexedDbStorage(bad)],
+  ["MemoryDisk", () => new MemoryDisk(bad)],
+  ["EventStream", () => new EventStream(bad)],
+])("an unknown option of %s throws", (owner, call) => {
+  expect(call).toThrow(`${owner} has no option "colour"`);
+});
+
+test("a misspelt secret is refused with the right name, and opens no network", async () => {
+  await expect(createNode({ network, secrets: "a".repeat(32) } as never)).rejects.toThrow(
+    new TypeError('createNode() has no option "secrets": did you mean "secret"?'),
+  );
+});
+
+test("a misspelt value that would weaken a guarantee is refused", async () => {
+  await expect(group.query(none, { consistency: "Strong" as never })).rejects.toThrow(
+    'unknown consistency "Strong"',
+  );
+  await expect(node.groups.join({ ...joining, preference: "observe" as never })).rejects.toThrow(
+    'unknown preference "observe"',
+  );
+});
+
+test("a tuning that is undefined keeps its default", async () => {
+  const tuning = { snapshotEntries: undefined, minVoters: undefined } as never;
+  await using other = await node.groups.join({ ...joining, key: createGroupKey(), tuning });
+  expect(other.status.value.state).toBe("running");
+});
