@@ -2,7 +2,6 @@ import { library } from "../../tsup.shared.ts";
 
 export default library({
   index: "src/index.ts",
-  diagnostics: "src/diagnostics.ts",
   tickets: "src/tickets/index.ts",
   tdx: "src/tickets/tdx.ts",
 });

@@ -5,7 +5,6 @@ import { buildTypes, library } from "../../tsup.shared.ts";
 const entries = {
   index: "src/index.ts",
   msgpack: "src/msgpack.ts",
-  cbor: "src/codec/cbor.ts",
   cron: "src/cron.ts",
   "sorted-tree": "src/sorted-tree.ts",
   system: "src/system/node.ts",

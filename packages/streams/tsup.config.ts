@@ -2,6 +2,5 @@ import { library } from "../../tsup.shared.ts";
 
 export default library({
   index: "src/index.ts",
-  diagnostics: "src/diagnostics.ts",
   advanced: "src/advanced.ts",
 });

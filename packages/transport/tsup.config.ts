@@ -4,13 +4,9 @@ import { bundleLibraries, importLibraries } from "./tsup.libraries.ts";
 
 const entries = {
   index: "src/index.ts",
-  diagnostics: "src/diagnostics/index.ts",
   advanced: "src/advanced.ts",
-  adapter: "src/adapter.ts",
   libp2p: "src/libp2p/index.ts",
   "libp2p-browser": "src/libp2p/browser.ts",
-  log: "src/libp2p/log.ts",
-  meter: "src/libp2p/meter.ts",
   browser: "src/libp2p/browser-identity.ts",
   webrtc: "src/libp2p/webrtc.ts",
   memory: "src/memory/index.ts",

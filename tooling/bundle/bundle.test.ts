@@ -7,7 +7,6 @@ describe("bundled for browsers", () => {
   it.each([
     ["@mosaik/primitives", 25],
     ["@mosaik/primitives/system", 16],
-    ["@mosaik/primitives/cbor", 10],
     ["@mosaik/primitives/msgpack", 14],
     ["@mosaik/testing", 5],
     ["@mosaik/transport", 57],

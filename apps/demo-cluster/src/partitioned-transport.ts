@@ -5,7 +5,7 @@ import type {
   ProtocolTraits,
   Transport,
   TransportListener,
-} from "@mosaik/transport/adapter";
+} from "@mosaik/transport/advanced";
 import type { Partition } from "./partition.ts";
 
 /** A transport whose every crossing of the line goes through a {@link Partition}. */

@@ -1,9 +1,13 @@
 import { setPriority } from "node:os";
-import { discovery } from "@mosaik/discovery";
-import { CatalogSection } from "@mosaik/discovery/diagnostics";
+import { CatalogSection, discovery } from "@mosaik/discovery";
 import { type PeerId, rawCodec } from "@mosaik/primitives";
-import { defineStream, type Producer, streams } from "@mosaik/streams";
-import { StreamSampleSection, StreamsSection } from "@mosaik/streams/diagnostics";
+import {
+  defineStream,
+  type Producer,
+  StreamSampleSection,
+  StreamsSection,
+  streams,
+} from "@mosaik/streams";
 import { composeNode, diagnostics } from "@mosaik/transport";
 import {
   ConnectionsSection,
@@ -11,7 +15,7 @@ import {
   MetricsSection,
   NodeSection,
   type Section,
-} from "@mosaik/transport/diagnostics";
+} from "@mosaik/transport/advanced";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import type { Answers } from "../processes/calls.ts";
 import { serveCalls } from "../processes/serve.ts";

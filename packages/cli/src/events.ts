@@ -1,5 +1,5 @@
 import { MosaikError, type PeerId } from "@mosaik/primitives";
-import type { DiagnosticEvent, EventFact, MissedEvents } from "@mosaik/transport/diagnostics";
+import type { DiagnosticEvent, EventFact, MissedEvents } from "@mosaik/transport/advanced";
 import type { InspectFlags } from "./config/options.ts";
 import type { Environment } from "./environment.ts";
 import { readKeyOf } from "./network/inspect.ts";

@@ -1,4 +1,4 @@
-import { CatalogSection } from "@mosaik/discovery/diagnostics";
+import { CatalogSection } from "@mosaik/discovery";
 import { createGroupKey, createNode, lanTimings } from "mosaik";
 import { memoryStorage, noMachine } from "mosaik/advanced";
 import { expect, test, vi } from "vitest";

@@ -1,7 +1,7 @@
 import { writerOf } from "@mosaik/groups";
 import { defineMetric, type Infer } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
-import { defineAction, defineSection } from "@mosaik/transport/diagnostics";
+import { defineAction, defineSection } from "@mosaik/transport/advanced";
 import * as v from "valibot";
 import { collectionStatus } from "./collection-handle.ts";
 import { browseLimits } from "./config.ts";

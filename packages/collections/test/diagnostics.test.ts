@@ -2,7 +2,7 @@ import { discovery } from "@mosaik/discovery";
 import { groups, lanTimings } from "@mosaik/groups";
 import { memoryStorage } from "@mosaik/groups/memory";
 import { diagnostics } from "@mosaik/transport";
-import { type DiagnosticsClient, MetricsSection } from "@mosaik/transport/diagnostics";
+import { type DiagnosticsClient, MetricsSection } from "@mosaik/transport/advanced";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { SimulatedNetwork } from "../../discovery/test/simulated-network.ts";

@@ -2,6 +2,14 @@ export type { PeerDecision, TicketHolder, TicketRule } from "@mosaik/transport";
 export type { AddressBook } from "./address-book.ts";
 export type { EntryRefusal } from "./catalog/entry.ts";
 export { type DiscoveryTuning, entryLimits } from "./config.ts";
+export {
+  type CatalogEntry,
+  CatalogEntrySection,
+  CatalogSection,
+  DisappearedSection,
+  DismissAction,
+  discoveryMetrics,
+} from "./diagnostics.ts";
 export type {
   Catalog,
   ClockStatus,

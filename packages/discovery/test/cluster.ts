@@ -13,7 +13,7 @@ import {
   type ServiceFactory,
   type TransportFactory,
 } from "@mosaik/transport";
-import type { TransportListener } from "@mosaik/transport/adapter";
+import type { TransportListener } from "@mosaik/transport/advanced";
 import {
   createMemoryNetwork,
   type MemoryConditions,

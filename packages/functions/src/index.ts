@@ -9,6 +9,13 @@ export {
   type FunctionId,
   type FunctionIdentity,
 } from "./define-function.ts";
+export {
+  type CalledFunctionInfo,
+  FunctionsSection,
+  functionMetrics,
+  isFailure,
+  type ServedFunctionInfo,
+} from "./diagnostics.ts";
 export { DeclaredError, type ErrorData } from "./errors.ts";
 export type { CallRefusal } from "./frames.ts";
 export { type FunctionConditions, type Functions, functions } from "./functions.ts";

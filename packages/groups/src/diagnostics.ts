@@ -1,6 +1,6 @@
 import { encodeHex, type GroupId, type Infer } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
-import { defineAction, defineSection } from "@mosaik/transport/diagnostics";
+import { defineAction, defineSection } from "@mosaik/transport/advanced";
 import * as v from "valibot";
 import { captureIdleMs, capturesMax } from "./config.ts";
 import type { GroupStatus } from "./groups.ts";

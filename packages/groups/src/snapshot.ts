@@ -8,7 +8,7 @@ import {
   waitOptions,
 } from "@mosaik/primitives";
 import { systemSha256 } from "@mosaik/primitives/system";
-import type { DiagnosticsClient } from "@mosaik/transport/diagnostics";
+import type { DiagnosticsClient } from "@mosaik/transport/advanced";
 import { GroupSnapshotSection, RestoreAction } from "./diagnostics.ts";
 import { SnapshotRestore } from "./member/replica.ts";
 import {

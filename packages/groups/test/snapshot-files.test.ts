@@ -2,7 +2,7 @@ import { discovery } from "@mosaik/discovery";
 import { concatBytes, decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
 import { World } from "@mosaik/testing";
 import { composeNode, diagnostics } from "@mosaik/transport";
-import type { DiagnosticsClient } from "@mosaik/transport/diagnostics";
+import type { DiagnosticsClient } from "@mosaik/transport/advanced";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import { expect, test } from "vitest";
 import { captureIdleMs, capturesMax } from "../src/config.ts";

@@ -151,16 +151,16 @@ export {
   type ServiceFactory,
   type TransportFactory,
 } from "@mosaik/transport";
+export type { DiagnosticsClient, DiagnosticsService } from "@mosaik/transport/advanced";
 export { browserIdentity } from "@mosaik/transport/browser";
-export type { DiagnosticsClient, DiagnosticsService } from "@mosaik/transport/diagnostics";
 export {
   type Libp2pTransportOptions,
   type Libp2pTuning,
+  libp2pLog,
+  libp2pMeter,
   libp2pTransport,
 } from "@mosaik/transport/libp2p";
-export { libp2pLog } from "@mosaik/transport/log";
 export { createMemoryNetwork } from "@mosaik/transport/memory";
-export { libp2pMeter } from "@mosaik/transport/meter";
 export { blockFiles, checkpointFiles, fileStorage, openDataFolder } from "#platform";
 export type { NodeTuning } from "./node.ts";
 export type { DataFolder, StandardServices } from "./standard-services.ts";

@@ -19,9 +19,9 @@ import { checkSecrets } from "@mosaik/transport/advanced";
 import {
   type Libp2pTransportOptions,
   type Libp2pTuning,
+  libp2pLog,
   libp2pTransport,
 } from "@mosaik/transport/libp2p";
-import { libp2pLog } from "@mosaik/transport/log";
 import {
   type DataFolder,
   type StandardServices,

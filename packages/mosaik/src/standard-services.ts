@@ -27,7 +27,7 @@ import {
 } from "@mosaik/store";
 import { type Streams, type StreamsTuning, streams } from "@mosaik/streams";
 import { type DiagnosticsOptions, diagnostics, type ServiceFactories } from "@mosaik/transport";
-import type { DiagnosticsService } from "@mosaik/transport/diagnostics";
+import type { DiagnosticsService } from "@mosaik/transport/advanced";
 
 /** The services that every node of `createNode` has. */
 export interface StandardServices {

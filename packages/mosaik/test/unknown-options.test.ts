@@ -5,7 +5,7 @@ import { EventStream } from "@mosaik/primitives";
 import { systemClock as clock, systemRandom as random } from "@mosaik/primitives/system";
 import { MemoryDisk } from "@mosaik/storage/memory";
 import { openDirectory } from "@mosaik/storage/node";
-import { ConnectionsSection, LogNamespacesAction } from "@mosaik/transport/diagnostics";
+import { ConnectionsSection, LogNamespacesAction } from "@mosaik/transport/advanced";
 import { webrtc } from "@mosaik/transport/webrtc";
 import { afterAll, expect, test } from "vitest";
 import {

@@ -1,6 +1,6 @@
 import { checkOptions, type OptionNames } from "@mosaik/primitives";
-import type { ProducedStream } from "@mosaik/streams/diagnostics";
-import type { DialAttempt } from "@mosaik/transport/diagnostics";
+import type { ProducedStream } from "@mosaik/streams";
+import type { DialAttempt } from "@mosaik/transport/advanced";
 import { durationOf } from "./health/problem.ts";
 import type { NodeReport } from "./report.ts";
 

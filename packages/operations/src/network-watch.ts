@@ -17,7 +17,7 @@ import {
   type DiagnosticsClient,
   type DiagnosticsService,
   NodeSection,
-} from "@mosaik/transport/diagnostics";
+} from "@mosaik/transport/advanced";
 import { networkWatchLimits } from "./config.ts";
 import { assessNetwork, type NetworkHealth } from "./health/network-health.ts";
 import { accessAfter, type ObservedEvent, type ObservedNode } from "./health/network-state.ts";

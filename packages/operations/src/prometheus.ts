@@ -1,11 +1,11 @@
 import { collectionsMetrics, queuesMetrics } from "@mosaik/collections";
-import { discoveryMetrics } from "@mosaik/discovery/diagnostics";
-import { functionMetrics } from "@mosaik/functions/diagnostics";
+import { discoveryMetrics } from "@mosaik/discovery";
+import { functionMetrics } from "@mosaik/functions";
 import { groupsMetrics } from "@mosaik/groups";
 import type { Infer, Metric } from "@mosaik/primitives";
 import { historyMetrics } from "@mosaik/store";
-import { streamsMetrics } from "@mosaik/streams/diagnostics";
-import { type MetricsSection, transportMetrics } from "@mosaik/transport/diagnostics";
+import { streamsMetrics } from "@mosaik/streams";
+import { type MetricsSection, transportMetrics } from "@mosaik/transport/advanced";
 import type { NetworkHealth } from "./health/network-health.ts";
 
 /** The definitions of all metrics that a node can have, by area. */

@@ -1,10 +1,10 @@
 import { CollectionsSection } from "@mosaik/collections";
-import { CatalogSection, DisappearedSection } from "@mosaik/discovery/diagnostics";
+import { CatalogSection, DisappearedSection } from "@mosaik/discovery";
 import { GroupsSection } from "@mosaik/groups";
 import { type Clock, checkOptions, type Infer, type OptionNames } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
 import { RetainedStreamsSection } from "@mosaik/store";
-import { StreamsSection } from "@mosaik/streams/diagnostics";
+import { StreamsSection } from "@mosaik/streams";
 import {
   ConnectionsSection,
   type DiagnosticsClient,
@@ -14,7 +14,7 @@ import {
   RefusalsSection,
   RelaySection,
   type Section,
-} from "@mosaik/transport/diagnostics";
+} from "@mosaik/transport/advanced";
 
 /**
  * What one node says about itself: the sections of its diagnostics, as its services publish them.

@@ -1,4 +1,4 @@
-import type { ConsumedStream, ProducedStream } from "@mosaik/streams/diagnostics";
+import type { ConsumedStream, ProducedStream } from "@mosaik/streams";
 
 const common = { codec: "json/1", version: 1, sensitive: false, online: true };
 

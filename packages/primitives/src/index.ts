@@ -12,6 +12,7 @@ export {
 export { abortable, Cleanup, isPromise, onAbort } from "./cleanup.ts";
 export { type Clock, ClockSteps, every, type Timer } from "./clock.ts";
 export { type Binary, bytesOf, isBinary } from "./codec/binary.ts";
+export { cborCodec } from "./codec/cbor.ts";
 export { type Codec, codecDepthMax, jsonCodec, rawCodec } from "./codec/codec.ts";
 export { superjsonCodec, superjsonText } from "./codec/superjson.ts";
 export { Deadline, type DeadlineOptions, sleep, waitAtMost } from "./deadline.ts";
@@ -91,7 +92,6 @@ export {
   silentMeter,
   teeMeter,
 } from "./meter.ts";
-
 export { microtasks, OncePerTurn } from "./once-per-turn.ts";
 export {
   checkDefineArguments,

@@ -1,5 +1,5 @@
 import { defineMetric } from "@mosaik/primitives";
-import { defineSection } from "@mosaik/transport/diagnostics";
+import { defineSection } from "@mosaik/transport/advanced";
 import * as v from "valibot";
 
 const text = v.pipe(v.string(), v.maxLength(512));

@@ -14,6 +14,15 @@ export {
   type StreamIdentity,
   type StreamOptions,
 } from "./define-stream.ts";
+export {
+  type ConsumedStream,
+  type ProducedStream,
+  PublishAction,
+  type SampledItem,
+  StreamSampleSection,
+  StreamsSection,
+  streamsMetrics,
+} from "./diagnostics.ts";
 export type { FieldFilter, FilterValue, StreamFilter } from "./filter.ts";
 export type { LagChoice } from "./lag-choice.ts";
 export type { SendOutcome } from "./producer/fan-out.ts";

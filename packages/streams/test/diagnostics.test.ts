@@ -1,8 +1,7 @@
-import { discovery } from "@mosaik/discovery";
-import { CatalogEntrySection, CatalogSection } from "@mosaik/discovery/diagnostics";
+import { CatalogEntrySection, CatalogSection, discovery } from "@mosaik/discovery";
 import { World } from "@mosaik/testing";
 import { composeNode, diagnostics } from "@mosaik/transport";
-import { MetricsSection } from "@mosaik/transport/diagnostics";
+import { MetricsSection } from "@mosaik/transport/advanced";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import * as v from "valibot";
 import { expect, test } from "vitest";

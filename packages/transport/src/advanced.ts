@@ -5,10 +5,40 @@ export {
   estimateRoundTripMs,
   type NetworkCoordinate,
 } from "./connections/coordinates.ts";
+export { dialFailure } from "./connections/joining.ts";
 export { replyOf } from "./connections/reply.ts";
 export { type Revocation, signRevocation, ticketId } from "./connections/revocations.ts";
 // For services that decide about peers.
 export { Decisions, endOf } from "./decisions.ts";
+// For services that report their state, and for tools that read it.
+export type { Grant } from "./diagnostics/access.ts";
+export type { DiagnosticsClient, ReadSectionOptions } from "./diagnostics/client.ts";
+export { applyDelta, type Delta, difference, type Plain } from "./diagnostics/delta.ts";
+export {
+  type Action,
+  type DiagnosticEvent,
+  type Diagnostics,
+  defineAction,
+  defineSection,
+  type EventFact,
+  type MissedEvents,
+  type NodeProblem,
+  type NodeStatus,
+  type Section,
+} from "./diagnostics/diagnostics.ts";
+export {
+  ConnectionsSection,
+  type DialAttempt,
+  DialsSection,
+  LogNamespacesAction,
+  LogsSection,
+  MetricsSection,
+  NodeSection,
+  ReachabilitySection,
+  RefusalsSection,
+  RelaySection,
+} from "./diagnostics/sections.ts";
+export type { DiagnosticsService, InspectPeerOptions } from "./diagnostics/service.ts";
 // For services that send raw data beside messages: the format of data frames.
 export {
   type FrameKind,
@@ -18,5 +48,18 @@ export {
   frameLength,
   writeFrameHeader,
 } from "./framing.ts";
+export { transportMetrics } from "./metrics.ts";
 // For a rendezvous in public, whose records come from the secret.
 export { checkSecrets } from "./secrets.ts";
+// For authors of transports: the port that they implement. `@mosaik/transport/conformance` tests it.
+export type {
+  Channel,
+  ChannelListener,
+  Connection,
+  DialTarget,
+  ProtocolTraits,
+  Transport,
+  TransportContext,
+  TransportFactory,
+  TransportListener,
+} from "./transport.ts";

@@ -3,7 +3,6 @@ import { ed25519 } from "@mosaik/primitives/system";
 import { World } from "@mosaik/testing";
 import * as v from "valibot";
 import { describe, expect, it, test } from "vitest";
-import { diagnosticsLimits } from "../src/config.ts";
 import {
   ConnectionsSection,
   type DiagnosticsClient,
@@ -13,7 +12,8 @@ import {
   MetricsSection,
   NodeSection,
   RefusalsSection,
-} from "../src/diagnostics/index.ts";
+} from "../src/advanced.ts";
+import { diagnosticsLimits } from "../src/config.ts";
 import { DiagnosticsProtocol } from "../src/diagnostics/wire.ts";
 import {
   composeNode,

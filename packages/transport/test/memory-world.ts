@@ -1,7 +1,7 @@
 import { networkId, silentLogger } from "@mosaik/primitives";
 import { ed25519 } from "@mosaik/primitives/system";
 import { World } from "@mosaik/testing";
-import type { Channel, ChannelListener, Connection, Transport } from "@mosaik/transport/adapter";
+import type { Channel, ChannelListener, Connection, Transport } from "@mosaik/transport/advanced";
 import {
   createMemoryNetwork,
   type MemoryConditions,

@@ -1,7 +1,7 @@
 import { ed25519 } from "@mosaik/primitives/system";
 import { World } from "@mosaik/testing";
 import { describe, expect, it } from "vitest";
-import type { Connection } from "../src/adapter.ts";
+import type { Connection } from "../src/advanced.ts";
 import { linkBacklogBytesMax } from "../src/config.ts";
 import { frame, frameKinds } from "../src/framing.ts";
 import { type CloseReason, composeNode, type TransportFactory } from "../src/index.ts";

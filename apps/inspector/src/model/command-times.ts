@@ -1,5 +1,5 @@
 import { groupsMetrics } from "@mosaik/groups";
-import { MetricsSection } from "@mosaik/transport/diagnostics";
+import { MetricsSection } from "@mosaik/transport/advanced";
 import { type Snapshot, sectionOf } from "./snapshot.ts";
 
 /** The latency of a group's commands, ms. */

@@ -1,13 +1,13 @@
-import { DisappearedSection } from "@mosaik/discovery/diagnostics";
+import { DisappearedSection } from "@mosaik/discovery";
 import { type ConnectivityCause, explainDisconnect, type NodeReport } from "@mosaik/operations";
-import { StreamsSection } from "@mosaik/streams/diagnostics";
+import { StreamsSection } from "@mosaik/streams";
 import {
   ConnectionsSection,
   DialsSection,
   NodeSection,
   ReachabilitySection,
   RefusalsSection,
-} from "@mosaik/transport/diagnostics";
+} from "@mosaik/transport/advanced";
 import { type Snapshot, sectionOf } from "./snapshot.ts";
 
 /** The first pages of catalogs, by the id of their node. No snapshot has them, since each names all nodes. */

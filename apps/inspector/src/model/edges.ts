@@ -1,4 +1,4 @@
-import { ConnectionsSection } from "@mosaik/transport/diagnostics";
+import { ConnectionsSection } from "@mosaik/transport/advanced";
 import type { Group } from "./groups.ts";
 import { type Snapshot, sectionOf } from "./snapshot.ts";
 import type { Stream } from "./streams.ts";

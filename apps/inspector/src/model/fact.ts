@@ -1,5 +1,5 @@
-import type { CatalogEntry } from "@mosaik/discovery/diagnostics";
-import type { Delta, Plain } from "@mosaik/transport/diagnostics";
+import type { CatalogEntry } from "@mosaik/discovery";
+import type { Delta, Plain } from "@mosaik/transport/advanced";
 import * as v from "valibot";
 
 /** The state of the inspection of a peer. */

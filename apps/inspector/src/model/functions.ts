@@ -3,7 +3,7 @@ import {
   FunctionsSection,
   isFailure,
   type ServedFunctionInfo,
-} from "@mosaik/functions/diagnostics";
+} from "@mosaik/functions";
 import { earlierOf, type Peer, perSecond, type Snapshot, sectionOf } from "./snapshot.ts";
 
 /** The latest calls of one side of a function. Figures are `undefined` until two reports have arrived. */

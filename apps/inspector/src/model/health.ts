@@ -1,15 +1,15 @@
 import { CollectionsSection } from "@mosaik/collections";
-import { DisappearedSection, discoveryMetrics } from "@mosaik/discovery/diagnostics";
+import { DisappearedSection, discoveryMetrics } from "@mosaik/discovery";
 import { GroupsSection } from "@mosaik/groups";
 import { accessAfter, type NetworkState, type ObservedNode } from "@mosaik/operations";
 import { RetainedStreamsSection } from "@mosaik/store";
-import { StreamsSection } from "@mosaik/streams/diagnostics";
+import { StreamsSection } from "@mosaik/streams";
 import {
   ConnectionsSection,
   DialsSection,
   MetricsSection,
   NodeSection,
-} from "@mosaik/transport/diagnostics";
+} from "@mosaik/transport/advanced";
 import type { NodeEvent } from "./fact.ts";
 import { tagsOf } from "./identity.ts";
 import { earlierOf, type Peer, type Snapshot, sectionOf } from "./snapshot.ts";

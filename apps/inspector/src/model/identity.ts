@@ -1,6 +1,6 @@
-import { DisappearedSection } from "@mosaik/discovery/diagnostics";
+import { DisappearedSection } from "@mosaik/discovery";
 import type { DisappearedNode } from "@mosaik/operations";
-import { NodeSection } from "@mosaik/transport/diagnostics";
+import { NodeSection } from "@mosaik/transport/advanced";
 import { sanitize } from "./sanitize.ts";
 import { type Peer, type Snapshot, sectionOf } from "./snapshot.ts";
 

@@ -1,4 +1,4 @@
-import type { Plain } from "@mosaik/transport/diagnostics";
+import type { Plain } from "@mosaik/transport/advanced";
 import type { Fact, NodeEvent } from "./fact.ts";
 import { applyFacts, emptySnapshot, type Snapshot } from "./snapshot.ts";
 

@@ -1,5 +1,5 @@
 import { type Infer, validate } from "@mosaik/primitives";
-import { applyDelta, type Plain, type Section } from "@mosaik/transport/diagnostics";
+import { applyDelta, type Plain, type Section } from "@mosaik/transport/advanced";
 import type { Access, Entry, Fact } from "./fact.ts";
 
 /** The value of a section, with an earlier one for computing rates. */

@@ -1,9 +1,5 @@
 import { queueCapacity } from "@mosaik/operations";
-import {
-  type ConsumedStream,
-  type ProducedStream,
-  StreamsSection,
-} from "@mosaik/streams/diagnostics";
+import { type ConsumedStream, type ProducedStream, StreamsSection } from "@mosaik/streams";
 import { earlierOf, type Peer, perSecond, type Snapshot, sectionOf } from "./snapshot.ts";
 
 /** A subscription as reported by the producer, with its rates. */

@@ -1,4 +1,4 @@
-import type { Action } from "@mosaik/transport/diagnostics";
+import type { Action } from "@mosaik/transport/advanced";
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";

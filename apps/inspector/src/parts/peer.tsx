@@ -1,4 +1,4 @@
-import { NodeSection } from "@mosaik/transport/diagnostics";
+import { NodeSection } from "@mosaik/transport/advanced";
 import type { ComponentChildren } from "preact";
 import { nameIn, peerIn, roleOf, roleStyle, type Shape, tagsOf } from "../model/identity.ts";
 import { type Peer, type Snapshot, sectionOf } from "../model/snapshot.ts";

@@ -1,5 +1,5 @@
 import { MosaikError } from "@mosaik/primitives";
-import type { Section } from "@mosaik/transport/diagnostics";
+import type { Section } from "@mosaik/transport/advanced";
 import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import { inspectionOf, source } from "../shell/app.ts";

@@ -1,5 +1,5 @@
-import { type CatalogEntry, CatalogSection } from "@mosaik/discovery/diagnostics";
-import { ConnectionsSection } from "@mosaik/transport/diagnostics";
+import { type CatalogEntry, CatalogSection } from "@mosaik/discovery";
+import { ConnectionsSection } from "@mosaik/transport/advanced";
 import { nameOf, peersOf } from "../model/identity.ts";
 import { type Snapshot, sectionOf } from "../model/snapshot.ts";
 import { type Column, DataTable } from "../parts/data-table.tsx";

@@ -1,6 +1,6 @@
-import { CatalogEntrySection } from "@mosaik/discovery/diagnostics";
+import { CatalogEntrySection } from "@mosaik/discovery";
 import { GroupsSection } from "@mosaik/groups";
-import { StreamsSection } from "@mosaik/streams/diagnostics";
+import { StreamsSection } from "@mosaik/streams";
 import {
   ConnectionsSection,
   DialsSection,
@@ -8,7 +8,7 @@ import {
   LogsSection,
   NodeSection,
   RefusalsSection,
-} from "@mosaik/transport/diagnostics";
+} from "@mosaik/transport/advanced";
 import { useSignal } from "@preact/signals";
 import { driftOf } from "../model/health.ts";
 import { nameIn, peersOf, tagsOf } from "../model/identity.ts";

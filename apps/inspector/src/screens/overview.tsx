@@ -1,4 +1,4 @@
-import { DisappearedSection, DismissAction } from "@mosaik/discovery/diagnostics";
+import { DisappearedSection, DismissAction } from "@mosaik/discovery";
 import { formatMargin, type Problem } from "@mosaik/operations";
 import { groupEvents, isOwnEvent, isRoutine } from "../model/event-groups.ts";
 import { nameIn, peersOf } from "../model/identity.ts";

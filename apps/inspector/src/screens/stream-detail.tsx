@@ -1,8 +1,4 @@
-import {
-  type ProducedStream,
-  PublishAction,
-  StreamSampleSection,
-} from "@mosaik/streams/diagnostics";
+import { type ProducedStream, PublishAction, StreamSampleSection } from "@mosaik/streams";
 import { type Signal, useSignal } from "@preact/signals";
 import { nameIn } from "../model/identity.ts";
 import { itemFilter } from "../model/item-filter.ts";

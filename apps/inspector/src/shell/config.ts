@@ -1,10 +1,10 @@
 import { CollectionsSection } from "@mosaik/collections";
-import { DisappearedSection } from "@mosaik/discovery/diagnostics";
-import { FunctionsSection } from "@mosaik/functions/diagnostics";
+import { DisappearedSection } from "@mosaik/discovery";
+import { FunctionsSection } from "@mosaik/functions";
 import { GroupsSection } from "@mosaik/groups";
 import type { Schema } from "@mosaik/primitives";
 import { RetainedStreamsSection } from "@mosaik/store";
-import { StreamsSection } from "@mosaik/streams/diagnostics";
+import { StreamsSection } from "@mosaik/streams";
 import {
   ConnectionsSection,
   DialsSection,
@@ -13,7 +13,7 @@ import {
   ReachabilitySection,
   RefusalsSection,
   type Section,
-} from "@mosaik/transport/diagnostics";
+} from "@mosaik/transport/advanced";
 
 /** Limits of the inspector. */
 export const inspectorLimits = {

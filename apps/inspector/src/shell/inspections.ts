@@ -6,7 +6,7 @@ import {
   difference,
   NodeSection,
   type Plain,
-} from "@mosaik/transport/diagnostics";
+} from "@mosaik/transport/advanced";
 import { followed, inspectorLimits } from "./config.ts";
 import type { FactQueue } from "./fact-queue.ts";
 

@@ -4,7 +4,7 @@ import {
   type DiagnosticsClient,
   type DiagnosticsService,
   DialsSection,
-} from "@mosaik/transport/diagnostics";
+} from "@mosaik/transport/advanced";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import type { Entry } from "../model/fact.ts";
 import { inspectorTag } from "../model/identity.ts";

@@ -1,4 +1,4 @@
-import type { DialAttempt } from "@mosaik/transport/diagnostics";
+import type { DialAttempt } from "@mosaik/transport/advanced";
 
 /** The steps of joining a network. */
 export const stepNames = [

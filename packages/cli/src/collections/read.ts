@@ -1,5 +1,5 @@
 import { type CollectionItem, CollectionItemsSection } from "@mosaik/collections";
-import type { DiagnosticsClient } from "@mosaik/transport/diagnostics";
+import type { DiagnosticsClient } from "@mosaik/transport/advanced";
 import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";

@@ -1,6 +1,6 @@
 import { CollectionsSection, type ReportedCollection } from "@mosaik/collections";
 import type { PeerId } from "@mosaik/primitives";
-import type { DiagnosticsClient } from "@mosaik/transport/diagnostics";
+import type { DiagnosticsClient } from "@mosaik/transport/advanced";
 import type { ActFlags, InspectFlags, ListFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";

@@ -10,7 +10,7 @@ import {
   LogsSection,
   MetricsSection,
   type MissedEvents,
-} from "@mosaik/transport/diagnostics";
+} from "@mosaik/transport/advanced";
 import type { InspectFlags } from "../config/options.ts";
 import { readSecret } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";

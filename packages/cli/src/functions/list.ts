@@ -2,7 +2,7 @@ import {
   type CalledFunctionInfo,
   FunctionsSection,
   type ServedFunctionInfo,
-} from "@mosaik/functions/diagnostics";
+} from "@mosaik/functions";
 import type { PeerId } from "@mosaik/primitives";
 import type { InspectFlags, ListFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";

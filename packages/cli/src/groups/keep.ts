@@ -6,7 +6,7 @@ import {
 } from "@mosaik/collections";
 import { downloadSnapshot, GroupsSection, JoinInstanceAction } from "@mosaik/groups";
 import { encodeUtf8, type GroupId, type PeerId } from "@mosaik/primitives";
-import type { DiagnosticsClient } from "@mosaik/transport/diagnostics";
+import type { DiagnosticsClient } from "@mosaik/transport/advanced";
 import { factsOf, itemPages } from "../collections/read.ts";
 import { type ActFlags, requireOption } from "../config/options.ts";
 import type { Environment } from "../environment.ts";

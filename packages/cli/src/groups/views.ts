@@ -8,7 +8,7 @@ import {
   type Problem,
 } from "@mosaik/operations";
 import type { PeerId } from "@mosaik/primitives";
-import type { DiagnosticsClient } from "@mosaik/transport/diagnostics";
+import type { DiagnosticsClient } from "@mosaik/transport/advanced";
 import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { inspectablePeers, inspectNodes, onlyMatch, readKeyOf } from "../network/inspect.ts";

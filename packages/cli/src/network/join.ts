@@ -9,9 +9,8 @@ import {
   type NodeHandle,
   parseInvite,
 } from "@mosaik/transport";
-import { type DiagnosticsService, DialsSection, dialFailure } from "@mosaik/transport/diagnostics";
-import { type Libp2pTransportOptions, libp2pTransport } from "@mosaik/transport/libp2p";
-import { libp2pLog } from "@mosaik/transport/log";
+import { type DiagnosticsService, DialsSection, dialFailure } from "@mosaik/transport/advanced";
+import { type Libp2pTransportOptions, libp2pLog, libp2pTransport } from "@mosaik/transport/libp2p";
 import { type JoinFlags, timeoutDefaultMs } from "../config/options.ts";
 import { readSecret, readText } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";

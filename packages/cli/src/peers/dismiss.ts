@@ -1,4 +1,4 @@
-import { DismissAction } from "@mosaik/discovery/diagnostics";
+import { DismissAction } from "@mosaik/discovery";
 import type { ActFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";

@@ -1,6 +1,6 @@
-import { CatalogEntrySection } from "@mosaik/discovery/diagnostics";
+import { CatalogEntrySection } from "@mosaik/discovery";
 import type { Infer, PeerId } from "@mosaik/primitives";
-import { type DialAttempt, DialsSection, NodeSection } from "@mosaik/transport/diagnostics";
+import { type DialAttempt, DialsSection, NodeSection } from "@mosaik/transport/advanced";
 import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { inspectablePeers, inspectNodes, readKeyOf } from "../network/inspect.ts";

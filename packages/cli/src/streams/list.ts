@@ -1,9 +1,5 @@
 import { type PeerId, streamId } from "@mosaik/primitives";
-import {
-  type ConsumedStream,
-  type ProducedStream,
-  StreamsSection,
-} from "@mosaik/streams/diagnostics";
+import { type ConsumedStream, type ProducedStream, StreamsSection } from "@mosaik/streams";
 import type { InspectFlags, ListFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";

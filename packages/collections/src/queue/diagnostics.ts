@@ -1,6 +1,6 @@
 import { defineMetric, type Infer } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
-import { defineAction, defineSection } from "@mosaik/transport/diagnostics";
+import { defineAction, defineSection } from "@mosaik/transport/advanced";
 import * as v from "valibot";
 import { browseLimits, jobLimits } from "../config.ts";
 import type { EncodedChange } from "../machine.ts";

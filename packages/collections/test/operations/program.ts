@@ -7,8 +7,7 @@ import { fileStorage } from "@mosaik/groups/node";
 import { isMosaikError } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
 import { composeNode, diagnostics } from "@mosaik/transport";
-import { libp2pTransport } from "@mosaik/transport/libp2p";
-import { libp2pLog } from "@mosaik/transport/log";
+import { libp2pLog, libp2pTransport } from "@mosaik/transport/libp2p";
 import type { Ask, Contents, Notice, ProcessInit } from "./messages.ts";
 import { type CollectionName, Durable, type Ranges, type updates, Volatile } from "./written.ts";
 

@@ -10,7 +10,7 @@ import {
 import { ed25519 } from "@mosaik/primitives/system";
 import type { VirtualClock, World } from "@mosaik/testing";
 import type { Link, Protocol, ServiceContext } from "@mosaik/transport";
-import type { Diagnostics } from "@mosaik/transport/diagnostics";
+import type { Diagnostics } from "@mosaik/transport/advanced";
 import type { Network } from "./network.ts";
 
 /** The simulated surroundings of a process. */

@@ -1,4 +1,4 @@
-import { ConnectionsSection, DialsSection } from "@mosaik/transport/diagnostics";
+import { ConnectionsSection, DialsSection } from "@mosaik/transport/advanced";
 import { webrtc } from "@mosaik/transport/webrtc";
 import { createNode } from "mosaik";
 import { afterAll, beforeAll, expect, it } from "vitest";

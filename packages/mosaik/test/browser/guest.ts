@@ -1,4 +1,4 @@
-import { CatalogSection } from "@mosaik/discovery/diagnostics";
+import { CatalogSection } from "@mosaik/discovery";
 import { createNode, lanTimings, type PeerId, parseGroupKey } from "mosaik";
 import { memoryStorage } from "mosaik/advanced";
 import { Sum, Ticks } from "./definitions.ts";

@@ -1,4 +1,4 @@
-import { ConnectionsSection, RelaySection } from "@mosaik/transport/diagnostics";
+import { ConnectionsSection, RelaySection } from "@mosaik/transport/advanced";
 import { webrtc } from "@mosaik/transport/webrtc";
 import { createNode, type Node, type NodeOptions } from "mosaik";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";

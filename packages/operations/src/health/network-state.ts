@@ -1,6 +1,6 @@
 import type { ErrorCode } from "@mosaik/primitives";
-import type { ProducedStream } from "@mosaik/streams/diagnostics";
-import type { EventFact } from "@mosaik/transport/diagnostics";
+import type { ProducedStream } from "@mosaik/streams";
+import type { EventFact } from "@mosaik/transport/advanced";
 import type { NodeReport } from "../report.ts";
 
 /** The state of a network at one time, as one of its nodes sees it. */

@@ -4,7 +4,7 @@ import {
   type DiagnosticsClient,
   type DiagnosticsService,
   MetricsSection,
-} from "@mosaik/transport/diagnostics";
+} from "@mosaik/transport/advanced";
 import { defaultAddresses } from "../config.ts";
 import { type WatchingNode, watchNetwork } from "../network-watch.ts";
 import { checkNode } from "../node.ts";

@@ -1,5 +1,4 @@
-import { encodeUtf8, jsonCodec, superjsonCodec } from "@mosaik/primitives";
-import { cborCodec } from "@mosaik/primitives/cbor";
+import { cborCodec, encodeUtf8, jsonCodec, superjsonCodec } from "@mosaik/primitives";
 import { msgpackCodec } from "@mosaik/primitives/msgpack";
 import { describe, expect, it } from "vitest";
 import { type Decode, decodeTotally } from "./total.ts";

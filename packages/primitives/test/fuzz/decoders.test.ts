@@ -1,5 +1,6 @@
 import {
   type Codec,
+  cborCodec,
   decodeId,
   defineMessage,
   type Ed25519,
@@ -15,7 +16,6 @@ import {
   streamId,
   superjsonCodec,
 } from "@mosaik/primitives";
-import { cborCodec } from "@mosaik/primitives/cbor";
 import { msgpackCodec } from "@mosaik/primitives/msgpack";
 import { ed25519 } from "@mosaik/primitives/system";
 import fc from "fast-check";

@@ -123,7 +123,7 @@ const actionOptions: OptionNames<Omit<Action<unknown, unknown>, "name">> = {
  * integer from 1 to 65535.
  * @example
  * ```ts
- * import { defineSection } from "@mosaik/transport/diagnostics";
+ * import { defineSection } from "@mosaik/transport/advanced";
  * import * as v from "valibot";
  *
  * const Cache = defineSection("cache", { version: 1, value: v.object({ entries: v.number() }) });

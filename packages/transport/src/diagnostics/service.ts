@@ -62,7 +62,7 @@ const inspectNames: OptionNames<InspectPeerOptions> = { grant: true, key: true, 
  * @example
  * ```ts
  * import { composeNode, diagnostics } from "@mosaik/transport";
- * import { NodeSection } from "@mosaik/transport/diagnostics";
+ * import { NodeSection } from "@mosaik/transport/advanced";
  * import { libp2pTransport } from "@mosaik/transport/libp2p";
  *
  * const node = await composeNode({

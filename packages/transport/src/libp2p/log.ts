@@ -24,8 +24,7 @@ switched.isChosen = switched.namespaces.includes("mosaik");
  * @example
  * ```ts
  * import { composeNode } from "@mosaik/transport";
- * import { libp2pTransport } from "@mosaik/transport/libp2p";
- * import { libp2pLog } from "@mosaik/transport/log";
+ * import { libp2pTransport, libp2pLog } from "@mosaik/transport/libp2p";
  *
  * const log = libp2pLog();
  * const node = await composeNode({

@@ -45,8 +45,7 @@ type Components = {
  * ```ts
  * import { prometheusMetrics } from "@libp2p/prometheus-metrics";
  * import { composeNode } from "@mosaik/transport";
- * import { libp2pTransport } from "@mosaik/transport/libp2p";
- * import { libp2pMeter } from "@mosaik/transport/meter";
+ * import { libp2pTransport, libp2pMeter } from "@mosaik/transport/libp2p";
  * import { Registry } from "prom-client";
  *
  * const registry = new Registry();

@@ -1,7 +1,7 @@
 import { systemClock as clock, systemRandom as random } from "@mosaik/primitives/system";
 import { waitFor } from "@mosaik/testing";
 import type { TransportFactory } from "@mosaik/transport";
-import type { Connection, Transport } from "@mosaik/transport/adapter";
+import type { Connection, Transport } from "@mosaik/transport/advanced";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { webrtc } from "@mosaik/transport/webrtc";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";

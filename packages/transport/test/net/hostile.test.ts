@@ -2,7 +2,7 @@ import { concatBytes, encodeId, networkId, seededRandom, silentLogger } from "@m
 import { systemClock as clock, ed25519, systemRandom } from "@mosaik/primitives/system";
 import { waitFor } from "@mosaik/testing";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { Channel, Connection, Transport } from "../../src/adapter.ts";
+import type { Channel, Connection, Transport } from "../../src/advanced.ts";
 import { ControlProtocol } from "../../src/connections/control-protocol.ts";
 import { frame, frameKinds } from "../../src/framing.ts";
 import { libp2pTransport } from "../../src/libp2p/index.ts";

@@ -8,7 +8,7 @@ import { waitFor } from "@mosaik/testing";
 import { multiaddr } from "@multiformats/multiaddr";
 import { createLibp2p, type Libp2p, type Libp2pInit } from "libp2p";
 import { afterEach, describe, expect, it } from "vitest";
-import type { Channel, Transport } from "../../src/adapter.ts";
+import type { Channel, Transport } from "../../src/advanced.ts";
 import { libp2pTransport } from "../../src/libp2p/index.ts";
 
 const closing: (() => Promise<void>)[] = [];

@@ -11,7 +11,7 @@ import {
 } from "@opentelemetry/sdk-metrics";
 import { Registry } from "prom-client";
 import { afterEach, expect, test } from "vitest";
-import { transportMetrics } from "../../src/diagnostics/index.ts";
+import { transportMetrics } from "../../src/advanced.ts";
 import { libp2pTransport } from "../../src/libp2p/index.ts";
 import { libp2pMeter } from "../../src/libp2p/meter.ts";
 import { createEchoNode, type EchoNode } from "./echo.ts";

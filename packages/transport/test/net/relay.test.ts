@@ -2,13 +2,13 @@ import { type Logger, silentLogger } from "@mosaik/primitives";
 import { systemClock as clock } from "@mosaik/primitives/system";
 import { waitFor } from "@mosaik/testing";
 import { afterEach, describe, expect, it } from "vitest";
-import { spareMs } from "../../src/config.ts";
 import {
   ConnectionsSection,
   type defineSection,
   MetricsSection,
   RelaySection,
-} from "../../src/diagnostics/index.ts";
+} from "../../src/advanced.ts";
+import { spareMs } from "../../src/config.ts";
 import {
   type ComposeNodeOptions,
   composeNode,

@@ -12,7 +12,7 @@ import { systemClock as clock, ed25519, systemRandom } from "@mosaik/primitives/
 import { waitFor } from "@mosaik/testing";
 import { createLibp2p } from "libp2p";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import type { Transport } from "../../src/adapter.ts";
+import type { Transport } from "../../src/advanced.ts";
 import { libp2pTransport } from "../../src/libp2p/index.ts";
 import { readSocket } from "../../src/libp2p/yamux/muxer.ts";
 

@@ -1,4 +1,4 @@
-import { MetricsSection } from "@mosaik/transport/diagnostics";
+import { MetricsSection } from "@mosaik/transport/advanced";
 import { useMemo } from "preact/hooks";
 import { nameOf, peersOf } from "../../model/identity.ts";
 import { type Peer, sectionOf } from "../../model/snapshot.ts";

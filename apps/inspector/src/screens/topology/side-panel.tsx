@@ -1,7 +1,7 @@
-import { CatalogSection } from "@mosaik/discovery/diagnostics";
+import { CatalogSection } from "@mosaik/discovery";
 import { GroupsSection } from "@mosaik/groups";
-import { StreamsSection } from "@mosaik/streams/diagnostics";
-import { ConnectionsSection } from "@mosaik/transport/diagnostics";
+import { StreamsSection } from "@mosaik/streams";
+import { ConnectionsSection } from "@mosaik/transport/advanced";
 import { explainConnectivity } from "../../model/connectivity.ts";
 import { nameIn, nameOf, peerIn, peersOf } from "../../model/identity.ts";
 import { sectionOf } from "../../model/snapshot.ts";

@@ -1,6 +1,6 @@
 import { GroupsSection } from "@mosaik/groups";
-import { StreamsSection } from "@mosaik/streams/diagnostics";
-import { ConnectionsSection, NodeSection } from "@mosaik/transport/diagnostics";
+import { StreamsSection } from "@mosaik/streams";
+import { ConnectionsSection, NodeSection } from "@mosaik/transport/advanced";
 import type { Edge } from "../../model/edges.ts";
 import { goneCode, nameOf, roleOf } from "../../model/identity.ts";
 import { type Peer, sectionOf } from "../../model/snapshot.ts";
