@@ -106,9 +106,10 @@ interface Described {
 
 function describe(error: unknown): Described {
   if (error instanceof CommanderError) {
-    const message = /^\(outputHelp\)$/.test(error.message)
-      ? "missing command"
-      : error.message.replace(/^error: /, "").replaceAll("\n", " ");
+    const message =
+      error.code === "commander.help"
+        ? "missing command"
+        : error.message.replace(/^error: /, "").replaceAll("\n", " ");
     return { code: "USAGE", message, hint: "run the command with --help" };
   }
   if (isMosaikError(error)) {

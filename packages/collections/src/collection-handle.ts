@@ -154,10 +154,14 @@ export class CollectionHandle<State extends Machine<never>, View, Event>
 }
 
 /** The reason why a member has stopped; `undefined` if it is running. */
-export function stopped({ state, reason }: GroupStatus): MosaikError | "closed" | undefined {
+export function stopped({
+  state,
+  reason,
+  haltedBy,
+}: GroupStatus): MosaikError | "closed" | undefined {
   if (state === "running") return undefined;
   if (state === "closed") return "closed";
-  const code = reason?.startsWith("the storage failed") ? "STORAGE_FAILED" : "HALTED";
+  const code = haltedBy === "check" ? "HALTED" : "STORAGE_FAILED";
   return new MosaikError(code, `this member has stopped: ${reason}`, { data: { reason } });
 }
 

@@ -182,7 +182,7 @@ export interface Discovery extends Service {
   /**
    * Adds a bearer token to the entry, until disposed of.
    *
-   * @throws `TOO_LARGE`.
+   * @throws `RangeError` if the text cannot be a ticket; `TOO_LARGE`.
    */
   addTicket(ticket: string): Disposable;
   /**

@@ -196,7 +196,9 @@ export class Functions implements Service {
    * A call runs at most once, unless the function is `idempotent`: it goes to another node only if the
    * first refused it or never got it.
    *
-   * @throws DeclaredError as the handler threw it; MosaikError, see {@link ErrorCode}; the
+   * @throws `DeclaredError` as the handler threw it. If the call did not run: `UNAVAILABLE` (`data.refusals` has the
+   * reasons by peer), `OVERLOADED`, `INVALID_VALUE`, `TOO_LARGE` or `CLOSED`. If it ran: `HANDLER_FAILED` or
+   * `UNREADABLE_VALUE`. **If it may have run**: `UNKNOWN_OUTCOME` (`data.peer`, `data.reason`). Also the
    * reason of `signal` if it aborts.
    */
   readonly call: CallFunction;

@@ -38,6 +38,8 @@ const membership = v.object({
   me: text,
   state: v.picklist(["running", "halted", "closed"]),
   reason: v.optional(text),
+  /** As `GroupStatus.haltedBy`. */
+  haltedBy: v.optional(text),
   role: text,
   term: count,
   leader: v.optional(text),
@@ -61,7 +63,7 @@ const membership = v.object({
   online: v.boolean(),
   /** True if the storage outlives the process. */
   durable: v.boolean(),
-  alarms: v.array(v.object({ peer: text, reason: text, count })),
+  alarms: v.array(v.object({ peer: text, kind: text, reason: text, count })),
   /**
    * Hash of the state at the last position at which all members compare theirs, every 256: if two
    * members differ, one of them is wrong. Absent before the first comparison, and after a snapshot

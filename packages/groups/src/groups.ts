@@ -123,6 +123,11 @@ export interface GroupMember {
 /** A peer that violated the protocol, or a task of this node that keeps failing. */
 export interface GroupAlarm {
   readonly peer: PeerId;
+  /**
+   * What the alarm is about: the conduct of another `peer`, or this member's own `low-space`,
+   * `slow-disk`, failing `snapshots` or `data-loss`.
+   */
+  readonly kind: "peer" | "low-space" | "slow-disk" | "snapshots" | "data-loss";
   /** The violation or failure, and its consequence. */
   readonly reason: string;
   /** Number of occurrences. */
@@ -134,6 +139,8 @@ export interface GroupStatus {
   readonly state: "running" | "halted" | "closed";
   /** The reason for a halt; before the bootstrap, the condition that it waits for. */
   readonly reason: string | undefined;
+  /** What halted the member: a full disk, another failure of the storage, or a failed consistency check. */
+  readonly haltedBy?: "full-disk" | "storage" | "check";
   readonly role: RoleName;
   /**
    * The current term. It grows with every leader, so it can be a fencing token: a resource that has

@@ -27,7 +27,7 @@ import type { MachineDefinition, StateMachine } from "./state-machine.ts";
  * {@link readSnapshot}: chunk by chunk, at the rate that the node allows.
  *
  * @throws `CORRUPT_DATA` where the chunks do not match their hash;
- * MosaikError as `DiagnosticsClient.read` does: with `HANDLER_FAILED` where the node keeps
+ * the errors of `DiagnosticsClient.read`, with `HANDLER_FAILED` where the node keeps
  * no state of the group, or two other clients are reading it; the reason of `signal`. Discard the
  * file after an error.
  */

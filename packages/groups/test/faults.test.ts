@@ -44,7 +44,7 @@ describe("a storage that fails", () => {
       const onItsWay = victim.execute({ add: 10 }).catch((error: MosaikError) => error.code);
       await cluster.until(() => victim.status.value.state === "halted");
       const reason = `the storage failed: the log of group ${victim.id} cannot be read or written (EIO)`;
-      expect(victim.status.value).toMatchObject({ online: false, reason });
+      expect(victim.status.value).toMatchObject({ online: false, reason, haltedBy: "storage" });
       expect(await onItsWay).toBe("STORAGE_FAILED");
       await expect(victim.execute({ add: 1 })).rejects.toMatchObject({
         code: "STORAGE_FAILED",

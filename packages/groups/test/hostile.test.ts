@@ -89,7 +89,7 @@ describe("a peer without the key", () => {
       expect(talk.said).toEqual([]);
       expect(victim.status.value.bonds.length).toBe(1);
       expect(victim.status.value.alarms).toEqual([
-        { peer: context.peer, reason: "banned for ten minutes", count: 1 },
+        { peer: context.peer, kind: "peer", reason: "banned for ten minutes", count: 1 },
       ]);
     }));
 
@@ -250,7 +250,7 @@ describe("a malicious member", () => {
       }
       const reasons = [...breaches.map(([reason]) => reason), "banned for ten minutes"];
       expect(victim.status.value.alarms).toEqual(
-        reasons.map((reason) => ({ peer: context.peer, reason, count: 1 })),
+        reasons.map((reason) => ({ peer: context.peer, kind: "peer", reason, count: 1 })),
       );
       const { talk } = await bondByHand(cluster, context, peer);
       expect(talk.closed).toBe("not-found");

@@ -271,7 +271,10 @@ describe("voters", () => {
     inCluster(async (cluster) => {
       const { nodes, members } = await durableGroup(cluster);
       cluster.kill(at(nodes, 2));
-      await expect(at(members, 1).leave()).rejects.toMatchObject({ code: "NO_QUORUM" });
+      await expect(at(members, 1).leave()).rejects.toMatchObject({
+        code: "NO_QUORUM",
+        message: expect.stringContaining("cannot leave"),
+      });
       expect(await at(members, 1).execute({ add: 2 })).toBe(2);
     }));
 

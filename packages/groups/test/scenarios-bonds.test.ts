@@ -1,5 +1,5 @@
 import type { PeerInfo } from "@mosaik/discovery";
-import type { PeerId } from "@mosaik/primitives";
+import type { MosaikError, PeerId } from "@mosaik/primitives";
 import { describe, expect, inject, it } from "vitest";
 import { defineMachine, type GroupKey, noMachine } from "../src/index.ts";
 import { memoryStorage } from "../src/storage/memory/index.ts";
@@ -11,6 +11,7 @@ import {
   leaderOf,
   type Node,
   nodeOf,
+  peersOf,
   testKey,
 } from "./cluster.ts";
 
@@ -232,6 +233,19 @@ describe("joining", () => {
       await expect(first.execute({ add: 1 })).rejects.toMatchObject({ code: "CLOSED" });
       await second.close();
       expect(node.groups.joined).toEqual([one.id]);
+    }));
+
+  it("fails a sent command with UNKNOWN_OUTCOME when its handle closes, and an unsent one with CLOSED", () =>
+    inCluster(async (cluster) => {
+      const { members } = await cluster.group(3);
+      const leader = leaderOf(members);
+      cluster.memory.partition(peersOf([leader]), peersOf(followersOf(members)));
+      const codeOf = (call: Promise<unknown>) => call.catch((error: MosaikError) => error.code);
+      const sent = codeOf(leader.execute({ add: 1 }));
+      await cluster.sleep(10);
+      const unsent = codeOf(leader.execute({ add: 10 }));
+      await leader.close();
+      expect([await sent, await unsent]).toEqual(["UNKNOWN_OUTCOME", "CLOSED"]);
     }));
 
   it("with another storage or preference is refused while the first handle is open", () =>

@@ -171,11 +171,13 @@ describe("a member that cannot take snapshots", () => {
       const reason = "taking snapshots fails";
       expect(member.status.value).toMatchObject({
         state: "running",
-        alarms: [{ peer: node.peer, reason, count: 1 }],
+        alarms: [{ peer: node.peer, kind: "snapshots", reason, count: 1 }],
       });
       await cluster.sleep(1_000);
       await write();
-      expect(member.status.value.alarms).toEqual([{ peer: node.peer, reason, count: 2 }]);
+      expect(member.status.value.alarms).toEqual([
+        { peer: node.peer, kind: "snapshots", reason, count: 2 },
+      ]);
       fails = false;
       await cluster.sleep(2_000);
       await write();

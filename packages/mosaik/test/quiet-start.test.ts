@@ -32,9 +32,9 @@ test("a node that only dials waits for its network instead of ending silently", 
   const program = `
     import { createNode } from "mosaik";
     const options = { network: "quiet", listen: [], seeds: ["127.0.0.1:9"], joinWithinMs: 300 };
-    await createNode(options).catch(({ code }) => console.log(code));
+    await createNode(options).catch(({ code, detail }) => console.log(code, detail));
   `;
-  expect(run(program)).toEqual({ stdout: "UNAVAILABLE\n", stderr: "" });
+  expect(run(program)).toEqual({ stdout: "UNAVAILABLE unreachable\n", stderr: "" });
 });
 
 test("durable data with Node's --permission is refused with the reason", () => {

@@ -46,7 +46,7 @@ export interface Transport {
    * Creates a new connection, whether or not there is one. The addresses are tried in turn. The listener
    * is not called for it.
    *
-   * @throws `UNAVAILABLE`, also where the peer at the address is not
+   * @throws `UNAVAILABLE` with the detail `unreachable`, also where the peer at the address is not
    * `target.peer`; `INVALID_CONFIG` where no address is of a known form; `CLOSED`; the
    * reason of `signal` when it aborts.
    */
@@ -110,7 +110,7 @@ export interface AddressNames {
   /**
    * The addresses that it stands for now, at least one.
    *
-   * @throws `UNAVAILABLE`.
+   * @throws `UNAVAILABLE` with the detail `unreachable`.
    */
   resolve(address: string): Promise<readonly string[]>;
 }
@@ -173,8 +173,8 @@ export interface Connection {
   /**
    * Opens a channel of a protocol.
    *
-   * @throws `UNSUPPORTED`, `UNAVAILABLE`,
-   * `UNAVAILABLE` or `OVERLOADED`; the reason of `signal` when it aborts.
+   * @throws `UNSUPPORTED` with the detail `protocol`; `UNAVAILABLE` with `connection-lost` or `limited-relay`;
+   * `OVERLOADED` with `no-capacity`; the reason of `signal` when it aborts.
    */
   open(
     protocol: string,

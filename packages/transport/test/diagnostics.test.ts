@@ -260,6 +260,16 @@ describe("an inspection", () => {
     expect(two.tally.total).toBe(4);
   });
 
+  it("says that an action may have run if the connection ends before its answer", async () => {
+    const { world, two, inspection } = await inspected({ readKey });
+    const acting = inspection.act(Add, 4);
+    inspection.close();
+    await expect(world.settle(acting)).rejects.toMatchObject({ code: "UNKNOWN_OUTCOME" });
+    await expect(inspection.act(Add, 1)).rejects.toMatchObject({ code: "UNAVAILABLE" });
+    await world.run(1_000);
+    expect(two.tally.total).toBe(4);
+  });
+
   it("ends what is open when it is closed, or the node goes", async () => {
     const { world, one, two, inspection } = await inspected();
     const events = inspection.events()[Symbol.asyncIterator]();

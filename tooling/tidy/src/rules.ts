@@ -1,5 +1,6 @@
 import { dependenciesExplained } from "./dependencies.ts";
 import { documented } from "./documented.ts";
+import { errorCodes } from "./error-codes.ts";
 import { claimsTested, linksLead } from "./links.ts";
 import { numberedRules } from "./numbered-rules.ts";
 import { oneMeaning } from "./one-meaning.ts";
@@ -17,6 +18,7 @@ export const rules: Readonly<Record<string, Rule>> = {
   "pure code is synchronous and deterministic": pureCode,
   "time and randomness come in through ports": portedTime,
   "whatever a package exports is documented": documented,
+  "error codes are documented and thrown, and no other code is named": errorCodes,
   "an exported name has one meaning": oneMeaning,
   "rules that comments cite are written down, with code and tests that exist": numberedRules,
   "links between documents lead somewhere": linksLead,

@@ -22,7 +22,7 @@ function errorLines(node: ts.Node): string[] {
   if (!ts.isNewExpression(node) && !ts.isCallExpression(node)) return [];
   const [first, second] = node.arguments ?? [];
   if (first === undefined) return [];
-  if (second !== undefined && ts.isStringLiteral(first) && /^[A-Z]+(_[A-Z]+)+$/.test(first.text)) {
+  if (second !== undefined && ts.isStringLiteral(first) && /^[A-Z][A-Z_]{4,}$/.test(first.text)) {
     return wordings(second).map((words) => `${first.text}  ${words}`);
   }
   const name = node.expression.getText();

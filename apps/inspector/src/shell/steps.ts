@@ -40,10 +40,13 @@ export function troubleOf({ detail, reason = "", tried = [] }: DialAttempt): Pro
   }
 }
 
+/** The kinds of address that a browser can dial. */
+const browserAddress = /\/(wss?|webrtc-direct)(\/|$)/;
+
 function reachTrouble(reason: string, tried: DialAttempt["tried"] & object): string {
   const [first] = tried;
   if (first === undefined) return `No address of the invite answers: ${reason}`;
-  if (tried.every((each) => each.reason === "a browser dials WebSockets and webrtc-direct only")) {
+  if (!tried.some(({ address }) => browserAddress.test(address))) {
     return "The invite has no ws:// address, which browsers need. Let a node listen on ws://.";
   }
   return `No address answers. ${first.address}: ${first.reason}`;

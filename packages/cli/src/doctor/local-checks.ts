@@ -35,9 +35,13 @@ export function runtimeCheck(): Finding {
  * dependency.
  */
 export async function webrtcCheck(): Promise<Finding> {
-  const error = await import("@mosaik/transport/webrtc").then(() => undefined, String);
+  const error = await import("@mosaik/transport/webrtc").then(
+    () => undefined,
+    (failure: unknown) => failure,
+  );
   if (error === undefined) return passed("webrtc", "WebRTC works");
-  if (/ERR_MODULE_NOT_FOUND|Cannot find (package|module)/.test(error)) {
+  const code = error instanceof Error && "code" in error ? error.code : undefined;
+  if (code === "ERR_MODULE_NOT_FOUND" || code === "MODULE_NOT_FOUND") {
     return passed(
       "webrtc",
       "WebRTC is not installed: browsers connect through WebSockets and relays",

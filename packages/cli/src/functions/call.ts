@@ -179,5 +179,5 @@ export function explained(error: unknown): never {
   }
   if (declared === undefined) throw error;
   const message = `the function answered with an error: ${jsonOf(declared)}`;
-  throw new CliError("INTERNAL", message, { hint: "correct the input", cause: error });
+  throw new CliError("HANDLER_FAILED", message, { hint: "correct the input", cause: error });
 }

@@ -58,6 +58,6 @@ async function runCommand(
   child.stdin.on("error", () => {}); // the command may exit without reading its input
   child.stdin.end(jsonOf(input));
   const [output, code] = await Promise.all([text(child.stdout), exit]);
-  if (code !== 0) throw new CliError("INTERNAL", `${program} exited with ${code}`);
+  if (code !== 0) throw new CliError("HANDLER_FAILED", `${program} exited with ${code}`);
   return output.trim() === "" ? undefined : JSON.parse(output);
 }

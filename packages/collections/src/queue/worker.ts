@@ -1,4 +1,15 @@
-import { backoffMs, condition, Deadline, encodeHex, isMosaikError, MosaikError, sleep, type Timer, WatchSource, detached } from "@mosaik/primitives";
+import {
+  backoffMs,
+  condition,
+  Deadline,
+  detached,
+  encodeHex,
+  isMosaikError,
+  MosaikError,
+  sleep,
+  type Timer,
+  WatchSource,
+} from "@mosaik/primitives";
 import { chunkBytesMax, jobLimits } from "../config.ts";
 import type { EncodedChange } from "../machine.ts";
 import type { CollectionAccess } from "../operations.ts";
@@ -317,7 +328,7 @@ export class Worker implements JobWorker {
           this.#end(error);
           return;
         }
-        await sleep(clock, jobLimits.resendMs);
+        if (!this.#isClosed) await sleep(clock, jobLimits.resendMs);
       }
     }
   }

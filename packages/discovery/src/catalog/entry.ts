@@ -428,7 +428,7 @@ export class OwnEntry {
   addTicket(ticket: string): boolean {
     if (!isTicket(ticket)) {
       const message = `invalid ticket of ${ticket.length} characters: expected 1 to ${entryLimits.ticketBytesMax} printable ASCII characters without spaces`;
-      throw new MosaikError("TOO_LARGE", message);
+      throw new RangeError(message);
     }
     return this.#count(`ticket ${ticket}`, 1, () => {
       this.#change({ tickets: [...this.#entry.tickets, ticket] });

@@ -192,8 +192,10 @@ export class ClientSession<Result> {
     this.#closed = error;
     this.#resendTimer?.timer.cancel();
     this.#expiry?.cancel();
-    for (const { callbacks } of this.#inflight.settle(Number.POSITIVE_INFINITY))
-      callbacks.failed(error);
+    for (const { callbacks, wasSent } of this.#inflight.settle(Number.POSITIVE_INFINITY)) {
+      // CLOSED tells the caller that nothing was applied, but the group may still commit a command that was sent.
+      callbacks.failed(wasSent && error.code === "CLOSED" ? closedInFlight(error) : error);
+    }
   }
 
   #settle(
@@ -331,6 +333,11 @@ const retryGrowthMax = 32;
 function unknownOutcome(): MosaikError {
   const message = "the leader did not confirm the command; it may or may not have been applied";
   return new MosaikError("UNKNOWN_OUTCOME", message);
+}
+
+function closedInFlight(cause: MosaikError): MosaikError {
+  const message = `${cause.message}; the command had been sent, and may or may not be applied`;
+  return new MosaikError("UNKNOWN_OUTCOME", message, { cause });
 }
 
 /** The error for a missing leader. */

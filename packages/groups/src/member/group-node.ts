@@ -150,11 +150,12 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       listener: this,
       snapshots: {
         saved: (meta, bytes) => {
-          this.#statusSource.clearAlarm(snapshotAlarm);
+          this.#statusSource.clearAlarm("snapshots");
           post({ kind: "snapshot-saved", meta, bytes });
         },
         missed: (error) => {
-          if (error !== undefined) this.#statusSource.raiseAlarm(context.peer, snapshotAlarm);
+          if (error !== undefined)
+            this.#statusSource.raiseAlarm(context.peer, "snapshots", snapshotAlarm);
           post({ kind: "snapshot-missed" });
         },
       },
@@ -334,7 +335,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   /** Stops the member. Pending commands and queries fail with `error`. */
   async close(error: MosaikError): Promise<void> {
     this.#stop(error, "going-away");
-    this.#statusSource.stopped("closed", undefined);
+    this.#statusSource.closed();
     this.#statusSource.watch.close();
     await this.#driver.idle;
     await this.#init.storage.close();
@@ -392,7 +393,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   }
 
   alarm(peer: PeerId, reason: string): void {
-    this.#statusSource.raiseAlarm(peer, reason);
+    this.#statusSource.raiseAlarm(peer, "peer", reason);
   }
 
   // Events of the Raft driver.
@@ -565,13 +566,13 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     if (applied > 0) this.#log.info("commands of another instance took effect here", { applied });
     if (loss === undefined) return;
     this.#log.warn(loss);
-    this.#statusSource.raiseAlarm(this.#init.context.peer, loss);
+    this.#statusSource.raiseAlarm(this.#init.context.peer, "data-loss", loss);
   }
 
   #fail(error: MosaikError, reason: string): void {
     if (this.#hasStopped) return;
     this.#stop(error, "internal");
-    this.#statusSource.stopped("halted", reason);
+    this.#statusSource.halted(error, reason);
   }
 
   #stop(error: MosaikError, reason: "left" | "going-away" | "internal"): void {

@@ -3,6 +3,7 @@ import {
   defineMetric,
   type GroupId,
   isMosaikError,
+  type MosaikError,
   type PeerId,
   type Watch,
   WatchSource,
@@ -121,16 +122,16 @@ export class GroupStatusSource {
   }
 
   /** Adds an alarm: a peer violated the protocol, or a task of this member failed. */
-  raiseAlarm(peer: PeerId, reason: string): void {
+  raiseAlarm(peer: PeerId, kind: GroupAlarm["kind"], reason: string): void {
     const isIt = (alarm: GroupAlarm): boolean => alarm.peer === peer && alarm.reason === reason;
     const count = (this.#alarms.find(isIt)?.count ?? 0) + 1;
     const others = this.#alarms.filter((alarm) => !isIt(alarm));
-    this.#showAlarms([...others, { peer, reason, count }].slice(-alarmsMax));
+    this.#showAlarms([...others, { peer, kind, reason, count }].slice(-alarmsMax));
   }
 
-  /** Clears an alarm whose cause is gone. */
-  clearAlarm(reason: string): void {
-    const others = this.#alarms.filter((alarm) => alarm.reason !== reason);
+  /** Clears the alarms of a kind, because their cause is gone. */
+  clearAlarm(kind: GroupAlarm["kind"]): void {
+    const others = this.#alarms.filter((alarm) => alarm.kind !== kind);
     if (others.length < this.#alarms.length) this.#showAlarms(others);
   }
 
@@ -255,12 +256,23 @@ export class GroupStatusSource {
     return same(members, before);
   }
 
-  /** Publishes that the member stopped for good. */
-  stopped(state: "halted" | "closed", reason: string | undefined): void {
+  /** Publishes that the member was closed. */
+  closed(): void {
+    this.#stopped({ state: "closed", reason: undefined });
+  }
+
+  /** Publishes that the member has stopped because of an error. */
+  halted(error: MosaikError, reason: string): void {
+    const storage = error.detail === "full" ? "full-disk" : "storage";
+    const haltedBy = error.code === "STORAGE_FAILED" ? storage : "check";
+    this.#stopped({ state: "halted", reason, haltedBy });
+  }
+
+  #stopped(end: Pick<GroupStatus, "state" | "reason" | "haltedBy">): void {
     const { value } = this.watch;
     if (value.state !== "running") return;
     const gone = { leader: undefined, bonds: [], online: false, settled: false };
-    this.watch.set({ ...value, ...gone, role: "follower", state, reason });
+    this.watch.set({ ...value, ...gone, role: "follower", ...end });
   }
 
   #showAlarms(alarms: readonly GroupAlarm[]): void {

@@ -23,8 +23,8 @@ it("a watch on a log reports low space once, and a damaged log within a day", as
     peer: "a" as PeerId,
     writingMs: () => writingMs,
     alarms: {
-      raiseAlarm: (_, reason) => seen.push(reason),
-      clearAlarm: () => seen.push("room"),
+      raiseAlarm: (_, kind, reason) => seen.push(`${kind}: ${reason}`),
+      clearAlarm: (kind) => seen.push(`${kind} ends`),
     },
     failed: (error) => seen.push(String(error)),
   });
@@ -35,12 +35,18 @@ it("a watch on a log reports low space once, and a damaged log within a day", as
       await world.sleep(hourMs);
       place = undefined;
       await world.sleep(hourMs);
-      expect(seen.splice(0)).toEqual(["little space is left for /data", "room"]);
+      expect(seen.splice(0)).toEqual([
+        "low-space: little space is left for /data",
+        "low-space ends",
+      ]);
       writingMs = 5_000;
       await world.sleep(10_000);
       writingMs = 0;
       await world.sleep(20_000);
-      expect(seen).toEqual(["writing to the disk takes more than 1 s", "room"]);
+      expect(seen).toEqual([
+        "slow-disk: writing to the disk takes more than 1 s",
+        "slow-disk ends",
+      ]);
       isDamaged = true;
       await world.sleep(25 * hourMs);
       expect(seen.slice(2)).toEqual(["Error: record 7 has changed on the disk"]);

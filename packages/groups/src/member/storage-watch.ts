@@ -58,12 +58,12 @@ export class StorageWatch {
     if (tookMs >= slowWriteMs) {
       if (this.#slowAtMs === undefined) {
         log.warn(slowWrites);
-        alarms.raiseAlarm(peer, slowWrites);
+        alarms.raiseAlarm(peer, "slow-disk", slowWrites);
       }
       this.#slowAtMs = now;
     } else if (this.#slowAtMs !== undefined && now - this.#slowAtMs >= slowWriteAlarmMs) {
       this.#slowAtMs = undefined;
-      alarms.clearAlarm(slowWrites);
+      alarms.clearAlarm("slow-disk");
     }
   }
 
@@ -83,10 +83,10 @@ export class StorageWatch {
     const alarm = place && `little space is left for ${place}`;
     if (this.#isClosed || alarm === this.#alarm) return;
     const { alarms, log, peer } = this.#init;
-    if (this.#alarm !== undefined) alarms.clearAlarm(this.#alarm);
+    if (this.#alarm !== undefined) alarms.clearAlarm("low-space");
     this.#alarm = alarm;
     if (alarm === undefined) return;
     log.warn(alarm);
-    alarms.raiseAlarm(peer, alarm);
+    alarms.raiseAlarm(peer, "low-space", alarm);
   }
 }

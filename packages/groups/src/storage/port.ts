@@ -12,15 +12,15 @@ export interface LogStorage {
   /**
    * Opens the log of a group, or creates it. It can be open only once at a time.
    *
-   * @throws MosaikError `locked` if it is already open, `foreign` if another node created it,
-   * `corrupt` if acknowledged data is missing or changed, `full` or `io`.
+   * @throws `STORAGE_LOCKED` if it is already open; `STORAGE_FAILED` with the detail `foreign` if another
+   * node created it, `corrupt` if acknowledged data is missing or changed, `full` or `io`.
    */
   open(init: LogOpening): Promise<GroupLog>;
   /**
    * **Deletes the log of a group**, in any condition. The node then returns with a new incarnation.
    * For a member that has left, or whose log is `corrupt`. Does nothing if there is no log.
    *
-   * @throws MosaikError `locked` if it is open, or `io`.
+   * @throws `STORAGE_LOCKED` if it is open, or `STORAGE_FAILED`.
    */
   destroy(group: GroupId): Promise<void>;
   /**
@@ -28,7 +28,7 @@ export interface LogStorage {
    * opening begins anew, under a new incarnation. Nothing is deleted. Absent where a storage cannot do
    * this: then its members cannot give their instance of a group up for another (split brain).
    *
-   * @throws MosaikError `locked` where it is open, or `io`.
+   * @throws `STORAGE_LOCKED` if it is open, or `STORAGE_FAILED`.
    */
   archive?(group: GroupId, label: string): Promise<string>;
   /**
@@ -144,7 +144,7 @@ export interface SnapshotSource {
   /**
    * A chunk by its index, as it was written. The caller must not change it.
    *
-   * @throws MosaikError `corrupt` if it was changed; RangeError if there is no such chunk.
+   * @throws `STORAGE_FAILED` with the detail `corrupt` if it was changed; RangeError if there is no such chunk.
    */
   read(chunk: number): Promise<Uint8Array>;
   /** Releases it. Idempotent. */

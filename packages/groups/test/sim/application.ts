@@ -10,9 +10,9 @@ import type { Simulation } from "./simulation.ts";
 export type RegistersGroup = Group<Command, number, number, Reading>;
 
 /** Errors after which a command has not taken effect, and never will. */
-const refusals = new Set(["NO_QUORUM", "OVERLOADED"]);
+const refusals = new Set(["NO_QUORUM", "OVERLOADED", "CLOSED"]);
 /** Errors after which the outcome is unknown. */
-const unknownOutcomes = new Set(["UNKNOWN_OUTCOME", "CLOSED", "STORAGE_FAILED", "HALTED"]);
+const unknownOutcomes = new Set(["UNKNOWN_OUTCOME", "STORAGE_FAILED", "HALTED"]);
 
 /** A client of the group in one process. It writes, swaps and reads, sometimes concurrently. */
 export class Application {

@@ -59,7 +59,7 @@ async function cutEverywhere(isLastMarked: boolean): Promise<string[]> {
     found.push(
       await openLog(storageOn(cut), "second").then(
         ({ stored }) => `${stored?.entries.length} entries`,
-        ({ failure }) => failure,
+        ({ detail }) => detail,
       ),
     );
   }

@@ -242,11 +242,18 @@ function split(look: Look, group: ObservedGroup): FoundProblem[] {
 
 /** Members that stopped by an error, each with all its groups. */
 function halted(look: Look, groups: readonly ObservedGroup[]): FoundProblem[] {
-  const peers = new Map<string, { readonly group: ObservedGroup; readonly reason: string }[]>();
+  const peers = new Map<
+    string,
+    {
+      readonly group: ObservedGroup;
+      readonly reason: string;
+      readonly haltedBy: string | undefined;
+    }[]
+  >();
   for (const group of groups) {
-    for (const [peer, { state, reason = "unknown reason" }] of group.reports) {
+    for (const [peer, { state, reason = "unknown reason", haltedBy }] of group.reports) {
       if (state !== "halted") continue;
-      peers.set(peer, [...(peers.get(peer) ?? []), { group, reason }]);
+      peers.set(peer, [...(peers.get(peer) ?? []), { group, reason, haltedBy }]);
     }
   }
   return [...peers].flatMap(([peer, all]) => {
@@ -259,18 +266,18 @@ function halted(look: Look, groups: readonly ObservedGroup[]): FoundProblem[] {
         id: `halted ${peer}`,
         title: `${look.nameOf(peer)} halted in ${listOf(all.map(({ group }) => group.name))}`,
         evidence: [withNames(look, first.reason), ...margins].join("; "),
-        remedy: remedyFor(first.reason),
+        remedy: remedyFor(first.haltedBy),
         causedBy: [peer],
       }),
     ];
   });
 }
 
-function remedyFor(reason: string): string {
-  if (/full|space|ENOSPC|EDQUOT/i.test(reason)) {
+function remedyFor(haltedBy: string | undefined): string {
+  if (haltedBy === "full-disk") {
     return "free space on its disk; it continues by itself";
   }
-  if (/storage|disk/i.test(reason)) return "check its disk; it continues once the disk works again";
+  if (haltedBy === "storage") return "check its disk; it continues once the disk works again";
   return "fix the cause, then restart the node";
 }
 
@@ -278,7 +285,12 @@ function remedyFor(reason: string): string {
 function alarms(look: Look, groups: readonly ObservedGroup[]): FoundProblem[] {
   const raised = new Map<
     string,
-    { readonly peer: string; readonly reason: string; readonly group: ObservedGroup }
+    {
+      readonly peer: string;
+      readonly kind: string;
+      readonly reason: string;
+      readonly group: ObservedGroup;
+    }
   >();
   for (const group of groups) {
     for (const [peer, { state, alarms }] of group.reports) {
@@ -289,8 +301,8 @@ function alarms(look: Look, groups: readonly ObservedGroup[]): FoundProblem[] {
       }
     }
   }
-  return [...raised].map(([key, { peer, reason, group }]) => {
-    const isDisk = /space|disk|log/i.test(reason);
+  return [...raised].map(([key, { peer, kind, reason, group }]) => {
+    const isDisk = kind === "low-space" || kind === "slow-disk";
     return found({
       ...about("alarm", group, "warning"),
       id: `alarm ${key}`,
@@ -298,11 +310,12 @@ function alarms(look: Look, groups: readonly ObservedGroup[]): FoundProblem[] {
         ? `The disk of ${look.nameOf(peer)} needs attention`
         : `${look.nameOf(peer)} raises an alarm`,
       evidence: reason,
-      remedy: /space/i.test(reason)
-        ? "free space before it is full: then the member stops"
-        : isDisk
-          ? "use a faster disk, or one of its own: writes may wait for it"
-          : "look into the log of the node",
+      remedy:
+        kind === "low-space"
+          ? "free space before it is full: then the member stops"
+          : isDisk
+            ? "use a faster disk, or one of its own: writes may wait for it"
+            : "look into the log of the node",
     });
   });
 }

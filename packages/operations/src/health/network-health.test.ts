@@ -169,13 +169,28 @@ test("different states, two instances and halted members are errors", () => {
   expect(titles(look(members(trio, [], { conflicts: ["j"] })))).toEqual([
     "ledger has split in two (split brain)",
   ]);
-  const halted = members(trio.slice(2), [], { state: "halted", reason: "the disk is full" });
+  const halt = { state: "halted", reason: "the disk is full", haltedBy: "full-disk" } as const;
+  const halted = members(trio.slice(2), [], halt);
   expect(look(halted).problems).toMatchObject([
     {
       title: "aggregator-3 halted in ledger",
       evidence: "the disk is full; ledger: the next loss stops writes",
+      remedy: "free space on its disk; it continues by itself",
     },
   ]);
+});
+
+test("the remedy for a halt or an alarm does not depend on the words of its reason", () => {
+  const remedies = (of: Partial<GroupMembership>) =>
+    look(members(trio.slice(2), [], of)).problems.map(({ remedy }) => remedy);
+  const reason = "the state machine 'disk-space' threw an error";
+  expect(remedies({ state: "halted", reason, haltedBy: "check" })).toContain(
+    "fix the cause, then restart the node",
+  );
+  const alarm = { peer: "aggregator-3", kind: "slow-disk", reason: "/workspace is slow", count: 1 };
+  expect(remedies({ alarms: [alarm] })).toContain(
+    "use a faster disk, or one of its own: writes may wait for it",
+  );
 });
 
 test("a stream that lost its last producers is an error, and one that waits for the first a warning", () => {

@@ -79,21 +79,21 @@ describe("bytes in the default codec", () => {
   });
 
   it("are refused unless the references add up to the bytes that were sent", () => {
-    const codeOf = (references: unknown[], type = "Uint8Array"): string => {
+    const detailOf = (references: unknown[], type = "Uint8Array"): string => {
       const values = { ...references.map(() => [["bytes", type]]) };
       const text = encodeUtf8(JSON.stringify({ json: references, meta: { values, v: 1 } }));
       const bytes = concatBytes(Uint8Array.of(0, 0, 0, 0, text.length), text, new Uint8Array(4));
       const decoded = superjsonCodec.decode(bytes);
-      return decoded.ok ? "ok" : decoded.error.code;
+      return decoded.ok ? "ok" : String(decoded.error.detail);
     };
     const all = [0, 4];
-    expect(codeOf([all])).toBe("ok");
-    expect(codeOf([all, all])).toBe("INVALID_VALUE");
+    expect(detailOf([all])).toBe("ok");
+    expect(detailOf([all, all])).toBe("malformed");
     for (const reference of [[0, 3], [1, 4], [-4, 4], [0.5, 4], [0, 4e9], ["0", 4], 4, "0g"]) {
-      expect(codeOf([reference])).toBe("INVALID_VALUE");
+      expect(detailOf([reference])).toBe("malformed");
     }
     for (const type of ["Float64Array", "SharedArrayBuffer", "Function", "constructor"]) {
-      expect(codeOf([all], type)).toBe("INVALID_VALUE");
+      expect(detailOf([all], type)).toBe("malformed");
     }
   });
 });

@@ -32,8 +32,8 @@ const fileBytesMax = 1024 * 1024;
  * file can read it.
  *
  * @param secretKey - the key that the directory must have, or that a new one gets. Default: any.
- * @throws `STORAGE_LOCKED` if another node uses the directory; MosaikError if the stored key is not
- * readable, or not `secretKey`; MosaikError if the directory cannot hold data.
+ * @throws `STORAGE_LOCKED` if another node uses the directory; `STORAGE_FAILED` with the detail `identity`
+ * if the stored key is not readable or is not `secretKey`, and with `unusable` if the directory cannot hold data.
  * @example
  * ```ts
  * import { tmpdir } from "node:os";

@@ -132,7 +132,8 @@ export class DiagnosticsClient implements AsyncDisposable {
   /**
    * Runs an action of the node.
    *
-   * @throws as `read`; `NOT_ALLOWED` without the grant to write.
+   * @throws as `read`; `NOT_ALLOWED` without the grant to write; `UNKNOWN_OUTCOME` if the connection
+   * ends after the request was sent.
    */
   async act<Input, Output>(
     { name, version, output }: Action<Input, Output>,
@@ -142,7 +143,11 @@ export class DiagnosticsClient implements AsyncDisposable {
     checkOptions("act()", options, waitOptions);
     const { signal } = options;
     const asked = { name, version, input: input as Plain }; // the encoder refuses what is not
-    const answer = await this.#request((id) => ({ kind: "act", id, ...asked }), signal);
+    const answer = await this.#request(
+      (id) => ({ kind: "act", id, ...asked }),
+      signal,
+      unconfirmed,
+    );
     return checked(output, answer);
   }
 
@@ -231,6 +236,7 @@ export class DiagnosticsClient implements AsyncDisposable {
   #request(
     request: (id: number) => DiagnosticsMessage,
     signal: AbortSignal | undefined,
+    whenEnded: (error: MosaikError) => MosaikError = (error) => error,
   ): Promise<Plain> {
     return new Promise((resolve, reject) => {
       if (signal?.aborted) return reject(signal.reason);
@@ -244,7 +250,7 @@ export class DiagnosticsClient implements AsyncDisposable {
           if (message.kind === "value") settle(() => resolve(message.value));
           else settle(() => reject(failureOf(message)));
         },
-        ended: (error) => settle(() => reject(error)),
+        ended: (error) => settle(() => reject(whenEnded(error))),
       });
       const aborting = onAbort(signal, (reason) => {
         this.#stop(id);
@@ -303,6 +309,13 @@ function endedBy(reason: CloseReason): MosaikError {
     return new MosaikError("NOT_ALLOWED", reason.text, { detail: "diagnostics-key" });
   const message = "the connection to the diagnostics of the node has ended";
   return new MosaikError("UNAVAILABLE", message, { detail: "connection-lost", data: { reason } });
+}
+
+/** The error of an action whose connection ended before the answer came: the node may have run it. */
+function unconfirmed(cause: MosaikError): MosaikError {
+  if (cause.code !== "UNAVAILABLE") return cause;
+  const message = `${cause.message}; the action may or may not have run`;
+  return new MosaikError("UNKNOWN_OUTCOME", message, { cause });
 }
 
 function checked<Value>(schema: Section<Value>["value"], answer: Plain): Value {

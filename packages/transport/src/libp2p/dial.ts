@@ -109,6 +109,11 @@ export function dialReason(error: unknown): string {
   return text;
 }
 
+/**
+ * libp2p reports many failures of a dial only as text: it gives different causes the same class, and
+ * copies the system's error code into a message. These patterns choose nothing but the wording for
+ * people. The code of the error is the same whether one matches or not.
+ */
 const dialReasons: readonly (readonly [RegExp, string])[] = [
   [/via relay with status NO_RESERVATION/, "the peer has no reservation at the relay"],
   [
@@ -183,6 +188,7 @@ export function listenFailure(cause: unknown, addresses: readonly string[]): Mos
   });
 }
 
+/** libp2p joins the errors of its listeners into one message, so their system codes exist only as text. */
 const listenReasons: readonly (readonly [string, string])[] = [
   ["EADDRINUSE", "the port is in use: stop the program that uses it, or use another port"],
   ["EADDRNOTAVAIL", "this machine has no such address"],

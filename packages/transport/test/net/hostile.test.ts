@@ -197,12 +197,12 @@ describe("a node under attack", () => {
     const answers: Promise<unknown>[] = [];
     const stranger = await startAttacker((connection) => {
       for (const id of [EchoProtocol.id, "/mosaik/unknown/1"]) {
-        answers.push(connection.open(id, { signal }).catch(({ code }) => code));
+        answers.push(connection.open(id, { signal }).catch(({ detail }) => detail));
       }
     });
     const dialling = node.echo.context.connect(stranger.addresses.value[0] ?? "");
     await expect(dialling).rejects.toMatchObject({ code: "INCOMPATIBLE", detail: "peer-version" });
-    expect(await Promise.all(answers)).toEqual(["UNAVAILABLE", "UNAVAILABLE"]);
+    expect(await Promise.all(answers)).toEqual(["connection-lost", "connection-lost"]);
     await stranger.close();
   });
 
