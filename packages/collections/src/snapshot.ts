@@ -1,4 +1,4 @@
-import { digest } from "@mosaik/primitives";
+import { digest, MosaikError } from "@mosaik/primitives";
 import { msgpackCodec } from "@mosaik/primitives/msgpack";
 import { snapshotChunkBytes } from "./config.ts";
 import { RefusedChange } from "./errors.ts";
@@ -65,6 +65,11 @@ export class SnapshotReader {
   }
 
   #begin(version: unknown, sizes: readonly unknown[]): "more" | "corrupt" {
+    if (Number.isSafeInteger(version) && version !== format) {
+      // The hash comes last, so a later format cannot be told from a changed byte here.
+      const message = `the snapshot of a collection has format ${version}, and this release reads format ${format}: it is damaged, or a later release wrote it`;
+      throw new MosaikError("CORRUPT_DATA", message);
+    }
     if (version !== format || sizes.length !== this.#into.machines.length) return "corrupt";
     if (!sizes.every(isPair)) return "corrupt";
     this.#head = sizes;

@@ -33,11 +33,6 @@ export class ByteReader {
     return (this.#byte(at) << 8) | this.#byte(at + 1);
   }
 
-  /** True if the next `u16` is greater than a value. Reads nothing. */
-  startsAbove(value: number): boolean {
-    return this.left >= 2 && ((this.#byte(this.#at) << 8) | this.#byte(this.#at + 1)) > value;
-  }
-
   u32(): number {
     return this.#word(this.#take(4));
   }

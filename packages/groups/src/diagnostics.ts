@@ -48,8 +48,8 @@ const membership = v.object({
   conflicts: v.array(text),
   /** Keyed by member id. */
   members: v.record(text, member),
-  /** The version that all members have agreed on. Absent at nodes of earlier releases. */
-  version: v.optional(count),
+  /** The feature level that all members have agreed on; 0 until the group has had a leader. */
+  version: count,
   /** The settings that all members use, once they have agreed on them. */
   settings: v.optional(settings),
   lastIndex: count,

@@ -1,6 +1,5 @@
 import { inspect } from "node:util";
 import { describe, expect, it } from "vitest";
-import { groupTimings, lanTimings } from "./config.ts";
 import {
   createGroupKey,
   formatGroupKey,
@@ -49,8 +48,6 @@ describe("a group key", () => {
 describe("the identity of a group", () => {
   const agreement = {
     key: GroupKey.of(new Uint8Array(16).fill(1)),
-    timings: groupTimings,
-    minVoters: 2,
     signature: "machine",
   };
   const base = groupIdentity(agreement);
@@ -64,24 +61,8 @@ describe("the identity of a group", () => {
     expect(new Set([base, ...others].map(({ announced }) => announced)).size).toBe(3);
   });
 
-  it("does not follow from its settings, but names the one that earlier releases derive from them", () => {
-    const others = [
-      { ...agreement, minVoters: 3 },
-      ...Object.entries(groupTimings).map(([name, value]) => ({
-        ...agreement,
-        timings: { ...groupTimings, [name]: value + 1 },
-      })),
-    ].map(groupIdentity);
-    expect(base.earlier).toBeUndefined();
-    for (const { earlier: _, ...other } of others) expect(other).toEqual(base);
-    const earlier = others.map((other) => other.earlier?.id);
-    expect(new Set([base.id, ...earlier]).size).toBe(others.length + 1);
-  });
-
   it("is the one that groups on disk have", () => {
-    expect(base.id).toBe("988b1f5664e68dd1a73e4bbd1c800067346be84f22e347ab51a5397c6ba73a96");
-    const { earlier } = groupIdentity({ ...agreement, timings: lanTimings });
-    expect(earlier?.id).toBe("a9052bc410f9a112fcb23bfbd9159c20a3cba46243c8434f5bc3c9d356ef2ec4");
+    expect(base.id).toBe("98f00e33958f8e62eac6a6b874daf27e3dd13b363c8d1a40af5066b9cdb64425");
   });
 
   it("stays the same when the key is renewed, though each key proves something else", () => {

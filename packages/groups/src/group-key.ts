@@ -11,18 +11,12 @@ import {
   MosaikError,
   stretchKey,
 } from "@mosaik/primitives";
-import type { GroupTimings } from "./config.ts";
 
 /** Length of a new key: 128 random bits cannot be guessed. */
 const keyBytes = 16;
 const prefix = "mosaik-key:";
 /** Length of the keys from which the ids of a group follow. */
 const originBytes = 64;
-/**
- * The part of every group's id where earlier releases have its settings: the default ones, so that most
- * groups have the same id in both. **Never change it.**
- */
-const settingsInId = "500,2000,2500,3000,10000,1000,2";
 
 /**
  * The shared secret of a group. **Every node that has it can join, read and write.** Prints as
@@ -136,13 +130,10 @@ export interface GroupAgreement {
   readonly key: GroupKey | readonly GroupKey[];
   /** The signature of the state machine. */
   readonly signature: string;
-  /** Settings of this member: only the id at members of earlier releases follows from them. */
-  readonly timings: GroupTimings;
-  readonly minVoters: number;
 }
 
-/** The ids of a group. */
-export interface GroupIds {
+/** Ids and keys derived from an agreement. */
+export interface GroupIdentity {
   /** The id of the group. Only members learn it. */
   readonly id: GroupId;
   /**
@@ -150,15 +141,6 @@ export interface GroupIds {
    * checked against it, so keys are random or stretched.
    */
   readonly announced: Digest;
-}
-
-/** Ids and keys derived from an agreement. */
-export interface GroupIdentity extends GroupIds {
-  /**
-   * The ids that members of earlier releases know, which have the settings in them. Absent where they
-   * are the same, as with the default settings.
-   */
-  readonly earlier?: GroupIds;
   /** The keys with which members authenticate each other: the first proves, all are accepted. */
   readonly bondKeys: readonly [Uint8Array, ...Uint8Array[]];
 }
@@ -169,7 +151,7 @@ export interface GroupIdentity extends GroupIds {
  * @throws `RangeError` where there is no key, or they belong to different groups.
  */
 export function groupIdentity(agreement: GroupAgreement): GroupIdentity {
-  const { timings, minVoters, signature } = agreement;
+  const { signature } = agreement;
   const keys = [agreement.key].flat();
   const expected = "a GroupKey: createGroupKey() makes one, parseGroupKey() reads one";
   for (const key of keys) checkType("key", expected, key, key instanceof GroupKey);
@@ -182,28 +164,11 @@ export function groupIdentity(agreement: GroupAgreement): GroupIdentity {
   }
   const bondKeyOf = (key: GroupKey): Uint8Array =>
     deriveKey(GroupKey.bytesOf(key), "mosaik/bond/1");
-  const idsWith = (settings: string): GroupIds => {
-    const half = originBytes / 2;
-    const id = digest("mosaik/group", origin.subarray(0, half), settings, signature) as GroupId; // branded by its domain
-    return { id, announced: digest("mosaik/group/announced", origin.subarray(half), id) };
-  };
-  const settings = [
-    timings.heartbeatMs,
-    timings.electionMinMs,
-    timings.electionMaxMs,
-    timings.bootstrapDelayMs,
-    timings.demoteAfterMs,
-    timings.promoteAfterMs,
-    minVoters,
-  ].join();
+  const half = originBytes / 2;
+  const id = digest("mosaik/group", origin.subarray(0, half), signature) as GroupId; // branded by its domain
   return {
-    ...idsWith(settingsInId),
-    ...(settings !== settingsInId && { earlier: idsWith(settings) }),
+    id,
+    announced: digest("mosaik/group/announced", origin.subarray(half), id),
     bondKeys: [bondKeyOf(first), ...others.map(bondKeyOf)],
   };
-}
-
-/** The ids under which members of any release announce a group. */
-export function announcedIds({ announced, earlier }: GroupIdentity): readonly Digest[] {
-  return earlier === undefined ? [announced] : [announced, earlier.announced];
 }

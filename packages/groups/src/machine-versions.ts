@@ -68,8 +68,7 @@ export class UnknownVersion extends Error {
  * A state machine that changes its version while it runs. The rules of the first version apply until a
  * `switch` is committed: so all members change at the same position.
  *
- * 1. Commands, results and snapshots are those of a machine without versions until the first switch. Members
- *    of earlier releases, which cannot decode a {@link VersionCommand}, reject it alike.
+ * A snapshot names its version in its first chunk, unless it is of the first version.
  */
 export class VersionedMachine<Command, Result, Query, Answer>
   implements StateMachine<Command, Result, Query, Answer>
@@ -104,7 +103,8 @@ export class VersionedMachine<Command, Result, Query, Answer>
     if (!(command instanceof VersionCommand)) return this.#machine.apply(command, context);
     if (command.kind === "switch") this.#switchTo(command.version);
     else this.known.set(command.member, command.version);
-    throw new Rejection("the command cannot be decoded"); // as members of earlier releases do
+    // The machine's codec for results could not encode an answer, and the sender needs none.
+    throw new Rejection("a version command has no result");
   }
 
   query(query: Query): Answer {

@@ -17,7 +17,7 @@ import type { ServiceContext, ServiceFactory } from "@mosaik/transport";
 import { type GroupTuning, groupTimings, lowPriorityFactor } from "./config.ts";
 import { describeGroups } from "./diagnostics.ts";
 import { GroupHandle } from "./group.ts";
-import { announcedIds, type GroupIdentity, groupIdentity } from "./group-key.ts";
+import { type GroupIdentity, groupIdentity } from "./group-key.ts";
 import type { Group, Groups, JoinOptions, Preference } from "./groups.ts";
 import { GroupNode } from "./member/group-node.ts";
 import { JoinedGroup } from "./member/joined-group.ts";
@@ -54,10 +54,18 @@ export function groups(
   options: GroupsOptions = {},
 ): ServiceFactory<Groups, { discovery: Discovery }> {
   checkOptions("groups()", options, optionNames);
+  return groupsSpeaking(GroupProtocol, options);
+}
+
+/** The service with a given protocol. Tests of upgrades use it to run the members of a later release. */
+export function groupsSpeaking(
+  protocol: GroupProtocol,
+  options: GroupsOptions = {},
+): ServiceFactory<Groups, { discovery: Discovery }> {
   return {
     package: { name: "@mosaik/groups", version },
     dependencies: ["discovery"],
-    create: (context, { discovery }) => new GroupsService(context, discovery, options),
+    create: (context, { discovery }) => new GroupsService(context, discovery, protocol, options),
   };
 }
 
@@ -65,15 +73,22 @@ class GroupsService implements Groups {
   readonly storage: LogStorage;
   readonly #context: ServiceContext;
   readonly #discovery: Discovery;
+  readonly #protocol: GroupProtocol;
   readonly #memberships = new Map<GroupId, JoinedGroup>();
   readonly #announced = new Map<string, JoinedGroup>();
   readonly #serving: Disposable;
   #closing: Promise<void> | undefined;
 
-  constructor(context: ServiceContext, discovery: Discovery, options: GroupsOptions) {
+  constructor(
+    context: ServiceContext,
+    discovery: Discovery,
+    protocol: GroupProtocol,
+    options: GroupsOptions,
+  ) {
     this.storage = options.storage ?? volatileStorage();
     this.#context = context;
     this.#discovery = discovery;
+    this.#protocol = protocol;
     const reception = new HelloAcceptor(context.clock, (link, hello) => {
       const membership = this.#announced.get(encodeHex(hello.announced));
       if (membership?.bonds) return membership.bonds.accept(link, hello);
@@ -81,7 +96,7 @@ class GroupsService implements Groups {
       return undefined;
     });
     describeGroups(context, this.#memberships, systemSha256);
-    this.#serving = context.serve(GroupProtocol, (link) => reception.accept(link));
+    this.#serving = context.serve(protocol, (link) => reception.accept(link));
   }
 
   get joined(): readonly GroupId[] {
@@ -116,8 +131,6 @@ class GroupsService implements Groups {
     const limits = limitsOf(options);
     const identity = groupIdentity({
       key: options.key,
-      timings: limits,
-      minVoters: limits.minVoters,
       signature: options.machine.signature,
     });
     const { preference = usualPreference, storage } = options;
@@ -178,11 +191,12 @@ class GroupsService implements Groups {
       storage,
       preference,
       group: identity.id,
-      earlierId: identity.earlier?.id,
+      level: this.#protocol.version,
       create: (log, predecessor, joinsOnly) =>
         new GroupNode({
           context,
           discovery: this.#discovery,
+          protocol: this.#protocol,
           identity,
           definition,
           kind: kindOf(preference),
@@ -198,11 +212,11 @@ class GroupsService implements Groups {
         }),
       over: () => {
         this.#memberships.delete(identity.id);
-        for (const id of announcedIds(identity)) this.#announced.delete(announcedKey(id));
+        this.#announced.delete(announcedKey(identity.announced));
       },
     });
     this.#memberships.set(identity.id, membership);
-    for (const id of announcedIds(identity)) this.#announced.set(announcedKey(id), membership);
+    this.#announced.set(announcedKey(identity.announced), membership);
     return membership;
   }
 

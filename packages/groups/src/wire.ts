@@ -35,15 +35,12 @@ const BondMessage = v.variant("kind", [Hello, Challenge, Proof, Introduction, Bo
 /** A message on a bond. Everything else travels as data frames, see `peers/frames.ts`. */
 export type BondMessage = v.InferOutput<typeof BondMessage>;
 
-/** The version of the protocol between members, and with it the latest feature level (R20). */
-export const groupVersion = 6;
-
 /**
  * The protocol between two members of a group: a handshake, then everything else on the same link.
+ * Its version is also the latest feature level that a member knows (R20).
  */
 export const GroupProtocol = defineProtocol("groups", {
-  version: groupVersion,
-  oldest: 5,
+  version: 1,
   message: defineMessage<BondMessage>("mosaik/groups", {
     bytesMax: 16 * 1_024,
     schema: BondMessage,
@@ -62,6 +59,9 @@ export const GroupProtocol = defineProtocol("groups", {
     left: 304,
   },
 });
+
+/** The protocol that a node speaks: {@link GroupProtocol}, or a made-up later version in tests of upgrades. */
+export type GroupProtocol = typeof GroupProtocol;
 
 /** The link under a bond. */
 export type GroupLink = Link<BondMessage, typeof GroupProtocol.reasons>;

@@ -1,7 +1,7 @@
 import { encodeId, type PeerId } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { describe, expect, it } from "vitest";
-import { bondLimits, groupTimings, lanTimings } from "../src/config.ts";
+import { bondLimits } from "../src/config.ts";
 import { groupIdentity } from "../src/group-key.ts";
 import { encodeFrame, type Frame } from "../src/peers/frames.ts";
 import { PeerHandshake } from "../src/peers/handshake.ts";
@@ -40,8 +40,6 @@ function listen(link: GroupLink, answer: (message: BondMessage) => void = () => 
 
 const identity = groupIdentity({
   key: testKey(),
-  timings: { ...groupTimings, ...lanTimings },
-  minVoters: 2,
   signature: Counter.signature,
 });
 const hello: BondMessage = {
@@ -178,7 +176,12 @@ describe("a malicious member", () => {
         { kind: "submitted", id: 1, index: 7, refusal: undefined },
         { kind: "read-answer", id: 1, index: 0, ok: true },
         { kind: "submit", id: 1, entries: [Uint8Array.of(1, 2, 3), new Uint8Array(0)] },
-        { kind: "state-hash", position: 256, hash: "ffffffffffffffff" },
+        {
+          kind: "state-hash",
+          position: 256,
+          hash: "ffffffffffffffff",
+          instance: envelope.instance,
+        },
         ...[1, 5].map((ahead): Frame => {
           const configuration = { members: [] };
           const meta = { index: 2 ** 40, term: 1, configurationIndex: 1, configuration };

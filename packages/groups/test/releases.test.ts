@@ -1,36 +1,24 @@
 import { discovery } from "@mosaik/discovery";
-import type { Protocol, ReasonTable } from "@mosaik/transport";
+import { defineProtocol } from "@mosaik/transport";
 import { expect, it } from "vitest";
 import { groups, lanTimings } from "../src/index.ts";
+import { groupsSpeaking } from "../src/service.ts";
 import { MemoryDisk, memoryStorage } from "../src/storage/memory/index.ts";
-import { groupVersion } from "../src/wire.ts";
+import { GroupProtocol } from "../src/wire.ts";
 import { at, type Cluster, type CounterGroup, inCluster, logInto } from "./cluster.ts";
 
-/** The service of the release before, which does not speak the latest version of the protocol. */
-const formerGroups = () => groupsOf((ids) => ids.slice(1));
-
-/** The service of a release that speaks other versions of the protocol. */
-function groupsOf(
-  spoken: (ids: readonly string[]) => readonly string[],
-): ReturnType<typeof groups> {
-  const service = groups();
-  const former = <Value, Reasons extends ReasonTable>(latest: Protocol<Value, Reasons>) => ({
-    ...latest,
-    ids: spoken(latest.ids),
-  });
-  return {
-    ...service,
-    create: (context, others) =>
-      service.create(
-        {
-          ...context,
-          serve: (protocol, accept) => context.serve(former(protocol), accept),
-          open: (protocol, peer, options) => context.open(former(protocol), peer, options),
-        },
-        others,
-      ),
-  };
+/** The service of a made-up later release, which speaks the versions from `oldest` to `version`. */
+function groupsOf(version: number, oldest: number): ReturnType<typeof groups> {
+  const { message, dataBytesMax, reasons } = GroupProtocol;
+  return groupsSpeaking(
+    defineProtocol("groups", { version, oldest, message, dataBytesMax, reasons }),
+  );
 }
+
+/** The service of the next release. It speaks version 2, and version 1 for members that are not upgraded yet. */
+const nextGroups = () => groupsOf(2, 1);
+
+const refused = "a member's version is incompatible with its group, so it stays offline";
 
 /** The pauses between writes of any member, one each 10 ms. */
 class Pauses {
@@ -64,51 +52,52 @@ it("new features wait for the last member to be upgraded; if it goes back, it is
       return { node, member: await cluster.join(node, { storage, founders: 3 }) };
     };
     const lines: string[] = [];
-    const nodes = [await cluster.node({ log: logInto(lines) }), await cluster.node()];
+    const next = () => ({ discovery: discovery(), groups: nextGroups() });
+    const nodes = [
+      await cluster.start(next(), { log: logInto(lines), seededWith: "all" }),
+      await cluster.start(next(), { seededWith: "all" }),
+    ];
     const others = await Promise.all(nodes.map((node) => cluster.join(node, { founders: 3 })));
     const versions = (): number[] => others.map(({ status }) => status.value.version);
 
-    const former = await startLast(formerGroups());
+    const former = await startLast(groups());
     await cluster.until(() => others.every(({ status }) => status.value.settled), 60_000);
     expect(await former.member.execute({ add: 1 })).toBe(1);
     await cluster.sleep(10_000);
-    expect(versions()).toEqual([0, 0]);
+    expect(versions()).toEqual([1, 1]);
 
     await former.node.close();
-    const upgraded = await startLast(groups());
-    await cluster.until(() => versions().every((version) => version === groupVersion), 60_000);
+    const upgraded = await startLast(nextGroups());
+    await cluster.until(() => versions().every((version) => version === 2), 60_000);
 
     await upgraded.node.close();
-    const { status } = (await startLast(formerGroups())).member;
+    const { status } = (await startLast(groups())).member;
     await cluster.until(() => status.value.alarms.length > 0, 60_000);
     expect(status.value.online).toBe(false);
     expect(at(status.value.alarms, 0).reason).toBe(
-      `the group uses version ${groupVersion} of its protocol, and this member knows ` +
-        `${groupVersion - 1}: install the release of the others`,
+      "the group uses version 2 of its protocol, and this member knows 1: install the release of the others",
     );
     expect(await at(others, 0).execute({ add: 1 })).toBe(2);
     await cluster.sleep(30_000);
-    const refused = "the release of a member does not fit that of its group, so it stays offline";
     expect(lines.filter((line) => line === refused)).toHaveLength(1);
   }));
 
-it("a member of a much older release, without a common protocol, is named by the others", () =>
+it("a member of a much later release, without a common protocol, is named by the others", () =>
   inCluster(async (cluster) => {
     const lines: string[] = [];
-    const services = { discovery: discovery(), groups: groupsOf((ids) => [`${ids[0]}00`]) };
-    const ancient = await cluster.start(services, { seededWith: "all" });
+    const services = { discovery: discovery(), groups: groupsOf(3, 2) };
+    const later = await cluster.start(services, { seededWith: "all" });
     const node = await cluster.node({ log: logInto(lines) });
-    const members = [ancient, node].map((each) => cluster.join(each, { founders: 2 }));
+    const members = [later, node].map((each) => cluster.join(each, { founders: 2 }));
     const [, member] = await Promise.all(members);
     await cluster.sleep(60_000);
     expect(member?.status.value.reason).toBe(
-      `${ancient.peer} may be in the group already, and has not answered yet`,
+      `${later.peer} may be in the group already, and has not answered yet`,
     );
-    const refused = "the release of a member does not fit that of its group, so it stays offline";
     expect(lines.filter((line) => line === refused)).toHaveLength(1);
   }));
 
-it("a group of the release before is upgraded member by member, with one step back, and keeps working", () =>
+it("a group is upgraded member by member, with one step back, and keeps working", () =>
   inCluster(async (cluster) => {
     const storages = [1, 2, 3].map(() => memoryStorage({ disk: new MemoryDisk() }));
     const start = async (place: number, service: ReturnType<typeof groups>) => {
@@ -121,52 +110,54 @@ it("a group of the release before is upgraded member by member, with one step ba
       };
     };
     const all: Awaited<ReturnType<typeof start>>[] = [];
-    for (const place of [0, 1, 2]) all.push(await start(place, formerGroups()));
+    for (const place of [0, 1, 2]) all.push(await start(place, groups()));
     const statuses = () => all.map(({ member }) => member.status.value);
     const settled = () => cluster.until(() => statuses().every((one) => one.settled), 20_000);
     await settled();
+    await cluster.until(() => statuses().every(({ version }) => version === 1));
     let total = 0;
     const pauses = new Pauses(cluster, () => all.map(({ member }) => member));
     const steps = [
-      [0, groups],
+      [0, nextGroups],
+      [1, nextGroups],
       [1, groups],
-      [1, formerGroups],
-      [1, groups],
-      [2, groups],
+      [1, nextGroups],
+      [2, nextGroups],
     ] as const;
     for (const [place, release] of steps) {
-      expect(statuses().map(({ version }) => version)).toEqual([0, 0, 0]);
       await at(all, place).node.close();
+      // A member that is away may come back with the same release, so it holds the level back too.
+      await cluster.sleep(1_000);
+      expect(statuses().map(({ version }) => version)).toEqual([1, 1, 1]);
       all[place] = await start(place, release());
       await settled();
       for (const { member } of all) expect(await member.execute({ add: 1 })).toBe(++total);
     }
-    await cluster.until(() => statuses().every(({ version }) => version === groupVersion));
+    await cluster.until(() => statuses().every(({ version }) => version === 2));
     await cluster.sleep(1_000);
     expect(pauses.longestMs).toBeLessThan(lanTimings.electionMaxMs);
   }));
 
-it("a log of a later release is refused with the release to install", () =>
+it("a log at a later feature level is refused, and is complete when its release is back", () =>
   inCluster(async (cluster) => {
-    const node = await cluster.node();
     const storage = memoryStorage({ disk: new MemoryDisk() });
-    const member = await cluster.join(node, { storage });
+    const secretKey = new Uint8Array(32).fill(7);
+    const start = (service: ReturnType<typeof groups>) =>
+      cluster.start({ discovery: discovery(), groups: service }, { secretKey });
+    const upgraded = await start(nextGroups());
+    const member = await cluster.join(upgraded, { storage });
     await member.execute({ add: 1 });
-    await member.close();
+    await cluster.until(() => member.status.value.version === 2);
+    await upgraded.close();
 
-    const opening = { group: member.id, peer: node.peer, freshIncarnation: "later" };
-    const log = await storage.open(opening);
-    const { hard, entries = [] } = log.stored ?? {};
-    const last = entries.findLast(({ configuration }) => configuration !== undefined);
-    if (!hard || !last?.configuration) throw new Error("the log has no configuration");
-    const configuration = { ...last.configuration, level: groupVersion + 1 };
-    const index = at(entries, entries.length - 1).index + 1;
-    const none = { snapshot: undefined, truncateFrom: undefined, compactTo: undefined };
-    await log.append({ hard, ...none, entries: [{ ...last, index, configuration }] });
-    await log.close();
+    const downgraded = await start(groups());
+    await expect(cluster.join(downgraded, { storage })).rejects.toMatchObject({
+      code: "INCOMPATIBLE",
+      message:
+        "the log is of feature level 2, and this release knows 1: install the release that wrote it, or a later one",
+    });
+    await downgraded.close();
 
-    await expect(cluster.join(node, { storage })).rejects.toThrow(
-      `the log is of feature level ${groupVersion + 1}, and this release knows ${groupVersion}: ` +
-        "install the release that wrote it, or a later one",
-    );
+    const again = await cluster.join(await start(nextGroups()), { storage });
+    expect(await again.execute({ add: 1 })).toBe(2);
   }));

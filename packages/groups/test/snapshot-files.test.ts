@@ -80,6 +80,18 @@ test("a snapshot file has the state at the time of the request, and restores a m
     }
   }));
 
+test("a file in a later format is refused with both formats", () =>
+  withGroup(async (_, group, inspection) => {
+    await group.execute("a note");
+    const file = Buffer.from(await collect(downloadSnapshot(inspection, group.id)));
+    file.write("mosaik/snapshot/2", file.indexOf("mosaik/snapshot/1"));
+    await expect(readSnapshot(Notes, [file])).rejects.toMatchObject({
+      code: "INCOMPATIBLE",
+      message:
+        "the snapshot has the format mosaik/snapshot/2, and this release reads mosaik/snapshot/1: install the release that wrote it",
+    });
+  }));
+
 test("a file that is truncated, changed, from another machine or not a snapshot is rejected", () =>
   withGroup(async (_, group, inspection) => {
     for (const note of notes) await group.execute(note);

@@ -81,7 +81,10 @@ export type ErrorCode =
    * obtain a valid one.
    */
   | "VERIFICATION_FAILED"
-  /** The version of the peer or of the JavaScript runtime does not work with this one. Upgrade it. */
+  /**
+   * The version of the peer or of the JavaScript runtime does not work with this one, or stored data has a
+   * format that this release does not know. Upgrade the older side.
+   */
   | "INCOMPATIBLE"
   /**
    * The node that was asked does not offer this: it runs without the service, or is a witness that
@@ -150,7 +153,7 @@ interface Details {
     | "outdated"
     | "other-measurements"
     | "other-peer";
-  INCOMPATIBLE: "peer-version" | "runtime";
+  INCOMPATIBLE: "peer-version" | "runtime" | "format";
   UNSUPPORTED: "protocol" | "section" | "witness";
   INVALID_CONFIG: "address" | "invite" | "group-key";
   STORAGE_FAILED:

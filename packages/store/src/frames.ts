@@ -9,6 +9,9 @@ export interface Frames {
   readonly version?: number | undefined;
 }
 
+/** Items whose version is known, as a history retains them. */
+export type VersionedFrames = Frames & { readonly version: number };
+
 /** Byte offset of the item with an index. */
 export function offsetOf(frames: Uint8Array, index: number): number {
   let at = 0;
@@ -17,7 +20,7 @@ export function offsetOf(frames: Uint8Array, index: number): number {
 }
 
 /** All but the first `items` items. */
-export function withoutFirst(batch: Frames, items: number): Frames {
+export function withoutFirst<Batch extends Frames>(batch: Batch, items: number): Batch {
   if (items <= 0) return batch;
   return {
     ...batch,

@@ -49,6 +49,8 @@ export type ReasonTable = Readonly<Record<string, number>>;
 export interface Protocol<Value, Reasons extends ReasonTable = ReasonTable> {
   /** The id on the wire of the newest version: `/mosaik/<name>/<version>`. */
   readonly id: string;
+  /** The newest version that this end speaks. */
+  readonly version: number;
   /** The ids of all versions that this end speaks, newest first. Two peers use the newest that both speak. */
   readonly ids: readonly string[];
   /** The type of its messages. */
@@ -131,6 +133,7 @@ export function defineProtocol<Value, const Reasons extends ReasonTable = Record
   );
   return {
     id: `/mosaik/${name}/${version}`,
+    version,
     ids,
     message: options.message,
     dataBytesMax: options.dataBytesMax ?? 0,

@@ -182,6 +182,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.bonds = new PeerLinks({
       context,
       discovery: init.discovery,
+      protocol: init.protocol,
       identity,
       incarnation: storage.incarnation,
       memberKind: kind,

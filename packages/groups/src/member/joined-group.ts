@@ -14,7 +14,6 @@ import { type InstanceId, isMemoryInstance, noInstance } from "../raft/membershi
 import { closingVotersMin } from "../raft/membership-changes.ts";
 import type { StoredState } from "../raft/node.ts";
 import type { GroupLog, LogStorage } from "../storage/port.ts";
-import { groupVersion } from "../wire.ts";
 import type { Predecessor } from "./departure.ts";
 import type { GroupNode } from "./group-node.ts";
 import { GroupProblems } from "./group-problems.ts";
@@ -40,8 +39,8 @@ export interface JoinedGroupInit {
   readonly storage: LogStorage;
   readonly preference: Preference;
   readonly group: GroupId;
-  /** The id of the group in earlier releases, if it is another one. */
-  readonly earlierId: GroupId | undefined;
+  /** The latest feature level that this node knows (R20). */
+  readonly level: number;
   readonly create: (
     log: GroupLog,
     predecessor: Predecessor | undefined,
@@ -208,14 +207,15 @@ export class JoinedGroup {
   }
 
   async #openLog(): Promise<GroupLog> {
-    const { storage, context, group, earlierId } = this.#init;
+    const { storage, context, group, level: known } = this.#init;
     const freshIncarnation = encodeHex(context.random.bytes(8));
-    const log = await storage.open({ group, earlierId, peer: context.peer, freshIncarnation });
+    const log = await storage.open({ group, peer: context.peer, freshIncarnation });
     const level = levelOf(log.stored);
-    if (level <= groupVersion) return log;
+    if (level <= known) return log;
     await log.close();
-    const why = `the log is of feature level ${level}, and this release knows ${groupVersion}`;
-    throw new Error(`${why}: install the release that wrote it, or a later one`);
+    const why = `the log is of feature level ${level}, and this release knows ${known}`;
+    const message = `${why}: install the release that wrote it, or a later one`;
+    throw new MosaikError("INCOMPATIBLE", message, { detail: "format" });
   }
 
   /** Archives a damaged log, so that this node gets the data from other members. Throws others. */

@@ -17,7 +17,6 @@ import {
   type GroupSettings,
   type RaftLimits,
   settingNames,
-  settingsLevel,
   settingsOf,
   settingsProblem,
 } from "../raft/limits.ts";
@@ -94,7 +93,7 @@ export class OperatorActions {
       settingNames.every((name) => (wanted[name] ?? settings[name]) === settings[name]);
     let timer: Timer | undefined;
     const ask = (): void => {
-      if (driver.status.settings !== undefined) askLeader(wanted); // all members know the request then
+      askLeader(wanted);
       timer = clock.after(retryHeartbeats * limits.heartbeatMs, ask); // bonds and leaders change
     };
     const timeoutMs = Math.max(requestTimeoutMinMs, requestTimeoutElections * limits.electionMaxMs);
@@ -174,15 +173,8 @@ export class OperatorActions {
   }
 }
 
-function notConfigured({ leader, settings, members }: GroupStatus): MosaikError {
-  const behind = members.filter(({ version = 0 }) => version < settingsLevel);
-  const names = behind.map(({ peer }) => peer).join(", ");
-  const reason =
-    leader === undefined
-      ? "it has no leader"
-      : settings === undefined && behind.length > 0
-        ? `${names} must be there first, with this release`
-        : "its leader has not done it in time";
+function notConfigured({ leader }: GroupStatus): MosaikError {
+  const reason = leader === undefined ? "it has no leader" : "its leader has not done it in time";
   const message = `the settings of the group were not changed: ${reason}`;
   return new MosaikError("TIMEOUT", message, { detail: "settings" });
 }

@@ -25,7 +25,7 @@ import {
 } from "../raft/node.ts";
 import type { GroupLog } from "../storage/port.ts";
 import type { Hash } from "../storage/records.ts";
-import { groupVersion } from "../wire.ts";
+import type { GroupProtocol } from "../wire.ts";
 
 /** Effects that the driver leaves to its owner, in the order in which they are called. */
 export interface DriverListener {
@@ -342,6 +342,7 @@ function saysTheSame(one: Message, other: Message): boolean {
 /** Options of {@link createRaftNode}. */
 export interface RaftNodeInit {
   readonly context: Pick<ServiceContext, "clock" | "random">;
+  readonly protocol: GroupProtocol;
   readonly kind: MemberKind;
   readonly limits: RaftLimits;
   readonly named: NamedFounders | undefined;
@@ -378,7 +379,7 @@ export function createRaftNode(init: RaftNodeInit, id: MemberId): RaftNode {
     freshInstance: instanceName(clock.now(), encodeHex(random.bytes(12)), isVolatile),
     named,
     isVolatile,
-    level: groupVersion,
+    level: init.protocol.version,
     isCopy: storage.isCopy || (kind !== "observer" && predecessor?.hadDuplicate === true),
     term: isNewcomer ? 0 : (predecessor?.term ?? 0),
     joins: predecessor?.joins,

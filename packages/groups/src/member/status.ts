@@ -14,7 +14,6 @@ import type { GroupAlarm, GroupMember, GroupStatus } from "../groups.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
 import { findMember, isMemoryInstance, type MemberId, peerOf } from "../raft/membership.ts";
 import type { RaftStatus } from "../raft/node.ts";
-import { groupVersion } from "../wire.ts";
 import type { GroupProblems } from "./group-problems.ts";
 
 /** The initial status. */
@@ -247,7 +246,7 @@ export class GroupStatusSource {
         durable: isVolatile !== true,
         bonded: isMe || bonded.has(peer),
         bonds: isMe ? bonds : links.bondsOf(peer),
-        version: isMe ? groupVersion : links.versionOf(peer),
+        version: isMe ? links.version : links.versionOf(peer),
         ...(this.#positions.get(id) ?? unknownPosition),
       };
       const old = before[at];

@@ -158,12 +158,6 @@ const frames: fc.Arbitrary<Frame> = fc.oneof(
     .map((rest): Frame => ({ kind: "snapshot-progress", ...rest })),
 );
 
-/** Earlier releases do not send the term of a request for a read index, nor the instance of a hash. */
-const termBytes = 8;
-const addedBytes: Partial<Record<Frame["kind"], number>> = {
-  read: termBytes,
-  "state-hash": 2 + own.length,
-};
 const payloadOf = (frame: Frame): Uint8Array => encodeFrame(frame).subarray(frameHeaderBytes);
 
 describe("frames", () => {
@@ -182,22 +176,10 @@ describe("frames", () => {
     fc.assert(
       fc.property(frames, fc.nat(), (frame, cut) => {
         const payload = payloadOf(frame);
-        const needed = payload.byteLength - (addedBytes[frame.kind] ?? 0);
-        expect(decodeFrame(payload.subarray(0, cut % needed))).toBeUndefined();
+        expect(decodeFrame(payload.subarray(0, cut % payload.byteLength))).toBeUndefined();
         expect(decodeFrame(Uint8Array.of(...payload, cut % 256))).toEqual(frame);
       }),
     );
-  });
-
-  it("that ask for a read index have no term if an earlier release sent them", () => {
-    const payload = payloadOf({ kind: "read", id: 3, instance: own, term: 7 });
-    const earlier = payload.subarray(0, payload.byteLength - termBytes);
-    expect(decodeFrame(earlier)).toEqual({ kind: "read", id: 3, instance: own, term: 0 });
-  });
-
-  it("with the hash of a state name no instance if an earlier release sent them", () => {
-    const earlier = { kind: "state-hash", position: 256, hash } as const;
-    expect(decodeFrame(payloadOf(earlier))).toStrictEqual(earlier);
   });
 
   it("of changed or random bytes never make the decoder throw", () => {

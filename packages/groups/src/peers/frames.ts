@@ -41,10 +41,7 @@ export type Frame =
       readonly index: number;
       readonly refusal: Refusal | undefined;
     }
-  /**
-   * Asks the leader for its read index. `term`: the one in which the sender follows it; 0 if it does not, and from
-   * earlier releases.
-   */
+  /** Asks the leader for its read index. `term`: the term in which the sender follows it, or 0 if it does not. */
   | {
       readonly kind: "read";
       readonly id: number;
@@ -57,12 +54,12 @@ export type Frame =
       readonly index: number;
       readonly ok: boolean;
     }
-  /** The hash of the sender's state at a position of its instance, which earlier releases do not name. */
+  /** The hash of the sender's state at a position of its instance. */
   | {
       readonly kind: "state-hash";
       readonly position: number;
       readonly hash: string;
-      readonly instance?: InstanceId;
+      readonly instance: InstanceId;
     }
   /**
    * The leader offers a snapshot, which is installed by `message` once the receiver has all chunks.
@@ -90,7 +87,7 @@ export type Frame =
   | { readonly kind: "left"; readonly instance: InstanceId }
   /** Asks the leader to transfer leadership. */
   | { readonly kind: "transfer"; readonly to: MemberId }
-  /** Asks the leader to change settings of the group. Members know it from the level of the settings on. */
+  /** Asks the leader to change settings of the group. */
   | { readonly kind: "configure"; readonly settings: Partial<GroupSettings> };
 
 /** Kinds by number, from {@link messageKindsMax} on: new ones are appended. */
@@ -221,8 +218,7 @@ function writeBody(writer: ByteWriter, frame: Exclude<Frame, { kind: "raft" }>):
         .u8(frame.ok ? 1 : 0);
       return;
     case "state-hash":
-      writer.position(frame.position).text(frame.hash);
-      if (frame.instance !== undefined) writer.text(frame.instance);
+      writer.position(frame.position).text(frame.hash).text(frame.instance);
       return;
     case "snapshot-offer":
       writer.bytes(frame.hashes);
@@ -276,14 +272,17 @@ function readBody(reader: ByteReader, number: number): Frame | undefined {
         kind,
         id: reader.position(),
         instance: readInstance(reader),
-        term: reader.left > 0 ? reader.position() : 0,
+        term: reader.position(),
       };
     case "read-answer":
       return { kind, id: reader.position(), index: reader.position(), ok: reader.flag() };
-    case "state-hash": {
-      const frame = { kind, position: reader.position(), hash: reader.text(hashBytesMax) };
-      return reader.left > 0 ? { ...frame, instance: readInstance(reader) } : frame;
-    }
+    case "state-hash":
+      return {
+        kind,
+        position: reader.position(),
+        hash: reader.text(hashBytesMax),
+        instance: readInstance(reader),
+      };
     case "snapshot-offer":
       return readOffer(reader);
     case "snapshot-fetch":

@@ -16,11 +16,10 @@ import {
 } from "@mosaik/primitives";
 import type { CloseReason, ServiceContext } from "@mosaik/transport";
 import { bondLimits } from "../config.ts";
-import { announcedIds, type GroupIdentity } from "../group-key.ts";
-import { settingsLevel } from "../raft/limits.ts";
+import type { GroupIdentity } from "../group-key.ts";
 import { type MemberId, type MemberKind, memberId } from "../raft/membership.ts";
 import type { GroupPolicy } from "../state-machine.ts";
-import { type BondMessage, type GroupLink, GroupProtocol } from "../wire.ts";
+import type { BondMessage, GroupLink, GroupProtocol } from "../wire.ts";
 import { BondDialer, BondedPeers } from "./dialing.ts";
 import { decodeFrames, encodeFrame, encodeSharedFrame, type Frame, isWrite } from "./frames.ts";
 import { type BondRole, type BondStep, PeerHandshake } from "./handshake.ts";
@@ -40,6 +39,7 @@ export interface PeerLinksListener {
 export interface PeerLinksInit {
   readonly context: ServiceContext;
   readonly discovery: Discovery;
+  readonly protocol: GroupProtocol;
   readonly identity: GroupIdentity;
   readonly incarnation: string;
   readonly memberKind: MemberKind;
@@ -74,12 +74,8 @@ export class PeerLinks {
   #level = 0;
   readonly #lists = new BondedPeers();
   #revision = 0;
-  /**
-   * The offer in the catalog by which others find this member, and the one for members of earlier releases,
-   * until there are none. An observer has neither.
-   */
+  /** The offer in the catalog by which others find this member. An observer has none. */
   readonly #offer: Disposable | undefined;
-  #earlierOffer: Disposable | undefined;
   /** Members whose release is too far from this one, and how often each could not be reached for that. */
   readonly #incompatible = new Map<PeerId, number>();
   readonly #watching: Disposable;
@@ -102,13 +98,7 @@ export class PeerLinks {
       rule && new PeerDecisions(rule, { clock, log, review: () => this.review() });
     this.#admitted = decisionsOf(init.allow.read);
     this.#writers = decisionsOf(init.allow.write);
-    if (!isObserver) {
-      const [offer, earlier] = announcedIds(identity).map((id) =>
-        discovery.offer("group.member", id),
-      );
-      this.#offer = offer;
-      this.#earlierOffer = earlier;
-    }
+    if (!isObserver) this.#offer = discovery.offer("group.member", identity.announced);
     this.#watching = discovery.catalog.subscribe(() => this.review());
     context.clock.soon(() => this.review());
   }
@@ -126,6 +116,11 @@ export class PeerLinks {
   /** Peers that a peer has bonds with, as it last announced; none without a bond to it. */
   bondsOf(peer: PeerId): readonly PeerId[] {
     return this.#lists.of(peer);
+  }
+
+  /** The newest version of the protocol that this node speaks. */
+  get version(): number {
+    return this.#init.protocol.version;
   }
 
   /** The version of the protocol on the bond with a peer; `undefined` without one. */
@@ -172,7 +167,7 @@ export class PeerLinks {
     if (clock.differing.size * 2 > clock.compared) {
       return "the clock of this node differs from those of its peers, so members may be hidden";
     }
-    if (announcedIds(identity).some((id) => discovery.isAsking("group.member", id))) {
+    if (discovery.isAsking("group.member", identity.announced)) {
       return "peers were asked for members of the group, and have not answered yet";
     }
     const silent = this.#offering.filter((peer) => !this.#peers.includes(peer));
@@ -194,13 +189,7 @@ export class PeerLinks {
   setMembers(peers: readonly PeerId[], level = 0): void {
     this.#recorded = peers;
     this.#level = level;
-    if (level >= settingsLevel) this.#withdrawEarlier();
     this.review();
-  }
-
-  #withdrawEarlier(): void {
-    this.#earlierOffer?.[Symbol.dispose]();
-    this.#earlierOffer = undefined;
   }
 
   /** Updates the peers to dial, and closes bonds that are no longer allowed. */
@@ -211,7 +200,7 @@ export class PeerLinks {
       bond.info = discovery.info(peer) ?? bond.info;
       const mayStay = bond.memberKind === "observer" || this.#mayWrite(peer);
       if (!this.#admits(peer) || !mayStay) bond.link.close("not-allowed");
-      else this.#refuseEarlier(bond.link);
+      else this.#refuseIfOutdated(bond.link);
     }
     const peers = new Set([...this.#offering, ...this.#recorded, ...this.#lists.peers]);
     const admitted = [...peers].filter((peer) => this.#admits(peer));
@@ -239,10 +228,7 @@ export class PeerLinks {
   /** Peers that are in the group according to the catalog. */
   get #offering(): readonly PeerId[] {
     const catalog = this.#init.discovery.catalog.value;
-    const offering = announcedIds(this.#init.identity).flatMap((id) =>
-      catalog.offering("group.member", id).map(({ peer }) => peer),
-    );
-    return [...new Set(offering)];
+    return catalog.offering("group.member", this.#init.identity.announced).map(({ peer }) => peer);
   }
 
   /** Accepts a link that another node opened, with its first message. */
@@ -270,7 +256,6 @@ export class PeerLinks {
     this.#timer?.cancel();
     this.#announcement?.cancel();
     this.#offer?.[Symbol.dispose]();
-    this.#withdrawEarlier();
     this.#watching[Symbol.dispose]();
     this.#stopComparing?.();
     for (const { link } of [...this.#pending, ...this.#bonds.values()]) link.close(reason);
@@ -281,7 +266,7 @@ export class PeerLinks {
     const { peer } = bond.link;
     const { member } = bond;
     if (member === undefined) return;
-    if (this.#refuseEarlier(bond.link)) return;
+    if (this.#refuseIfOutdated(bond.link)) return;
     if (bond.memberKind !== "observer" && !this.#mayWrite(peer)) {
       return bond.link.close("not-allowed", "it may not write: let it be an observer");
     }
@@ -304,7 +289,7 @@ export class PeerLinks {
   }
 
   /** Closes a link to a member whose release does not know what this group uses. */
-  #refuseEarlier(link: GroupLink): boolean {
+  #refuseIfOutdated(link: GroupLink): boolean {
     if (link.version >= this.#level) return false;
     const needed = `the group uses version ${this.#level} of its protocol, and this member knows`;
     link.close("incompatible", `${needed} ${link.version}: install the release of the others`);
@@ -317,7 +302,7 @@ export class PeerLinks {
     const before = this.#incompatible.get(peer) ?? 0;
     this.#incompatible.set(peer, times);
     if (times < incompatibleMax || before >= incompatibleMax) return;
-    const message = "the release of a member does not fit that of its group, so it stays offline";
+    const message = "a member's version is incompatible with its group, so it stays offline";
     const remedy = "install the release of the others on it";
     this.#init.context.log.warn(message, { peer, remedy });
   }
@@ -417,8 +402,7 @@ export class PeerLinks {
 
   #begin(role: BondRole, link: GroupLink, hello: BondMessage | undefined): PeerLink {
     const { context, identity, incarnation, memberKind } = this.#init;
-    const knowsSettings = link.version >= settingsLevel;
-    const { id, announced } = knowsSettings ? identity : (identity.earlier ?? identity);
+    const { id, announced } = identity;
     const session = new PeerHandshake({
       role,
       network: context.network,
@@ -490,7 +474,7 @@ export class PeerLinks {
     const { context } = this.#init;
     using deadline = new Deadline(context.clock, bondLimits.dialTimeoutMs);
     try {
-      const link = await context.open(GroupProtocol, peer, { signal: deadline.signal });
+      const link = await context.open(this.#init.protocol, peer, { signal: deadline.signal });
       if (this.#closed) return link.close("left");
       if (!this.#plan.isDialling(peer)) return link.close("duplicate");
       this.#begin("dialler", link, undefined);

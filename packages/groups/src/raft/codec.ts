@@ -83,10 +83,6 @@ const instanceBytesMax = 128;
 /** Longest member id, bytes. */
 export const memberBytesMax = 160;
 const membersMax = 1_024;
-/** Added to a feature level, which then stands before the number of members. */
-const levelMark = 0x8000;
-/** Added to the level where settings follow it. */
-const settingsMark = 0x4000;
 const entriesMax = 16_384;
 const rangesMax = 16_384;
 const digestBytes = 32;
@@ -360,22 +356,18 @@ function readMembers(reader: ByteReader): Member[] {
   });
 }
 
-/** Only what a configuration has is written, so that members can read it who know no more. */
 function writeConfiguration(
   writer: ByteWriter,
   { members, level = 0, settings }: Configuration,
 ): void {
-  if (settings !== undefined) {
-    writer.u16(levelMark + settingsMark + level);
-    for (const name of settingNames) writer.u32(settings[name]);
-  } else if (level > 0) writer.u16(levelMark + level);
+  writer.u16(level).u8(settings === undefined ? 0 : 1);
+  if (settings !== undefined) for (const name of settingNames) writer.u32(settings[name]);
   writeMembers(writer, members);
 }
 
 function readConfiguration(reader: ByteReader): Configuration {
-  const marked = reader.startsAbove(levelMark) ? reader.u16() - levelMark : 0;
-  const settings = marked >= settingsMark ? readSettings(reader) : undefined;
-  const level = marked % settingsMark;
+  const level = reader.u16();
+  const settings = reader.flag() ? readSettings(reader) : undefined;
   return configuration(readMembers(reader), { level, ...(settings && { settings }) });
 }
 

@@ -116,8 +116,8 @@ export function settingsOf(limits: GivenSettings): Partial<GroupSettings> {
   return Object.fromEntries(given.map((name) => [name, limits[name]]));
 }
 
-/** The feature level from which on members keep the settings in the log (R20). */
-export const settingsLevel = 6;
+/** The feature level of the first release, which every member knows (R20). */
+export const firstLevel = 1;
 
 /** Upper limit for founders and voters: each voter adds a copy and a reply per commit. */
 export const foundersMax = 7;

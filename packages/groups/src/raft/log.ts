@@ -281,8 +281,7 @@ function bodyOf({ data, configuration }: Entry): Uint8Array {
   const { level, settings, members: all } = configuration;
   const members = all.map(({ id, kind, voting }) => [id, kind, voting]);
   const numbers = settings && settingNames.map((name) => settings[name]);
-  const agreed = [...(level === undefined ? [] : [level]), ...(numbers ? [numbers] : [])];
-  return encodeUtf8(JSON.stringify(agreed.length === 0 ? members : [...agreed, members]));
+  return encodeUtf8(JSON.stringify({ level, settings: numbers, members }));
 }
 
 /** The size of a range for byte limits, and its digest. */

@@ -1,4 +1,4 @@
-import { settingsLevel, settingsOf, settingsProblem } from "./limits.ts";
+import { firstLevel, settingsOf, settingsProblem } from "./limits.ts";
 import {
   type Configuration,
   configuration,
@@ -249,14 +249,19 @@ const forgotten: Plan = function* (core, leader, current) {
   }
 };
 
-/** Raises the feature level to that of this member, if all others are there and know it too. */
+/**
+ * Raises the feature level to the latest level that all members know (R20). The first configuration with a level
+ * also records the settings of the group (R21).
+ */
 const upgraded: Plan = function* (core, _leader, current) {
-  const { level, levels, id: self } = core;
+  if (core.level <= (current.level ?? 0)) return;
+  // A member without a bond may come back with any release, so only the first level is certain for it.
+  const known = current.members.map(({ id }) =>
+    id === core.id ? core.level : (core.levels.get(id) ?? firstLevel),
+  );
+  const level = Math.min(core.level, ...known);
   if (level <= (current.level ?? 0)) return;
-  const knowsIt = ({ id }: Member): boolean => id === self || (levels.get(id) ?? 0) >= level;
-  if (!current.members.every(knowsIt)) return;
-  const settings = level < settingsLevel ? undefined : settingsOf(core.limits);
-  yield [{ ...current, level, ...(settings && { settings }) }, core.limits.minVoters];
+  yield [{ ...current, level, settings: settingsOf(core.limits) }, core.limits.minVoters];
 };
 
 const configured: Plan = function* (core, { wanted }, current) {

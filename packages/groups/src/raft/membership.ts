@@ -88,10 +88,10 @@ export interface Configuration {
   readonly members: readonly Member[];
   /**
    * The feature level: the version of the protocol between members that all of them know (R20). Absent
-   * until they agreed on one.
+   * in the first configuration of a group; its first leader adds it.
    */
   readonly level?: number;
-  /** The settings of the group. Absent until there is a feature level with them. */
+  /** The settings of the group. The first leader adds them together with the feature level. */
   readonly settings?: GroupSettings;
 }
 

@@ -1,4 +1,4 @@
-import { concatBytes, decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
+import { concatBytes, decodeUtf8, encodeUtf8, MosaikError } from "@mosaik/primitives";
 import { stateChunkBytesMax } from "../config.ts";
 import type { Hash } from "../storage/records.ts";
 
@@ -8,7 +8,8 @@ import type { Hash } from "../storage/records.ts";
  * missing and moved chunks.
  */
 
-const format = "mosaik/snapshot/1";
+const formatPrefix = "mosaik/snapshot/";
+const format = `${formatPrefix}1`;
 
 /** The header of a snapshot file. */
 export interface SnapshotHead {
@@ -34,23 +35,32 @@ export function encodeHead(head: SnapshotHead): Uint8Array {
   return encodeUtf8(`${JSON.stringify({ format, ...head })}\n`);
 }
 
-/** The header in a first frame, or `undefined` if it is malformed. Never throws. */
+/**
+ * The header in a first frame, or `undefined` if it is malformed.
+ *
+ * @throws `INCOMPATIBLE` if the file is a snapshot in another format.
+ */
 export function decodeHead(frame: Uint8Array): SnapshotHead | undefined {
+  let head: Readonly<Record<string, unknown>>;
   try {
-    const head: Readonly<Record<string, unknown>> = JSON.parse(decodeUtf8(frame));
-    const { group, machine, signature, position, term } = head;
-    if (head["format"] !== format || !Number.isSafeInteger(position) || !Number.isSafeInteger(term))
-      return undefined;
-    return {
-      group: String(group),
-      machine: String(machine),
-      signature: String(signature),
-      position: Number(position),
-      term: Number(term),
-    };
+    head = Object(JSON.parse(decodeUtf8(frame)));
   } catch {
     return undefined; // neither text nor JSON
   }
+  const { format: found, group, machine, signature, position, term } = head;
+  if (typeof found !== "string" || !found.startsWith(formatPrefix)) return undefined;
+  if (found !== format) {
+    const message = `the snapshot has the format ${found}, and this release reads ${format}: install the release that wrote it`;
+    throw new MosaikError("INCOMPATIBLE", message, { detail: "format" });
+  }
+  if (!Number.isSafeInteger(position) || !Number.isSafeInteger(term)) return undefined;
+  return {
+    group: String(group),
+    machine: String(machine),
+    signature: String(signature),
+    position: Number(position),
+    term: Number(term),
+  };
 }
 
 /** A frame: the bytes after their length. */

@@ -317,7 +317,7 @@ const fullCodes = ["ENOSPC", "EDQUOT", "EFBIG", "QuotaExceededError"];
 /** The storage error for a failure of a backend, whose data is in a folder or database. */
 export function storageFailure(cause: unknown, place = "the storage"): MosaikError {
   const isUnusable = isMosaikError(cause, "STORAGE_FAILED", "unusable");
-  if (isMosaikError(cause, "STORAGE_LOCKED")) return cause;
+  if (isMosaikError(cause, "STORAGE_LOCKED") || isMosaikError(cause, "INCOMPATIBLE")) return cause;
   if (isMosaikError(cause, "STORAGE_FAILED") && !isUnusable) return cause;
   const reason = isUnusable ? cause.cause : cause;
   const { code, name } = typeof reason === "object" && reason !== null ? (reason as Named) : {}; // read as unknown

@@ -13,7 +13,8 @@ export interface LogStorage {
    * Opens the log of a group, or creates it. It can be open only once at a time.
    *
    * @throws `STORAGE_LOCKED` if it is already open; `STORAGE_FAILED` with the detail `foreign` if another
-   * node created it, `corrupt` if acknowledged data is missing or changed, `full` or `io`.
+   * node created it, `corrupt` if acknowledged data is missing or changed, `full` or `io`;
+   * `INCOMPATIBLE` if the log has an unknown format.
    */
   open(init: LogOpening): Promise<GroupLog>;
   /**
@@ -41,11 +42,6 @@ export interface LogStorage {
 /** Options for opening a log. */
 export interface LogOpening {
   readonly group: GroupId;
-  /**
-   * The id that the group has in earlier releases, if it is another one. Where there is a log under this
-   * id only, it is opened. Storages that do not outlive their process ignore it.
-   */
-  readonly earlierId?: GroupId | undefined;
   /** The node that opens it. A log can be opened by the node that created it only. */
   readonly peer: PeerId;
   /** The incarnation of this node if the log is new: random, 1 to 64 characters, without `#`. */

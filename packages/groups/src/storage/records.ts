@@ -3,6 +3,7 @@ import {
   decodeUtf8,
   encodeUtf8,
   equalBytes,
+  MosaikError,
   type SharedBuffer,
 } from "@mosaik/primitives";
 import type { Entry, EntryKind, HardState, SnapshotMeta } from "../raft/log.ts";
@@ -17,7 +18,11 @@ import { writeBuffers } from "../write-buffers.ts";
  * 1. `chain` is the hash of all bytes before it, and `previous` is the chain of the record before:
  *    changed bytes, and missing, moved or replaced records, are detected.
  * 2. `previous` is part of the record, so that a log can be checked from any record on.
+ * 3. The head of a segment's first record names the format. A later format must keep the layout of that
+ *    record up to the head, and its hash, so that this release can tell the log from a damaged one.
  */
+
+const logFormat = 1;
 
 /** A SHA-256 function: 32 bytes for any input. */
 export type Hash = (bytes: Uint8Array) => Uint8Array;
@@ -83,7 +88,7 @@ export function sealRecord(
   hash: Hash,
 ): { record: Uint8Array; buffer: SharedBuffer } {
   const { entries, ...fields } = change;
-  const head = JSON.stringify(fields);
+  const head = JSON.stringify(fields.header ? { format: logFormat, ...fields } : fields);
   const buffer = writeBuffers.take(headAt + 3 * head.length + entriesSize(entries) + chainBytes);
   const { bytes } = buffer;
   const view = new DataView(bytes.buffer);
@@ -101,7 +106,11 @@ export function chainOf(record: Uint8Array): Uint8Array {
   return record.slice(-chainBytes);
 }
 
-/** Decodes a record, or returns `undefined` if it is damaged. Never throws. */
+/**
+ * Decodes a record, or returns `undefined` if it is damaged.
+ *
+ * @throws `INCOMPATIBLE` if the record is intact and starts a segment of another format.
+ */
 export function openRecord(record: Uint8Array, hash: Hash): OpenedRecord | undefined {
   if (record.byteLength < headAt + chainBytes) return undefined;
   const body = record.subarray(0, -chainBytes);
@@ -109,7 +118,12 @@ export function openRecord(record: Uint8Array, hash: Hash): OpenedRecord | undef
   if (!equalBytes(hash(body), chain)) return undefined;
   const view = new DataView(body.buffer, body.byteOffset, body.byteLength);
   const headEnd = headAt + view.getUint32(chainBytes + 8);
-  const head = JSON.parse(decodeUtf8(body.subarray(headAt, headEnd)));
+  const { format, ...head } = JSON.parse(decodeUtf8(body.subarray(headAt, headEnd)));
+  if (head.header !== undefined && format !== logFormat) {
+    // This must not count as damage: a damaged log is set aside, and its member starts again without data.
+    const message = `the log has format ${format}, and this release reads format ${logFormat}: install the release that wrote it`;
+    throw new MosaikError("INCOMPATIBLE", message, { detail: "format" });
+  }
   const rest = head as Omit<RecordChange, "entries">; // its hash says that `sealRecord` wrote it
   return {
     sequence: view.getFloat64(chainBytes),

@@ -43,6 +43,7 @@ function members(names: readonly string[], away: readonly string[] = [], of: obj
       machine: "ledger",
       preference: "normal",
       me: `${me}#1`,
+      version: 1,
       state: "running",
       term: 1,
       role: me === present[0] ? "leader" : "follower",

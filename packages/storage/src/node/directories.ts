@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
-import { mkdir, open, readlink, rename, rm, stat, symlink } from "node:fs/promises";
-import { dirname, relative, resolve } from "node:path";
+import { mkdir, open, rename, rm, stat } from "node:fs/promises";
+import { dirname, resolve } from "node:path";
 import { checkOptions, isMosaikError, MosaikError, type OptionNames } from "@mosaik/primitives";
 import type { Directory } from "../directory.ts";
 import { BlockingWrites } from "./blocking-writes.ts";
@@ -142,21 +142,6 @@ export async function archiveDirectory(path: string, label: string): Promise<str
   for (let count = 2; existsSync(archive); count++) archive = `${at}.${label}.${count}`;
   await renameClosed(at, archive);
   return archive;
-}
-
-/**
- * The path at which a directory is: `previous` if it exists only there. A link at `path` says so from then on,
- * also when `previous` is not given any more.
- */
-export async function followLink(path: string, earlier?: string): Promise<string> {
-  const target = await readlink(path).catch(() => undefined); // mostly there is none
-  if (target !== undefined) return resolve(dirname(path), target);
-  if (earlier === undefined || (await isDirectory(path)) || !(await isDirectory(earlier))) {
-    return path;
-  }
-  await symlink(relative(dirname(path), earlier), path, "junction"); // the type is for Windows only
-  await syncNames(dirname(path));
-  return earlier;
 }
 
 /** Renames a directory that is not open. @throws `STORAGE_LOCKED` */

@@ -1,7 +1,6 @@
 export {
   archiveDirectory,
   deleteDirectory,
-  followLink,
   type OpenDirectoryOptions,
   openDirectory,
 } from "./directories.ts";

@@ -14,8 +14,8 @@ export interface BlockHeader {
   /** Times at which the first and the last item were first retained, wall-clock milliseconds. */
   readonly fromMs: number;
   readonly toMs: number;
-  /** Version of the stream that the items have. Absent: that of its definition. */
-  readonly version?: number;
+  /** Version of the stream that the items have. */
+  readonly version: number;
 }
 
 /** Storage for the history of streams, for example `blockFiles()` or `indexedDbBlocks()`. */

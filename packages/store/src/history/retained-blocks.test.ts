@@ -3,7 +3,7 @@ import { frame, frameKinds } from "@mosaik/transport/advanced";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { blockBytesMax, blockOpenMs } from "../config.ts";
-import { type Frames, offsetOf } from "../frames.ts";
+import { offsetOf, type VersionedFrames } from "../frames.ts";
 import {
   addDropped,
   type DroppedItems,
@@ -15,13 +15,13 @@ import {
 const a = "a" as PeerId;
 
 /** Items of a size that contain their sequences. */
-function numbered(from: number, items: number, bytes = 8): Frames {
+function numbered(from: number, items: number, bytes = 8): VersionedFrames {
   const frames = Array.from({ length: items }, (_, index) => {
     const item = new Uint8Array(bytes);
     new DataView(item.buffer).setUint32(0, from + index);
     return frame(frameKinds.data, item);
   });
-  return { frames: Uint8Array.from(frames.flatMap((each) => [...each])), items };
+  return { frames: Uint8Array.from(frames.flatMap((each) => [...each])), items, version: 1 };
 }
 
 /** The sequences in the retained items of a run; `null` for each gap. */

@@ -1,6 +1,6 @@
 import type { PeerId } from "@mosaik/primitives";
 import { blockBytesMax, blockOpenMs, blocksMin, producerRunsMax } from "../config.ts";
-import { type Frames, firstOf, withoutFirst } from "../frames.ts";
+import { type Frames, firstOf, type VersionedFrames, withoutFirst } from "../frames.ts";
 import type { Offset } from "../position.ts";
 
 /** Limits of a history. */
@@ -99,7 +99,7 @@ export class RetainedBlocks {
   }
 
   /** Adds the items that are new. `atMs`: when any history first retained them. */
-  append(producer: PeerId, at: Offset, batch: Frames, atMs: number): void {
+  append(producer: PeerId, at: Offset, batch: VersionedFrames, atMs: number): void {
     const run = this.#run(producer, at.incarnation);
     let rest = withoutFirst(batch, Math.min(batch.items, Math.max(0, run.end - at.sequence)));
     let sequence = at.sequence + batch.items - rest.items;
@@ -221,7 +221,7 @@ export class RetainedBlocks {
   }
 
   /** The open block for the first of the items. */
-  #openBlock(run: Run, batch: Frames, sequence: number, atMs: number): Block {
+  #openBlock(run: Run, batch: VersionedFrames, sequence: number, atMs: number): Block {
     const last = run.blocks.at(-1);
     if (last !== undefined && this.#open.has(last)) {
       const fits =
@@ -301,7 +301,7 @@ export class Block {
   /** Sequence of the first item. */
   readonly sequence: number;
   /** Version of the items, see {@link Frames}. */
-  readonly version: number | undefined;
+  readonly version: number;
   #fromMs: number;
   #toMs: number;
   readonly #isRestored: boolean;
@@ -316,7 +316,7 @@ export class Block {
     readonly incarnation: string;
     readonly sequence: number;
     readonly fromMs: number;
-    readonly version?: number | undefined;
+    readonly version: number;
     /** Set for a block whose items are in the storage. */
     readonly stored?: { readonly items: number; readonly bytes: number; readonly toMs: number };
   }) {

@@ -21,7 +21,7 @@ import {
   retainWindowBytes,
 } from "../config.ts";
 import { historyMetrics, type RetainedStream } from "../diagnostics.ts";
-import type { Frames } from "../frames.ts";
+import type { VersionedFrames } from "../frames.ts";
 import type { PeersByRole } from "../peers.ts";
 import { type Position, reaches } from "../position.ts";
 import type { ItemOrigin } from "../replay/replay-inbox.ts";
@@ -156,7 +156,8 @@ export class RetainedHistory {
       subscribesFirst: true,
       windowBytes: retainWindowBytes,
       listener: {
-        onItems: (origin, batch, _, atMs) => this.#retain(origin, batch, atMs),
+        onItems: (origin, batch, _, atMs) =>
+          this.#retain(origin, { ...batch, version: batch.version ?? stream.version }, atMs),
         onGap: () => this.#nextUpdate.schedule(),
         onLiveChanged: () => {},
       },
@@ -220,7 +221,7 @@ export class RetainedHistory {
     };
   }
 
-  #retain(origin: ItemOrigin, batch: Frames, atMs: number): void {
+  #retain(origin: ItemOrigin, batch: VersionedFrames, atMs: number): void {
     const { producer, incarnation, sequence } = origin;
     if (incarnation === undefined) return;
     this.#history.append(producer, { incarnation, sequence }, batch, atMs);

@@ -5,6 +5,7 @@ import {
   encodeHex,
   encodeId,
   equalBytes,
+  MosaikError,
   type PeerId,
   type StreamId,
 } from "@mosaik/primitives";
@@ -15,14 +16,12 @@ import type { BlockHeader, BlockLog } from "./block-storage.ts";
 /*
  * A stored block is a header of fixed size, followed by the frames:
  *
- *     magic 4 | size of the frames 4 | producer 32 | incarnation 8 | number 8 | sequence 8 | items 4
- *     | fromMs 8 | toMs 8 | hash of the frames 32 | hash of all fields before it and the stream id 12
+ *     magic 4 | format 2 | version of the items 2 | size of the frames 4 | producer 32 | incarnation 8
+ *     | number 8 | sequence 8 | items 4 | fromMs 8 | toMs 8 | hash of the frames 32
+ *     | hash of all fields before it and the stream id 8
  *
- * Headers can be read without the frames, and a hash covers every byte.
- *
- * The versions of the items are in a file beside each segment, which earlier releases ignore. Each record is
- *
- *     number of the block 8 | version 2 | hash of both and the stream id 6
+ * Headers can be read without the frames, and a hash covers every byte. A later format must keep the
+ * magic, the format and the last hash in their places, so that this release can tell it from damage.
  */
 
 /** A hash function with a result of 32 bytes. */
@@ -40,8 +39,10 @@ const searchBytes = 4 * 1024 * 1024;
 
 /**
  * Opens the blocks of a stream in a directory. Segments are files `blocks-N`, where N is the number of
- * their first block, each with a file `versions-N`. An incomplete block at the end of the last segment is discarded: a crash interrupted
- * its write. All other differences count as damaged blocks.
+ * their first block. An incomplete block at the end of the last segment is discarded: a crash interrupted
+ * its write. All other differences count as damaged blocks. The directory is closed if opening fails.
+ *
+ * @throws `INCOMPATIBLE` if a block was written in another format. Nothing is changed then.
  */
 export async function openSegmentLog(
   directory: Directory,
@@ -49,7 +50,12 @@ export async function openSegmentLog(
   hash: Sha256,
 ): Promise<BlockLog> {
   const log = new SegmentLog(directory, stream, hash);
-  await log.load();
+  try {
+    await log.load();
+  } catch (cause) {
+    await log.close().catch(() => {}); // report the first failure
+    throw cause;
+  }
   return log;
 }
 
@@ -65,7 +71,6 @@ class SegmentLog implements BlockLog {
   /** The segment that is written to, and its size. */
   #last: number | undefined;
   #end = 0;
-  #versionsEnd = 0;
   /** The last call, which the next one waits for. */
   #previous: Promise<unknown> = Promise.resolve();
 
@@ -79,10 +84,7 @@ class SegmentLog implements BlockLog {
     const names = await this.#directory.list();
     const numbers = names.flatMap((name) => /^blocks-(\d+)$/.exec(name)?.[1] ?? []).map(Number);
     this.#segments = numbers.sort((a, b) => a - b);
-    for (const segment of this.#segments) {
-      const hasVersions = names.includes(versionsName(segment));
-      await this.#loadSegment(segment, hasVersions ? await this.#loadVersions(segment) : new Map());
-    }
+    for (const segment of this.#segments) await this.#loadSegment(segment);
     const last = this.found.at(-1);
     // A crash may have interrupted the last write.
     if (last !== undefined && (await this.#read(last.number)) === undefined) {
@@ -100,7 +102,6 @@ class SegmentLog implements BlockLog {
       const segment = this.#last ?? header.number;
       const at = this.#end;
       const encoded = encodeHeader(header, frames, this.#stream, this.#hash);
-      if (header.version !== undefined) await this.#writeVersion(segment, header);
       const file = await this.#file(blocksName(segment));
       await file.write(at, concatBytes(encoded, frames));
       this.#end = at + headerBytes + frames.byteLength;
@@ -124,10 +125,8 @@ class SegmentLog implements BlockLog {
       const first = this.#segments.findLast((segment) => segment <= number) ?? 0;
       for (const segment of this.#segments) {
         if (segment >= first || segment === this.#last) continue;
-        for (const name of [blocksName(segment), versionsName(segment)]) {
-          await this.#closeFile(name);
-          await this.#directory.remove(name);
-        }
+        await this.#closeFile(blocksName(segment));
+        await this.#directory.remove(blocksName(segment));
       }
       this.#segments = this.#segments.filter((each) => each >= first || each === this.#last);
       for (const [block, { segment }] of this.#blocks) {
@@ -144,7 +143,7 @@ class SegmentLog implements BlockLog {
   }
 
   /** Finds the blocks of a segment by their headers. */
-  async #loadSegment(segment: number, versions: ReadonlyMap<number, number>): Promise<void> {
+  async #loadSegment(segment: number): Promise<void> {
     const file = await this.#file(blocksName(segment));
     const size = await file.size();
     let at = 0;
@@ -152,9 +151,8 @@ class SegmentLog implements BlockLog {
       const header = decodeHeader(await file.read(at, headerBytes), this.#stream, this.#hash);
       if (header !== undefined && at + headerBytes + header.bytes <= size) {
         const { hash, ...rest } = header;
-        const version = versions.get(header.number);
         this.#blocks.set(header.number, { segment, at, bytes: header.bytes, hash });
-        this.found.push(version === undefined ? rest : { ...rest, version });
+        this.found.push(rest);
         at += headerBytes + header.bytes;
         continue;
       }
@@ -168,40 +166,8 @@ class SegmentLog implements BlockLog {
     await this.#closeFile(blocksName(segment));
   }
 
-  /** The versions of the items in a segment, by the numbers of the blocks. */
-  async #loadVersions(segment: number): Promise<Map<number, number>> {
-    const name = versionsName(segment);
-    const file = await this.#file(name);
-    const bytes = await file.read(0, await file.size());
-    await this.#closeFile(name);
-    const versions = new Map<number, number>();
-    for (let at = 0; at + versionBytes <= bytes.byteLength; at += versionBytes) {
-      const record = bytes.slice(at, at + versionBytes);
-      const view = new DataView(record.buffer, record.byteOffset);
-      const [number, version] = [view.getFloat64(0), view.getUint16(8)];
-      if (equalBytes(this.#encodeVersion(number, version), record)) versions.set(number, version);
-    }
-    return versions;
-  }
-
-  async #writeVersion(segment: number, { number, version = 0 }: BlockHeader): Promise<void> {
-    const file = await this.#file(versionsName(segment));
-    await file.write(this.#versionsEnd, this.#encodeVersion(number, version));
-    this.#versionsEnd += versionBytes;
-  }
-
-  #encodeVersion(number: number, version: number): Uint8Array {
-    const fields = new Uint8Array(10);
-    const view = new DataView(fields.buffer);
-    view.setFloat64(0, number);
-    view.setUint16(8, version);
-    const hash = this.#hash(concatBytes(fields, encodeId(this.#stream)));
-    return concatBytes(fields, hash.subarray(0, versionBytes - fields.byteLength));
-  }
-
   async #syncSegment(): Promise<void> {
     if (this.#last === undefined) return;
-    if (this.#versionsEnd > 0) await (await this.#file(versionsName(this.#last))).sync();
     await (await this.#file(blocksName(this.#last))).sync();
   }
 
@@ -230,11 +196,8 @@ class SegmentLog implements BlockLog {
     await this.#syncSegment();
     this.#last = segment;
     this.#end = 0;
-    this.#versionsEnd = 0;
     if (!this.#segments.includes(segment)) this.#segments.push(segment);
-    for (const name of [blocksName(segment), versionsName(segment)]) {
-      await (await this.#file(name)).truncate(0);
-    }
+    await (await this.#file(blocksName(segment))).truncate(0);
     await this.#directory.sync();
   }
 
@@ -264,15 +227,11 @@ function blocksName(segment: number): string {
   return `blocks-${segment}`;
 }
 
-function versionsName(segment: number): string {
-  return `versions-${segment}`;
-}
-
-const versionBytes = 16;
+const blockFormat = 1;
 const headerBytes = 128;
 const magic = 0x4d42_4c4b;
-const framesHashAt = 84;
-const headerHashAt = 116;
+const framesHashAt = 88;
+const headerHashAt = 120;
 
 function encodeHeader(
   header: BlockHeader,
@@ -283,20 +242,22 @@ function encodeHeader(
   const bytes = new Uint8Array(headerBytes);
   const view = new DataView(bytes.buffer);
   view.setUint32(0, magic);
-  view.setUint32(4, frames.byteLength);
-  bytes.set(encodeId(header.producer), 8);
-  bytes.set(decodeHex(header.incarnation), 40);
-  view.setFloat64(48, header.number);
-  view.setFloat64(56, header.sequence);
-  view.setUint32(64, header.items);
-  view.setFloat64(68, header.fromMs);
-  view.setFloat64(76, header.toMs);
+  view.setUint16(4, blockFormat);
+  view.setUint16(6, header.version);
+  view.setUint32(8, frames.byteLength);
+  bytes.set(encodeId(header.producer), 12);
+  bytes.set(decodeHex(header.incarnation), 44);
+  view.setFloat64(52, header.number);
+  view.setFloat64(60, header.sequence);
+  view.setUint32(68, header.items);
+  view.setFloat64(72, header.fromMs);
+  view.setFloat64(80, header.toMs);
   bytes.set(hash(frames), framesHashAt);
   bytes.set(headerHash(bytes, stream, hash), headerHashAt);
   return bytes;
 }
 
-/** Decodes a header; `undefined` if it is damaged. Never throws. */
+/** Decodes a header; `undefined` if it is damaged. @throws `INCOMPATIBLE` if it is intact and of another format. */
 function decodeHeader(
   bytes: Uint8Array,
   stream: StreamId,
@@ -306,15 +267,21 @@ function decodeHeader(
   const view = new DataView(bytes.buffer, bytes.byteOffset);
   if (view.getUint32(0) !== magic) return undefined;
   if (!equalBytes(headerHash(bytes, stream, hash), bytes.subarray(headerHashAt))) return undefined;
+  const format = view.getUint16(4);
+  if (format !== blockFormat) {
+    const message = `the history of stream ${stream} has format ${format}, and this release reads format ${blockFormat}: install the release that wrote it`;
+    throw new MosaikError("INCOMPATIBLE", message, { detail: "format" });
+  }
   return {
-    number: view.getFloat64(48),
-    producer: decodeId<PeerId>(bytes.subarray(8, 40)),
-    incarnation: encodeHex(bytes.subarray(40, 48)),
-    sequence: view.getFloat64(56),
-    items: view.getUint32(64),
-    bytes: view.getUint32(4),
-    fromMs: view.getFloat64(68),
-    toMs: view.getFloat64(76),
+    version: view.getUint16(6),
+    bytes: view.getUint32(8),
+    producer: decodeId<PeerId>(bytes.subarray(12, 44)),
+    incarnation: encodeHex(bytes.subarray(44, 52)),
+    number: view.getFloat64(52),
+    sequence: view.getFloat64(60),
+    items: view.getUint32(68),
+    fromMs: view.getFloat64(72),
+    toMs: view.getFloat64(80),
     hash: bytes.slice(framesHashAt, headerHashAt),
   };
 }

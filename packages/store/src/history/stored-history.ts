@@ -1,6 +1,6 @@
 import { type Clock, ClockSteps, type Logger, type PeerId } from "@mosaik/primitives";
 import { blockOpenMs, unwrittenBytesMax } from "../config.ts";
-import type { Frames } from "../frames.ts";
+import type { VersionedFrames } from "../frames.ts";
 import type { Offset } from "../position.ts";
 import type { BlockHeader, BlockLog } from "./block-storage.ts";
 import { Block, type HistoryLimits, RetainedBlocks, type RetainedRun } from "./retained-blocks.ts";
@@ -54,7 +54,7 @@ export class StoredHistory {
   }
 
   /** Adds items. `atMs`: when any history first retained them. */
-  append(producer: PeerId, at: Offset, batch: Frames, atMs: number): void {
+  append(producer: PeerId, at: Offset, batch: VersionedFrames, atMs: number): void {
     if (this.#failed || this.#closed) return;
     this.#correctTimes();
     this.blocks.append(producer, at, batch, atMs);
@@ -194,6 +194,5 @@ export class StoredHistory {
 
 function headerOf(block: Block): BlockHeader {
   const { number, producer, incarnation, sequence, items, bytes, fromMs, toMs, version } = block;
-  const header = { number, producer, incarnation, sequence, items, bytes, fromMs, toMs };
-  return version === undefined ? header : { ...header, version };
+  return { number, producer, incarnation, sequence, items, bytes, fromMs, toMs, version };
 }

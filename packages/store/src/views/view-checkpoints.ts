@@ -70,9 +70,9 @@ export class ViewCheckpoints<Item, Value> {
   }
 
   async #read(stored: StoredCheckpoint): Promise<ViewState<Value> | undefined> {
+    let bytes: Uint8Array | undefined;
     try {
-      const bytes = await stored.read();
-      return bytes && (await this.#decode(bytes));
+      bytes = await stored.read();
     } catch (error) {
       this.#init.meter.counter(historyMetrics.storageErrors, "corrupt").add();
       this.#init.log.error("the checkpoint of a view is damaged; the view is folded again", {
@@ -80,6 +80,11 @@ export class ViewCheckpoints<Item, Value> {
       });
       return undefined;
     }
+    if (bytes === undefined) return undefined;
+    const state = await this.#decode(bytes);
+    if (state === undefined)
+      throw new RangeError("the codec of the view cannot decode its checkpoint");
+    return state;
   }
 
   async #decode(bytes: Uint8Array): Promise<ViewState<Value> | undefined> {

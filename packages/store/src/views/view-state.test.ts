@@ -1,8 +1,9 @@
 import { jsonCodec } from "@mosaik/primitives";
+import { msgpackCodec } from "@mosaik/primitives/msgpack";
 import { frame, frameKinds } from "@mosaik/transport/advanced";
 import fc from "fast-check";
 import { describe, expect, inject, it } from "vitest";
-import { decodeViewEntries, encodeEntry } from "./view-state.ts";
+import { decodeCheckpoint, decodeViewEntries, encodeEntry } from "./view-state.ts";
 
 describe("an encoded entry", () => {
   it("decodes to the same entry, also if it was removed", () => {
@@ -30,6 +31,13 @@ describe("an encoded entry", () => {
     const overlong = Uint8Array.from([0xff, 0xff, 0x61, 1]);
     expect(decodeViewEntries(frame(frameKinds.data, overlong), 1, jsonCodec)).toBeUndefined();
   });
+});
+
+it("a checkpoint in a later format is refused with both formats", () => {
+  const checkpoint = frame(frameKinds.data, msgpackCodec.encode([2, 0, 0, []]));
+  expect(() => decodeCheckpoint(checkpoint, jsonCodec).next()).toThrow(
+    "the checkpoint has format 2, and this release reads format 1",
+  );
 });
 
 function isEncodable(value: unknown): boolean {

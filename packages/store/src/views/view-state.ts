@@ -136,7 +136,9 @@ function* framesOf<Value>(
 
 /**
  * Decodes a checkpoint: yields after each entry, so that the caller can pause, and returns the state;
- * `undefined` if the format is unknown.
+ * `undefined` if the bytes or a value cannot be decoded.
+ *
+ * @throws RangeError if the checkpoint has a format that this release does not know.
  */
 export function* decodeCheckpoint<Value>(
   bytes: Uint8Array,
@@ -166,7 +168,12 @@ function decodeHead(bytes: Uint8Array) {
   const decoded = msgpackCodec.decode(bytes);
   if (!decoded.ok || !Array.isArray(decoded.value)) return undefined;
   const [format, size, missed, offsets] = decoded.value;
-  if (format !== checkpointFormat || !Array.isArray(offsets)) return undefined;
+  if (format !== checkpointFormat) {
+    throw new RangeError(
+      `the checkpoint has format ${format}, and this release reads format ${checkpointFormat}`,
+    );
+  }
+  if (!Array.isArray(offsets)) return undefined;
   // The storage verifies every byte, so the content is what this node wrote.
   const version = new Map<PeerId, Offset>(
     offsets.map(([producer, incarnation, sequence]) => [producer, { incarnation, sequence }]),

@@ -29,6 +29,7 @@ function header(number: number): BlockHeader {
     bytes: 10,
     fromMs: 1,
     toMs: 2,
+    version: 1,
   };
 }
 

@@ -3,6 +3,7 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { discovery } from "@mosaik/discovery";
+import { encodeId, peerId } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
 import { MemoryDisk } from "@mosaik/storage/memory";
 import { type Producer, streams } from "@mosaik/streams";
@@ -101,6 +102,46 @@ describe("a history on a disk", () => {
       expect(store.status.value.items).toBeGreaterThan(1_000);
       expect(store.position.get(source.peer)?.sequence).toBeGreaterThanOrEqual(3_000);
     }));
+
+  it("in a later format is refused, and is not taken for damaged or overwritten", async () => {
+    const disk = new MemoryDisk();
+    const open = () => openSegmentLog(disk.open(Bytes.id), Bytes.id, sha256);
+    const header = {
+      number: 0,
+      producer: peerId(new Uint8Array(32)),
+      incarnation: "00".repeat(8),
+      sequence: 0,
+      items: 1,
+      bytes: 3,
+      fromMs: 1,
+      toMs: 2,
+      version: 7,
+    };
+    const written = await open();
+    await written.append(header, Uint8Array.of(1, 2, 3));
+    await written.close();
+    const setFormat = async (format: number): Promise<void> => {
+      const directory = disk.open(Bytes.id);
+      const file = await directory.open("blocks-0", "buffered");
+      const bytes = Buffer.from(await file.read(0, 128));
+      bytes.writeUInt16BE(format, 4);
+      const hash = sha256(Buffer.concat([bytes.subarray(0, 120), encodeId(Bytes.id)]));
+      bytes.set(hash.subarray(0, 8), 120);
+      await file.write(0, bytes);
+      await file.close();
+      await directory.close();
+    };
+
+    await setFormat(2);
+    await expect(open()).rejects.toMatchObject({
+      code: "INCOMPATIBLE",
+      message: expect.stringContaining("has format 2, and this release reads format 1"),
+    });
+    await setFormat(1);
+    const reopened = await open();
+    expect([reopened.found, reopened.damaged]).toEqual([[header], 0]);
+    await reopened.close();
+  });
 
   it("fails with the reason if the disk is full, and the stream continues", () =>
     inCluster(async (cluster) => {

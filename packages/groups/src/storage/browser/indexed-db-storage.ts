@@ -1,4 +1,4 @@
-import { checkOptions, type GroupId, type OptionNames, sha256 } from "@mosaik/primitives";
+import { checkOptions, type OptionNames, sha256 } from "@mosaik/primitives";
 import { takeLock } from "@mosaik/storage/browser";
 import {
   type DBSchema,
@@ -9,7 +9,7 @@ import {
   type StoreNames,
 } from "idb";
 import { type LogBackend, type StoredLogRecord, storageFailure } from "../backend.ts";
-import type { LogOpening, LogStorage } from "../port.ts";
+import type { LogStorage } from "../port.ts";
 import { openWriteAheadLog } from "../write-ahead-log.ts";
 
 /** Options of {@link indexedDbStorage}. */
@@ -72,12 +72,10 @@ export function indexedDbStorage(options: IndexedDbStorageOptions = {}): Indexed
     open: (opening) =>
       orFail(async () => {
         if (persist) askToPersist();
-        const group = await storedGroup(opening, databaseOf);
-        const place = databaseOf(group);
+        const place = databaseOf(opening.group);
         const backend = await IndexedDbBackend.open(place, await takeLock(place));
         return openWriteAheadLog({
           ...opening,
-          group,
           backend,
           place,
           hash: sha256,
@@ -87,16 +85,6 @@ export function indexedDbStorage(options: IndexedDbStorageOptions = {}): Indexed
     destroy: (group) => orFail(() => deleteDatabase(databaseOf(group))),
     isPersisted: () => navigator.storage.persisted(),
   };
-}
-
-/** The id under which the log of a group is: that of earlier releases where only this one has a database. */
-async function storedGroup(
-  { group, earlierId }: LogOpening,
-  databaseOf: (group: string) => string,
-): Promise<GroupId> {
-  if (earlierId === undefined) return group;
-  const names = new Set((await indexedDB.databases()).map(({ name }) => name));
-  return names.has(databaseOf(earlierId)) && !names.has(databaseOf(group)) ? earlierId : group;
 }
 
 /** Does not wait for the result, since the browser may ask the user. */

@@ -1,6 +1,7 @@
-import { cp, mkdtemp, readdir, rename, rm, writeFile } from "node:fs/promises";
+import { cp, mkdtemp, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { systemSha256 } from "@mosaik/primitives/system";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { logStorageSuite } from "../../conformance/index.ts";
 import { batchOf, entriesOf, groupOf, nodeOf } from "../../conformance/suite.ts";
@@ -68,27 +69,22 @@ describe("a log in files", () => {
     await expect(open("old")).rejects.toMatchObject({ detail: "corrupt" });
   });
 
-  it("is found under the id that earlier releases know, and then under both", async () => {
+  it("in a later format is refused and left as it is, not taken for damaged", async () => {
     await appendTo("one", 1, 1);
-    const storage = fileStorage(join(directory, "one"));
-    const opening = { peer: nodeOf("a"), freshIncarnation: "two" };
-    const present = { ...opening, group: groupOf("b"), earlierId: group };
-    for (const index of [2, 3]) {
-      const log = await storage.open(present);
-      expect(log.incarnation).toBe("one");
-      expect(log.isCopy).toBe(false);
-      await log.append(batchOf({ entries: entriesOf(index, 1) }));
-      await expect(storage.open({ ...opening, group })).rejects.toMatchObject({
-        code: "STORAGE_LOCKED",
-      });
-      await log.close();
-    }
-    const before = await storage.open({ ...opening, group }); // as the release before does
-    expect(before.stored?.entries).toHaveLength(3);
-    await before.close();
-    const others = await storage.open({ ...present, earlierId: groupOf("c") }); // with other options
-    expect(others.stored?.entries).toHaveLength(3);
-    await others.close();
+    const folder = join(directory, "one", group);
+    const [segment = ""] = (await readdir(folder)).filter((name) => name.startsWith("log-"));
+    const bytes = await readFile(join(folder, segment));
+    const record = bytes.subarray(4, 4 + bytes.readUInt32BE(0));
+    record.write('"format":2', record.indexOf('"format":1'));
+    record.set(systemSha256(record.subarray(0, -32)), record.byteLength - 32);
+    await writeFile(join(folder, segment), bytes);
+
+    await expect(open("one")).rejects.toMatchObject({
+      code: "INCOMPATIBLE",
+      message:
+        "the log has format 2, and this release reads format 1: install the release that wrote it",
+    });
+    expect((await readFile(join(folder, segment))).equals(bytes)).toBe(true);
   });
 
   it("has its commit mark at the last record after it was closed", async () => {

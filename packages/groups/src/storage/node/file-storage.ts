@@ -1,9 +1,9 @@
 import { statfs } from "node:fs/promises";
-import { basename, join, resolve } from "node:path";
+import { join, resolve } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { checkOptions, type GroupId, type OptionNames } from "@mosaik/primitives";
 import { systemSha256 } from "@mosaik/primitives/system";
-import { archiveDirectory, deleteDirectory, followLink, openDirectory } from "@mosaik/storage/node";
+import { archiveDirectory, deleteDirectory, openDirectory } from "@mosaik/storage/node";
 import { FileLogBackend, storageFailure } from "../backend.ts";
 import type { LogStorage } from "../port.ts";
 import { openWriteAheadLog } from "../write-ahead-log.ts";
@@ -59,19 +59,17 @@ export function fileStorage(directory: string, options: FileStorageOptions = {})
   const root = resolve(directory);
   const { repairs = true, tuning = {} } = options;
   const { segmentBytesMax = 8 * 1_024 * 1_024, allowBlockingWrites = true } = tuning;
-  const pathOf = (group: GroupId, earlierId?: GroupId): Promise<string> =>
-    followLink(join(root, group), earlierId && join(root, earlierId));
+  const pathOf = (group: GroupId): string => join(root, group);
   return {
     durable: true,
     repairs,
     open: (opening) =>
       orFail(async () => {
-        const place = await pathOf(opening.group, opening.earlierId);
+        const place = pathOf(opening.group);
         const directory = await openDirectory(place, { allowBlockingWrites });
         const backend = new FileLogBackend(directory, growthBytes);
         return openWriteAheadLog({
           ...opening,
-          group: basename(place) as GroupId, // the id that the records have
           backend,
           place,
           hash: systemSha256,
@@ -80,8 +78,8 @@ export function fileStorage(directory: string, options: FileStorageOptions = {})
           isSpaceLow: () => isSpaceLow(place),
         });
       }),
-    destroy: (group) => orFail(async () => deleteDirectory(await pathOf(group))),
-    archive: (group, label) => orFail(async () => archiveDirectory(await pathOf(group), label)),
+    destroy: (group) => orFail(() => deleteDirectory(pathOf(group))),
+    archive: (group, label) => orFail(() => archiveDirectory(pathOf(group), label)),
   };
 }
 
