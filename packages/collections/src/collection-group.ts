@@ -101,14 +101,14 @@ export function defineCollections<const Parts extends CollectionDefinitions>(
       `a group must have 1 to ${sharedCollectionsMax} collections, got ${names.length}`,
     );
   }
-  for (const { name, durability, collections, versions } of parts) {
+  for (const { name: part, durability, collections, versions } of parts) {
     if (durability !== options.durability || collections.length !== 1) {
       const expected = `expected a single collection with the durability "${options.durability}"`;
-      throw new TypeError(`cannot add "${name}" to the group "${name}": ${expected}`);
+      throw new TypeError(`cannot add "${part}" to the group "${name}": ${expected}`);
     }
     if (versions.length > 1 && options.previous === undefined) {
       throw new TypeError(
-        `"${name}" has a previous version, and the group "${name}" has none: give the group a new version, and name its previous one`,
+        `"${part}" has a previous version, and the group "${name}" has none: give the group a new version, and name its previous one`,
       );
     }
   }

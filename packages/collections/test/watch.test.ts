@@ -56,7 +56,7 @@ it.each(range(1, 6).slice(0, inject("casesMax")))(
         const following = (async () => {
           while (!ending.signal.aborted) {
             let left = 1 + draw(9);
-            const options = { from: copy.version, signal: ending.signal };
+            const options = { after: copy.version, signal: ending.signal };
             for await (const told of watched?.watch(options) ?? []) {
               copy.take(told as Told);
               if (--left === 0) break; // and resume

@@ -59,7 +59,7 @@ const synonyms: readonly (readonly [words: readonly string[], meanings: readonly
  *   checkOptions("greet()", options, greetOptions); // { lound } throws: did you mean "loud"?
  *   return options?.loud ? `HELLO, ${name}!` : `Hello, ${name}.`;
  * }
- * console.log(greet("Ann", { loud: true }));
+ * console.log(greet("Ann", { loud: true })); // HELLO, Ann!
  * ```
  */
 export function checkOptions(owner: string, options: unknown, known: object): void {

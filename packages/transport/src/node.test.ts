@@ -10,8 +10,8 @@ describe("the build order", () => {
   });
 
   it("names a missing need", () => {
-    expect(() => buildOrder({ stores: need("groups") }, [])).toThrow(
-      new TypeError("service 'stores' needs: groups"),
+    expect(() => buildOrder({ collections: need("groups") }, [])).toThrow(
+      new TypeError("service 'collections' needs: groups"),
     );
   });
 
