@@ -100,25 +100,25 @@ describe("peers", () => {
 
 describe("collections", () => {
   test("ls", () =>
-    golden("collection-ls", ["collections", "ls"], ["collections", "ls", "--timeout", "1ms"]));
+    golden("collections-ls", ["collections", "ls"], ["collections", "ls", "--timeout", "1ms"]));
   test("info", () =>
-    golden("collection-info", ["collections", "info", "prices"], ["collections", "info", "none"]));
+    golden("collections-info", ["collections", "info", "prices"], ["collections", "info", "none"]));
   test("get", () =>
     golden(
-      "collection-get",
+      "collections-get",
       ["collections", "get", "prices", "apple"],
       ["collections", "get", "prices", "none"],
     ));
   test("keys", () =>
     golden(
-      "collection-keys",
+      "collections-keys",
       ["collections", "keys", "prices"],
       ["collections", "keys", "prices", "--prefix", "p"],
       ["collections", "keys", "none"],
     ));
   test("watch", () =>
     golden(
-      "collection-watch",
+      "collections-watch",
       { args: ["collections", "watch", "prices", "--prefix", "pe"], ...lines(1) },
       ["collections", "watch", "none"],
       ["collections", "watch", "prices", "apple", "pear"],
@@ -127,7 +127,7 @@ describe("collections", () => {
     const put = ["collections", "put", "prices", "plum"];
     const del = ["collections", "del", "prices", "plum"];
     return golden(
-      "collection-put-del",
+      "collections-put-del",
       [...put, "5", ...writing],
       [...put, "5"],
       [...put, "none", ...writing],
@@ -140,7 +140,7 @@ describe("collections", () => {
   });
   test("export", () =>
     golden(
-      "collection-export",
+      "collections-export",
       ["collections", "export", "prices"],
       ["collections", "export", "none"],
     ));
@@ -148,7 +148,7 @@ describe("collections", () => {
     const { out } = await invoke(["collections", "export", "prices", ...cluster.join]);
     const args = ["collections", "import", "prices", ...writing];
     await golden(
-      "collection-import",
+      "collections-import",
       { args, input: out },
       { args, input: "rubbish" },
       { args: ["collections", "import", "prices"], input: out },
