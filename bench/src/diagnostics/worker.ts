@@ -23,7 +23,7 @@ import type { Calls } from "./calls.ts";
 
 const Bytes = defineStream<Uint8Array>("bench", { codec: rawCodec });
 /** The nodes read the samples of each other. */
-const access = { readKey: "0f".repeat(16) };
+const access = { readKey: "9c41e7a05d3b86f2c0178e5fb6d2a394" };
 
 const sections: readonly Section<unknown>[] = [
   NodeSection,

@@ -2,16 +2,33 @@ import { deriveKey, encodeUtf8 } from "@mosaik/primitives";
 import { secretDigitsMin, secretsMax } from "./config.ts";
 
 /**
- * Checks that a secret was generated, and returns it: at least 32 hexadecimal digits. A peer to which a node proves that it knows the
- * secret gets a value to test guesses against, so a phrase would not stay secret.
+ * Checks that a secret looks generated, and returns it: at least 32 hexadecimal digits without an obvious pattern. A
+ * peer that a node dials gets a value to test guesses against, so a phrase or a placeholder would not stay secret.
  *
  * @throws `RangeError`; the message does not have the secret.
  */
 export function checkGenerated(name: string, secret: string): string {
-  if (secret.length >= secretDigitsMin && /^[0-9a-f]+$/i.test(secret)) return secret;
+  const isHexadecimal = secret.length >= secretDigitsMin && /^[0-9a-f]+$/i.test(secret);
+  if (isHexadecimal && !hasPattern(secret.toLowerCase())) return secret;
   const form = `at least ${secretDigitsMin} random hexadecimal digits`;
   const remedy = "generate it with `mosaik keygen --network-secret`";
   throw new RangeError(`${name} could be guessed: expected ${form}; ${remedy}`);
+}
+
+/**
+ * True for digits that people type as a placeholder: a repeated block such as `deadbeef…`, or digits or bytes that
+ * count, such as `0123…` and `000102…`. Fewer than one in 10^14 random secrets of 32 digits has such a pattern.
+ */
+function hasPattern(secret: string): boolean {
+  for (let period = 1; period <= secret.length / 2; period++) {
+    if (secret.startsWith(secret.slice(period))) return true;
+  }
+  // From one digit to the next, or to the next but one, random digits take most of the 16 possible steps.
+  const digits = [...secret].map((digit) => Number.parseInt(digit, 16));
+  return [1, 2].some((distance) => {
+    const steps = digits.slice(distance).map((digit, at) => (digit - (digits[at] ?? 0)) & 15);
+    return new Set(steps).size <= 4;
+  });
 }
 
 /**

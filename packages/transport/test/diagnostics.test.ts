@@ -310,7 +310,8 @@ describe("the entrance", () => {
 
   it("lets clients on this machine read content only with a key, such as that of their user", async () => {
     const nodes = new Nodes();
-    const userKey = (digit: string) => ({ localKey: async () => digit.repeat(32) });
+    const keyOf = (digit: string): string => `${digit}3a8f0175cb94d26078f3ad1c5e96b42`;
+    const userKey = (digit: string) => ({ localKey: async () => keyOf(digit) });
     const node = await nodes.node("node", { readKey, ...userKey("a") });
     const ask = async (options: DiagnosticsOptions, key?: string): Promise<unknown> => {
       const client = await nodes.node("client", options);
@@ -325,7 +326,7 @@ describe("the entrance", () => {
       return followed.value;
     };
     const code = "NOT_ALLOWED";
-    expect([await ask({}), await ask(userKey("b")), await ask({}, "c".repeat(32))]).toEqual([
+    expect([await ask({}), await ask(userKey("b")), await ask({}, keyOf("c"))]).toEqual([
       code,
       code,
       code,

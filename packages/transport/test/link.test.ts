@@ -234,7 +234,7 @@ describe("a connection", () => {
 
   it("is not ended for an outsider, who would not be admitted", async () => {
     const pair = new Pair();
-    const [ours, others] = ["0123456789abcdef0123456789abcdef", "fedcba98765432100123456789abcdef"];
+    const [ours, others] = ["9c41e7a05d3b86f2c0178e5fb6d2a394", "e3a8f0175cb94d26078f3ad1c5e96b42"];
     const hub = await pair.node(1, { connectionsMax: 1 }, ours);
     const [ben, eve] = [await pair.node(2, {}, ours), await pair.node(3, {}, others)];
     const connect = (node: EchoNode) =>

@@ -43,7 +43,7 @@ type Part = readonly [bytes: number | undefined, meaning: string];
 const filled = (byte: number, length = 32): Uint8Array => new Uint8Array(length).fill(byte);
 const [caller, server] = [ed25519.identity(filled(1)), ed25519.identity(filled(2))];
 const network = networkId("weather");
-const secret = "0123456789abcdef0123456789abcdef";
+const secret = "9c41e7a05d3b86f2c0178e5fb6d2a394";
 const value = jsonCodec.encode({ celsius: 21.5 });
 
 /** The frames of examples, by the names that their blocks have on the page. */

@@ -17,7 +17,7 @@ const { values } = parseArgs({
     rate: { type: "string", default: "50" },
   },
 });
-const secret = "0f".repeat(32);
+const secret = "9c41e7a05d3b86f2c0178e5fb6d2a394";
 const transport = libp2pTransport({ listen: [] });
 const reaper = createProcessReaper("the flooded node");
 

@@ -25,7 +25,7 @@ it("a flood of silent, half-open and oversized connections takes little memory a
   onTestFinished(() => reaper.close());
   const { addresses, look } = await startFloodedNode(reaper);
   const join = async () => {
-    const node = await createEchoNode({ transport, secret: "0f".repeat(32) });
+    const node = await createEchoNode({ transport, secret: "9c41e7a05d3b86f2c0178e5fb6d2a394" });
     await node.echo.context.connect(addresses[0] ?? "");
     return node;
   };

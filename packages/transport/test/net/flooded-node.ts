@@ -4,7 +4,7 @@ import { createEchoNode } from "./echo.ts";
 /** A node in a process of its own, which tells its memory when asked. */
 const node = await createEchoNode({
   transport: libp2pTransport({ listen: ["127.0.0.1:0"] }),
-  secret: "0f".repeat(32),
+  secret: "9c41e7a05d3b86f2c0178e5fb6d2a394",
 });
 process.on("message", () => {
   globalThis.gc?.();

@@ -10,7 +10,7 @@ const outward = Object.values(networkInterfaces())
   .flatMap((addresses) => addresses ?? [])
   .find(({ family, internal }) => family === "IPv4" && !internal);
 
-const secret = "0123456789abcdef0123456789abcdef";
+const secret = "9c41e7a05d3b86f2c0178e5fb6d2a394";
 
 it.each<readonly [string, Libp2pTransportOptions, string | undefined, boolean, RegExp | undefined]>(
   [

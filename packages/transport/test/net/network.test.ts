@@ -108,7 +108,12 @@ describe("a network on real sockets", () => {
       code: "INVALID_CONFIG",
       detail: "invite",
     });
-    const guessable = ["0123456789abcdef", "the-quick-brown-fox-jumps-over-the-lazy-dog", ""];
+    const guessable = [
+      "0".repeat(32),
+      "0123456789abcdef",
+      "the-quick-brown-fox-jumps-over-the-lazy-dog",
+      "",
+    ];
     for (const secret of guessable) {
       await expect(node({ secret })).rejects.toThrow(/secret could be guessed.*mosaik keygen/);
     }
