@@ -13,7 +13,6 @@ import {
   baseInit,
   type CliNode,
   deadlineOf,
-  everywhere,
   type NodeSession,
   withCustomNode,
   withNode,
@@ -49,7 +48,7 @@ export function withNodes<Node extends CliNode>(
     }
   };
   return withCustomNode(environment, { ...options, tag: options.tag ?? ["bench"] }, remember, use, {
-    listen: everywhere,
+    listen: "for-peers",
   });
 }
 
@@ -283,7 +282,7 @@ export async function benchDiscovery(
     const init = await baseInit(
       environment,
       { ...options, tag: options.tag ?? ["bench"] },
-      { listen: ["/ip4/127.0.0.1/tcp/0"] },
+      { listen: "for-this-machine" },
     );
     const nodes: CliNode[] = [];
     try {

@@ -1,6 +1,6 @@
 /** Examples in the help of commands, by the command without `mosaik`. */
 export const examples: Readonly<Record<string, readonly string[]>> = {
-  node: ["mosaik node -n weather --listen 0.0.0.0:4180 --dir ./node"],
+  node: ["mosaik node -n weather --secret-file ./secret --listen 0.0.0.0:4180"],
   join: ["mosaik join -n weather -s 10.0.0.1:4180"],
   "peers ls": ["mosaik peers ls", "mosaik peers ls --with-tag sensor --watch"],
   "peers why": ["mosaik peers why sensor-1 recorder-1"],

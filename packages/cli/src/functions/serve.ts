@@ -4,7 +4,7 @@ import { defineFunction } from "@mosaik/functions";
 import type { JoinFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
-import { everywhere, withCustomNode } from "../network/join.ts";
+import { withCustomNode } from "../network/join.ts";
 import { jsonOf, Printer, shortenId } from "../output/printer.ts";
 import { whenAborted } from "../output/repeat.ts";
 import { codecs } from "../streams/definition.ts";
@@ -39,7 +39,7 @@ export async function serveFunction(
       ]);
       await whenAborted(signal);
     },
-    { listen: everywhere, logs: "text" },
+    { listen: "for-peers", logs: "text" },
   );
 }
 

@@ -6,7 +6,7 @@ import { readSecret } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";
 import { CliError, Exit } from "../errors.ts";
 import type { BaseInit } from "../network/join.ts";
-import { type CliNode, everywhere, withCustomNode } from "../network/join.ts";
+import { type CliNode, withCustomNode } from "../network/join.ts";
 import { startCommand } from "../node/child-command.ts";
 import { notice } from "../output/printer.ts";
 
@@ -33,7 +33,7 @@ export async function lock(
 ): Promise<void> {
   const { groupKey: text, groupKeyFile: file, groupKeyEnv: env, founders } = options;
   const secret = await readSecret(environment, { text, file, env });
-  const defaults = { listen: everywhere };
+  const defaults = { listen: "for-peers" } as const;
   await withCustomNode(
     environment,
     options,

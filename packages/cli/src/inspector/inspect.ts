@@ -20,15 +20,13 @@ export type InspectorOptions = ActFlags & {
 };
 
 const addressDefault = "127.0.0.1:4181";
-/** Listen address for the page, which connects through WebSockets from this machine. */
-const listens = ["/ip4/127.0.0.1/tcp/0/ws"];
 
 /** Serves the inspector until interrupted. The page joins the network through this node. */
 export async function inspect(environment: Environment, options: InspectorOptions): Promise<void> {
   const printer = new Printer(environment, options, "ndjson");
   const folder = options.page === undefined ? pageFolder() : resolve(environment.cwd, options.page);
   const address = addressOf(options.port ?? addressDefault);
-  const defaults = { listen: listens };
+  const defaults = { listen: "for-local-pages" } as const;
   await withNode(
     environment,
     options,

@@ -8,6 +8,7 @@ import {
   isInvite,
   type NodeHandle,
   parseInvite,
+  type TransportFactory,
 } from "@mosaik/transport";
 import { type DiagnosticsService, DialsSection, dialFailure } from "@mosaik/transport/advanced";
 import { type Libp2pTransportOptions, libp2pLog, libp2pTransport } from "@mosaik/transport/libp2p";
@@ -25,13 +26,27 @@ export type BaseInit = Omit<ComposeNodeOptions<object>, "services"> & {
   readonly seeds: readonly string[];
 };
 
-/** Listen addresses of nodes that others dial: any free port, on all interfaces. */
-export const everywhere: readonly string[] = ["/ip4/0.0.0.0/tcp/0", "/ip6/::/tcp/0"];
+/**
+ * Commands name a purpose instead of addresses. The transport takes addresses for the user's explicit wish, and
+ * would open a node without a secret to other machines.
+ */
+type Listening =
+  | "nowhere"
+  | "for-peers"
+  | "for-peers-and-pages"
+  | "for-this-machine"
+  | "for-local-pages";
 
 /** Defaults of a command for its node. */
 export interface NodeDefaults {
-  /** Listen addresses without `--listen`. Default: none, the node only dials. */
-  readonly listen?: readonly string[];
+  /**
+   * Where the node listens without `--listen`. Default: `"nowhere"`, the node only dials.
+   *
+   * - `"for-peers"`: on all interfaces if the network has a secret or asks for tickets, otherwise on this machine only.
+   * - `"for-peers-and-pages"`: the same, and for the WebSockets of browsers too.
+   * - `"for-this-machine"` and `"for-local-pages"`: on the loopback interface, for TCP or for WebSockets.
+   */
+  readonly listen?: Listening;
   /** Options of the relay, if the node is one. Default: it is not. */
   readonly relay?: Libp2pTransportOptions["relay"];
   /** Origins of pages that may connect. Default: those of this machine. */
@@ -48,7 +63,7 @@ export interface NodeDefaults {
 export async function baseInit(
   environment: Environment,
   options: JoinFlags,
-  { listen = [], relay, logs, origins }: NodeDefaults = {},
+  { listen = "nowhere", relay, logs, origins }: NodeDefaults = {},
 ): Promise<BaseInit> {
   const { network, announce, mdns, tag, verbose } = options;
   const own = options.seed ?? [];
@@ -63,6 +78,15 @@ export async function baseInit(
   const secret = await readSecret(environment, place);
   const { ticketFile, keyFile } = options;
   const tickets = ticketFile === undefined ? [] : readText(environment, ticketFile).split(/\s+/);
+  // Even a command that logs nothing else must say who can reach its node, which the transport warns about.
+  const isListening = options.listen !== undefined || listen !== "nowhere";
+  const shownWarnings = logs !== undefined ? allWarnings : isListening ? transportWarnings : "";
+  const transport = {
+    ...(relay === undefined ? {} : { relay }),
+    ...(announce === undefined ? {} : { announce }),
+    ...(mdns === undefined ? {} : { mdns }),
+    ...(origins === undefined ? {} : { origins }),
+  };
   return {
     ...(keyFile !== undefined && { secretKey: readSecretKey(environment, keyFile) }),
     tickets: tickets.filter((ticket) => ticket !== ""),
@@ -70,15 +94,44 @@ export async function baseInit(
     seeds,
     tags: tag ?? ["cli"],
     ...(secret === undefined ? {} : { secret }),
-    log: logs === "json" ? jsonLog(levelOf(verbose)) : namedLog(logs !== undefined, verbose),
-    transport: libp2pTransport({
-      listen: options.listen ?? listen,
-      ...(relay === undefined ? {} : { relay }),
-      ...(announce === undefined ? {} : { announce }),
-      ...(mdns === undefined ? {} : { mdns }),
-      ...(origins === undefined ? {} : { origins }),
-    }),
+    log: logs === "json" ? jsonLog(levelOf(verbose)) : namedLog(shownWarnings, verbose),
+    transport:
+      options.listen === undefined
+        ? transportFor(listen, transport)
+        : libp2pTransport({ ...transport, listen: options.listen }),
   };
+}
+
+const localTcp = "/ip4/127.0.0.1/tcp/0";
+const localWebSockets = `${localTcp}/ws`;
+
+/** The transport of a command that was not told where to listen. */
+function transportFor(listening: Listening, options: Libp2pTransportOptions): TransportFactory {
+  const on = (...listen: readonly string[]) => libp2pTransport({ ...options, listen });
+  switch (listening) {
+    case "nowhere":
+      return on();
+    case "for-this-machine":
+      return on(localTcp);
+    case "for-local-pages":
+      return on(localWebSockets);
+    case "for-peers":
+      return libp2pTransport(options); // its default depends on the secret
+    case "for-peers-and-pages": {
+      const everywhere = ["/ip4/0.0.0.0/tcp/0", "/ip6/::/tcp/0"];
+      const open = on(...everywhere, ...everywhere.map((address) => `${address}/ws`));
+      const local = on(localTcp, localWebSockets);
+      return (context) => {
+        if (context.isProtected === true) return open(context);
+        context.log.warn(
+          "no secret is set, so only programs on this machine can connect: for other machines, pass the same --secret-file to all nodes",
+        );
+        return local(context);
+      };
+    }
+    default:
+      return listening satisfies never;
+  }
 }
 
 function levelOf(verbose: unknown): string {
@@ -86,15 +139,16 @@ function levelOf(verbose: unknown): string {
   return Number(verbose) > 1 ? "debug" : "info";
 }
 
-const warnings = "mosaik:*:error,mosaik:*:warn";
+const allWarnings = "mosaik:*:error,mosaik:*:warn";
+const transportWarnings = "mosaik:transport:warn";
 
 /** A log whose namespaces are switched on by `DEBUG`, and by inspectors at run time. */
-function namedLog(warns: boolean, verbose: unknown): Logger {
+function namedLog(warnings: string, verbose: unknown): Logger {
   const log = libp2pLog();
   const namespacesByLevel = {
     debug: "mosaik:*",
     info: "mosaik:*,-mosaik:*:trace",
-    warn: warns ? warnings : "",
+    warn: warnings,
   };
   const wanted = namespacesByLevel[levelOf(verbose) as keyof typeof namespacesByLevel];
   const namespaces = [log.namespaces, wanted].filter((names) => names !== "");

@@ -9,17 +9,11 @@ import type { NodeFlags } from "../config/options.ts";
 import { readSecret } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";
 import type { CliNode } from "../network/join.ts";
-import { baseInit, everywhere, findLocalKey } from "../network/join.ts";
+import { baseInit, findLocalKey } from "../network/join.ts";
 import { notice, Printer } from "../output/printer.ts";
 import type { Line } from "../terminal/text.ts";
 
 type Relay = NonNullable<Libp2pTransportOptions["relay"]>;
-
-/**
- * Default listen addresses: all IPv4 interfaces, any free port. Relays also accept WebSockets for
- * browsers.
- */
-const relayListens = [...everywhere, "/ip4/0.0.0.0/tcp/0/ws", "/ip6/::/tcp/0/ws"];
 
 /** Options of `relay`. */
 export type RelayFlags = NodeFlags & {
@@ -75,7 +69,7 @@ async function startNode(
 ): Promise<CliNode> {
   const { dir, relay, readKey, readKeyFile, readKeyEnv } = options;
   const { writeKey, writeKeyFile, writeKeyEnv } = options;
-  const listen = relay === false ? everywhere : relayListens;
+  const listen = relay === false ? "for-peers" : "for-peers-and-pages";
   const init = await baseInit(
     environment,
     { ...options, tag: options.tag ?? ["node"] },

@@ -3,7 +3,7 @@ import type { Producer } from "@mosaik/streams";
 import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
-import { everywhere, withCustomNode } from "../network/join.ts";
+import { withCustomNode } from "../network/join.ts";
 import { Printer } from "../output/printer.ts";
 import { pause } from "../output/repeat.ts";
 import { definitionOf, type StreamFormat, startStreamNode } from "./definition.ts";
@@ -26,7 +26,7 @@ export async function publish(
   const item = options.size === undefined ? given : fillOf(options.size, options);
   const printer = new Printer(environment, options);
   if (item !== "-") itemOf(item, options); // fails early if the item is not valid
-  const defaults = { listen: everywhere };
+  const defaults = { listen: "for-peers" } as const;
   const start = startStreamNode;
   await withCustomNode(
     environment,
