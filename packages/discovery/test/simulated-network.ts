@@ -29,6 +29,8 @@ export interface NodeInit {
   readonly seeds?: readonly string[];
   /** How far its wall clock is ahead. */
   readonly skewMs?: number;
+  /** What its monotonic clock shows when the simulation begins. */
+  readonly uptimeMs?: number;
   readonly meter?: Meter;
   readonly log?: Logger;
 }
@@ -66,13 +68,22 @@ export class SimulatedNetwork {
   /** Starts a node with these services. */
   async start<const Services extends ServiceFactories>(
     services: ComposeNodeOptions<Services>["services"],
-    { tags = [], secretKey, seededWith, seeds: given, skewMs = 0, meter, log }: NodeInit = {},
+    {
+      tags = [],
+      secretKey,
+      seededWith,
+      seeds: given,
+      skewMs = 0,
+      uptimeMs = 0,
+      meter,
+      log,
+    }: NodeInit = {},
   ): Promise<SimulatedNode<Services>> {
     const known = seededWith === "all" ? this.#addresses.length : seededWith === "none" ? 0 : 1;
     const seeds = given ?? this.#addresses.slice(0, known);
     const number = this.#addresses.push(`/memory/${this.#addresses.length + 1}`);
     const random = this.world.random(`node ${number}`);
-    const clock = this.world.clock({ skewMs });
+    const clock = this.world.clock({ skewMs, uptimeMs });
     const network = await composeNode<Services>({
       network: "test",
       tags,

@@ -126,3 +126,30 @@ export const loggedCalls = { perSecond: 1, burst: 10 } as const;
 
 /** Interval at which handlers that have calls are checked by `peers`, ms: a call ends within a second after a ticket. */
 export const handlerReviewMs = 500;
+
+/**
+ * How long a link waits for a silent peer if no deadline says how long, in milliseconds. Too short: a streaming call
+ * is lost when a process blocks. Too long: its reader learns late that a machine has vanished.
+ */
+export const silenceMaxMs = 60_000;
+
+/** How often a caller that makes calls reads the clock of their handler, in milliseconds. */
+export const clockReadIntervalMs = 10_000;
+
+/** The fraction by which the clocks of two machines may drift apart: twice what a cheap crystal does. */
+export const clockDriftMax = 0.000_2;
+
+/**
+ * Delay of the first reading of a handler's clock, beyond the round-trip time, at which it is read again before the
+ * first call, in milliseconds. Handlers get less time than their callers allow, by up to the delay of the reading.
+ */
+export const clockDelayMaxMs = 100;
+
+/**
+ * Generators of a function that may still be waiting after their streaming calls have ended. With more, the function
+ * refuses calls: each generator holds memory, and callers could start any number of them.
+ */
+export const abandonedMax = 10_000;
+
+/** Time after the end of a streaming call at which a generator that has not ended is reported, in milliseconds. */
+export const abandonedReportMs = 10_000;

@@ -6,16 +6,31 @@ import { type CallFrame, decodeCallFrame, encodeCallFrame } from "./frames.ts";
 
 const value = Uint8Array.of(1, 2, 3);
 const traceparent = `00-${"ab".repeat(16)}-${"cd".repeat(8)}-01`;
-const call = { kind: "call", call: 7, slot: 3, timeoutMs: 2_000, trace: undefined, value } as const;
+const call = {
+  kind: "call",
+  call: 7,
+  slot: 3,
+  timeoutMs: 2_000,
+  deadline: 86_402_000.125,
+  trace: undefined,
+  value,
+} as const;
 const examples: CallFrame[] = [
   call,
-  { ...call, trace: { traceparent }, timeoutMs: Number.POSITIVE_INFINITY },
+  {
+    ...call,
+    trace: { traceparent },
+    timeoutMs: Number.POSITIVE_INFINITY,
+    deadline: Number.POSITIVE_INFINITY,
+  },
   { ...call, trace: { traceparent, tracestate: "x".repeat(512) }, value: new Uint8Array(0) },
   { kind: "cancel", call: 2 ** 32 - 1 },
   { kind: "answer", call: 1, value },
   { kind: "error", call: 1, code: "UnknownSku", value },
   { kind: "failed", call: 1 },
   { kind: "refused", call: 1, reason: "no-capacity" },
+  { kind: "refused", call: 1, reason: "expired" },
+  { kind: "timed-out", call: 1 },
   { kind: "begin", call: 1 },
   { kind: "item", call: 1, value },
   { kind: "end", call: 1 },

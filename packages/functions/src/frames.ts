@@ -18,6 +18,8 @@ export const refusals = [
   "no-capacity",
   /** Codec or schema differ from the handler's. */
   "incompatible",
+  /** The deadline passed before the call could start. */
+  "expired",
 ] as const;
 
 /** Reason why a handler refused a call, which then did not run. */
@@ -32,6 +34,8 @@ export type CallFrame =
       readonly slot: number;
       /** Time left, milliseconds. Infinity: no deadline. */
       readonly timeoutMs: number;
+      /** The earliest time on the handler's monotonic clock at which the caller may give up, in milliseconds. */
+      readonly deadline: number;
       readonly trace: TraceContext | undefined;
       readonly value: Uint8Array;
     }
@@ -48,6 +52,8 @@ export type CallFrame =
     }
   /** any other error, */
   | { readonly kind: "failed"; readonly call: number }
+  /** the notice that the handler was still running at the deadline and gave up, */
+  | { readonly kind: "timed-out"; readonly call: number }
   /** or the reason why the call did not run. */
   | { readonly kind: "refused"; readonly call: number; readonly reason: CallRefusal }
   /** From the handler: the output is streamed. Items follow, then `end` or an error. */
@@ -83,6 +89,7 @@ const kindNumbers: Readonly<Record<CallFrame["kind"], number>> = {
   item: 7,
   end: 8,
   credit: 9,
+  "timed-out": 10,
 };
 const kinds = Object.keys(kindNumbers) as CallFrame["kind"][]; // in the order of their numbers
 
@@ -90,8 +97,10 @@ const kinds = Object.keys(kindNumbers) as CallFrame["kind"][]; // in the order o
 const headBytes = 5;
 /** Longest trace context and error code, bytes. */
 const textBytesMax = 1_024;
+/** Slot (2 bytes), time left (4), deadline (8) and length of the trace context (2). */
+const callFieldsBytes = 16;
 /** Bytes that a frame has at most beside its value. */
-export const frameOverheadBytes = headBytes + 8 + textBytesMax;
+export const frameOverheadBytes = headBytes + callFieldsBytes + textBytesMax;
 const noDeadline = 0xffff_ffff;
 
 /** Returns memory for a frame, which is then written from the first to the last byte. */
@@ -125,6 +134,7 @@ export function encodeCallFrame(frame: CallFrame, allocate: Allocate = allocateN
     }
     case "cancel":
     case "failed":
+    case "timed-out":
     case "begin":
     case "end":
       return write(frame, 0, none, allocate);
@@ -139,11 +149,12 @@ function encodeCall(frame: CallFrame & { readonly kind: "call" }, allocate: Allo
   const { trace, value, timeoutMs } = frame;
   const text = trace && encodeTrace(trace);
   const tail = text === undefined ? value : concatBytes(text, value);
-  const bytes = write(frame, 8, tail, allocate);
+  const bytes = write(frame, callFieldsBytes, tail, allocate);
   const ms = timeoutMs === Number.POSITIVE_INFINITY ? noDeadline : Math.ceil(timeoutMs);
   writeUint16(bytes, fieldsAt, frame.slot);
   writeUint32(bytes, fieldsAt + 2, ms);
-  writeUint16(bytes, fieldsAt + 6, text?.byteLength ?? 0);
+  writeFloat64(bytes, fieldsAt + 6, frame.deadline);
+  writeUint16(bytes, fieldsAt + 14, text?.byteLength ?? 0);
   return bytes;
 }
 
@@ -179,7 +190,7 @@ export function decodeCallFrame(
   const call = readUint32(bytes, from + 1);
   switch (kind) {
     case "call":
-      return left < 8 ? undefined : decodeCall(call, bytes, at, end);
+      return left < callFieldsBytes ? undefined : decodeCall(call, bytes, at, end);
     case "answer":
     case "item":
       return { kind, call, value: bytes.subarray(at, end) };
@@ -198,6 +209,7 @@ export function decodeCallFrame(
       return left === 4 ? { kind, call, bytes: readUint32(bytes, at) } : undefined;
     case "cancel":
     case "failed":
+    case "timed-out":
     case "begin":
     case "end":
       return left === 0 ? { kind, call } : undefined;
@@ -214,9 +226,10 @@ function decodeCall(
 ): CallFrame | undefined {
   const slot = readUint16(bytes, at);
   const ms = readUint32(bytes, at + 2);
-  const textAt = at + 8;
-  const textEnd = textAt + readUint16(bytes, at + 6);
-  if (textEnd > end) return undefined;
+  const deadline = readFloat64(bytes, at + 6);
+  const textAt = at + callFieldsBytes;
+  const textEnd = textAt + readUint16(bytes, at + 14);
+  if (textEnd > end || Number.isNaN(deadline)) return undefined;
   const timeoutMs = ms === noDeadline ? Number.POSITIVE_INFINITY : ms;
   const value = bytes.subarray(textEnd, end);
   return {
@@ -224,6 +237,7 @@ function decodeCall(
     call,
     slot,
     timeoutMs,
+    deadline,
     trace: decodeTrace(bytes.subarray(textAt, textEnd)),
     value,
   };
@@ -256,4 +270,18 @@ function readUint16(bytes: Uint8Array, at: number): number {
 
 function readUint32(bytes: Uint8Array, at: number): number {
   return readUint16(bytes, at) * 0x1_0000 + readUint16(bytes, at + 2);
+}
+
+const float = new DataView(new ArrayBuffer(8));
+
+function writeFloat64(bytes: Uint8Array, at: number, value: number): void {
+  float.setFloat64(0, value);
+  writeUint32(bytes, at, float.getUint32(0));
+  writeUint32(bytes, at + 4, float.getUint32(4));
+}
+
+function readFloat64(bytes: Uint8Array, at: number): number {
+  float.setUint32(0, readUint32(bytes, at));
+  float.setUint32(4, readUint32(bytes, at + 4));
+  return float.getFloat64(0);
 }

@@ -270,7 +270,7 @@ export class Functions implements Service {
       if (this.#links.size === 0) this.#onLinksClosed?.();
     });
     this.#links.add(accepted);
-    link.listen(accepted);
+    accepted.start();
     if (this.#closing !== undefined) accepted.leave();
   }
 }

@@ -52,6 +52,15 @@ function isAsyncIterable<Item>(value: unknown): value is AsyncIterable<Item> {
   return typeof value === "object" && value !== null && Symbol.asyncIterator in value;
 }
 
+/** Closes a source of items that nobody will read, so that it releases what it holds. Never rejects. */
+export async function discardItems(source: unknown): Promise<void> {
+  try {
+    if (isAsyncIterable(source)) await source[Symbol.asyncIterator]().return?.();
+  } catch {
+    // The items are no longer needed, and neither is the error.
+  }
+}
+
 /** The sender of the items of one call: reads them from their source while the other end has credit. */
 export class ItemSender {
   readonly #source: AsyncIterable<unknown>;
@@ -60,10 +69,13 @@ export class ItemSender {
   #credit: number;
   #isStopped = false;
   #onCredit: (() => void) | undefined;
+  readonly #stopped = Promise.withResolvers<void>();
+  /** Chained in the constructor, so that the source is closed in the asynchronous context in which it is read. */
+  readonly #closed = this.#stopped.promise.then(() => this.#close());
 
   /**
    * `send` sends an item and returns its encoded size. `end` is called once, when the source has ended:
-   * with the error if it or `send` threw one.
+   * with the error if it or `send` threw one. The source is not touched until there is credit.
    */
   constructor(
     source: AsyncIterable<unknown>,
@@ -77,7 +89,7 @@ export class ItemSender {
     this.#sendAll().then(
       () => end(),
       (error: unknown) => {
-        this.stop(); // `send` may have thrown it
+        void this.stop(); // `send` may have thrown it
         end({ error });
       },
     );
@@ -89,12 +101,15 @@ export class ItemSender {
     this.#onCredit?.();
   }
 
-  /** Stops reading from the source, and closes it. */
-  stop(): void {
-    if (this.#isStopped) return;
+  /**
+   * Stops reading from the source, and closes it. Resolves when it has closed, which may be never: a generator that
+   * is waiting can only be ended at its next `yield`.
+   */
+  stop(): Promise<void> {
     this.#isStopped = true;
     this.#onCredit?.();
-    void this.#close();
+    this.#stopped.resolve();
+    return this.#closed;
   }
 
   async #close(): Promise<void> {
@@ -106,8 +121,6 @@ export class ItemSender {
   }
 
   async #sendAll(): Promise<void> {
-    const iterator = this.#source[Symbol.asyncIterator]();
-    this.#iterator = iterator;
     while (!this.#isStopped) {
       if (this.#credit <= 0) {
         await new Promise<void>((resolve) => {
@@ -115,7 +128,8 @@ export class ItemSender {
         });
         continue;
       }
-      const next = await iterator.next();
+      this.#iterator ??= this.#source[Symbol.asyncIterator]();
+      const next = await this.#iterator.next();
       if (next.done || this.#isStopped) return;
       this.#credit -= this.#send(next.value) + streamedItemOverheadBytes;
     }

@@ -29,7 +29,18 @@ const Use = v.object({
  */
 const Leaving = v.object({ kind: v.literal("leaving") });
 
-const FunctionMessage = v.variant("kind", [Hello, Use, Leaving]);
+const time = v.pipe(v.number(), v.finite());
+
+/** From caller to handler: asks for its clock. `askedAt` is the caller's own monotonic time, in milliseconds. */
+const ReadClock = v.object({ kind: v.literal("read-clock"), askedAt: time });
+
+/**
+ * From handler to caller: its monotonic clock in milliseconds, in which the caller states deadlines. It is the first
+ * message of a link, the answer to `read-clock` (with its `askedAt`), and precedes the refusal of an expired call.
+ */
+const Clock = v.object({ kind: v.literal("clock"), now: time, askedAt: v.optional(time) });
+
+const FunctionMessage = v.variant("kind", [Hello, Use, Leaving, ReadClock, Clock]);
 
 /** A message between a caller and a handler. Calls and answers travel beside them, as data frames. */
 export type FunctionMessage = v.InferOutput<typeof FunctionMessage>;

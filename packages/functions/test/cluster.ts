@@ -19,9 +19,19 @@ export type Node = SimulatedNode<ReturnType<typeof services>>;
 
 /** A simulated network of nodes with functions. */
 export class Cluster extends SimulatedNetwork {
-  /** Starts a node. */
+  /** Starts a node. As on real machines, the monotonic clocks of any two nodes differ. */
   node(init: NodeInit & { readonly options?: FunctionsOptions } = {}): Promise<Node> {
-    return this.start(services(init.options), init);
+    const uptimeMs = Math.floor(this.world.random("uptimes").next() * 86_400_000);
+    return this.start(services(init.options), { uptimeMs, ...init });
+  }
+
+  /** Blocks the event loop of a node: it runs no timers and reads nothing, while its connections stay open. */
+  async block({ peer, clock }: Node, ms: number): Promise<void> {
+    this.memory.freeze(peer);
+    clock.pause();
+    await this.sleep(ms);
+    clock.resume();
+    this.memory.thaw(peer);
   }
 }
 

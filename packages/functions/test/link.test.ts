@@ -28,6 +28,7 @@ async function handler(
       },
       closed: () => {},
     });
+    link.send({ kind: "clock", now: 0, askedAt: 0 });
   });
   node.discovery.offer(handlerOffer, Echo.id);
   return { node, links };
@@ -56,7 +57,13 @@ async function callByHand(
   });
   link.send({ kind: "hello", entry: node.discovery.signedEntry });
   link.send({ kind: "use", slot: 0, function: encodeId(id), codec: codec.id });
-  const rest = { slot: 0, timeoutMs: 60_000, trace: undefined, value: Echo.codec.encode("who") };
+  const rest = {
+    slot: 0,
+    timeoutMs: 60_000,
+    deadline: Number.POSITIVE_INFINITY,
+    trace: undefined,
+    value: Echo.codec.encode("who"),
+  };
   link.sendData(encodeCallFrame({ kind: "call", call: 1, ...rest }));
   return { node, link };
 }
@@ -196,7 +203,14 @@ describe("the link between a caller and a handler", () => {
         (link) => link.send({ kind: "leaving" }),
         (link) => {
           const value = Echo.codec.encode("x"); // of a function that it did not name
-          const rest = { call: 1, slot: 7, timeoutMs: 10, trace: undefined, value };
+          const rest = {
+            call: 1,
+            slot: 7,
+            timeoutMs: 10,
+            deadline: Number.POSITIVE_INFINITY,
+            trace: undefined,
+            value,
+          };
           link.sendData(encodeCallFrame({ kind: "call", ...rest }));
         },
       ];

@@ -1,5 +1,8 @@
+import { AsyncLocalStorage } from "node:async_hooks";
+import { createLogger } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
+import { abandonedMax } from "../src/config.ts";
 import { defineFunction, itemsOf } from "../src/index.ts";
 import { type Cluster, inCluster, type Node } from "./cluster.ts";
 
@@ -117,6 +120,31 @@ describe("streamed values", () => {
       expect(await collect(await caller.functions.call(Texts))).toEqual(["0", "1", "2", "3"]);
     }));
 
+  it("are read from an input in the asynchronous context of their own call", () =>
+    inCluster(async (cluster) => {
+      const { caller, server } = await start(cluster);
+      server.functions.serve(Sum, async (items) => (await collect(items))[0] ?? 0);
+      const tenant = new AsyncLocalStorage<number>();
+      async function* ownTenant(): AsyncGenerator<number> {
+        yield tenant.getStore() ?? 0;
+      }
+      const sums = [1, 2, 3].map((id) =>
+        tenant.run(id, () => caller.functions.call(Sum, ownTenant())),
+      );
+      expect(await Promise.all(sums)).toEqual([1, 2, 3]);
+    }));
+
+  it("end with an error, not as if they were complete, when their handler closes before the last", () =>
+    inCluster(async (cluster) => {
+      const { caller, server } = await start(cluster);
+      const served = server.functions.serve(Texts, async function* () {
+        for (;;) yield "x".repeat(64 * 1024);
+      });
+      const texts = await caller.functions.call(Texts);
+      await served.close();
+      await expect(collect(texts)).rejects.toMatchObject({ code: "HANDLER_FAILED" });
+    }));
+
   it("close their source when one does not fit the schema", () =>
     inCluster(async (cluster) => {
       const { caller, server } = await start(cluster);
@@ -148,5 +176,63 @@ describe("streamed values", () => {
         throw new Error("the file ended");
       }
       await expect(caller.functions.call(Sum, broken())).rejects.toThrow("the file ended");
+    }));
+});
+
+describe("a streaming call that its caller abandons", () => {
+  /** Serves a generator that yields one item and then waits, ignoring its signal, until `wake` is called. */
+  async function serveWaiting(cluster: Cluster, maxConcurrent: number) {
+    const logged: string[] = [];
+    const log = createLogger((level, _, message) => {
+      if (message.includes("`signal`")) logged.push(level);
+    });
+    const node = await cluster.node({ log });
+    const woken = Promise.withResolvers<void>();
+    async function* search(): AsyncGenerator<string> {
+      yield "first";
+      await woken.promise;
+      yield "second";
+    }
+    const served = node.functions.serve(Texts, search, { maxConcurrent });
+    const readFirst = async (): Promise<void> => {
+      for await (const _ of await node.functions.call(Texts)) break;
+    };
+    return { served, logged, readFirst, wake: woken.resolve };
+  }
+
+  it("frees its slot although its generator waits, which is reported after a while", () =>
+    inCluster(async (cluster) => {
+      const { served, logged, readFirst, wake } = await serveWaiting(cluster, 1);
+      for (let call = 0; call < 6; call++) await readFirst();
+      await cluster.sleep(1_000);
+      expect([served.running, served.abandoned, logged]).toEqual([0, 6, []]);
+      await cluster.sleep(10_000);
+      expect(logged).toEqual(Array(6).fill("warn"));
+      wake();
+      await cluster.until(() => served.abandoned === 0);
+    }));
+
+  it("counts against a limit for as long as its generator waits", () =>
+    inCluster(async (cluster) => {
+      const { served, logged, readFirst, wake } = await serveWaiting(cluster, abandonedMax);
+      await Promise.all(Array.from({ length: abandonedMax }, readFirst));
+      await expect(readFirst()).rejects.toThrow("no-capacity");
+      expect(logged).toEqual(["error"]);
+      wake();
+      await cluster.until(() => served.abandoned === 0);
+      await readFirst();
+    }));
+
+  it("closes the items that its handler returns too late", () =>
+    inCluster(async (cluster) => {
+      const { caller, server } = await start(cluster);
+      const items = numbers(3);
+      const served = server.functions.serve(Count, () => cluster.sleep(2_000).then(() => items));
+      await caller.functions.when.available(Count);
+      await expect(caller.functions.call(Count, 3, { timeoutMs: 1_000 })).rejects.toThrow(
+        "no answer",
+      );
+      await cluster.until(() => served.running === 0);
+      expect(await items.next()).toEqual({ done: true, value: undefined });
     }));
 });

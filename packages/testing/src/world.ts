@@ -248,9 +248,11 @@ function takeTurns(take: () => boolean): void {
 export interface VirtualClockOptions {
   /** How far the wall clock is ahead (behind where negative), milliseconds. Default: 0. */
   readonly skewMs?: number;
+  /** What the monotonic clock shows when the world begins, in milliseconds. Default: 0. */
+  readonly uptimeMs?: number;
 }
 
-const clockOptionNames: OptionNames<VirtualClockOptions> = { skewMs: true };
+const clockOptionNames: OptionNames<VirtualClockOptions> = { skewMs: true, uptimeMs: true };
 
 /** The time of a world, as its clocks use it. */
 export interface TimeSource {
@@ -264,12 +266,14 @@ export interface TimeSource {
 export class VirtualClock implements Clock {
   readonly #time: TimeSource;
   #skewMs: number;
+  readonly #uptimeMs: number;
   #paused = false;
   #held: (() => void)[] = [];
 
   constructor(time: TimeSource, options: VirtualClockOptions = {}) {
     this.#time = time;
     this.#skewMs = options.skewMs ?? 0;
+    this.#uptimeMs = options.uptimeMs ?? 0;
   }
 
   now(): number {
@@ -277,7 +281,7 @@ export class VirtualClock implements Clock {
   }
 
   monotonic(): number {
-    return this.#time.elapsedMs;
+    return this.#uptimeMs + this.#time.elapsedMs;
   }
 
   after(ms: number, run: () => void): Timer {

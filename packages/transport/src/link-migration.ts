@@ -195,6 +195,10 @@ export interface MigratableLink {
   readonly protocol: string;
   readonly direction: "inbound" | "outbound";
   readonly traffic: LinkTraffic;
+  /** True if its listener may want to keep it when the connection times out. */
+  readonly mayOutlast: boolean;
+  /** Tells the listener that the connection is retired, and ends the link as lost unless the listener keeps it. */
+  retire(silentMs: number): void;
   close(reason?: CommonReason): void;
   migrateTo(channel: Channel, token: Uint8Array, home: LinkOwner): void;
 }

@@ -111,6 +111,17 @@ export class FramedLink<Value, Reasons extends ReasonTable>
     return this.#reason !== undefined;
   }
 
+  get mayOutlast(): boolean {
+    return this.#listener?.retired !== undefined;
+  }
+
+  retire(silentMs: number): void {
+    if (this.closed) return;
+    this.#guard(() => {
+      if (this.#listener?.retired?.(silentMs) !== true) this.#lost();
+    });
+  }
+
   send(value: Value): boolean {
     return this.#writer.push(frame(frameKinds.message, this.#init.protocol.message.encode(value)));
   }

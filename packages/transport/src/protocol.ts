@@ -194,6 +194,15 @@ export interface LinkListener<Value> {
   data?(frames: Uint8Array, count: number): void;
   /** The buffers have room again, after a send that returned `false`. */
   drained?(): void;
+  /**
+   * The connection under the link has timed out, at this end or at the other: the peer is gone, or one of the two
+   * processes is blocked. The node treats the connection as lost, but keeps it open for links that return `true`
+   * here, so that they can still finish their work. Such a link should start no new work, and close when it is done.
+   *
+   * Called again at each ping interval. `silentMs` is how long the peer has been silent, or 0 while it answers.
+   * Default: the link ends as `lost`.
+   */
+  retired?(silentMs: number): boolean;
   /** The link has ended. Called exactly once, also after our own `close`. */
   closed(reason: CloseReason): void;
 }

@@ -170,6 +170,8 @@ export interface Connection {
    * protocols that are for others too.
    */
   admitted(): void;
+  /** Called if the node counts the connection as lost, but keeps it open until its last channels have ended. */
+  retired?(): void;
   /**
    * Opens a channel of a protocol.
    *

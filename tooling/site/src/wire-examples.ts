@@ -141,7 +141,14 @@ async function wireExamples(): Promise<Map<string, string>> {
     function: filled(0xff),
     codec: "json/1",
   });
-  const call = { kind: "call", call: 1, slot: 0, timeoutMs: 5_000, trace: undefined } as const;
+  const call = {
+    kind: "call",
+    call: 1,
+    slot: 0,
+    timeoutMs: 5_000,
+    deadline: 65_000,
+    trace: undefined,
+  } as const;
   examples.set(
     "call",
     described(encodeCallFrame({ ...call, value }), [
@@ -149,6 +156,7 @@ async function wireExamples(): Promise<Map<string, string>> {
       [4, "number of the call"],
       [2, "slot: number of the function, from use"],
       [4, "time left, ms; ffffffff: no limit"],
+      [8, "deadline on the handler's clock, ms, float64"],
       [2, "length of the trace context, which follows"],
       [undefined, `input: ${text(value)}`],
     ]),

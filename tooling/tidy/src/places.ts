@@ -32,6 +32,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/discovery/src/preferred-peers.ts": ["@mosaik/primitives"],
   "packages/functions/src/caller/choice.ts": ["@mosaik/primitives"],
   "packages/functions/src/caller/circuit-breaker.ts": ["@mosaik/primitives"],
+  "packages/functions/src/caller/handler-clock.ts": [],
   "packages/functions/src/frame-writer.ts": ["@mosaik/primitives"],
   "packages/functions/src/frames.ts": ["@mosaik/primitives", "@mosaik/transport/advanced"],
   "packages/groups/src/write-buffers.ts": ["@mosaik/primitives"],

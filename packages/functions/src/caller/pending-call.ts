@@ -3,13 +3,13 @@ import { isMosaikError, MosaikError, onAbort, type PeerId } from "@mosaik/primit
 import { type AnyFunction, decodeError, decodeValue, encodeValue } from "../define-function.ts";
 import type { CallFrame, CallRefusal } from "../frames.ts";
 import { ItemReceiver, ItemSender, itemSchemaOf } from "../items.ts";
-import type { CallContent, OutgoingCall } from "./handler-link.ts";
 import type {
   HandlerFilter,
   HandlerRefusal,
   KnownHandler,
   KnownHandlers,
 } from "./known-handlers.ts";
+import type { CallContent, OpenLink, OutgoingCall } from "./open-link.ts";
 
 /** The parts of a calling node that its calls use. */
 export interface CallerContext {
@@ -32,14 +32,22 @@ export interface CallRequest extends CallContent, HandlerFilter {
   readonly items: AsyncIterable<unknown> | undefined;
 }
 
+/** A call at one handler: the link that it was started on, and its number there. */
+interface Attempt {
+  readonly handler: KnownHandler;
+  readonly link: OpenLink;
+  readonly number: number;
+}
+
 /**
  * A call that has no answer yet.
  *
  * Invariants:
  * 1. It is settled once, and by its deadline.
- * 2. At most one handler has it at a time.
+ * 2. At most one handler has it at a time, unless the function is idempotent and the others are silent.
  * 3. After a handler may have got it, another one gets it only if the first refused it, or if the
  *    function is idempotent.
+ * 4. It is not sent after its deadline.
  */
 export class PendingCall implements OutgoingCall {
   readonly request: CallRequest;
@@ -53,14 +61,19 @@ export class PendingCall implements OutgoingCall {
   #reject: (error: unknown) => void;
   readonly #aborting: Disposable | undefined;
   #refused: Map<PeerId, { reason: CallRefusal; entry: PeerEntry }> | undefined;
-  /** The handler that has the call, and the call's number there. */
-  #handler: KnownHandler | undefined;
-  #number = 0;
+  /** The attempt that the call waits for. */
+  #current: Attempt | undefined;
+  /** Earlier attempts of an idempotent call. Their handlers are silent, but may only be blocked and still answer. */
+  #silent: Set<Attempt> | undefined;
+  /** True once a handler has refused it as expired although it was not. */
+  #wasMisjudged = false;
   /** The last handler that was lost with the call: it may have run there. */
   #lost: PeerId | undefined;
-  /** The items that are sent and received, once the handler has accepted the call. */
-  #input: ItemSender | undefined;
+  /** The sender of a streamed input. It takes no item until a handler has accepted the call. */
+  readonly #input: ItemSender | undefined;
   #output: ItemReceiver | undefined;
+  /** True if items were sent or received, which cannot be taken back. */
+  #isStreaming = false;
   #isSettled = false;
 
   constructor(
@@ -78,12 +91,17 @@ export class PendingCall implements OutgoingCall {
     this.startedAt = context.monotonic();
     const { timeoutMs, signal } = request;
     this.deadline = this.startedAt + timeoutMs;
+    // Created here, so that the generator of the input runs in the asynchronous context of its own call.
+    this.#input = request.items && this.#createInput(request.items);
     if (signal !== undefined) this.#aborting = onAbort(signal, (reason) => this.#abort(reason));
   }
 
   /** Sends the call to a handler, if there is one. */
   attempt(): void {
-    if (this.#isSettled || this.#handler !== undefined) return;
+    if (this.#isSettled || this.#current !== undefined) return;
+    // After this process was blocked, other events can come before the timer of the deadline.
+    const now = this.#context.monotonic();
+    if (now >= this.deadline) return this.expire();
     let choice: ReturnType<KnownHandlers["choose"]>;
     try {
       choice = this.handlers.choose(this.request, this.#refused);
@@ -91,35 +109,41 @@ export class PendingCall implements OutgoingCall {
       return this.#fail(error); // of the `peers` rule
     }
     if (choice === "waiting") return this.#context.wait(this);
-    if (choice === "refused") return this.#fail(this.#unavailable(false));
-    const leftMs = this.deadline - this.#context.monotonic();
-    this.#handler = choice;
+    if (choice === "refused") {
+      return this.#silent?.size ? this.#context.wait(this) : this.#fail(this.#unavailable(false));
+    }
+    const link = choice.link.current;
     choice.circuit.start();
-    this.#number = choice.link.start(this, this.request, Math.max(0, leftMs));
+    this.#current = { handler: choice, link, number: link.start(this, this.request, now) };
   }
 
   /** Ends the call if `peers` no longer allows the handler that has it. */
   review(): void {
-    const handler = this.#handler;
-    if (handler === undefined) return;
+    const current = this.#current;
     try {
-      if (this.handlers.isWanted(handler, this.request)) return;
+      for (const attempt of this.#silent ?? []) {
+        if (!this.handlers.isWanted(attempt.handler, this.request)) this.#dropSilent(attempt);
+      }
+      if (current === undefined || this.handlers.isWanted(current.handler, this.request)) return;
     } catch (error) {
-      return this.#end(handler, error);
+      this.#withdraw();
+      return this.#fail(error);
     }
     const message = "`peers` no longer allows the handler that had the call";
-    this.#end(handler, this.#unknownOutcome("not-wanted", message));
+    this.#withdraw();
+    this.#fail(this.#unknownOutcome("not-wanted", message));
   }
 
-  #end({ link, circuit }: KnownHandler, error: unknown): void {
-    link.cancel(this.#number);
-    circuit.release();
-    this.#fail(error);
+  /** Cancels the current attempt, without judging its handler. Returns false if the handler may have got it. */
+  #withdraw(): boolean {
+    const current = this.#current;
+    current?.handler.circuit.release();
+    return current?.link.cancel(current.number) ?? true;
   }
 
   /** Ends the call because its node closes. */
   close(): void {
-    const isUnsent = this.#handler?.link.cancel(this.#number) ?? true;
+    const isUnsent = this.#withdraw();
     const message = "the functions service closed before the call was answered";
     if (!isUnsent || this.#lost !== undefined)
       return this.#fail(this.#unknownOutcome("closed", message));
@@ -127,8 +151,9 @@ export class PendingCall implements OutgoingCall {
   }
 
   onFrame(frame: CallFrame): boolean {
-    const handler = this.#handler;
-    if (handler === undefined) return true;
+    const current = this.#current;
+    if (current === undefined) return true;
+    const { handler } = current;
     switch (frame.kind) {
       case "answer":
         handler.circuit.succeed();
@@ -142,16 +167,15 @@ export class PendingCall implements OutgoingCall {
         this.#countFailure(handler);
         this.#fail(this.#failed(handler.peer));
         return true;
+      case "timed-out":
+        this.#timeOut(handler);
+        return true;
       case "refused":
-        handler.circuit.release();
-        this.#refused ??= new Map();
-        this.#refused.set(handler.peer, { reason: frame.reason, entry: handler.entry });
-        this.#handler = undefined;
-        this.attempt();
+        this.#onRefused(handler, frame.reason);
         return true;
       case "begin":
         handler.circuit.succeed();
-        this.#beginOutput(handler);
+        this.#beginOutput(current);
         return true;
       case "item":
         return this.#output?.push(frame.value) ?? false;
@@ -163,40 +187,105 @@ export class PendingCall implements OutgoingCall {
         }
         return true;
       case "credit":
-        if (this.#input === undefined) this.#beginInput(handler, frame.bytes);
-        else this.#input.addCredit(frame.bytes);
+        if (this.#input === undefined) this.#failAsDifferent(handler);
+        else {
+          this.#beginStreaming();
+          this.#input.addCredit(frame.bytes);
+        }
         return true;
       default:
         return false;
     }
   }
 
+  #onRefused(handler: KnownHandler, reason: CallRefusal): void {
+    handler.circuit.release();
+    this.#current = undefined;
+    // A call that is refused as expired before its deadline was translated with an outdated reading of the handler's
+    // clock. A new reading has arrived before the refusal, so the same handler is worth one more attempt.
+    const isMisjudged = reason === "expired" && this.#context.monotonic() < this.deadline;
+    if (isMisjudged && !this.#wasMisjudged) this.#wasMisjudged = true;
+    else {
+      this.#refused ??= new Map();
+      this.#refused.set(handler.peer, { reason, entry: handler.entry });
+    }
+    this.attempt();
+  }
+
+  /**
+   * Sends an idempotent call to another handler as well, and takes the first answer. Giving up on the silent handler
+   * would lose every call that blocks each of its handlers in turn.
+   */
+  onSilent(): void {
+    const attempt = this.#current;
+    if (attempt === undefined || !this.#canRepeat) return;
+    this.#current = undefined;
+    this.#lost = attempt.handler.peer;
+    this.#countFailure(attempt.handler);
+    this.#silent ??= new Set();
+    this.#silent.add(attempt);
+    attempt.link.redirect(attempt.number, {
+      deadline: this.deadline,
+      onFrame: (frame) => this.#resume(attempt, frame),
+      onLost: () => this.#forgetSilent(attempt),
+    });
+    this.attempt();
+  }
+
+  /** Returns to an attempt whose handler was silent and has now answered. */
+  #resume(attempt: Attempt, frame: CallFrame): boolean {
+    if (frame.kind === "refused") {
+      this.#forgetSilent(attempt);
+      return true;
+    }
+    this.#silent?.delete(attempt);
+    this.#withdraw();
+    this.#current = attempt;
+    attempt.link.redirect(attempt.number, this);
+    return this.onFrame(frame);
+  }
+
+  /** Forgets a silent attempt that has ended without an answer. The call may have been waiting only for it. */
+  #forgetSilent(attempt: Attempt): void {
+    this.#silent?.delete(attempt);
+    this.attempt();
+  }
+
+  #dropSilent(attempt: Attempt): void {
+    this.#silent?.delete(attempt);
+    attempt.link.cancel(attempt.number);
+  }
+
   onLost(isSent: boolean): void {
-    const handler = this.#handler;
+    const handler = this.#current?.handler;
     if (handler === undefined) return;
-    this.#handler = undefined;
+    this.#current = undefined;
     if (isSent) {
       this.#countFailure(handler);
       this.#lost = handler.peer;
     } else handler.circuit.release();
-    const canRepeat = this.request.definition.idempotent && !this.#isStreaming;
-    if (isSent && !canRepeat) this.#fail(this.#lostError());
+    if (isSent && !this.#canRepeat) this.#fail(this.#lostError());
     else this.attempt();
   }
 
-  /** True if items were sent or received, which cannot be taken back. */
-  get #isStreaming(): boolean {
-    return this.#input !== undefined || this.#output !== undefined;
+  get #canRepeat(): boolean {
+    return this.request.definition.idempotent && !this.#isStreaming;
   }
 
-  #beginOutput(handler: KnownHandler): void {
+  /** Commits the call to its current handler. */
+  #beginStreaming(): void {
+    this.#isStreaming = true;
+    for (const attempt of this.#silent ?? []) this.#dropSilent(attempt);
+  }
+
+  #beginOutput({ handler, link, number: call }: Attempt): void {
     const { definition } = this.request;
     const items = itemSchemaOf(definition.output);
     if (items === undefined || this.#output !== undefined) return this.#failAsDifferent(handler);
-    const call = this.#number;
+    this.#beginStreaming();
     const output = new ItemReceiver(
       (bytes) => decodeValue(definition, items.item, bytes, "UNREADABLE_VALUE"),
-      (bytes) => handler.link.send({ kind: "credit", call, bytes }),
+      (bytes) => link.send({ kind: "credit", call, bytes }),
       () => this.#abort(undefined),
     );
     this.#output = output;
@@ -204,27 +293,24 @@ export class PendingCall implements OutgoingCall {
     this.#resolve(output);
   }
 
-  #beginInput(handler: KnownHandler, credit: number): void {
-    const { definition, items } = this.request;
+  #createInput(items: AsyncIterable<unknown>): ItemSender {
+    const { definition } = this.request;
     const schema = itemSchemaOf(definition.input);
-    if (items === undefined || schema === undefined) return this.#failAsDifferent(handler);
-    const call = this.#number;
     const send = (item: unknown): number => {
-      const value = encodeValue(definition, schema.item, item, "INVALID_VALUE");
-      if (!this.#isSettled) handler.link.send({ kind: "item", call, value });
+      const value = encodeValue(definition, schema?.item, item, "INVALID_VALUE");
+      this.#current?.link.send({ kind: "item", call: this.#current.number, value });
       return value.byteLength;
     };
-    this.#input = new ItemSender(items, credit, send, (failure) => {
+    return new ItemSender(items, 0, send, (failure) => {
       if (this.#isSettled) return;
-      if (failure === undefined) handler.link.send({ kind: "end", call });
-      else this.#abort(failure.error);
+      if (failure !== undefined) this.#abort(failure.error);
+      else this.#current?.link.send({ kind: "end", call: this.#current.number });
     });
   }
 
   /** Ends the call because only one of the two nodes streams a value. */
-  #failAsDifferent({ link, peer, circuit }: KnownHandler): void {
-    link.cancel(this.#number);
-    circuit.release();
+  #failAsDifferent({ peer }: KnownHandler): void {
+    this.#withdraw();
     const { name } = this.request.definition;
     const message = `"${name}" is streamed on one node and not on the other: use the same definition`;
     this.#fail(new MosaikError("UNREADABLE_VALUE", message, { data: { peer } }));
@@ -236,20 +322,22 @@ export class PendingCall implements OutgoingCall {
 
   /** Ends the call because its deadline has passed. */
   expire(): void {
-    const handler = this.#handler;
-    if (handler === undefined) return this.#fail(this.#unavailable(true));
-    if (handler.link.cancel(this.#number)) {
-      handler.circuit.release();
-      return this.#fail(this.#unavailable(true));
+    const current = this.#current;
+    if (current === undefined) {
+      return this.#fail(this.#silent?.size ? this.#timeoutError() : this.#unavailable(true));
     }
+    if (!current.link.cancel(current.number)) return this.#timeOut(current.handler);
+    current.handler.circuit.release();
+    this.#fail(this.#unavailable(true));
+  }
+
+  #timeOut(handler: KnownHandler): void {
     this.#countFailure(handler);
-    const message = `no answer within ${this.request.timeoutMs} ms`;
-    this.#fail(this.#unknownOutcome("timeout", message));
+    this.#fail(this.#timeoutError());
   }
 
   #abort(reason: unknown): void {
-    this.#handler?.link.cancel(this.#number);
-    this.#handler?.circuit.release();
+    this.#withdraw();
     this.#settle("aborted");
     this.#reject(reason);
   }
@@ -276,7 +364,8 @@ export class PendingCall implements OutgoingCall {
     if (this.#isSettled) return;
     this.#isSettled = true;
     this.#aborting?.[Symbol.dispose]();
-    this.#input?.stop();
+    void this.#input?.stop();
+    if (this.#silent !== undefined) for (const attempt of this.#silent) this.#dropSilent(attempt);
     this.#context.settled(this, outcome);
   }
 
@@ -305,8 +394,12 @@ export class PendingCall implements OutgoingCall {
   #unknownOutcome(reason: "timeout" | "lost" | "closed" | "not-wanted", why: string): MosaikError {
     const { name, idempotent } = this.request.definition;
     const message = `${why}; the call of "${name}" may or may not have run`;
-    const data = { peer: this.#handler?.peer ?? this.#lost, reason };
+    const data = { peer: this.#current?.handler.peer ?? this.#lost, reason };
     return new MosaikError("UNKNOWN_OUTCOME", message, { data });
+  }
+
+  #timeoutError(): MosaikError {
+    return this.#unknownOutcome("timeout", `no answer within ${this.request.timeoutMs} ms`);
   }
 
   #lostError(): MosaikError {

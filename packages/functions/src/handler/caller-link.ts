@@ -2,7 +2,7 @@ import type { Discovery, PeerEntry, PeerInfo } from "@mosaik/discovery";
 import { decodeId, invariant } from "@mosaik/primitives";
 import type { LinkListener, ServiceContext } from "@mosaik/transport";
 import type { Caller } from "../caller/caller.ts";
-import { answersBytesMax } from "../config.ts";
+import { answersBytesMax, silenceMaxMs } from "../config.ts";
 import type { FunctionId } from "../define-function.ts";
 import { FrameWriter } from "../frame-writer.ts";
 import { type CallFrame, type CallRefusal, type HandlerFrame, isLastFrame } from "../frames.ts";
@@ -35,6 +35,9 @@ export class CallerLink implements LinkListener<FunctionMessage> {
   readonly #running = new Map<number, RunningCall>();
   /** The last catalog entry of the caller. */
   #entry: PeerEntry | undefined;
+  /** The latest deadline of any call on this link, answered or not, as monotonic time. */
+  #latestDeadline = Number.NEGATIVE_INFINITY;
+  #clockToldAt = Number.NEGATIVE_INFINITY;
 
   constructor(node: ServingNode, link: FunctionLink, onClose: (link: CallerLink) => void) {
     this.link = link;
@@ -50,6 +53,12 @@ export class CallerLink implements LinkListener<FunctionMessage> {
     return { ...entry, rttMs: this.link.rttMs };
   }
 
+  /** Begins to listen, and tells the caller the clock that it needs for its first call. */
+  start(): void {
+    this.link.listen(this);
+    this.#tellClock();
+  }
+
   /** Tells the caller to close the link when it has all answers. */
   leave(): void {
     this.link.send({ kind: "leaving" });
@@ -57,6 +66,7 @@ export class CallerLink implements LinkListener<FunctionMessage> {
 
   message(message: FunctionMessage): void {
     if (message.kind === "hello" && this.#slots.size === 0) this.#greet(message.entry);
+    else if (message.kind === "read-clock") this.#tellClock(message.askedAt);
     else if (message.kind === "use" && !this.#slots.has(message.slot)) {
       const { slot, codec } = message;
       this.#slots.set(slot, { id: decodeId<FunctionId>(message.function), codec });
@@ -72,10 +82,24 @@ export class CallerLink implements LinkListener<FunctionMessage> {
     this.#writer.drain();
   }
 
+  /**
+   * Keeps the link for a caller that may only be blocked, even if no call runs: closing it would discard answers that
+   * the caller has not read, and calls that it made just before it blocked. The caller closes it when it wakes.
+   */
+  retired(silentMs: number): boolean {
+    return silentMs < silenceMaxMs || this.#node.context.clock.monotonic() < this.#latestDeadline;
+  }
+
   closed(): void {
     for (const call of this.#running.values()) call.abort("the connection to its caller was lost");
     this.#running.clear();
     this.#onClose(this);
+  }
+
+  #tellClock(askedAt?: number): void {
+    const now = this.#node.context.clock.monotonic();
+    this.#clockToldAt = now;
+    this.link.send({ kind: "clock", now, ...(askedAt !== undefined && { askedAt }) });
   }
 
   #greet(entry: Uint8Array): void {
@@ -106,11 +130,22 @@ export class CallerLink implements LinkListener<FunctionMessage> {
     }
   }
 
-  #call({ call: number, slot, timeoutMs, trace, value }: CallFrame & { kind: "call" }): boolean {
+  #call(frame: CallFrame & { kind: "call" }): boolean {
+    const { call: number, slot, timeoutMs, deadline, trace, value } = frame;
     const used = this.#slots.get(slot);
     if (used === undefined || this.#running.has(number)) return false;
     const { context, caller: nested } = this.#node;
-    const call = new RunningCall({ link: this, trace, timeoutMs, clock: context.clock, nested });
+    const call = new RunningCall({
+      link: this,
+      trace,
+      timeoutMs,
+      deadline,
+      clock: context.clock,
+      nested,
+    });
+    if (timeoutMs !== Number.POSITIVE_INFINITY) {
+      this.#latestDeadline = Math.max(this.#latestDeadline, call.latestEnd);
+    }
     this.#running.set(number, call);
     this.#run(number, call, used, value);
     return true;
@@ -129,6 +164,8 @@ export class CallerLink implements LinkListener<FunctionMessage> {
       });
     } else if (refusal !== undefined) {
       this.#running.delete(number);
+      // The caller may have misjudged this node's clock. One reading serves all calls that expired together.
+      if (refusal === "expired" && call.startedAt - this.#clockToldAt >= 1) this.#tellClock();
       this.#write({ kind: "refused", call: number, reason: refusal });
     }
   }

@@ -24,7 +24,10 @@ export interface CallContext {
    * was lost, or this node closes.
    */
   readonly signal: AbortSignal;
-  /** Time until the caller gives up, milliseconds. Infinity: no deadline. */
+  /**
+   * Time until the caller gives up, in milliseconds, less the time that an answer needs to travel. The time that the
+   * call waited on its way is already deducted. Infinity: no deadline.
+   */
   readonly remainingMs: number;
   /** Trace that the call belongs to, as the caller gave it. */
   readonly trace: TraceContext | undefined;
@@ -42,10 +45,17 @@ export class RunningCall implements CallContext {
   /** The items of a streamed input and output. */
   input: ItemReceiver | undefined;
   output: ItemSender | undefined;
+  /** Called when the call is aborted, if its output is streamed. */
+  onAbort: (() => void) | undefined;
   readonly #link: { readonly caller: PeerInfo };
   readonly #clock: Clock;
   readonly #nested: Caller;
-  readonly #timeoutMs: number;
+  /**
+   * The caller gives up between these two monotonic times. The handler is told the earliest, so that it never counts
+   * on time that it does not have. Its signal aborts at the latest, or when the caller cancels.
+   */
+  readonly #earliestEnd: number;
+  readonly latestEnd: number;
   /** Created when the handler asks for its signal: most do not. */
   #abort: AbortController | undefined;
   #timer: Timer | undefined;
@@ -55,17 +65,20 @@ export class RunningCall implements CallContext {
     /** The link that it came from. */
     readonly link: { readonly caller: PeerInfo };
     readonly trace: TraceContext | undefined;
+    /** The time that was left when it was sent, and its deadline on this node's clock. */
     readonly timeoutMs: number;
+    readonly deadline: number;
     readonly clock: Clock;
     /** Makes the calls of the handler. */
     readonly nested: Caller;
   }) {
     this.#link = init.link;
     this.trace = init.trace;
-    this.#timeoutMs = init.timeoutMs;
     this.#clock = init.clock;
     this.#nested = init.nested;
     this.startedAt = init.clock.monotonic();
+    this.latestEnd = this.startedAt + init.timeoutMs;
+    this.#earliestEnd = Math.min(init.deadline, this.latestEnd);
   }
 
   get caller(): PeerInfo {
@@ -73,15 +86,16 @@ export class RunningCall implements CallContext {
   }
 
   get remainingMs(): number {
-    return Math.max(0, this.#timeoutMs - (this.#clock.monotonic() - this.startedAt));
+    return Math.max(0, this.#earliestEnd - this.#clock.monotonic());
   }
 
   get signal(): AbortSignal {
     if (this.#abort === undefined) {
       this.#abort = new AbortController();
       if (this.#endReason !== undefined) this.#abort.abort(this.#endReason);
-      else if (this.#timeoutMs !== Number.POSITIVE_INFINITY) {
-        this.#timer = this.#clock.after(this.remainingMs, () => this.abort("its deadline passed"));
+      else if (this.latestEnd !== Number.POSITIVE_INFINITY) {
+        const ms = Math.max(0, this.latestEnd - this.#clock.monotonic());
+        this.#timer = this.#clock.after(ms, () => this.abort("its deadline passed"));
       }
     }
     return this.#abort.signal;
@@ -95,8 +109,11 @@ export class RunningCall implements CallContext {
   get call(): CallFunction {
     const call = (definition: AnyFunction, input?: unknown, options: CallOptions = {}) => {
       const { signal, remainingMs, trace } = this;
-      const wantedMs = options.timeoutMs ?? defaultTimeoutMs(definition);
-      const timeoutMs = Math.min(wantedMs, Math.max(1, remainingMs)); // the signal aborts in a moment
+      if (remainingMs === 0) {
+        const message = `the deadline of the outer call has passed, so the call of "${definition.name}" did not run`;
+        return Promise.reject(new MosaikError("UNAVAILABLE", message, { data: { refusals: {} } }));
+      }
+      const timeoutMs = Math.min(options.timeoutMs ?? defaultTimeoutMs(definition), remainingMs);
       const signals = options.signal === undefined ? [signal] : [signal, options.signal];
       return this.#nested.call(definition, input, {
         ...(trace && { trace }),
@@ -114,12 +131,9 @@ export class RunningCall implements CallContext {
     this.#endReason = new MosaikError("CLOSED", `the call ended early: ${why}`);
     this.#timer?.cancel();
     const error = this.#endReason;
-    // This runs code of the handler: its abort listeners, and the `finally` blocks of its generator.
-    detached(() => {
-      this.#abort?.abort(error);
-      this.input?.end({ error });
-      this.output?.stop();
-    });
+    detached(() => this.#abort?.abort(error)); // runs the handler's listeners
+    this.input?.end({ error });
+    this.onAbort?.();
   }
 
   /** Records that the handler has returned. */

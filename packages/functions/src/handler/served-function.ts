@@ -2,6 +2,7 @@ import { allRules, PeerDecisions, type PeerRule } from "@mosaik/discovery";
 import {
   checkInteger,
   detached,
+  isMosaikError,
   isPromise,
   type LogFacts,
   type Logger,
@@ -12,6 +13,8 @@ import {
 } from "@mosaik/primitives";
 import { handlerOffer } from "../caller/known-handlers.ts";
 import {
+  abandonedMax,
+  abandonedReportMs,
   type FunctionsEnvironment,
   itemsWindowBytes,
   loggedCalls,
@@ -28,7 +31,7 @@ import {
 import { functionMetrics, type ServedFunctionInfo } from "../diagnostics.ts";
 import { isDeclaredError } from "../errors.ts";
 import type { CallRefusal, HandlerFrame } from "../frames.ts";
-import { ItemReceiver, ItemSender, itemSchemaOf } from "../items.ts";
+import { discardItems, ItemReceiver, ItemSender, itemSchemaOf } from "../items.ts";
 import type { CallContext, RunningCall } from "./running-call.ts";
 
 /** Options of a function that is served. */
@@ -56,6 +59,11 @@ export interface ServedFunction extends AsyncDisposable {
   /** Calls that run now. */
   readonly running: number;
   /**
+   * Generators that are still waiting although their streaming calls have ended. They do not count against
+   * `maxConcurrent`, but at 10,000 the function refuses calls. Pass `signal` to what a generator waits for.
+   */
+  readonly abandoned: number;
+  /**
    * Stops serving: new calls go to other handlers. Waits for those that run, for at most five seconds
    * (`closeDeadlineMs`); then aborts their `signal`. Idempotent.
    */
@@ -70,6 +78,7 @@ export class FunctionServer implements ServedFunction {
   readonly #allow: PeerDecisions | undefined;
   /** Calls for which `allow` has not decided about the caller. */
   #deciding = 0;
+  #abandoned = 0;
   readonly #maxConcurrent: number;
   readonly #log: Logger;
   readonly #logLimit: TokenBucket;
@@ -116,6 +125,10 @@ export class FunctionServer implements ServedFunction {
 
   get running(): number {
     return this.#running.size;
+  }
+
+  get abandoned(): number {
+    return this.#abandoned;
   }
 
   close(): Promise<void> {
@@ -214,6 +227,13 @@ export class FunctionServer implements ServedFunction {
   #refusalOf(call: RunningCall): CallRefusal | undefined {
     if (this.#closing !== undefined) return "not-found";
     if (this.#allow?.allows(call.caller) === false) return "not-allowed";
+    if (call.remainingMs === 0) return "expired";
+    if (this.#abandoned >= abandonedMax) {
+      const message =
+        "refused a call, because too many generators of ended calls are still waiting: pass `signal` to what they wait for";
+      this.#report(message, { abandoned: this.#abandoned });
+      return "no-capacity";
+    }
     return this.#running.size >= this.#maxConcurrent ? "no-capacity" : undefined;
   }
 
@@ -251,7 +271,10 @@ export class FunctionServer implements ServedFunction {
     const { definition } = this;
     const code = "UNREADABLE_VALUE";
     const items = itemSchemaOf(definition.output);
-    if (call.isAborted) return this.#end(call, send, { kind: "failed" });
+    if (call.isAborted) {
+      if (items !== undefined) void discardItems(output);
+      return this.#end(call, send, lastFrameOfAborted(call));
+    }
     try {
       if (items === undefined) {
         const value = encodeValue(definition, definition.output, output, code);
@@ -264,18 +287,42 @@ export class FunctionServer implements ServedFunction {
         send({ kind: "item", value });
         return value.byteLength;
       };
-      call.output = new ItemSender(source, itemsWindowBytes, sendItem, (failure) => {
+      const sender = new ItemSender(source, itemsWindowBytes, sendItem, (failure) => {
         this.#end(call, send, failure ? this.#error(call, failure.error) : { kind: "end" });
       });
+      call.output = sender;
+      call.onAbort = () => this.#abandon(call, send, sender);
     } catch (error) {
       this.#end(call, send, this.#fail(call, error));
     }
   }
 
+  /**
+   * Ends an aborted streaming call and frees its slot at once. Its generator may be waiting for something that never
+   * happens, and nothing can interrupt that from outside, so it is counted separately until it ends.
+   */
+  #abandon(call: RunningCall, send: (frame: HandlerFrame) => void, sender: ItemSender): void {
+    this.#end(call, send, lastFrameOfAborted(call));
+    this.#abandoned++;
+    const timer = this.#environment.context.clock.after(abandonedReportMs, () => {
+      const message =
+        "the generator of a streaming call is still waiting after the call has ended: pass `signal` to what it waits for";
+      this.#report(message, { abandoned: this.#abandoned }, "warn");
+    });
+    void sender.stop().then(() => {
+      this.#abandoned--;
+      timer.cancel();
+    });
+  }
+
   #error(call: RunningCall, error: unknown): HandlerFrame {
     const { definition } = this;
-    if (call.isAborted) return { kind: "failed" };
-    if (!isDeclaredError(error, definition.name)) return this.#fail(call, error);
+    if (call.isAborted) return lastFrameOfAborted(call);
+    if (!isDeclaredError(error, definition.name)) {
+      // A nested call inherits the deadline, and its timeout is no fault of the handler.
+      const isTimeout = isMosaikError(error) && isOutOfTime(call);
+      return isTimeout ? { kind: "timed-out" } : this.#fail(call, error);
+    }
     try {
       return { kind: "error", code: error.code, value: encodeError(definition, error) };
     } catch (invalid) {
@@ -313,6 +360,15 @@ export class FunctionServer implements ServedFunction {
     if (this.#running.size === 0) this.#onIdle?.();
     send(last);
   }
+}
+
+/** True if the deadline of a call has come. Timers may fire up to a millisecond early. */
+function isOutOfTime(call: RunningCall): boolean {
+  return call.remainingMs <= 1;
+}
+
+function lastFrameOfAborted(call: RunningCall): HandlerFrame {
+  return { kind: isOutOfTime(call) ? "timed-out" : "failed" };
 }
 
 function metersOf(meter: Meter, name: string) {

@@ -39,6 +39,8 @@ export class ConnectionManager {
   readonly #environment: ConnectionEnvironment;
   readonly #connections = new Map<Connection, ManagedConnection>();
   readonly #admitted = new Map<PeerId, ManagedConnection[]>();
+  /** Connections that have timed out, and stay open only for links that are finishing their work. */
+  readonly #retired = new Set<ManagedConnection>();
   readonly #admission: Admission;
   readonly #halfOpen = new HalfOpen<Connection>();
   readonly #dialling = new Map<string, Promise<ManagedConnection>>();
@@ -94,6 +96,7 @@ export class ConnectionManager {
       | "awaitMigration"
       | "measured"
       | "changed"
+      | "retired"
       | "ended"
     > &
       Pick<ConstructorParameters<typeof Admission>[0], "authorities" | "rule" | "ed25519"> & {
@@ -121,7 +124,14 @@ export class ConnectionManager {
       awaitMigration: (peer, token, take) => this.#migrations.linkArrived(peer, token, take),
       measured: (managed, ms) => this.#history.measured(managed, ms),
       changed: () => this.#publish(),
-      ended: (managed, reason, wasAdmitted) => this.#ended(managed, reason, wasAdmitted),
+      retired: (managed, reason) => {
+        this.#retired.add(managed);
+        this.#ended(managed, reason, true);
+      },
+      ended: (managed, reason, wasAdmitted) => {
+        // The end of a retired connection was reported when it timed out.
+        if (!this.#retired.delete(managed)) this.#ended(managed, reason, wasAdmitted);
+      },
     };
     this.#history = new ConnectionHistory({
       ...environment,
@@ -137,7 +147,7 @@ export class ConnectionManager {
       tickets: environment.ownTickets,
       showTickets: (tickets) => {
         this.#tickets = tickets;
-        for (const managed of this.#all()) managed.showTickets(tickets);
+        for (const managed of [...this.#all(), ...this.#retired]) managed.showTickets(tickets);
       },
       isRevoked: (ticket) => admission.revocations.isRevoked(ticket, environment.clock.now()),
       revocations: this.#revocations,
@@ -302,6 +312,7 @@ export class ConnectionManager {
   /** Closes all connections, then the transport. */
   async close(): Promise<void> {
     this.#closing = true;
+    for (const managed of [...this.#retired]) managed.abort();
     await Promise.allSettled(
       [...this.#connections.values()].map((managed) => managed.close("going-away")),
     );
@@ -336,7 +347,7 @@ export class ConnectionManager {
 
   /** Closes connections to peers that are no longer allowed. */
   #review(): void {
-    for (const managed of [...this.#admitted.values()].flat()) {
+    for (const managed of [...this.#admitted.values(), ...this.#retired].flat()) {
       if (!managed.isAllowed) managed.expel();
     }
   }

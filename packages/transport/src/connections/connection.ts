@@ -6,6 +6,7 @@ import {
   type Meter,
   MosaikError,
   type NetworkId,
+  onAbort,
   type PeerId,
   type Random,
   type Timer,
@@ -44,7 +45,13 @@ import { Liveness } from "./liveness.ts";
 import { PeerClock, RoundTrip } from "./round-trip.ts";
 import { Traffic } from "./traffic.ts";
 
-/** A connection with the handshake that admits its peer, the pings that detect its loss, and its links. */
+/**
+ * A connection with the handshake that admits its peer, the pings that detect its loss, and its links.
+ *
+ * A silent peer may be gone or only blocked, and pings cannot tell which. So a connection that times out is
+ * *retired* if some links want to wait longer: for everything else it is lost, at both ends, and new links use a
+ * new connection. It closes after the last of those links, and is never admitted again.
+ */
 export class ManagedConnection implements LinkOwner {
   readonly connection: Connection;
   /** Resolves when the peer is admitted, rejects when it is refused or the connection ends before. */
@@ -58,8 +65,8 @@ export class ManagedConnection implements LinkOwner {
   readonly #handshake: Handshake;
   readonly #deadline: Timer;
   readonly #links = new Set<MigratableLink>();
-  /** Links that this node is about to open. */
-  #opening = 0;
+  /** Links that this node is about to open, each with the means to give up. */
+  readonly #opening = new Set<AbortController>();
   readonly #traffic = new Traffic();
   readonly #since: number;
   #sentAt: number;
@@ -74,7 +81,7 @@ export class ManagedConnection implements LinkOwner {
   /** Links for which a channel of a direct connection is being opened. */
   readonly #migrating = new Set<MigratableLink>();
   #emptySince: number;
-  #state: "handshaking" | "admitted" | "over" = "handshaking";
+  #state: "handshaking" | "admitted" | "retired" | "over" = "handshaking";
   #waiting: Channel[] = [];
   /** The peer with the tickets that it has shown, once it has proved the secret. */
   #applicant: DecidedPeer | undefined;
@@ -135,7 +142,7 @@ export class ManagedConnection implements LinkOwner {
 
   /** The time since it was last used, by a link or as a way to others; 0 while it is. */
   get unusedMs(): number {
-    const isUsed = this.#links.size + this.#opening > 0 || this.connection.inUse === true;
+    const isUsed = this.#links.size + this.#opening.size > 0 || this.connection.inUse === true;
     if (isUsed) return 0;
     return this.#environment.clock.monotonic() - this.#emptySince;
   }
@@ -167,7 +174,7 @@ export class ManagedConnection implements LinkOwner {
 
   /** Accepts a channel of the other end. All but the control channel wait for the admission. */
   accept(channel: Channel): void {
-    if (this.#state === "over") return channel.abort();
+    if (this.#state === "over" || this.#state === "retired") return channel.abort();
     if (ControlProtocol.ids.includes(channel.protocol)) {
       if (this.#control !== undefined || this.connection.direction === "outbound") channel.abort();
       else this.#useControl(this.#link(ControlProtocol, channel, "inbound"));
@@ -182,12 +189,15 @@ export class ManagedConnection implements LinkOwner {
     protocol: Protocol<Value, Reasons>,
     signal: AbortSignal,
   ): Promise<Link<Value, Reasons>> {
-    this.#opening += 1;
+    const opening = new AbortController();
+    const listening = onAbort(signal, (reason) => opening.abort(reason));
+    this.#opening.add(opening);
     try {
-      const channel = await openNewest(this.connection, protocol, signal);
+      const channel = await openNewest(this.connection, protocol, opening.signal);
       return this.link(protocol, channel, "outbound");
     } finally {
-      this.#opening -= 1;
+      this.#opening.delete(opening);
+      listening[Symbol.dispose]();
     }
   }
 
@@ -250,7 +260,8 @@ export class ManagedConnection implements LinkOwner {
 
   /** Shows the peer the tickets of this node, which have changed. */
   showTickets(tickets: readonly string[]): void {
-    if (this.isAdmitted) this.#control?.send({ kind: "tickets", tickets });
+    if (this.isAdmitted || this.#state === "retired")
+      this.#control?.send({ kind: "tickets", tickets });
   }
 
   /** Passes revocations on. Resolves with the number that the peer obeys, 0 if it does not answer. */
@@ -263,6 +274,11 @@ export class ManagedConnection implements LinkOwner {
       count += await new Promise<number>((resolve) => this.#confirmations.push(resolve));
     }
     return count;
+  }
+
+  /** Ends the connection at once, without waiting for a peer that may never answer. */
+  abort(): void {
+    this.#end("lost");
   }
 
   /** Closes the connection to a peer that is no longer allowed. */
@@ -344,6 +360,7 @@ export class ManagedConnection implements LinkOwner {
       const count = this.#environment.revoked(this, message.revocations);
       this.#control?.send({ kind: "revoked", count });
     } else if (message.kind === "revoked") this.#confirmations.shift()?.(message.count);
+    else if (message.kind === "retire") this.#timedOut("remote", 0);
     else this.#end("protocol-violation");
   }
 
@@ -405,19 +422,49 @@ export class ManagedConnection implements LinkOwner {
   }
 
   #tick(): void {
-    if (this.#state !== "admitted") return;
+    if (this.#state !== "admitted" && this.#state !== "retired") return;
     const { clock, options } = this.#environment;
     const now = clock.monotonic();
     if (this.#hasReceived()) this.#liveness?.heard(now);
     const { ping, dead } = this.#liveness?.tick(now) ?? {};
-    if (dead) return this.#end("timeout", "the peer did not answer pings");
-    this.#setResponsive(this.#liveness?.isSilent(now, this.#roundTrip.longestMs) !== true);
     if (ping !== undefined) this.#control?.send({ kind: "ping", id: ping });
+    if (dead || this.#state === "retired") {
+      this.#timedOut("local", dead ? (this.#liveness?.silentMs(now) ?? 0) : 0);
+      if (this.#state === "retired") this.#awaitTick();
+      return;
+    }
+    this.#setResponsive(this.#liveness?.isSilent(now, this.#roundTrip.longestMs) !== true);
     this.migrateLinks();
     if (this.connection.inUse) this.#emptySince = now;
     const isIdle = this.unusedMs >= options.idleMs;
     if (isIdle && this.connection.direction === "outbound") return void this.close("idle");
     this.#awaitTick();
+  }
+
+  /** Ends all links but those that want to wait, and the connection after the last. `silentMs`: 0 if the peer answers. */
+  #timedOut(by: "local" | "remote", silentMs: number): void {
+    const text = "the peer did not answer pings";
+    if (this.#state === "admitted") {
+      // A reservation at a relay ends only with its connection, and must be replaced without delay.
+      const isKept = !this.connection.inUse && [...this.#links].some((link) => link.mayOutlast);
+      if (!isKept) return by === "local" ? this.#end("timeout", text) : this.#end("lost");
+      this.#retire(closeReason("timeout", {}, by, text));
+    }
+    for (const link of [...this.#links]) link.retire(silentMs);
+    if (this.#links.size > 0) return;
+    // The last frames of a link may still be on their way to a peer that answers.
+    if (silentMs === 0) void this.close("idle");
+    else this.#end("timeout", text);
+  }
+
+  #retire(reason: CloseReason): void {
+    this.#state = "retired";
+    if (reason.by === "local") this.#control?.send({ kind: "retire" });
+    this.connection.retired?.();
+    for (const opening of this.#opening)
+      opening.abort(admissionError(closeReason("lost", {}, "transport")));
+    for (const confirm of this.#confirmations.splice(0)) confirm(0);
+    this.#environment.retired(this, reason);
   }
 
   #awaitTick(): void {
@@ -529,6 +576,8 @@ export interface ConnectionEnvironment {
   measured(session: ManagedConnection, roundTripMs: number): void;
   /** The peer of an admitted connection has become silent, or answers again. */
   changed(): void;
+  /** An admitted connection counts as lost, but stays open for some of its links. `ended` follows. */
+  retired(session: ManagedConnection, reason: CloseReason): void;
   /** The connection has ended. */
   ended(session: ManagedConnection, reason: CloseReason, wasAdmitted: boolean): void;
 }

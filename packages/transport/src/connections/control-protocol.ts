@@ -36,6 +36,8 @@ export type ControlMessage =
   | { readonly kind: "revocations"; readonly revocations: readonly Uint8Array[] }
   /** The answer: how many of them are in force at the sender. */
   | { readonly kind: "revoked"; readonly count: number }
+  /** The sender has timed out the connection, and keeps it only for links that are finishing their work. */
+  | { readonly kind: "retire" }
   | { readonly kind: "ping"; readonly id: number }
   /** `now`: the wall clock of the peer, milliseconds. `coordinate`: its network coordinate, if it has moved. */
   | {
@@ -62,6 +64,7 @@ export const ControlProtocol = defineProtocol<ControlMessage>("control", {
         revocations: v.pipe(v.array(v.instance(Uint8Array)), v.maxLength(revocationsAtOnce)),
       }),
       v.object({ kind: v.literal("revoked"), count }),
+      v.object({ kind: v.literal("retire") }),
       v.object({ kind: v.literal("ping"), id: count }),
       v.object({
         kind: v.literal("pong"),

@@ -80,6 +80,11 @@ export class Liveness {
     return now >= sinceMs + Math.max(this.#pingIntervalMs, answerMs);
   }
 
+  /** How long the peer has been silent while this process was running, in milliseconds. */
+  silentMs(now: number): number {
+    return now - this.#heardAt;
+  }
+
   /** Records any other message of the peer. */
   heard(now: number): void {
     this.#heardAt = now;

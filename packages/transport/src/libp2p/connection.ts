@@ -84,6 +84,10 @@ export class Libp2pConnection implements Connection {
     this.#init.onAdmitted(this);
   }
 
+  retired(): void {
+    this.#isAdmitted = false;
+  }
+
   async open(
     protocol: string,
     options: ProtocolTraits & { readonly signal: AbortSignal },

@@ -1,0 +1,245 @@
+import { encodeId, type TraceContext } from "@mosaik/primitives";
+import type { CloseReason, LinkListener } from "@mosaik/transport";
+import {
+  clockDelayMaxMs,
+  clockReadIntervalMs,
+  type FunctionsEnvironment,
+  functionsPerLinkMax,
+  silenceMaxMs,
+} from "../config.ts";
+import type { FunctionId, FunctionIdentity } from "../define-function.ts";
+import { FrameWriter } from "../frame-writer.ts";
+import { type CallFrame, isLastFrame } from "../frames.ts";
+import { type FunctionLink, type FunctionMessage, readCallFrames } from "../wire.ts";
+import { HandlerClock } from "./handler-clock.ts";
+
+/** The content of a call: what its handler gets. */
+export interface CallContent {
+  readonly definition: FunctionIdentity;
+  /** The encoded input. */
+  readonly value: Uint8Array;
+  readonly trace: TraceContext | undefined;
+}
+
+/** A call as its link sees it. */
+export interface OutgoingCall {
+  /** Monotonic time in milliseconds. Infinity: no deadline. */
+  readonly deadline: number;
+  /** Called with each frame that the handler sends about the call. Returns false if it may not send it. */
+  onFrame(frame: CallFrame): boolean;
+  /** Called repeatedly while the handler does not answer pings: it is blocked, or its machine is gone. */
+  onSilent?(): void;
+  /** Called if the link ended before the call did. `isSent`: the handler may have got it. */
+  onLost(isSent: boolean): void;
+}
+
+/** A call on the link, and the number of its frame. */
+interface StartedCall {
+  call: OutgoingCall;
+  readonly frame: number;
+}
+
+/** The owner of an {@link OpenLink}. */
+export interface OpenLinkOwner {
+  /** The link has begun or ceased to take calls. */
+  changed(): void;
+  /** The handler has sent frames about calls. */
+  answered(): void;
+  /** The link's connection has timed out: further calls need a new link. May be called repeatedly. */
+  retired(link: OpenLink): void;
+  /** The link has ended. Called before its calls learn of it. */
+  ended(link: OpenLink, reason: CloseReason): void;
+}
+
+/** One link to a handler, from its opening to its end, with the calls that were started on it. */
+export class OpenLink implements LinkListener<FunctionMessage> {
+  readonly #environment: FunctionsEnvironment;
+  readonly #link: FunctionLink;
+  readonly #owner: OpenLinkOwner;
+  readonly #writer: FrameWriter;
+  readonly #handlerClock = new HandlerClock();
+  readonly #calls = new Map<number, StartedCall>();
+  readonly #slots = new Map<FunctionId, number>();
+  /** `greeting`: it waits for the handler's clock. `leaving`: it takes no more calls, and closes after the last. */
+  #state: "greeting" | "ready" | "leaving" = "greeting";
+  /** When the handler's clock was last asked for. Asking for the link was the first time. */
+  #askedAt: number;
+  #lastCall = 0;
+
+  /** `requestedAt`: the monotonic time at which this node began to open the link. */
+  constructor(
+    environment: FunctionsEnvironment,
+    link: FunctionLink,
+    requestedAt: number,
+    owner: OpenLinkOwner,
+  ) {
+    this.#environment = environment;
+    this.#link = link;
+    this.#askedAt = requestedAt;
+    this.#owner = owner;
+    this.#writer = new FrameWriter(link, environment.context.clock);
+  }
+
+  /** True if calls can be started. */
+  get isReady(): boolean {
+    return this.#state === "ready";
+  }
+
+  /** True until the handler has told its clock. */
+  get isGreeting(): boolean {
+    return this.#state === "greeting";
+  }
+
+  /** Calls that the handler has not answered. */
+  get pending(): number {
+    return this.#calls.size;
+  }
+
+  /** Round-trip time in milliseconds. */
+  get rttMs(): number {
+    return this.#link.rttMs;
+  }
+
+  /** Begins to listen, and introduces this node. */
+  greet(): void {
+    this.#link.listen(this);
+    this.#link.send({ kind: "hello", entry: this.#environment.discovery.signedEntry });
+  }
+
+  /** Starts a call whose deadline is after `now`. Returns its number. */
+  start(call: OutgoingCall, { definition, value, trace }: CallContent, now: number): number {
+    const number = this.#nextNumber();
+    const slot = this.#slotOf(definition);
+    const timeoutMs = call.deadline - now;
+    const deadline = this.#handlerClock.translate(call.deadline, now);
+    const frame = { kind: "call", call: number, slot, timeoutMs, deadline, trace, value } as const;
+    this.#calls.set(number, { call, frame: this.#writer.push(frame, this.#calls.size) });
+    this.refreshClock(now);
+    return number;
+  }
+
+  /** Asks for the handler's clock unless the last reading is recent. */
+  refreshClock(now: number): void {
+    if (now - this.#askedAt >= clockReadIntervalMs) this.#askForClock(now);
+  }
+
+  /** Passes what arrives about a call to another receiver from now on. */
+  redirect(number: number, call: OutgoingCall): void {
+    const started = this.#calls.get(number);
+    if (started !== undefined) started.call = call;
+  }
+
+  /** Sends the next item of a call, the end of its items, or credit for those of the handler. */
+  send(frame: CallFrame & { readonly kind: "item" | "end" | "credit" }): void {
+    if (this.#calls.has(frame.call)) this.#writer.push(frame, this.#calls.size);
+  }
+
+  /** Ends a call whose caller no longer waits. Returns false if the handler may have got it. */
+  cancel(number: number): boolean {
+    const started = this.#calls.get(number);
+    if (started === undefined) return false;
+    this.#calls.delete(number);
+    const isUnsent = this.#writer.retract(started.frame);
+    if (!isUnsent) this.#writer.push({ kind: "cancel", call: number }, this.#calls.size);
+    this.#closeIfLeft();
+    return isUnsent;
+  }
+
+  /** Ends the link and its calls. */
+  close(reason: "idle" | "going-away"): void {
+    this.#link.close(reason);
+  }
+
+  message(message: FunctionMessage): void {
+    if (message.kind === "clock") return this.#readClock(message.now, message.askedAt);
+    if (message.kind !== "leaving") return this.#link.close("protocol-violation");
+    this.#leave();
+    this.#closeIfLeft();
+  }
+
+  data(frames: Uint8Array, count: number): void {
+    this.#owner.answered();
+    if (readCallFrames(frames, count, (frame) => this.#receive(frame))) this.#closeIfLeft();
+    else this.#link.close("protocol-violation");
+  }
+
+  drained(): void {
+    this.#writer.drain();
+  }
+
+  /** Keeps the link while calls wait on it: the handler may only be blocked, and still answer in time. */
+  retired(silentMs: number): boolean {
+    this.#state = "leaving";
+    this.#owner.retired(this);
+    for (const [number, { call, frame }] of [...this.#calls]) {
+      const isUnsent = !this.#writer.isWritten(frame);
+      // Without a deadline, nothing else would end a call to a machine that has vanished.
+      const isOverdue = call.deadline === Number.POSITIVE_INFINITY && silentMs >= silenceMaxMs;
+      if (isUnsent || isOverdue) call.onLost(!this.cancel(number));
+      else if (silentMs > 0) call.onSilent?.();
+    }
+    return this.#calls.size > 0;
+  }
+
+  closed(reason: CloseReason): void {
+    const calls = [...this.#calls.values()];
+    this.#calls.clear();
+    this.#state = "leaving";
+    this.#owner.ended(this, reason);
+    const isRefused = reason.name === "no-capacity";
+    for (const { call, frame } of calls) call.onLost(!isRefused && this.#writer.isWritten(frame));
+  }
+
+  #readClock(theirs: number, askedAt: number | undefined): void {
+    const now = this.#environment.context.clock.monotonic();
+    this.#handlerClock.read(theirs, now, askedAt);
+    if (this.#state !== "greeting") return;
+    // A first reading that may have waited in the socket, while this process was blocked, would take that time
+    // from every call. One more round trip usually gives a better reading.
+    const isDelayed = now - this.#askedAt > this.rttMs + clockDelayMaxMs;
+    if (isDelayed && askedAt === undefined) return this.#askForClock(now);
+    this.#state = "ready";
+    this.#owner.changed();
+  }
+
+  #askForClock(now: number): void {
+    this.#askedAt = now;
+    this.#link.send({ kind: "read-clock", askedAt: now });
+  }
+
+  #receive(frame: CallFrame): boolean {
+    const started = this.#calls.get(frame.call);
+    if (started === undefined) return true; // cancelled a moment ago
+    if (frame.kind === "call" || frame.kind === "cancel") return false;
+    if (isLastFrame(frame)) this.#calls.delete(frame.call);
+    return started.call.onFrame(frame);
+  }
+
+  #closeIfLeft(): void {
+    if (this.#state === "leaving" && this.#calls.size === 0) this.#link.close();
+  }
+
+  #nextNumber(): number {
+    do {
+      this.#lastCall = (this.#lastCall + 1) >>> 0;
+    } while (this.#calls.has(this.#lastCall));
+    return this.#lastCall;
+  }
+
+  /** The number of a function on this link. After the last one, the next calls use a new link. */
+  #slotOf({ id, codec }: FunctionIdentity): number {
+    const known = this.#slots.get(id);
+    if (known !== undefined) return known;
+    const slot = this.#slots.size;
+    this.#slots.set(id, slot);
+    this.#link.send({ kind: "use", slot, function: encodeId(id), codec: codec.id });
+    if (this.#slots.size === functionsPerLinkMax) this.#leave();
+    return slot;
+  }
+
+  /** Starts no more calls on this link, and closes it after the last answer. */
+  #leave(): void {
+    this.#state = "leaving";
+    this.#owner.changed();
+  }
+}
