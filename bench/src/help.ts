@@ -27,6 +27,7 @@ functions Calls from one process to two others on loopback, with 1, 64 and 1,024
                      nats-server is on the PATH
           moleculer  peer: Moleculer over its TCP transporter
           grpc       peer: @grpc/grpc-js, plain HTTP/2
+          http       peer: node:http, plain; only in the cases with 64 KiB of bytes in each call
 actors    What clusters of actors are used for: a singleton of three processes whose process is killed or
           falls silent; calls of 64 bytes from one process to another, with 1 and 16 pending.
           ours        the public API of mosaik; oursLan: the singleton with lanTimings

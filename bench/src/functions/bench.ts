@@ -4,21 +4,28 @@ import type { BenchCase, Figures, Seats } from "../run-cases.ts";
 import { selectSides } from "../select.ts";
 import { startBroker } from "../streams/broker.ts";
 import { inTurns } from "../turns.ts";
-import type { Calls, SideName } from "./calls.ts";
+import type { Calls, Load, SideName } from "./calls.ts";
+import { type UploadCalls, type UploadSideName, uploadBytes } from "./uploads.ts";
 
-/** The cases, in the order in which they run: calls that are pending at any time. */
-export const benchCases: readonly BenchCase[] = [1, 64, 1_024].map((pending) => ({
-  name: `pending-${pending}`,
-  run: (options, seats) => run(options, seats, pending),
-}));
+/** The cases, in the order in which they run. The number is that of the calls that are pending at any time. */
+export const benchCases: readonly BenchCase[] = [
+  ...[1, 64, 1_024].map((pending) => caseOf("pending", pending, run)),
+  ...[1, 16, 64].map((pending) => caseOf("bytes", pending, runUploads)),
+];
+
+function caseOf(kind: string, pending: number, measure: typeof run): BenchCase {
+  return { name: `${kind}-${pending}`, run: (options, seats) => measure(options, seats, pending) };
+}
 
 const program = new URL("./worker.ts", import.meta.url);
 const sideNames: readonly SideName[] = ["ours", "nats", "moleculer", "grpc"];
+const uploadProgram = new URL("./upload-worker.ts", import.meta.url);
+const uploadSideNames: readonly UploadSideName[] = ["ours", "http"];
 const handlers = ["handler-1", "handler-2"];
 
 /** One caller and two handlers on loopback, each a process; the sides take turns. */
 async function run(options: BenchOptions, seats: Seats, pending: number): Promise<Figures> {
-  const wanted = selectSides(sideNames, options.sides);
+  const wanted = chosenSides(sideNames, options);
   const broker = wanted.includes("nats") ? await startBroker() : undefined;
   try {
     const sides = wanted.filter((side) => side !== "nats" || broker !== undefined);
@@ -42,4 +49,41 @@ async function run(options: BenchOptions, seats: Seats, pending: number): Promis
   } finally {
     await broker?.close();
   }
+}
+
+/** The same processes, with 64 KiB of bytes in each call. */
+async function runUploads(options: BenchOptions, seats: Seats, pending: number): Promise<Figures> {
+  const sides = chosenSides(uploadSideNames, options);
+  const caller = seats.start<UploadCalls>(uploadProgram, "caller");
+  const seatsOfHandlers = handlers.map((name) => seats.start<UploadCalls>(uploadProgram, name));
+  for (const side of sides) {
+    const addresses = await Promise.all(
+      seatsOfHandlers.map((seat) => seat.call("serve", { side })),
+    );
+    await caller.call("connect", { side, addresses });
+    await caller.call("load", { side, pending, ms: 2_000 }); // a warm-up
+  }
+  const [rounds, ms] = options.quick ? [3, 500] : [7, 2_000];
+  const cpuOfHandlers = async (): Promise<number> => {
+    const each = await Promise.all(seatsOfHandlers.map((seat) => seat.call("cpu", null)));
+    return each.reduce((sum, us) => sum + us);
+  };
+  const found = await inTurns(sides, rounds, async (side) => {
+    const beforeUs = await cpuOfHandlers();
+    const { calls, ...load } = await caller.call("load", { side, pending, ms });
+    return { ...load, handlerCpuUs: ((await cpuOfHandlers()) - beforeUs) / calls };
+  });
+  const figures = { ...compareSides<keyof Load>(sides, found) };
+  for (const side of sides) {
+    const wireBytes = figures[`${side}WireBytes`];
+    if (wireBytes === undefined) continue;
+    figures[`${side}OverheadPercent`] = Math.round((wireBytes / uploadBytes - 1) * 10_000) / 100;
+  }
+  return figures;
+}
+
+/** The sides of a case that were asked for. A side that only other cases have is not an error. */
+function chosenSides<Side extends string>(own: readonly Side[], options: BenchOptions): Side[] {
+  const chosen = selectSides<string>([...sideNames, ...uploadSideNames], options.sides);
+  return own.filter((side) => chosen.includes(side));
 }
