@@ -54,6 +54,9 @@ export const timeoutMsMax = 0xffff_fffe;
 /** Largest input, output, item or error, bytes as encoded. All nodes must agree on it. */
 export const valueBytesMax = 4 * 1024 * 1024;
 
+/** Encoded values of at least this many bytes are freed at once. For smaller ones, that costs more than it saves. */
+export const freedValueBytesMin = 32 * 1024;
+
 /** Calls of a node that may be pending; more are rejected with `OVERLOADED`. */
 export const pendingCallsMax = 65_536;
 
@@ -114,6 +117,15 @@ export const writeBytesMax = 65_000;
  * each frame costs more than its content.
  */
 export const frameMemoryBytes = 16 * 1024;
+/**
+ * The buffers that are reused for frames above `writeBytesMax`, about 8 MiB in all. Each has room for a power of
+ * two and for the fields around it. New memory for each frame would cause full garbage collections.
+ */
+export const largeFrameSizes = [
+  { bytes: (64 + 4) * 1024, freeMax: 64 },
+  { bytes: (128 + 4) * 1024, freeMax: 16 },
+  { bytes: (256 + 4) * 1024, freeMax: 8 },
+] as const;
 
 /**
  * Pending calls that are searched for passed deadlines in a millisecond, at most. So this takes a few

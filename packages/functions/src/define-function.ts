@@ -16,7 +16,7 @@ import {
   superjsonCodec,
   validate,
 } from "@mosaik/primitives";
-import { valueBytesMax } from "./config.ts";
+import { freedValueBytesMin, valueBytesMax } from "./config.ts";
 import { DeclaredError, type ErrorData, isDeclaredError } from "./errors.ts";
 import { itemSchemaOf } from "./items.ts";
 
@@ -216,6 +216,16 @@ export function encodeValue(
   code: ValueErrorCode,
 ): Uint8Array {
   return encodeValid(definition, validateValue(definition, schema, value, code), code);
+}
+
+/**
+ * Frees the memory of a large encoded value that will not be read again. V8 would free it only in a full garbage
+ * collection, and those would take a third of the processor time of a node that sends many such values.
+ */
+export function freeValue({ codec }: Pick<AnyFunction, "codec">, bytes: Uint8Array): void {
+  // Another codec may have returned memory that the application or the codec still uses.
+  if (bytes.byteLength < freedValueBytesMin || codec !== superjsonCodec) return;
+  if (bytes.buffer instanceof ArrayBuffer) bytes.buffer.transfer?.(0);
 }
 
 function validateValue(

@@ -68,3 +68,18 @@ it("frames keep their content when there are more than the memory for small fram
   endTurn();
   expect(writes.flat()).toEqual(calls);
 });
+
+it("the memory of a large frame is reused only after the link has written it", () => {
+  const writes: { frames: Uint8Array; sent: (() => void) | undefined }[] = [];
+  const sendData = (frames: Uint8Array, sent?: () => void) => writes.push({ frames, sent }) > 0;
+  const writer = new FrameWriter({ full: false, sendData }, { soon: () => {} });
+  const push = (fill: number) =>
+    writer.push({ kind: "answer", call: 1, value: new Uint8Array(65_536).fill(fill) }, 1);
+  push(1);
+  push(2);
+  expect(writes.map(({ frames }) => frames.at(-1))).toEqual([1, 2]);
+  writes[0]?.sent?.();
+  push(3);
+  expect(writes[2]?.frames.buffer === writes[0]?.frames.buffer).toBe(true);
+  expect(writes.slice(1).map(({ frames }) => frames.at(-1))).toEqual([2, 3]);
+});

@@ -1,12 +1,15 @@
-import { type Clock, concatBytes, OncePerTurn } from "@mosaik/primitives";
-import { busyCalls, frameMemoryBytes, writeBytesMax } from "./config.ts";
+import { BufferPool, type Clock, concatBytes, OncePerTurn } from "@mosaik/primitives";
+import { busyCalls, frameMemoryBytes, largeFrameSizes, writeBytesMax } from "./config.ts";
 import { type CallFrame, encodeCallFrame } from "./frames.ts";
 
 /** The part of a link that a {@link FrameWriter} uses. */
 interface WritableLink {
   readonly full: boolean;
-  sendData(frames: Uint8Array): boolean;
+  sendData(frames: Uint8Array, sent?: () => void): boolean;
 }
+
+/** Memory for large frames, shared by all links. */
+const largeFrames = new BufferPool(largeFrameSizes);
 
 /**
  * The writer of a link. Frames wait here, in order, while the link has no room. On a busy link they also
@@ -19,6 +22,8 @@ export class FrameWriter {
   /** Memory for the next small frames, one behind the other, so that they can be sent without a copy. */
   #memory = new Uint8Array(0);
   #memoryUsed = 0;
+  /** For each large frame that has not been passed to the link, the function that returns its memory. */
+  readonly #releases = new Map<Uint8Array, () => void>();
   #written = 0;
   readonly #nextDrain: OncePerTurn;
 
@@ -36,7 +41,7 @@ export class FrameWriter {
   push(content: CallFrame, calls: number): number {
     const frame = encodeCallFrame(content, this.#allocate);
     if (calls < busyCalls && this.#waiting.length === 0 && !this.#link.full) {
-      this.#link.sendData(frame);
+      this.#send(frame);
       return ++this.#written;
     }
     this.#waitingBytes += frame.byteLength;
@@ -54,7 +59,10 @@ export class FrameWriter {
   retract(number: number): boolean {
     if (this.isWritten(number)) return false;
     const index = number - this.#written - 1;
-    this.#waitingBytes -= this.#waiting[index]?.byteLength ?? 0;
+    const frame = this.#waiting[index];
+    if (frame === undefined) return true;
+    this.#waitingBytes -= frame.byteLength;
+    this.#takeRelease(frame)?.();
     this.#waiting[index] = undefined;
     return true;
   }
@@ -75,13 +83,31 @@ export class FrameWriter {
       const [first] = joined;
       if (first === undefined) break;
       this.#waitingBytes -= bytes;
-      this.#link.sendData(joined.length === 1 ? first : join(joined, bytes));
+      this.#send(joined.length === 1 ? first : join(joined, bytes));
     }
     this.#waiting.splice(0, count);
     this.#written += count;
   }
 
+  #send(frames: Uint8Array): void {
+    this.#link.sendData(frames, this.#takeRelease(frames));
+  }
+
+  #takeRelease(frame: Uint8Array): (() => void) | undefined {
+    if (frame.byteLength <= writeBytesMax) return undefined;
+    const release = this.#releases.get(frame);
+    this.#releases.delete(frame);
+    return release;
+  }
+
   readonly #allocate = (bytes: number): Uint8Array => {
+    // Such a frame is never joined with others, so the link tells us when it has been written.
+    if (bytes > writeBytesMax) {
+      const buffer = largeFrames.take(bytes);
+      const frame = buffer.bytes.subarray(0, bytes);
+      this.#releases.set(frame, buffer.release);
+      return frame;
+    }
     if (bytes > frameMemoryBytes / 8) return new Uint8Array(bytes);
     if (this.#memoryUsed + bytes > this.#memory.byteLength) {
       this.#memory = new Uint8Array(frameMemoryBytes);

@@ -1,6 +1,12 @@
 import type { PeerEntry } from "@mosaik/discovery";
 import { isMosaikError, MosaikError, onAbort, type PeerId } from "@mosaik/primitives";
-import { type AnyFunction, decodeError, decodeValue, encodeValue } from "../define-function.ts";
+import {
+  type AnyFunction,
+  decodeError,
+  decodeValue,
+  encodeValue,
+  freeValue,
+} from "../define-function.ts";
 import type { CallFrame, CallRefusal } from "../frames.ts";
 import { ItemReceiver, ItemSender, itemSchemaOf } from "../items.ts";
 import type {
@@ -299,7 +305,9 @@ export class PendingCall implements OutgoingCall {
     const send = (item: unknown): number => {
       const value = encodeValue(definition, schema?.item, item, "INVALID_VALUE");
       this.#current?.link.send({ kind: "item", call: this.#current.number, value });
-      return value.byteLength;
+      const bytes = value.byteLength;
+      freeValue(definition, value); // the frame has a copy
+      return bytes;
     };
     return new ItemSender(items, 0, send, (failure) => {
       if (this.#isSettled) return;
@@ -366,6 +374,8 @@ export class PendingCall implements OutgoingCall {
     this.#aborting?.[Symbol.dispose]();
     void this.#input?.stop();
     if (this.#silent !== undefined) for (const attempt of this.#silent) this.#dropSilent(attempt);
+    const { definition, value, only } = this.request;
+    if (only === undefined) freeValue(definition, value); // the calls of `callAll` share their value
     this.#context.settled(this, outcome);
   }
 

@@ -26,6 +26,7 @@ import {
   encodeError,
   encodeValue,
   type FunctionIdentity,
+  freeValue,
   itemsIn,
 } from "../define-function.ts";
 import { functionMetrics, type ServedFunctionInfo } from "../diagnostics.ts";
@@ -278,14 +279,17 @@ export class FunctionServer implements ServedFunction {
     try {
       if (items === undefined) {
         const value = encodeValue(definition, definition.output, output, code);
-        return this.#end(call, send, { kind: "answer", value });
+        this.#end(call, send, { kind: "answer", value });
+        return freeValue(definition, value); // the frame has a copy
       }
       const source = itemsIn(definition, definition.output, output, code);
       send({ kind: "begin" });
       const sendItem = (item: unknown): number => {
         const value = encodeValue(definition, items.item, item, code);
         send({ kind: "item", value });
-        return value.byteLength;
+        const bytes = value.byteLength;
+        freeValue(definition, value);
+        return bytes;
       };
       const sender = new ItemSender(source, itemsWindowBytes, sendItem, (failure) => {
         this.#end(call, send, failure ? this.#error(call, failure.error) : { kind: "end" });
