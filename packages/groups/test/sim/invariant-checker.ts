@@ -178,7 +178,7 @@ export class InvariantChecker {
   /** Called when a storage cannot be opened. */
   storageOpenFailed(node: SimNode, error: unknown): void {
     if (node.hadDiskFault) return;
-    if (node.hasTwin && String(error).includes("locked")) {
+    if (node.hasTwin && isMosaikError(error, "STORAGE_LOCKED")) {
       return void this.#sim.goals.add("shared disk refused");
     }
     const cause = error instanceof Error ? error.cause : undefined;
