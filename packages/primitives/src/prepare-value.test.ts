@@ -166,6 +166,11 @@ describe("what a schema normalizes is sent normalized", () => {
     expect(transmit(schema, input)).toStrictEqual({ written: output, sent: output, read: output });
   });
 
+  it("including fields that the input inherits", () => {
+    const schema = z.object({ price: z.number() });
+    expect(transmit(schema, Object.create(price)).sent).toEqual(price);
+  });
+
   it("though a field that is stripped has a cycle", () => {
     const row: Record<string, unknown> = { price: 5 };
     row["owner"] = { rows: [row, row] };

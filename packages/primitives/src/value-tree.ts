@@ -7,6 +7,11 @@ import { codecDepthMax, isPlainObject } from "./codec/codec.ts";
 
 type Fields = Record<string, unknown>;
 
+/** Like `isPlainObject`, but several times as fast for the usual case. This runs for every value that is sent. */
+function isRecord(value: object): value is Fields {
+  return value.constructor === Object || isPlainObject(value);
+}
+
 /**
  * Copies a value deeply. Bytes and instances are shared with the original. A value with a cycle is returned
  * as it is.
@@ -19,10 +24,13 @@ export function copyValue(value: unknown): unknown {
 /** Returns `undefined` as soon as a branch is too deep, so that a cycle is followed only once. */
 function copyObject(value: object, depthLeft: number): object | undefined {
   if (depthLeft === 0) return undefined;
-  if (isPlainObject(value)) {
+  if (Array.isArray(value)) return copyItems(value.slice(), depthLeft);
+  if (isRecord(value)) {
     const copy = { ...value };
-    for (const key in copy) {
-      const item = copy[key];
+    for (const key in value) {
+      // biome-ignore lint/suspicious/noPrototypeBuiltins: V8 evaluates this form for free in such a loop
+      if (!Object.prototype.hasOwnProperty.call(value, key)) return value; // the copy lacks inherited fields
+      const item = value[key];
       if (typeof item !== "object" || item === null) continue;
       const inner = copyObject(item, depthLeft - 1);
       if (inner === undefined) return undefined;
@@ -30,7 +38,6 @@ function copyObject(value: object, depthLeft: number): object | undefined {
     }
     return copy;
   }
-  if (Array.isArray(value)) return copyItems(value.slice(), depthLeft);
   switch (Object.getPrototypeOf(value)) {
     case Date.prototype:
       return new Date((value as Date).getTime());
@@ -93,10 +100,9 @@ function isEqual(one: unknown, other: unknown, depthLeft: number, compared: Comp
   if (typeof one !== "object" || typeof other !== "object") return false;
   if (one === null || other === null || depthLeft === 0) return false;
   const below = depthLeft - 1;
-  if (isPlainObject(one))
-    return isPlainObject(other) && haveEqualFields(one, other, below, compared);
   if (Array.isArray(one))
     return Array.isArray(other) && haveEqualItems(one, other, below, compared);
+  if (isRecord(one)) return isRecord(other) && haveEqualFields(one, other, below, compared);
   if (isBinary(one)) {
     if (!isBinary(other)) return false;
     // Some codecs do not record whether bytes were a Buffer.
@@ -127,7 +133,10 @@ function haveEqualFields(one: Fields, other: Fields, depthLeft: number, compared
   for (const key in one) {
     const item = one[key];
     if (item === undefined) continue;
-    if (!isEqual(item, other[key], depthLeft, compared)) return false;
+    const counterpart = other[key];
+    // `===` settles most fields without a call, but it takes -0 for 0.
+    const isIdentical = item === counterpart && item !== 0;
+    if (!isIdentical && !isEqual(item, counterpart, depthLeft, compared)) return false;
     unmatched--;
   }
   for (const key in other) if (other[key] !== undefined) unmatched++;

@@ -126,7 +126,7 @@ export function isPlainJson(value: unknown, depthLeft: number = codecDepthMax): 
     }
     return true;
   }
-  if (Object.getPrototypeOf(value) !== Object.prototype) return false;
+  if (value.constructor !== Object) return false; // much faster than `Object.getPrototypeOf`
   for (const key in value) {
     if (isForbiddenKey(key)) return false;
     if (!isPlainJson((value as Record<string, unknown>)[key], depthLeft - 1)) return false; // its key

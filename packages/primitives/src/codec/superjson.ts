@@ -133,7 +133,7 @@ function parse(text: string, attachments: AttachmentReader): unknown {
   const envelope: unknown = JSON.parse(text);
   if (!isPlainObject(envelope) || !Object.hasOwn(envelope, "json")) throw missingPart("envelope");
   const { json, meta } = envelope;
-  if (isSuspect(text)) throwIfBadShape(json);
+  throwIfBadShape(json);
   if (meta === undefined) return json;
   const { v, values } = isPlainObject(meta) ? meta : {};
   if (v !== 1) throw missingPart("annotations");
