@@ -48,7 +48,7 @@ const looks = new Set([
 ]);
 
 /** Options that need this very process: its input, its log, or an end that is not by itself. */
-const ownOptions = /^(-[wvh]|--(watch|verbose|help)\b)|(^|=)-$/;
+const ownOptions = /^(-[wvh]|--(watch|verbose|help|listen)\b)|(^|=)-$/;
 
 /**
  * The socket for the background process of this user and build, so that no process answers with other code
