@@ -10,7 +10,7 @@ const figures = {
   bytes: count,
   dropped: count,
   /** Items that the consumer's filter left out. */
-  filtered: v.optional(count),
+  filtered: count,
   uptimeMs: v.number(),
 };
 /** A consumer's choice of items. */
@@ -49,7 +49,7 @@ const produced = v.object({
     v.object({ ...figures, ...choices, waitingItems: count, waitingBytes: count }),
   ),
   /** Items that were dropped for slow consumers and for groups, former ones included: all, and in the last hour. */
-  lost: v.optional(v.object({ total: count, lastHour: count })),
+  lost: v.object({ total: count, lastHour: count }),
   /** The most recently refused consumers by peer, and the reasons. */
   refused: v.record(text, v.object({ at: v.number(), reason: text })),
   /** Consumer groups by name. `members`: the number of unacknowledged items of each, by peer. */
@@ -73,7 +73,7 @@ const consumed = v.object({
   items: count,
   bytes: count,
   gaps: count,
-  filtered: v.optional(count),
+  filtered: count,
   /** The consumer group that it is a member of. */
   group: v.optional(text),
   /** Subscriptions by peer. */

@@ -123,7 +123,7 @@ export function consumerGroupsOf({ producers }: Pick<Stream, "producers">): Cons
 
 /** Items that producers dropped in the last hour, also for consumers that have left. */
 export function lostOf({ producers }: Pick<Stream, "producers">): number {
-  return [...producers.values()].reduce((sum, { lost }) => sum + (lost?.lastHour ?? 0), 0);
+  return [...producers.values()].reduce((sum, { lost }) => sum + lost.lastHour, 0);
 }
 
 function addProduced(stream: Draft, peer: Peer, produced: ProducedStream): void {

@@ -152,8 +152,8 @@ const producerColumns: readonly Column<ProducerRow>[] = [
     name: "lost",
     title: "Lost in 1 h",
     numeric: true,
-    by: ({ lost }) => lost?.lastHour ?? 0,
-    cell: ({ lost }) => formatCount(lost?.lastHour ?? 0),
+    by: ({ lost }) => lost.lastHour,
+    cell: ({ lost }) => formatCount(lost.lastHour),
   },
 ];
 

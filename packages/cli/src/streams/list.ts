@@ -250,7 +250,7 @@ function choiceOf({
   filtered,
 }: ProducedStream["consumers"][string]): Pick<SubscriptionRow, "filter" | "lag" | "filtered"> {
   return {
-    ...(filter !== undefined && { filter, filtered: filtered ?? 0 }),
+    ...(filter !== undefined && { filter, filtered }),
     ...(lag !== undefined && { lag }),
   };
 }

@@ -409,7 +409,8 @@ function unstable(look: Look, groups: Groups): FoundProblem {
 function heldBack(look: Look, group: ObservedGroup): FoundProblem[] {
   const { version, me, members } = group.best;
   const latest = members[me]?.version;
-  if (version === undefined || latest === undefined || version >= latest) return [];
+  // Level 0 means that the group has had no leader yet, which is not a matter of releases.
+  if (version === 0 || latest === undefined || version >= latest) return [];
   const waits = Object.values(members).filter((member) => (member.version ?? 0) < latest);
   if (waits.length === 0) return []; // it is about to agree
   const names = waits.map(({ peer, bonded }) => `${look.nameOf(peer)}${bonded ? "" : " (away)"}`);

@@ -43,7 +43,7 @@ export class ProducerStats {
     if (oldest <= minute - 60) this.#lostByMinute.delete(oldest);
   }
 
-  get lost(): NonNullable<ProducedStream["lost"]> {
+  get lost(): ProducedStream["lost"] {
     const recent = [...this.#lostByMinute].filter(([minute]) => minute > this.#minute - 60);
     return { total: this.#lost, lastHour: recent.reduce((sum, [, items]) => sum + items, 0) };
   }
