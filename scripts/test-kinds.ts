@@ -28,7 +28,7 @@ export const longTests: readonly string[] = globSync(
     "packages/functions/test/simulation/at-most-once.test.ts",
     "packages/groups/test/{elections-faults,zones}.test.ts",
     "packages/streams/test/{tree,processes/tree}.test.ts",
-    // builds: of the last release, and of the site
+    // an upgrade of real processes, and the build of the site
     "tooling/release/upgrade/upgrade.test.ts",
     "tooling/site/site.test.ts",
     // the packed packages in tsx, esbuild, Next.js, NestJS and jest

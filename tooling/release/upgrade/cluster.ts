@@ -35,6 +35,7 @@ interface Member {
   readonly init: MemberInit;
   process: ChildProcess | undefined;
   isSettled: boolean;
+  level: number;
   contents: ((collections: Contents) => void) | undefined;
 }
 type Contents = Extract<Notice, { kind: "contents" }>["collections"];
@@ -76,6 +77,11 @@ export class Cluster {
     return this.#members.map(({ init }) => init.name);
   }
 
+  /** The feature level that each member last reported for its group (rule R20 of groups). */
+  get levels(): readonly number[] {
+    return this.#members.map(({ level }) => level);
+  }
+
   /** The longest pauses since the last call. */
   takePauses(): Pauses {
     const pauses = this.#pauses;
@@ -94,7 +100,7 @@ export class Cluster {
       const dir = join(this.#folder, name);
       mkdirSync(dir, { recursive: true });
       const init = { name, dir, port, seeds, secret, groupKey, pauseMs: this.#pauseMs };
-      const member = { init, process: undefined, isSettled: false, contents: undefined };
+      const member = { init, process: undefined, isSettled: false, level: 0, contents: undefined };
       this.#members.push(member);
       this.#start(member, release);
     }
@@ -141,7 +147,7 @@ export class Cluster {
     if (typeof contents === "string") return [`${name} cannot be read: ${contents}`];
     return [...expected].flatMap(([to, writers]) => {
       const items = new Set(contents[to]);
-      const missing = [...writers].flatMap(([writer, numbers]) => {
+      const missing = [...writers].flatMap(([writer, numbers]): (number | string)[] => {
         if (to === "stream" && writer === name) return []; // a consumer does not receive its own items
         if (!hasLatestOnly(to)) return [...numbers].filter((one) => !items.has(`${writer}:${one}`));
         const last = [...items].find((item) => item.startsWith(`${writer}:`))?.split(":")[1] ?? 0;
@@ -175,8 +181,9 @@ export class Cluster {
   #hear(member: Member, notice: Notice): void {
     const { name } = member.init;
     switch (notice.kind) {
-      case "settled":
-        member.isSettled = notice.is;
+      case "status":
+        member.isSettled = notice.isSettled;
+        member.level = notice.level;
         return;
       case "written":
         this.#add(notice.to, name, notice.number);

@@ -5,7 +5,15 @@ import { parseArgs } from "node:util";
 import { createProcessReaper } from "@mosaik/testing/processes";
 import { root } from "../src/workspace.ts";
 import { Cluster } from "./cluster.ts";
-import { baseline, checkOut, findCommit, packAndInstall, present } from "./releases.ts";
+import {
+  checkOut,
+  findCommit,
+  lastRelease,
+  next,
+  packAndInstall,
+  present,
+  type Release,
+} from "./releases.ts";
 import { type Step, shortPlan, upgrade, wholePlan } from "./upgrade.ts";
 
 /*
@@ -14,7 +22,8 @@ import { type Step, shortPlan, upgrade, wholePlan } from "./upgrade.ts";
  *
  *   pnpm upgrade-test [--from COMMIT] [--seconds 5] [--sources] [--short] [--json]
  *
- * `--from`: a commit or a tag; by default the last release. `--seconds`: the time under load between two steps.
+ * `--from`: a commit or a tag; by default the last release. If there is none yet, the present code is upgraded to
+ * a made-up next release instead. `--seconds`: the time under load between two steps.
  * `--sources`: run both from their sources, instead of building, packing and installing what is published.
  * `--short`: from their sources, until most members have the present code, and one step back. It is not part of
  * the tests: members elect a new leader after half a second of silence, which a machine full of tests causes.
@@ -30,9 +39,9 @@ const { values } = parseArgs({
     json: { type: "boolean", default: false },
   },
 });
-const wanted = values.from ?? (await baseline());
-const commit = await findCommit(wanted);
-if (commit === undefined) {
+const wanted = values.from ?? (await lastRelease());
+const commit = wanted === undefined ? undefined : await findCommit(wanted);
+if (wanted !== undefined && commit === undefined) {
   const fetch = `get it with "git fetch origin ${wanted}", or choose another one with --from`;
   process.stderr.write(`this clone does not have the commit ${wanted}: ${fetch}\n`);
   process.exit(2);
@@ -45,14 +54,7 @@ const onStep = ({ step, writesMs, itemsMs, restartMs, lost }: Step): void => {
 const folder = await mkdtemp(join(tmpdir(), "mosaik-upgrade-"));
 const reaper = createProcessReaper("upgrade test", folder);
 try {
-  const sources = join(folder, "earlier");
-  const tools = !values.sources && !values.short;
-  let [from, to] = [await checkOut(commit, sources, { tools }), present];
-  if (tools) {
-    say("building and packing both releases");
-    from = await packAndInstall(from.name, sources, join(folder, "from"));
-    to = await packAndInstall(to.name, root, join(folder, "to"));
-  }
+  const [from, to] = await releases();
   const loadMs = Number(values.seconds) * 1_000;
   const plan = values.short ? shortPlan : wholePlan;
   const report = await upgrade(new Cluster(folder, reaper), { from, to, plan, loadMs, onStep });
@@ -62,4 +64,21 @@ try {
   process.exitCode = report.problems.length === 0 ? 0 : 1;
 } finally {
   await reaper.close();
+}
+
+/** The release that the cluster starts with, and the release that it is upgraded to. */
+async function releases(): Promise<readonly [from: Release, to: Release]> {
+  if (commit === undefined) {
+    say("nothing has been released yet: upgrading to a made-up next release");
+    return [present, next];
+  }
+  const sources = join(folder, "earlier");
+  const tools = !values.sources && !values.short;
+  const earlier = await checkOut(commit, sources, { tools });
+  if (!tools) return [earlier, present];
+  say("building and packing both releases");
+  return [
+    await packAndInstall(earlier.name, sources, join(folder, "from")),
+    await packAndInstall(present.name, root, join(folder, "to")),
+  ];
 }

@@ -3,6 +3,7 @@
 import {
   createNode,
   defineCell,
+  defineCollections,
   defineList,
   defineMachine,
   defineMap,
@@ -13,7 +14,6 @@ import {
   lanTimings,
   parseGroupKey,
 } from "mosaik";
-import { defineCollections } from "mosaik/advanced";
 import { z } from "zod";
 
 /** Arguments of a member. */
@@ -22,16 +22,16 @@ export interface MemberInit {
   readonly dir: string;
   readonly port: number;
   readonly seeds: readonly string[];
-  readonly secret: string | readonly string[];
-  readonly groupKey: string | readonly string[];
+  readonly secret: string;
+  readonly groupKey: string;
   /** Time between two writes to a collection, and between two items, ms. */
   readonly pauseMs: number;
 }
 
 /** A message from a member to the cluster. Times are those of the machine, ms. */
 export type Notice =
-  /** All groups can do without another member. */
-  | { readonly kind: "settled"; readonly is: boolean }
+  /** `isSettled`: all groups can do without another member. `level`: the feature level of the machine's group. */
+  | { readonly kind: "status"; readonly isSettled: boolean; readonly level: number }
   | { readonly kind: "written"; readonly to: string; readonly number: number; readonly at: number }
   | {
       readonly kind: "received";
@@ -90,15 +90,12 @@ const Ticks = defineView("ticks", {
 });
 
 const init: MemberInit = JSON.parse(process.argv[2] ?? "{}");
-const { name, dir, port, seeds, pauseMs } = init;
+const { name, dir, port, seeds, secret, pauseMs } = init;
 const say = (notice: Notice): void => void process.send?.(notice);
 const now = (): number => performance.timeOrigin + performance.now();
 process.on("disconnect", () => process.exit(1));
 
-/** One secret, or several where the release knows that: the types are those of the newest. */
-const secret = init.secret as string;
-const parsed = [init.groupKey].flat().map(parseGroupKey);
-const key = (parsed.length === 1 ? parsed[0] : parsed) as ReturnType<typeof parseGroupKey>;
+const key = parseGroupKey(init.groupKey);
 
 const node = await createNode({
   network: "upgraded",
@@ -120,9 +117,13 @@ const [{ collections }, alone, written] = await Promise.all([
   node.groups.join({ ...options, machine: Written }),
 ]);
 const groups = [collections.map, alone, written];
-const tellSettled = (): void =>
-  say({ kind: "settled", is: groups.every(({ status }) => status.value.settled) });
-for (const { status } of groups) status.subscribe(tellSettled);
+const tellStatus = (): void =>
+  say({
+    kind: "status",
+    isSettled: groups.every(({ status }) => status.value.settled),
+    level: written.status.value.version,
+  });
+for (const { status } of groups) status.subscribe(tellStatus);
 
 const ending = new AbortController();
 const { signal } = ending;
@@ -137,7 +138,7 @@ const write: Record<string, (item: string, number: number) => Promise<unknown>> 
 };
 const writing = [...Object.keys(write).map(writeTo), tick()];
 void receive();
-void history();
+void replay();
 
 process.on("message", async () => {
   say({ kind: "contents", collections: await contents().catch(String) });

@@ -5,7 +5,7 @@ import { packAll } from "../src/tarball.ts";
 
 /** A release whose members can be started. */
 export interface Release {
-  /** `present`, or the commit. */
+  /** `present`, `next`, or the commit. */
   readonly name: string;
   /** The program of a member, beside the packages that it imports. */
   readonly program: string;
@@ -22,13 +22,16 @@ export const present: Release = {
   execArgv: ["--conditions=mosaik-source"],
 };
 
-/** The first state whose members ignore fields that they do not know. There is no release yet. */
-const firstCommit = "4930215c6c6542cc9b1f4945fc871c71876f6015";
+/** A made-up next release: the code of the working tree, with every protocol one version later. */
+export const next: Release = {
+  name: "next",
+  program,
+  execArgv: [...present.execArgv, "--import", import.meta.resolve("./next-release.ts")],
+};
 
-/** The last release: its tag, or the first state that works with this one while there is none. */
-export async function baseline(): Promise<string> {
-  const tag = await git("describe", "--tags", "--abbrev=0", "--match", "mosaik@*");
-  return tag ?? firstCommit;
+/** The tag of the last release; `undefined` if there is none yet. */
+export function lastRelease(): Promise<string | undefined> {
+  return git("describe", "--tags", "--abbrev=0", "--match", "mosaik@*");
 }
 
 /** The full hash of a commit; `undefined` where this clone does not have it. */

@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { createProcessReaper } from "@mosaik/testing/processes";
 import { expect, test } from "vitest";
 import { Cluster } from "./cluster.ts";
-import { baseline, checkOut, findCommit, present } from "./releases.ts";
-import { shortPlan, upgrade } from "./upgrade.ts";
+import { next, present } from "./releases.ts";
+import { upgrade, wholePlan } from "./upgrade.ts";
 
 /** Time under load between two restarts, ms. */
 const loadMs = 500;
@@ -13,21 +13,30 @@ const loadMs = 500;
 const pauseMs = 200;
 
 // Pauses are left to `pnpm upgrade-test`: a machine full of tests lets members wait, and elect new leaders.
-test("members of the last release are upgraded, and one goes back, without a loss", async () => {
+test("members are upgraded to a next release, and one goes back on the way, without a loss", async () => {
   const folder = await mkdtemp(join(tmpdir(), "mosaik-upgrade-"));
   const reaper = createProcessReaper("upgrade test", folder);
   try {
-    const commit = await findCommit(await baseline());
-    // A clone without history only shows that members can be replaced.
-    const from = commit === undefined ? present : await checkOut(commit, join(folder, "earlier"));
     const cluster = new Cluster(folder, reaper, pauseMs);
-    const { steps } = await upgrade(cluster, { from, to: present, plan: shortPlan, loadMs });
-    expect(steps.map(({ step, lost }) => ({ step, lost }))).toEqual(
-      [present, present, from].map(({ name }, at) => ({
-        step: `member-${at === 0 ? 1 : 2} to ${name}`,
-        lost: [],
-      })),
-    );
+    const levels: number[] = [];
+    const onStep = (): void => void levels.push(Math.max(...cluster.levels));
+    const { steps } = await upgrade(cluster, {
+      from: present,
+      to: next,
+      plan: wholePlan,
+      loadMs,
+      onStep,
+    });
+    expect(steps.map(({ step, lost }) => [step, lost])).toEqual([
+      ["member-1 to next", []],
+      ["member-2 to next", []],
+      ["member-2 to present", []],
+      ["member-2 to next", []],
+      ["member-3 to next", []],
+    ]);
+    // The group uses the features of the next release only once its last member has been upgraded.
+    expect(levels.slice(0, -1)).toEqual([1, 1, 1, 1]);
+    await expect.poll(() => cluster.levels).toEqual([2, 2, 2]);
   } finally {
     await reaper.close();
   }
