@@ -181,12 +181,12 @@ describe("help", () => {
     for (const args of [[], ["peers"], ["peers", "ls", "--nothing"], ["explain", "NO_SUCH_CODE"]]) {
       const misused = await invoke(args);
       expect([2, 3]).toContain(misused.exitCode);
-      expect(misused.err).toMatch(/error\[(USAGE|INVALID_CONFIG)\]: .+\ntry: /);
+      expect(misused.err).toMatch(/error\[(USAGE|INVALID_CONFIG|NOT_FOUND)\]: .+\ntry: /);
     }
   });
 
   test("explain prints the explanation of a code", async () => {
-    expect(await output(["explain", "network_unreachable"])).toMatchSnapshot();
+    expect(await output(["explain", "unavailable"])).toMatchSnapshot();
   });
 });
 
