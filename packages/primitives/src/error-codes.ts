@@ -121,7 +121,7 @@ export type ErrorCode =
   | "FILE_ERROR"
   /** Command line only: a health check found a problem. Read the findings that it printed. */
   | "UNHEALTHY"
-  /** Command line only: an unexpected failure of mosaik or of the machine. Report it. */
+  /** Command line and inspector only: an unexpected failure of mosaik or of the machine. Report it. */
   | "INTERNAL";
 
 /**

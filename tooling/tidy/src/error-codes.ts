@@ -19,8 +19,8 @@ const systemCode = /^(E[A-Z]+|EAI_[A-Z]+|ERR_[A-Z_]+|MODULE_NOT_FOUND)$/;
  */
 export function errorCodes({ files, modules }: Repository): Violation[] {
   const thrown = new Set<string | undefined>();
-  for (const { path, kind, ast } of modules.values()) {
-    if (kind !== "source" || !path.startsWith("packages/")) continue;
+  for (const { kind, ast } of modules.values()) {
+    if (kind === "test" || kind === "outside") continue;
     for (const [, code] of ast.text.matchAll(creation)) thrown.add(code);
   }
 

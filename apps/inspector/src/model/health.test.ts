@@ -24,6 +24,7 @@ function membership(me: string, of: object): object {
     instance: "i",
     conflicts: [],
     members: { [`${a}#1`]: member(a), [`${b}#1`]: member(b) },
+    version: 1,
     lastIndex: 9,
     commit: 9,
     applied: 9,

@@ -65,7 +65,7 @@ function catalogOf(peer: Peer): ObservedNode["catalog"] {
 
 function accessOf({ access }: Peer): ObservedNode["access"] {
   if (access?.state !== "failed") return access?.state ?? "opening";
-  if (access.code === "FAILED") return "opening"; // this page failed, not the node
+  if (access.code === "INTERNAL") return "opening"; // this page failed, not the node
   return accessAfter(access.code);
 }
 

@@ -170,5 +170,5 @@ function describeError(error: unknown): { readonly code: string; readonly why: s
   if (error instanceof DOMException && error.name === "TimeoutError") {
     return { code: "TIMEOUT", why: "the node did not answer in time" };
   }
-  return { code: "FAILED", why: error instanceof Error ? error.message : String(error) };
+  return { code: "INTERNAL", why: error instanceof Error ? error.message : String(error) };
 }

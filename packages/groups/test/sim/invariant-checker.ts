@@ -129,8 +129,8 @@ export class InvariantChecker {
   /** Checks a new status of a member. */
   statusChanged(node: SimNode, group: RegistersGroup, status: GroupStatus): void {
     const { me } = group;
-    const { role, term, instance, state, reason, conflicts, lastIndex } = status;
-    if (state === "halted") this.#halted(node, reason);
+    const { role, term, instance, state, conflicts, lastIndex } = status;
+    if (state === "halted") this.#halted(node, status);
     if (conflicts.length > 0) this.#conflictSeen(node, conflicts);
     this.#memberOf.set(node, me);
     const hadEntries = (this.#statusOf.get(group)?.lastIndex ?? 0) > 0;
@@ -330,11 +330,11 @@ export class InvariantChecker {
     }
   }
 
-  #halted(node: SimNode, reason: string | undefined): void {
+  #halted(node: SimNode, { reason, haltedBy }: GroupStatus): void {
     if (reason?.startsWith("another node with the secret key") && node.hasTwin) {
       return void this.#sim.goals.add("duplicate stopped");
     }
-    if (!reason?.startsWith("the storage failed") || !node.hadDiskFault) {
+    if (haltedBy === "check" || !node.hadDiskFault) {
       this.#sim.fail(`${node.name} halts: ${reason}`);
     }
     this.#sim.goals.add("storage failed");
