@@ -32,9 +32,24 @@ export const blockBytesMax = 65_536;
 
 /**
  * Time for which a block accepts items. Too small: a slow stream costs a block per item. Too large:
- * `sinceMs` becomes less exact, and items are stored later.
+ * `sinceMs` and `ageMs` become less exact.
  */
 export const blockOpenMs = 1_000;
+
+/**
+ * Time for which new items wait for more before they are written and synced, unless their producer waits for a
+ * confirmation. Too small: a steady stream costs a sync per item. Too large: a crash loses more.
+ */
+export const syncDelayMs = 100;
+
+/** Bytes of new items that are written and synced without waiting for {@link syncDelayMs}. */
+export const commitBytes = 1024 * 1024;
+
+/** Number of failed reads in a row after which a stored block counts as damaged. */
+export const readAttemptsMax = 5;
+
+/** Number of files that a history keeps open. */
+export const openSegmentsMax = 8;
 
 /** Smallest number of blocks in a full history: a block has at most an eighth of each limit. */
 export const blocksMin = 8;
@@ -52,7 +67,7 @@ export const retainDefaults = {
 /** Bytes in memory that are not stored yet; producers wait beyond it. */
 export const unwrittenBytesMax = 8 * 1024 * 1024;
 
-/** Size at which a file of stored history is complete. Files are deleted as a whole. */
+/** Size at which a file of stored history is complete. A file is deleted when all its items are dropped. */
 export const segmentBytesMax = 8 * 1024 * 1024;
 
 /** Bytes in flight from each producer to a history, which has to hold them while it fills a gap. */

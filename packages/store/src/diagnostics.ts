@@ -10,6 +10,8 @@ const retained = v.object({
   state: v.picklist(["retaining", "failed", "closed"]),
   durability: v.picklist(["memory", "fsync"]),
   items: count,
+  /** Number of the items that are synced to a durable storage. */
+  durableItems: count,
   bytes: count,
   damagedBlocks: count,
   /** Number of producers. `runs` contains the first 256. */

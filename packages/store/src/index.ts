@@ -5,7 +5,15 @@ export {
   RetainedStreamsSection,
   ViewsSection,
 } from "./diagnostics.ts";
-export type { BlockHeader, BlockLog, BlockStorage } from "./history/block-storage.ts";
+export type {
+  BlockLog,
+  BlockStorage,
+  DroppedRun,
+  FoundRecords,
+  PlacedRecord,
+  RecordHeader,
+  StoredRecord,
+} from "./history/block-storage.ts";
 export type { HistoryStatus, RetainedHistory, RetainOptions } from "./history/retained-history.ts";
 export { type History, type HistoryOptions, history, type InitialState } from "./history.ts";
 export type { PeersByRole } from "./peers.ts";

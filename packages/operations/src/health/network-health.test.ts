@@ -356,6 +356,7 @@ test("a disk that fails under a history, or damages files, is a problem of its n
     durability: "fsync",
     items: 0,
     bytes: 0,
+    durableItems: 0,
     damagedBlocks: 0,
     producers: 0,
     runs: {},

@@ -7,7 +7,8 @@ import { openSegmentLog } from "./segment-log.ts";
 
 /**
  * Storage for the history of streams in files: one folder per stream, with append-only segments and
- * checksums over every byte. Completed blocks are synced to disk at least once a second. Only one process
+ * checksums over every byte. New items are synced within a tenth of a second, and dropped ones are
+ * overwritten or deleted within a second. Only one process
  * at a time can open the history of a stream.
  *
  * @example

@@ -1,7 +1,25 @@
-import { checkOptions, equalBytes, isMosaikError, MosaikError, sha256 } from "@mosaik/primitives";
+import {
+  checkOptions,
+  concatBytes,
+  encodeUtf8,
+  equalBytes,
+  invariant,
+  isMosaikError,
+  MosaikError,
+  type PeerId,
+  sha256,
+} from "@mosaik/primitives";
 import { takeLock } from "@mosaik/storage/browser";
 import { type DBSchema, type IDBPDatabase, openDB } from "idb";
-import type { BlockHeader, BlockLog, BlockStorage } from "./block-storage.ts";
+import * as v from "valibot";
+import type {
+  BlockLog,
+  BlockStorage,
+  DroppedRun,
+  FoundRecords,
+  RecordHeader,
+  StoredRecord,
+} from "./block-storage.ts";
 
 /** Options of {@link indexedDbBlocks}. */
 export interface IndexedDbBlocksOptions {
@@ -11,7 +29,7 @@ export interface IndexedDbBlocksOptions {
 
 /**
  * Storage for the history of streams in IndexedDB, for nodes in browsers: one database per stream, and one
- * durable transaction per block, with a checksum over every byte. Only one tab or worker of the origin at a
+ * durable transaction per write, with a checksum over every byte. Only one tab or worker of the origin at a
  * time can open the history of a stream. **The browser and its user may delete the data at any time.**
  *
  * @throws TypeError if IndexedDB or Web Locks are missing: outside of browsers, and on pages that are not
@@ -48,33 +66,39 @@ export function indexedDbBlocks(options: IndexedDbBlocksOptions = {}): BlockStor
   };
 }
 
+/** The keys of `headers` are generated: they rise, and none is used twice. */
 interface BlockSchema extends DBSchema {
-  headers: { key: number; value: BlockHeader };
-  /** The SHA-256 of a block's frames, followed by the frames. */
+  headers: { key: number; value: RecordHeader };
+  /** The checksum of a record, followed by its frames. */
   frames: { key: number; value: Uint8Array };
+  manifest: { key: "dropped"; value: readonly DroppedRun[] };
 }
 
 type Database = IDBPDatabase<BlockSchema>;
 
-/** The blocks of a stream in a database. The header and the frames of a block share a transaction. */
-class IndexedDbLog implements BlockLog {
-  readonly found: readonly BlockHeader[];
-  readonly damaged: number;
+const checksumBytes = 32;
+const durably = { durability: "strict" } as const;
+
+/** The records of a stream in a database. Each change is one transaction, so a crash leaves all of it or nothing. */
+class IndexedDbLog implements BlockLog<number> {
   readonly #database: Database;
   readonly #release: () => Promise<void>;
+  #found: FoundRecords<number> | undefined;
 
   /** Opens or creates a database. `release` releases its lock. */
   static async open(name: string, release: () => Promise<void>): Promise<IndexedDbLog> {
+    let database: Database | undefined;
     try {
-      const database = await openDB<BlockSchema>(name, 1, {
+      database = await openDB<BlockSchema>(name, 1, {
         upgrade: (created) => {
-          created.createObjectStore("headers", { keyPath: "number" });
+          created.createObjectStore("headers", { autoIncrement: true });
           created.createObjectStore("frames");
+          created.createObjectStore("manifest");
         },
       });
-      const headers = await database.getAll("headers"); // in order of their numbers
-      return new IndexedDbLog(database, headers, release);
+      return new IndexedDbLog(database, await findRecords(database), release);
     } catch (cause) {
+      database?.close();
       await release();
       throw cause;
     }
@@ -82,45 +106,52 @@ class IndexedDbLog implements BlockLog {
 
   private constructor(
     database: Database,
-    headers: readonly BlockHeader[],
+    found: FoundRecords<number>,
     release: () => Promise<void>,
   ) {
     this.#database = database;
+    this.#found = found;
     this.#release = release;
-    this.found = headers.filter(isHeader);
-    this.damaged = headers.length - this.found.length;
   }
 
-  async append(header: BlockHeader, frames: Uint8Array): Promise<void> {
-    const value = new Uint8Array(32 + frames.byteLength);
-    value.set(sha256(frames));
-    value.set(frames, 32);
-    const change = this.#database.transaction(["headers", "frames"], "readwrite", {
-      durability: "strict",
+  takeFound(): FoundRecords<number> {
+    const found = this.#found;
+    invariant(found !== undefined, "the records of a log are taken once");
+    this.#found = undefined;
+    return found;
+  }
+
+  async append(records: readonly StoredRecord[]): Promise<number[]> {
+    const change = this.#database.transaction(["headers", "frames"], "readwrite", durably);
+    const adding = records.map(async (record) => {
+      const value = concatBytes(checksumOf(record), record.frames);
+      const key = await change.objectStore("headers").add(record.header);
+      return change.objectStore("frames").put(value, key);
     });
-    await Promise.all([
-      change.objectStore("headers").put({ ...header }),
-      change.objectStore("frames").put(value, header.number),
-      change.done,
-    ]);
+    const [keys] = await Promise.all([Promise.all(adding), change.done]);
+    return keys;
   }
 
-  async read(number: number): Promise<Uint8Array | undefined> {
-    const value: unknown = await this.#database.get("frames", number);
-    if (!(value instanceof Uint8Array)) return undefined;
-    const frames = value.subarray(32);
-    return equalBytes(sha256(frames), value.subarray(0, 32)) ? frames : undefined;
+  async read(keys: readonly number[]): Promise<StoredRecord[] | undefined> {
+    const reading = this.#database.transaction(["headers", "frames"]);
+    const all = keys.map(async (key) => {
+      const header: unknown = await reading.objectStore("headers").get(key);
+      const value: unknown = await reading.objectStore("frames").get(key);
+      if (!isHeader(header) || !(value instanceof Uint8Array)) return undefined;
+      const record = { header, frames: value.subarray(checksumBytes) };
+      return equalBytes(checksumOf(record), value.subarray(0, checksumBytes)) ? record : undefined;
+    });
+    const [records] = await Promise.all([Promise.all(all), reading.done]);
+    return records.every((record) => record !== undefined) ? records : undefined;
   }
 
-  /** Does nothing: every block is durable as soon as it is written. */
-  async sync(): Promise<void> {}
-
-  async dropBefore(number: number): Promise<void> {
-    const range = IDBKeyRange.upperBound(number, true);
-    const change = this.#database.transaction(["headers", "frames"], "readwrite");
+  async drop(keys: readonly number[], dropped: readonly DroppedRun[]): Promise<void> {
+    const stores = ["headers", "frames", "manifest"] as const;
+    const change = this.#database.transaction(stores, "readwrite", durably);
     await Promise.all([
-      change.objectStore("headers").delete(range),
-      change.objectStore("frames").delete(range),
+      ...keys.map((key) => change.objectStore("headers").delete(key)),
+      ...keys.map((key) => change.objectStore("frames").delete(key)),
+      change.objectStore("manifest").put(dropped, "dropped"),
       change.done,
     ]);
   }
@@ -131,15 +162,49 @@ class IndexedDbLog implements BlockLog {
   }
 }
 
-/** True if a stored value is a valid header. The user may have changed the database. */
-function isHeader(header: Partial<Record<keyof BlockHeader, unknown>>): header is BlockHeader {
-  const { producer, incarnation, number, sequence, items, bytes, fromMs, toMs } = header;
-  const counts = [number, sequence, items, bytes];
-  const times = [fromMs, toMs];
-  return (
-    typeof producer === "string" &&
-    typeof incarnation === "string" &&
-    counts.every((count) => Number.isSafeInteger(count)) &&
-    times.every((time) => Number.isFinite(time))
-  );
+/** Finds the records of a database, and deletes those whose header is invalid: nothing could ever read or drop them. */
+async function findRecords(database: Database): Promise<FoundRecords<number>> {
+  const keys = await database.getAllKeys("headers");
+  const headers: unknown[] = await database.getAll("headers");
+  const records: { header: RecordHeader; place: number }[] = [];
+  for (const [index, place] of keys.entries()) {
+    const header = headers[index];
+    if (isHeader(header)) records.push({ header, place });
+    else {
+      await database.delete("frames", place);
+      await database.delete("headers", place);
+    }
+  }
+  const runs: unknown = await database.get("manifest", "dropped");
+  const dropped = Array.isArray(runs) ? runs.filter((run) => v.is(droppedRun, run)) : [];
+  return { records, dropped, damaged: keys.length - records.length, tornBytes: 0 };
+}
+
+/** A hash of the header and the frames, so that neither can change or be paired with another. */
+function checksumOf({ header, frames }: StoredRecord): Uint8Array {
+  const { producer, incarnation, sequence, items, bytes, fromMs, toMs, version } = header;
+  const fields = [producer, incarnation, sequence, items, bytes, fromMs, toMs, version].join();
+  return sha256(concatBytes(sha256(frames), encodeUtf8(fields)));
+}
+
+// The user may have changed the database, so what it contains is checked.
+const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const time = v.pipe(v.number(), v.finite());
+const run = {
+  producer: v.custom<PeerId>((id) => typeof id === "string"),
+  incarnation: v.pipe(v.string(), v.regex(/^[0-9a-f]{16}$/)),
+  toMs: time,
+};
+const droppedRun = v.object({ ...run, end: count });
+const recordHeader = v.object({
+  ...run,
+  sequence: count,
+  items: count,
+  bytes: count,
+  fromMs: time,
+  version: count,
+});
+
+function isHeader(value: unknown): value is RecordHeader {
+  return v.is(recordHeader, value);
 }

@@ -1,7 +1,8 @@
-import type { PeerId } from "@mosaik/primitives";
+import { invariant, type PeerId } from "@mosaik/primitives";
 import { blockBytesMax, blockOpenMs, blocksMin, producerRunsMax } from "../config.ts";
 import { type Frames, firstOf, type VersionedFrames, withoutFirst } from "../frames.ts";
 import type { Offset } from "../position.ts";
+import type { DroppedRun, PlacedRecord, RecordHeader, StoredRecord } from "./block-storage.ts";
 
 /** Limits of a history. */
 export interface HistoryLimits {
@@ -31,6 +32,22 @@ export type BlockLookup =
   | { readonly kind: "gap"; readonly until: number }
   | { readonly kind: "end" };
 
+/** Consecutive items of a run, from a sequence up to another (exclusive). */
+export interface SequenceRange {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** Callbacks of {@link RetainedBlocks}. */
+export interface BlockEvents {
+  /** Called when items of that size were added to a block. */
+  readonly appended?: (block: Block, bytes: number) => void;
+  /** Called when a block is complete. */
+  readonly sealed?: (block: Block) => void;
+  /** Called when a block has left the history. */
+  readonly dropped?: (block: Block) => void;
+}
+
 interface Run {
   readonly producer: PeerId;
   readonly incarnation: string;
@@ -38,6 +55,8 @@ interface Run {
   end: number;
   /** Ages of dropped items. */
   dropped: DroppedItems[];
+  /** The latest items that were stored without a gap. Some may have been dropped since. */
+  stored: SequenceRange;
 }
 
 /**
@@ -46,7 +65,8 @@ interface Run {
  * Invariants:
  * 1. The limits for items and bytes are never exceeded; after {@link RetainedBlocks.expire} neither is
  *    the one for age, by any block.
- * 2. The items that were retained first are dropped first, in blocks of at most an eighth of the limits.
+ * 2. Beyond the limits for items and bytes, the items that came first are dropped first, in blocks of at most an
+ *    eighth of the limits.
  * 3. The items of a run are in order and stored once. Items that were not retained leave a gap between
  *    blocks, before the first or after the last.
  * 4. A sealed block never changes, except its times if the clock that gave them was wrong.
@@ -54,29 +74,19 @@ interface Run {
  */
 export class RetainedBlocks {
   readonly #limits: HistoryLimits;
-  readonly #onSealed: (block: Block) => void;
-  readonly #onDropped: (block: Block) => void;
+  readonly #on: BlockEvents;
   readonly #runs = new Map<string, Run>();
-  /** All blocks in the order of their creation, starting at `#head`. */
+  /** All blocks in the order of their creation, starting at `#head`. Some of them may be dropped already. */
   #blocks: (Block | undefined)[] = [];
   #head = 0;
   readonly #open = new Set<Block>();
-  #nextNumber = 0;
   #items = 0;
+  #storedItems = 0;
   #bytes = 0;
 
-  constructor(
-    limits: HistoryLimits,
-    on: {
-      /** Called when a block is complete. */
-      readonly sealed?: (block: Block) => void;
-      /** Called when a block was dropped; all blocks before it were too. */
-      readonly dropped?: (block: Block) => void;
-    } = {},
-  ) {
+  constructor(limits: HistoryLimits, on: BlockEvents = {}) {
     this.#limits = limits;
-    this.#onSealed = on.sealed ?? (() => {});
-    this.#onDropped = on.dropped ?? (() => {});
+    this.#on = on;
   }
 
   get items(): number {
@@ -85,6 +95,20 @@ export class RetainedBlocks {
 
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** Number of retained items that the storage has. */
+  get storedItems(): number {
+    return this.#storedItems;
+  }
+
+  /** How far the items of each run were dropped. */
+  get droppedRuns(): DroppedRun[] {
+    return [...this.#runs.values()].flatMap(({ producer, incarnation, dropped }) => {
+      const end = dropped.at(-1)?.end;
+      if (end === undefined) return [];
+      return { producer, incarnation, end, toMs: Math.max(...dropped.map(({ toMs }) => toMs)) };
+    });
   }
 
   /** The offset after the last item of each producer's latest run. */
@@ -112,20 +136,53 @@ export class RetainedBlocks {
       sequence += part.items;
       run.end = sequence;
       rest = withoutFirst(rest, part.items);
+      this.#on.appended?.(block, part.frames.byteLength);
       this.#trim();
     }
   }
 
-  /** Adds a stored block. Called in order of the block numbers. */
-  restore(block: Block): void {
-    const run = this.#run(block.producer, block.incarnation);
-    if (block.sequence < run.end) return;
-    this.#nextNumber = Math.max(this.#nextNumber, block.number + 1);
-    this.#add(run, block);
-    this.#items += block.items;
-    this.#bytes += block.bytes;
+  /** Continues after the items of a run that were dropped before a restart. Called before {@link restore}. */
+  restoreDropped({ producer, incarnation, end, toMs }: DroppedRun): void {
+    const run = this.#run(producer, incarnation);
+    run.end = end;
+    run.dropped = [{ end, toMs }];
+  }
+
+  /**
+   * Adds a record that was stored before a restart, in the order of storing. Returns false if its items were dropped
+   * or added already.
+   */
+  restore(header: RecordHeader, place: unknown): boolean {
+    const run = this.#run(header.producer, header.incarnation);
+    if (header.sequence < run.end) return false;
+    let block = run.blocks.at(-1);
+    // The records of one block have the same start time.
+    if (block?.fromMs !== header.fromMs || !this.#continues(block, header)) {
+      block = new Block(header, "restored");
+      this.#add(run, block);
+    }
+    block.grow(header.items, header.bytes, header.toMs);
+    this.#items += header.items;
+    this.#bytes += header.bytes;
     run.end = block.end;
+    this.markStored(block, header, place);
     this.#trim();
+    return true;
+  }
+
+  /** Notes that the storage has the next record of a block. */
+  markStored(block: Block, header: RecordHeader, place: unknown): void {
+    block.markStored(header, place);
+    if (!block.isDropped) this.#storedItems += header.items;
+    const run = this.#runs.get(keyOf(block.producer, block.incarnation));
+    if (run === undefined) return;
+    const from = run.stored.to === header.sequence ? run.stored.from : header.sequence;
+    run.stored = { from, to: header.sequence + header.items };
+  }
+
+  /** The latest items of a run that were stored without a gap. The range is empty if there are none. */
+  storedRange(producer: PeerId, incarnation: string): SequenceRange {
+    return this.#runs.get(keyOf(producer, incarnation))?.stored ?? noItems;
   }
 
   /** Completes all open blocks, or those that have been open for long enough. */
@@ -142,20 +199,32 @@ export class RetainedBlocks {
 
   /** Drops blocks that exceed the age limit. */
   expire(nowMs: number): void {
-    for (let block = this.#oldest(); block !== undefined; block = this.#oldest()) {
-      if (nowMs - block.toMs <= this.#limits.ageMs) return;
-      this.#drop(block);
+    // Each run on its own: items that were copied from another node are older than the blocks before them.
+    for (const { blocks } of this.#runs.values()) {
+      while (blocks[0] && nowMs - blocks[0].toMs > this.#limits.ageMs) this.#drop(blocks[0]);
     }
   }
 
-  /** Removes an unreadable block, which leaves a gap. */
-  remove(block: Block): void {
+  /** Removes a damaged block, which leaves gaps. Its `intact` records, which are in order, stay as blocks of their own. */
+  remove(block: Block, intact: readonly PlacedRecord[] = []): void {
     const run = this.#runs.get(keyOf(block.producer, block.incarnation));
-    const index = run?.blocks.indexOf(block) ?? -1;
-    if (index >= 0) run?.blocks.splice(index, 1);
-    const place = this.#blocks.indexOf(block);
-    if (place >= 0) this.#blocks.splice(place, 1);
-    if (index >= 0) this.#subtract(block);
+    if (run === undefined || block.isDropped) return;
+    if (run.stored.from < block.end) {
+      run.stored = { from: block.end, to: Math.max(block.end, run.stored.to) };
+    }
+    const parts = intact.map(({ header, place }) => {
+      const part = new Block(header, "restored");
+      part.grow(header.items, header.bytes, block.toMs);
+      part.markStored(header, place);
+      block.places.splice(block.places.indexOf(place), 1);
+      this.#items += part.items;
+      this.#storedItems += part.items;
+      this.#bytes += part.bytes;
+      return part;
+    });
+    run.blocks.splice(run.blocks.indexOf(block), 1, ...parts);
+    if (parts.length > 0) this.#blocks.splice(this.#blocks.indexOf(block), 0, ...parts);
+    this.#subtract(block);
   }
 
   /** The retained items of each run. With a time, also where items of that age or newer start. */
@@ -199,7 +268,7 @@ export class RetainedBlocks {
     const known = this.#runs.get(key);
     if (known !== undefined) return known;
     if (this.#runs.size >= producerRunsMax) this.#forgetOldestRun();
-    const run = { producer, incarnation, blocks: [], end: 0, dropped: [] };
+    const run = { producer, incarnation, blocks: [], end: 0, dropped: [], stored: noItems };
     this.#runs.set(key, run);
     return run;
   }
@@ -224,22 +293,35 @@ export class RetainedBlocks {
   #openBlock(run: Run, batch: VersionedFrames, sequence: number, atMs: number): Block {
     const last = run.blocks.at(-1);
     if (last !== undefined && this.#open.has(last)) {
-      const fits =
-        last.end === sequence &&
-        last.version === batch.version &&
-        last.items + batch.items <= this.#blockItemsMax &&
-        last.bytes + batch.frames.byteLength <= this.#blockBytesMax &&
-        atMs - last.fromMs < blockOpenMs;
-      if (fits) return last;
+      const { items, version } = batch;
+      const fits = this.#continues(last, {
+        sequence,
+        items,
+        version,
+        bytes: batch.frames.byteLength,
+      });
+      if (fits && atMs - last.fromMs < blockOpenMs) return last;
       this.#close(last);
     }
     const { producer, incarnation } = run;
-    const number = this.#nextNumber++;
     const { version } = batch;
-    const block = new Block({ number, producer, incarnation, sequence, fromMs: atMs, version });
+    const block = new Block({ producer, incarnation, sequence, fromMs: atMs, version }, "open");
     this.#open.add(block);
     this.#add(run, block);
     return block;
+  }
+
+  /** True if items directly follow those of a block and fit into it. */
+  #continues(
+    block: Block,
+    next: { sequence: number; items: number; bytes: number; version: number },
+  ): boolean {
+    return (
+      block.end === next.sequence &&
+      block.version === next.version &&
+      block.items + next.items <= this.#blockItemsMax &&
+      block.bytes + next.bytes <= this.#blockBytesMax
+    );
   }
 
   #add(run: Run, block: Block): void {
@@ -250,7 +332,7 @@ export class RetainedBlocks {
   #close(block: Block): void {
     if (!this.#open.delete(block)) return;
     block.seal();
-    this.#onSealed(block);
+    this.#on.sealed?.(block);
   }
 
   #oldest(): Block | undefined {
@@ -265,26 +347,30 @@ export class RetainedBlocks {
     }
   }
 
-  /** Drops the oldest block, which is also the first one of its run. */
+  /** Drops the first block of a run. */
   #drop(block: Block): void {
     const run = this.#runs.get(keyOf(block.producer, block.incarnation));
-    run?.blocks.shift();
-    if (run !== undefined) run.dropped = addDropped(run.dropped, block);
-    this.#blocks[this.#head++] = undefined;
-    if (this.#head > 64 && this.#head * 2 > this.#blocks.length) {
-      this.#blocks = this.#blocks.slice(this.#head);
-      this.#head = 0;
-    }
+    invariant(run?.blocks.shift() === block, "the blocks of a run are dropped in order");
+    run.dropped = addDropped(run.dropped, block);
     this.#subtract(block);
-    this.#onDropped(block);
   }
 
   #subtract(block: Block): void {
     this.#open.delete(block);
     this.#items -= block.items;
+    this.#storedItems -= block.storedItems;
     this.#bytes -= block.bytes;
+    block.drop();
+    while (this.#oldest()?.isDropped) this.#blocks[this.#head++] = undefined;
+    if (this.#head > 64 && this.#head * 2 > this.#blocks.length) {
+      this.#blocks = this.#blocks.slice(this.#head);
+      this.#head = 0;
+    }
+    this.#on.dropped?.(block);
   }
 }
+
+const noItems: SequenceRange = { from: 0, to: 0 };
 
 function keyOf(producer: PeerId, incarnation: string): string {
   return `${producer}/${incarnation}`;
@@ -292,10 +378,10 @@ function keyOf(producer: PeerId, incarnation: string): string {
 
 const bufferBytesMin = 4_096;
 
-/** Consecutive items of one run of a producer. */
+/** Consecutive items of one run of a producer. The storage has them as one or more records. */
 export class Block {
-  /** Number of the block in its history. */
-  readonly number: number;
+  /** Where the storage has the records, in order. */
+  readonly places: unknown[] = [];
   readonly producer: PeerId;
   readonly incarnation: string;
   /** Sequence of the first item. */
@@ -307,30 +393,41 @@ export class Block {
   readonly #isRestored: boolean;
   #items = 0;
   #bytes = 0;
+  #storedItems = 0;
+  #storedBytes = 0;
+  #state: "open" | "sealed" | "dropped";
   /** Missing if only the storage has the items. */
   #buffer: Uint8Array | undefined;
 
-  constructor(init: {
-    readonly number: number;
-    readonly producer: PeerId;
-    readonly incarnation: string;
-    readonly sequence: number;
-    readonly fromMs: number;
-    readonly version: number;
-    /** Set for a block whose items are in the storage. */
-    readonly stored?: { readonly items: number; readonly bytes: number; readonly toMs: number };
-  }) {
-    this.number = init.number;
+  constructor(
+    init: {
+      readonly producer: PeerId;
+      readonly incarnation: string;
+      readonly sequence: number;
+      readonly fromMs: number;
+      readonly version: number;
+    },
+    origin: "open" | "restored",
+  ) {
     this.producer = init.producer;
     this.incarnation = init.incarnation;
     this.sequence = init.sequence;
     this.version = init.version;
     this.#fromMs = init.fromMs;
-    this.#isRestored = init.stored !== undefined;
-    this.#items = init.stored?.items ?? 0;
-    this.#bytes = init.stored?.bytes ?? 0;
-    this.#toMs = init.stored?.toMs ?? init.fromMs;
-    this.#buffer = init.stored === undefined ? new Uint8Array(0) : undefined;
+    this.#toMs = init.fromMs;
+    this.#isRestored = origin === "restored";
+    this.#state = origin === "open" ? "open" : "sealed";
+    this.#buffer = origin === "open" ? new Uint8Array(0) : undefined;
+  }
+
+  /** True if the block has left the history. */
+  get isDropped(): boolean {
+    return this.#state === "dropped";
+  }
+
+  /** Number of items that the storage has. */
+  get storedItems(): number {
+    return this.#storedItems;
   }
 
   get items(): number {
@@ -373,9 +470,41 @@ export class Block {
       this.#buffer = grown;
     }
     buffer.set(frames, this.#bytes);
-    this.#bytes = end;
+    this.grow(items, frames.byteLength, atMs);
+  }
+
+  /** Counts further items, which were retained until `toMs`. */
+  grow(items: number, bytes: number, toMs: number): void {
     this.#items += items;
-    this.#toMs = Math.max(this.#toMs, atMs);
+    this.#bytes += bytes;
+    this.#toMs = Math.max(this.#toMs, toMs);
+  }
+
+  /** The items that the storage does not have yet, as a record. */
+  unstored(): StoredRecord {
+    const frames = this.frames?.subarray(this.#storedBytes);
+    invariant(frames !== undefined, "a block is in memory until all of it is stored");
+    const { producer, incarnation, fromMs, toMs, version } = this;
+    const header = {
+      producer,
+      incarnation,
+      sequence: this.sequence + this.#storedItems,
+      items: this.#items - this.#storedItems,
+      bytes: frames.byteLength,
+      fromMs,
+      toMs,
+      version,
+    };
+    return { header, frames };
+  }
+
+  /** Notes that the storage has the next record. */
+  markStored({ sequence, items, bytes }: RecordHeader, place: unknown): void {
+    invariant(sequence === this.sequence + this.#storedItems, "items are stored once and in order");
+    this.places.push(place);
+    this.#storedItems += items;
+    this.#storedBytes += bytes;
+    this.#releaseIfStored();
   }
 
   /** See {@link RetainedBlocks.shift}. */
@@ -387,14 +516,21 @@ export class Block {
 
   /** Frees unused memory. No items are added afterwards. */
   seal(): void {
+    this.#state = "sealed";
+    this.#releaseIfStored();
     if (this.#buffer !== undefined && this.#buffer.byteLength > this.#bytes * 1.25) {
       this.#buffer = this.#buffer.slice(0, this.#bytes);
     }
   }
 
-  /** Frees the items in memory, because the storage has them. */
-  release(): void {
-    this.#buffer = undefined;
+  /** Notes that the block has left the history. */
+  drop(): void {
+    this.#state = "dropped";
+    this.#releaseIfStored();
+  }
+
+  #releaseIfStored(): void {
+    if (this.#state !== "open" && this.#storedItems === this.#items) this.#buffer = undefined;
   }
 }
 

@@ -45,8 +45,8 @@ export interface RetainOptions {
   /** Largest size in bytes, counting 4 bytes per item in addition to its content. Default: 64 MiB. */
   readonly bytes?: number;
   /**
-   * Largest age of an item since a node first retained it, in milliseconds; exact to a second. Default: no
-   * limit.
+   * Largest age of an item since a node first retained it, in milliseconds; exact to two seconds. Expired
+   * items are deleted from the storage too. Default: no limit.
    */
   readonly ageMs?: number;
   /**
@@ -72,7 +72,13 @@ export interface HistoryStatus {
   readonly state: "retaining" | "failed" | "closed";
   readonly items: number;
   readonly bytes: number;
-  /** `memory`: the items are lost when the process ends. `fsync`: stored items survive. */
+  /**
+   * Number of the items that are synced to the storage, and so survive a crash of the process and a power failure.
+   * **The others are lost in a crash.** New items are synced within a tenth of a second plus the time that the disk
+   * needs. Always 0 if `durability` is `memory`.
+   */
+  readonly durableItems: number;
+  /** `memory`: all items are lost when the process ends. `fsync`: those that `durableItems` counts survive. */
   readonly durability: "memory" | "fsync";
   /** Number of blocks that were found damaged on disk. They are never sent to readers. */
   readonly damagedBlocks: number;
@@ -93,6 +99,7 @@ export class RetainedHistory {
   readonly #status: WatchSource<HistoryStatus>;
   readonly #position = new WatchSource<Position>(new Map());
   readonly #onClose: () => void;
+  readonly #isDurable: boolean;
   /** The number of damaged blocks that were counted. */
   #damagedCounted = 0;
   #problem: Disposable | undefined;
@@ -122,18 +129,20 @@ export class RetainedHistory {
     this.stream = stream;
     this.#environment = environment;
     this.#onClose = onClose;
+    this.#isDurable = options.storage?.durable === true;
     this.#history = new StoredHistory({
       limits,
       log: options.log,
       clock: context.clock,
       logger: context.log.child(stream.name),
       onChange: () => this.#nextUpdate.schedule(),
+      onSynced: () => {},
       onFailure: (error) => this.#fail(error),
     });
     this.#status = new WatchSource<HistoryStatus>({
       ...this.#figures(),
       state: "retaining",
-      durability: options.storage?.durable === true ? "fsync" : "memory",
+      durability: this.#isDurable ? "fsync" : "memory",
       error: undefined,
     });
     const retained = this.#history.blocks.ends;
@@ -187,7 +196,12 @@ export class RetainedHistory {
     };
   }
 
-  /** Waits until all items retained so far are in the storage. */
+  /**
+   * Waits until all items that this history has received so far are synced to its storage. Items that are still on
+   * their way from a producer are not waited for.
+   *
+   * @throws `STORAGE_FAILED` if the storage has failed.
+   */
   flush(): Promise<void> {
     return this.#history.flush();
   }
@@ -236,9 +250,10 @@ export class RetainedHistory {
     this.#damagedCounted = damaged;
   }
 
-  #figures(): Pick<HistoryStatus, "items" | "bytes" | "damagedBlocks"> {
+  #figures(): Pick<HistoryStatus, "items" | "durableItems" | "bytes" | "damagedBlocks"> {
     const { blocks, damaged } = this.#history;
-    return { items: blocks.items, bytes: blocks.bytes, damagedBlocks: damaged };
+    const durableItems = this.#isDurable ? blocks.storedItems : 0;
+    return { items: blocks.items, durableItems, bytes: blocks.bytes, damagedBlocks: damaged };
   }
 
   #fail(error: unknown): void {

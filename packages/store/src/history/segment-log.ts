@@ -1,303 +1,344 @@
-import {
-  concatBytes,
-  decodeHex,
-  decodeId,
-  encodeHex,
-  encodeId,
-  equalBytes,
-  MosaikError,
-  type PeerId,
-  type StreamId,
-} from "@mosaik/primitives";
+import { invariant, type StreamId } from "@mosaik/primitives";
+import { msgpackCodec } from "@mosaik/primitives/msgpack";
 import type { Directory, OpenFile } from "@mosaik/storage";
-import { segmentBytesMax } from "../config.ts";
-import type { BlockHeader, BlockLog } from "./block-storage.ts";
+import { openSegmentsMax, segmentBytesMax } from "../config.ts";
+import { CheckpointFile } from "../views/checkpoint-file.ts";
+import type { BlockLog, DroppedRun, FoundRecords, PlacedRecord, StoredRecord } from "./block-storage.ts";
+import {
+  checkFormat,
+  headerBytes,
+  historyFormat,
+  RecordFormat,
+  type Sha256,
+} from "./record-format.ts";
+import { type ByteRange, scanSegment } from "./segment-scan.ts";
 
-/*
- * A stored block is a header of fixed size, followed by the frames:
- *
- *     magic 4 | format 2 | version of the items 2 | size of the frames 4 | producer 32 | incarnation 8
- *     | number 8 | sequence 8 | items 4 | fromMs 8 | toMs 8 | hash of the frames 32
- *     | hash of all fields before it and the stream id 8
- *
- * Headers can be read without the frames, and a hash covers every byte. A later format must keep the
- * magic, the format and the last hash in their places, so that this release can tell it from damage.
- */
-
-/** A hash function with a result of 32 bytes. */
-type Sha256 = (bytes: Uint8Array) => Uint8Array;
-
-interface StoredBlock {
-  readonly segment: number;
-  readonly at: number;
-  readonly bytes: number;
-  readonly hash: Uint8Array;
+/** Where a record is: its segment, and the range of its header and frames. */
+interface SegmentPlace {
+  readonly segment: Segment;
+  readonly from: number;
+  readonly to: number;
 }
 
-/** Bytes that are read at a time while a segment is searched for headers. */
-const searchBytes = 4 * 1024 * 1024;
+interface Segment {
+  readonly number: number;
+  readonly format: RecordFormat;
+  size: number;
+  /** Number of records that were not dropped. */
+  records: number;
+  /** The ranges of dropped records, in order. */
+  erased: ByteRange[];
+}
+
+/** The facts about the segments that they cannot hold themselves. The file is replaced atomically. */
+interface Manifest {
+  readonly format: number;
+  /** Everything before this offset of this segment was durable when the manifest was written. */
+  readonly synced: readonly [segment: number, offset: number];
+  readonly erased: readonly (readonly [segment: number, ranges: ByteRange[]])[];
+  readonly dropped: readonly DroppedRun[];
+}
+
+const emptyManifest: Manifest = { format: historyFormat, synced: [-1, 0], erased: [], dropped: [] };
 
 /**
- * Opens the blocks of a stream in a directory. Segments are files `blocks-N`, where N is the number of
- * their first block. An incomplete block at the end of the last segment is discarded: a crash interrupted
- * its write. All other differences count as damaged blocks. The directory is closed if opening fails.
+ * Opens the records of a stream in a directory, and repairs what a crash has left. The directory is closed if that
+ * fails. `segmentBytes` is the size at which a new file is started.
  *
- * @throws `INCOMPATIBLE` if a block was written in another format. Nothing is changed then.
+ * @throws `INCOMPATIBLE` if the files were written in another format. Nothing is changed then.
  */
 export async function openSegmentLog(
   directory: Directory,
   stream: StreamId,
   hash: Sha256,
+  segmentBytes: number = segmentBytesMax,
 ): Promise<BlockLog> {
-  const log = new SegmentLog(directory, stream, hash);
+  const log = new SegmentLog(directory, stream, hash, segmentBytes);
   try {
     await log.load();
-  } catch (cause) {
-    await log.close().catch(() => {}); // report the first failure
-    throw cause;
+  } catch (error) {
+    await log.release();
+    throw error;
   }
   return log;
 }
 
-class SegmentLog implements BlockLog {
-  readonly found: BlockHeader[] = [];
-  damaged = 0;
+/**
+ * Records in files `segment-N`, which are appended to in the order of N.
+ *
+ * Invariants:
+ * 1. A commit, which is one call of `append`, starts only when everything before it is durable. So only the last
+ *    commit of the last segment can be torn, and it is cut off on the disk before anything else is written.
+ * 2. A record is overwritten with zeros only after the manifest says that it is dropped. If a crash interrupts that,
+ *    it is done again when the log is opened.
+ * 3. The number of a segment that the manifest names is not used again.
+ */
+class SegmentLog implements BlockLog<SegmentPlace> {
   readonly #directory: Directory;
   readonly #stream: StreamId;
   readonly #hash: Sha256;
-  readonly #blocks = new Map<number, StoredBlock>();
-  readonly #files = new Map<string, Promise<OpenFile>>();
-  #segments: number[] = [];
-  /** The segment that is written to, and its size. */
-  #last: number | undefined;
-  #end = 0;
+  readonly #segmentBytes: number;
+  readonly #manifestFile: CheckpointFile;
+  /** The segments in the order of their numbers. */
+  readonly #segments = new Set<Segment>();
+  /** The open files, with the one that was used last at the end. */
+  readonly #files = new Map<Segment, OpenFile>();
+  #found: FoundRecords<SegmentPlace> | undefined;
+  #manifest = emptyManifest;
+  #synced = emptyManifest.synced;
+  #nextNumber = 0;
+  /** The segment that is appended to. Each opening of the log starts a new one. */
+  #current: Segment | undefined;
+  #hasFailed = false;
   /** The last call, which the next one waits for. */
   #previous: Promise<unknown> = Promise.resolve();
 
-  constructor(directory: Directory, stream: StreamId, hash: Sha256) {
+  constructor(directory: Directory, stream: StreamId, hash: Sha256, segmentBytes: number) {
     this.#directory = directory;
     this.#stream = stream;
     this.#hash = hash;
+    this.#segmentBytes = segmentBytes;
+    this.#manifestFile = new CheckpointFile(directory, hash, "manifest");
   }
 
   async load(): Promise<void> {
-    const names = await this.#directory.list();
-    const numbers = names.flatMap((name) => /^blocks-(\d+)$/.exec(name)?.[1] ?? []).map(Number);
-    this.#segments = numbers.sort((a, b) => a - b);
-    for (const segment of this.#segments) await this.#loadSegment(segment);
-    const last = this.found.at(-1);
-    // A crash may have interrupted the last write.
-    if (last !== undefined && (await this.#read(last.number)) === undefined) {
-      this.damaged++;
-      this.found.pop();
-      this.#blocks.delete(last.number);
-    }
-  }
-
-  append(header: BlockHeader, frames: Uint8Array): Promise<void> {
-    return this.#inOrder(async () => {
-      if (this.#last === undefined || this.#end >= segmentBytesMax) {
-        await this.#startSegment(header.number);
-      }
-      const segment = this.#last ?? header.number;
-      const at = this.#end;
-      const encoded = encodeHeader(header, frames, this.#stream, this.#hash);
-      const file = await this.#file(blocksName(segment));
-      await file.write(at, concatBytes(encoded, frames));
-      this.#end = at + headerBytes + frames.byteLength;
-      const hash = encoded.slice(framesHashAt, headerHashAt);
-      this.#blocks.set(header.number, { segment, at, bytes: frames.byteLength, hash });
-    });
-  }
-
-  read(number: number): Promise<Uint8Array | undefined> {
-    return this.#inOrder(() => this.#read(number));
-  }
-
-  sync(): Promise<void> {
-    return this.#inOrder(async () => {
-      await this.#syncSegment();
-    });
-  }
-
-  dropBefore(number: number): Promise<void> {
-    return this.#inOrder(async () => {
-      const first = this.#segments.findLast((segment) => segment <= number) ?? 0;
-      for (const segment of this.#segments) {
-        if (segment >= first || segment === this.#last) continue;
-        await this.#closeFile(blocksName(segment));
-        await this.#directory.remove(blocksName(segment));
-      }
-      this.#segments = this.#segments.filter((each) => each >= first || each === this.#last);
-      for (const [block, { segment }] of this.#blocks) {
-        if (segment < first) this.#blocks.delete(block);
-        else break;
-      }
-    });
-  }
-
-  async close(): Promise<void> {
-    await this.sync();
-    for (const name of [...this.#files.keys()]) await this.#closeFile(name);
-    await this.#directory.close();
-  }
-
-  /** Finds the blocks of a segment by their headers. */
-  async #loadSegment(segment: number): Promise<void> {
-    const file = await this.#file(blocksName(segment));
-    const size = await file.size();
-    let at = 0;
-    while (at + headerBytes <= size) {
-      const header = decodeHeader(await file.read(at, headerBytes), this.#stream, this.#hash);
-      if (header !== undefined && at + headerBytes + header.bytes <= size) {
-        const { hash, ...rest } = header;
-        this.#blocks.set(header.number, { segment, at, bytes: header.bytes, hash });
-        this.found.push(rest);
-        at += headerBytes + header.bytes;
-        continue;
-      }
-      const isInterrupted = header !== undefined && segment === this.#segments.at(-1);
-      if (isInterrupted) break;
-      const next = await this.#nextHeader(file, at + 1, size);
-      if (next !== undefined || segment !== this.#segments.at(-1)) this.damaged++;
-      if (next === undefined) break;
-      at = next;
-    }
-    await this.#closeFile(blocksName(segment));
-  }
-
-  async #syncSegment(): Promise<void> {
-    if (this.#last === undefined) return;
-    await (await this.#file(blocksName(this.#last))).sync();
-  }
-
-  /** The position of the next valid header after a damaged one. */
-  async #nextHeader(file: OpenFile, from: number, size: number): Promise<number | undefined> {
-    for (let start = from; start < size; start += searchBytes - headerBytes) {
-      const bytes = await file.read(start, searchBytes);
-      for (let at = nextMagic(bytes, 0); at >= 0; at = nextMagic(bytes, at + 1)) {
-        const header = bytes.slice(at, at + headerBytes);
-        if (decodeHeader(header, this.#stream, this.#hash) !== undefined) return start + at;
-      }
-    }
-    return undefined;
-  }
-
-  async #read(number: number): Promise<Uint8Array | undefined> {
-    const block = this.#blocks.get(number);
-    if (block === undefined) return undefined;
-    const file = await this.#file(blocksName(block.segment));
-    const frames = await file.read(block.at + headerBytes, block.bytes);
-    const isComplete = frames.byteLength === block.bytes;
-    return isComplete && equalBytes(this.#hash(frames), block.hash) ? frames : undefined;
-  }
-
-  async #startSegment(segment: number): Promise<void> {
-    await this.#syncSegment();
-    this.#last = segment;
-    this.#end = 0;
-    if (!this.#segments.includes(segment)) this.#segments.push(segment);
-    await (await this.#file(blocksName(segment))).truncate(0);
+    // After a process was killed, its last changes are visible here although a power failure could still undo them.
     await this.#directory.sync();
+    const names = await this.#directory.list();
+    const numbers = names.flatMap((name) => /^segment-(\d+)$/.exec(name)?.[1] ?? []).map(Number);
+    numbers.sort((a, b) => a - b);
+    const manifest = await this.#readManifest();
+    this.#manifest = manifest ?? emptyManifest;
+    checkFormat(this.#stream, this.#manifest.format);
+    this.#synced = this.#manifest.synced;
+    const [syncedSegment, syncedOffset] = this.#synced;
+    this.#nextNumber = Math.max(numbers.at(-1) ?? -1, syncedSegment) + 1;
+    const erased = new Map(this.#manifest.erased);
+    const records: PlacedRecord<SegmentPlace>[] = [];
+    let [damaged, tornBytes] = [manifest === undefined ? 1 : 0, 0];
+    for (const number of numbers) {
+      const segment = this.#addSegment(number, erased.get(number) ?? []);
+      const file = await this.#file(segment);
+      const isLast = number === this.#nextNumber - 1;
+      const syncedTo = !isLast ? Infinity : number === syncedSegment ? syncedOffset : 0;
+      const scanned = await scanSegment(file, segment.format, segment.erased, syncedTo);
+      segment.size = scanned.end;
+      segment.records = scanned.records.length;
+      damaged += scanned.damaged;
+      tornBytes += scanned.size - scanned.end;
+      for (const { header, at } of scanned.records) {
+        records.push({ header, place: { segment, from: at, to: at + headerBytes + header.bytes } });
+      }
+      if (!isLast) continue;
+      if (scanned.end < scanned.size) await file.truncate(scanned.end);
+      await file.sync();
+      this.#synced = [number, segment.size];
+    }
+    for (const segment of this.#segments) await this.#erase(segment, segment.erased);
+    this.#found = { records, dropped: this.#manifest.dropped, damaged, tornBytes };
   }
 
-  #file(name: string): Promise<OpenFile> {
-    const known = this.#files.get(name);
-    if (known !== undefined) return known;
-    const file = this.#directory.open(name, "buffered");
-    this.#files.set(name, file);
-    file.catch(() => this.#files.delete(name)); // the caller, which awaits `file`, gets the error
+  takeFound(): FoundRecords<SegmentPlace> {
+    const found = this.#found;
+    invariant(found !== undefined, "the records of a log are taken once");
+    this.#found = undefined;
+    return found;
+  }
+
+  append(records: readonly StoredRecord[]): Promise<SegmentPlace[]> {
+    return this.#change(async () => {
+      const segment = await this.#segmentToAppendTo();
+      const file = await this.#file(segment);
+      try {
+        await file.write(segment.size, segment.format.encode(records, segment.size));
+      } catch (error) {
+        // After a failed sync the system may go on showing bytes that never reach the disk.
+        await file.truncate(segment.size).catch(() => {}); // the first error says more
+        throw error;
+      }
+      const places = records.map(({ frames }) => {
+        const from = segment.size;
+        segment.size += headerBytes + frames.byteLength;
+        return { segment, from, to: segment.size };
+      });
+      segment.records += records.length;
+      this.#synced = [segment.number, segment.size];
+      return places;
+    });
+  }
+
+  read(places: readonly SegmentPlace[]): Promise<StoredRecord[] | undefined> {
+    return this.#inOrder(async () => {
+      const records: StoredRecord[] = [];
+      for (const [segment, ranges] of rangesOf(places)) {
+        if (!this.#segments.has(segment)) return undefined;
+        const file = await this.#file(segment);
+        for (const [from, to] of ranges) {
+          const bytes = await file.read(from, to - from);
+          for (let at = from; at < to; ) {
+            const record = segment.format.decode(bytes.subarray(at - from), at);
+            if (record === undefined) return undefined;
+            records.push(record);
+            at += headerBytes + record.frames.byteLength;
+          }
+        }
+      }
+      return records;
+    });
+  }
+
+  drop(places: readonly SegmentPlace[], dropped: readonly DroppedRun[]): Promise<void> {
+    return this.#change(async () => {
+      let newest = -1;
+      for (const { segment } of places) {
+        invariant(segment.records-- > 0, "a record is dropped once");
+        newest = Math.max(newest, segment.number);
+      }
+      const ranges = rangesOf(places);
+      for (const [segment, more] of ranges) segment.erased = merged([...segment.erased, ...more]);
+      // A segment in which nothing was readable stays until something newer is dropped.
+      const empty = [...this.#segments].filter((each) => !each.records && each.number <= newest);
+      await this.#writeManifest(dropped).catch(async (error: unknown) => {
+        if (empty.length === 0) throw error;
+        await this.#remove(empty); // the disk may be full, and this makes room
+        await this.#writeManifest(dropped);
+      });
+      await this.#remove(empty);
+      for (const [segment, more] of ranges) {
+        if (this.#segments.has(segment)) await this.#erase(segment, more);
+      }
+    });
+  }
+
+  close(): Promise<void> {
+    return this.#inOrder(async () => {
+      try {
+        // With this, damage in the last commit is not mistaken for a torn write later.
+        const isBehind = `${this.#synced}` !== `${this.#manifest.synced}`;
+        if (isBehind && !this.#hasFailed) await this.#writeManifest(this.#manifest.dropped);
+      } finally {
+        await this.release();
+      }
+    });
+  }
+
+  /** Closes the files and the directory. */
+  async release(): Promise<void> {
+    try {
+      for (const segment of [...this.#files.keys()]) await this.#closeFile(segment);
+    } finally {
+      await this.#directory.close();
+    }
+  }
+
+  /** Reads the manifest; `undefined` if it is damaged. */
+  async #readManifest(): Promise<Manifest | undefined> {
+    const bytes = await this.#manifestFile.readIntact();
+    if (bytes === undefined) return emptyManifest;
+    const decoded = bytes === "damaged" ? undefined : msgpackCodec.decode(bytes);
+    return decoded?.ok ? (decoded.value as Manifest) : undefined; // its checksum shows that this class wrote it
+  }
+
+  async #writeManifest(dropped: readonly DroppedRun[]): Promise<void> {
+    const erased = [...this.#segments]
+      .filter((segment) => segment.erased.length > 0)
+      .map((segment) => [segment.number, segment.erased] as const);
+    const manifest = { format: historyFormat, synced: this.#synced, erased, dropped };
+    await this.#manifestFile.replace([msgpackCodec.encode(manifest)]);
+    this.#manifest = manifest;
+  }
+
+  async #segmentToAppendTo(): Promise<Segment> {
+    if (this.#current !== undefined && this.#current.size < this.#segmentBytes) {
+      return this.#current;
+    }
+    this.#current = this.#addSegment(this.#nextNumber++, []);
+    await this.#file(this.#current);
+    await this.#directory.sync();
+    return this.#current;
+  }
+
+  #addSegment(number: number, erased: ByteRange[]): Segment {
+    const format = new RecordFormat(this.#stream, number, this.#hash);
+    const segment = { number, format, size: 0, records: 0, erased };
+    this.#segments.add(segment);
+    return segment;
+  }
+
+  async #remove(segments: readonly Segment[]): Promise<void> {
+    for (const segment of segments) {
+      if (segment === this.#current) this.#current = undefined;
+      this.#segments.delete(segment);
+      await this.#closeFile(segment);
+      await this.#directory.remove(nameOf(segment));
+    }
+    if (segments.length > 0) await this.#directory.sync();
+  }
+
+  async #erase(segment: Segment, ranges: readonly ByteRange[]): Promise<void> {
+    for (const [from, to] of ranges) {
+      const bytes = Math.min(to, segment.size) - from;
+      if (bytes > 0) await (await this.#file(segment)).write(from, new Uint8Array(bytes));
+    }
+  }
+
+  /** The file of a segment. Its writes are durable when they resolve. */
+  async #file(segment: Segment): Promise<OpenFile> {
+    const file =
+      this.#files.get(segment) ?? (await this.#directory.open(nameOf(segment), "through"));
+    this.#files.delete(segment);
+    this.#files.set(segment, file);
+    const [oldest = segment] = this.#files.keys();
+    if (this.#files.size > openSegmentsMax) await this.#closeFile(oldest);
     return file;
   }
 
-  async #closeFile(name: string): Promise<void> {
-    const file = this.#files.get(name);
-    this.#files.delete(name);
-    await (await file)?.close();
+  async #closeFile(segment: Segment): Promise<void> {
+    const file = this.#files.get(segment);
+    this.#files.delete(segment);
+    await file?.close();
+  }
+
+  /** Makes a change in its turn. After one has failed, only opening the log again tells what is on the disk. */
+  #change<Value>(act: () => Promise<Value>): Promise<Value> {
+    return this.#inOrder(async () => {
+      invariant(!this.#hasFailed, "a log is not changed after a change has failed");
+      try {
+        return await act();
+      } catch (error) {
+        this.#hasFailed = true;
+        throw error;
+      }
+    });
   }
 
   #inOrder<Value>(act: () => Promise<Value>): Promise<Value> {
-    const next = this.#previous.then(act, act);
+    const next = this.#previous.then(act);
     this.#previous = next.catch(() => {}); // the caller, which awaits `next`, gets the error
     return next;
   }
 }
 
-function blocksName(segment: number): string {
-  return `blocks-${segment}`;
+function nameOf({ number }: Segment): string {
+  return `segment-${number}`;
 }
 
-const blockFormat = 1;
-const headerBytes = 128;
-const magic = 0x4d42_4c4b;
-const framesHashAt = 88;
-const headerHashAt = 120;
-
-function encodeHeader(
-  header: BlockHeader,
-  frames: Uint8Array,
-  stream: StreamId,
-  hash: Sha256,
-): Uint8Array {
-  const bytes = new Uint8Array(headerBytes);
-  const view = new DataView(bytes.buffer);
-  view.setUint32(0, magic);
-  view.setUint16(4, blockFormat);
-  view.setUint16(6, header.version);
-  view.setUint32(8, frames.byteLength);
-  bytes.set(encodeId(header.producer), 12);
-  bytes.set(decodeHex(header.incarnation), 44);
-  view.setFloat64(52, header.number);
-  view.setFloat64(60, header.sequence);
-  view.setUint32(68, header.items);
-  view.setFloat64(72, header.fromMs);
-  view.setFloat64(80, header.toMs);
-  bytes.set(hash(frames), framesHashAt);
-  bytes.set(headerHash(bytes, stream, hash), headerHashAt);
-  return bytes;
-}
-
-/** Decodes a header; `undefined` if it is damaged. @throws `INCOMPATIBLE` if it is intact and of another format. */
-function decodeHeader(
-  bytes: Uint8Array,
-  stream: StreamId,
-  hash: Sha256,
-): (BlockHeader & { readonly hash: Uint8Array }) | undefined {
-  if (bytes.byteLength !== headerBytes) return undefined;
-  const view = new DataView(bytes.buffer, bytes.byteOffset);
-  if (view.getUint32(0) !== magic) return undefined;
-  if (!equalBytes(headerHash(bytes, stream, hash), bytes.subarray(headerHashAt))) return undefined;
-  const format = view.getUint16(4);
-  if (format !== blockFormat) {
-    const message = `the history of stream ${stream} has format ${format}, and this release reads format ${blockFormat}: install the release that wrote it`;
-    throw new MosaikError("INCOMPATIBLE", message, { detail: "format" });
+/** The ranges that records cover in each of their segments. */
+function rangesOf(places: readonly SegmentPlace[]): Map<Segment, ByteRange[]> {
+  const ranges = new Map<Segment, ByteRange[]>();
+  for (const [segment, own] of Map.groupBy(places, ({ segment }) => segment)) {
+    ranges.set(segment, merged(own.map(({ from, to }) => [from, to])));
   }
-  return {
-    version: view.getUint16(6),
-    bytes: view.getUint32(8),
-    producer: decodeId<PeerId>(bytes.subarray(12, 44)),
-    incarnation: encodeHex(bytes.subarray(44, 52)),
-    number: view.getFloat64(52),
-    sequence: view.getFloat64(60),
-    items: view.getUint32(68),
-    fromMs: view.getFloat64(72),
-    toMs: view.getFloat64(80),
-    hash: bytes.slice(framesHashAt, headerHashAt),
-  };
+  return ranges;
 }
 
-/** The next position at which a header may start; -1 if there is none. */
-function nextMagic(bytes: Uint8Array, from: number): number {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  for (let at = from; at + headerBytes <= bytes.byteLength; at++) {
-    if (view.getUint32(at) === magic) return at;
+/** Sorts ranges that do not overlap, and joins adjacent ones. */
+function merged(ranges: readonly ByteRange[]): ByteRange[] {
+  const result: [number, number][] = [];
+  for (const [from, to] of ranges.toSorted(([a], [b]) => a - b)) {
+    const last = result.at(-1);
+    if (last?.[1] === from) last[1] = to;
+    else result.push([from, to]);
   }
-  return -1;
-}
-
-function headerHash(header: Uint8Array, stream: StreamId, hash: Sha256): Uint8Array {
-  const hashed = new Uint8Array(headerHashAt + 32);
-  hashed.set(header.subarray(0, headerHashAt));
-  hashed.set(encodeId(stream), headerHashAt);
-  return hash(hashed).slice(0, headerBytes - headerHashAt);
+  return result;
 }

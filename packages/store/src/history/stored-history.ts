@@ -1,50 +1,86 @@
-import { type Clock, ClockSteps, type Logger, type PeerId } from "@mosaik/primitives";
-import { blockOpenMs, unwrittenBytesMax } from "../config.ts";
+import {
+  type Clock,
+  ClockSteps,
+  concatBytes,
+  invariant,
+  type Logger,
+  MosaikError,
+  OncePerTurn,
+  type PeerId,
+  type Timer,
+} from "@mosaik/primitives";
+import {
+  blockOpenMs,
+  commitBytes,
+  readAttemptsMax,
+  syncDelayMs,
+  unwrittenBytesMax,
+} from "../config.ts";
 import type { VersionedFrames } from "../frames.ts";
 import type { Offset } from "../position.ts";
-import type { BlockHeader, BlockLog } from "./block-storage.ts";
-import { Block, type HistoryLimits, RetainedBlocks, type RetainedRun } from "./retained-blocks.ts";
+import type { BlockLog, PlacedRecord, RecordHeader, StoredRecord } from "./block-storage.ts";
+import {
+  type Block,
+  type HistoryLimits,
+  RetainedBlocks,
+  type RetainedRun,
+} from "./retained-blocks.ts";
 
 /** Settings of a {@link StoredHistory}. */
 export interface StoredHistoryInit {
   readonly limits: HistoryLimits;
-  /** Storage for blocks; `undefined` to keep them in memory only. */
+  /** Storage for the items; `undefined` to keep them in memory only. */
   readonly log: BlockLog | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Called when the content or the number of damaged blocks changed. */
   readonly onChange: () => void;
+  /** Called when more items have become durable. */
+  readonly onSynced: () => void;
   /** Called when the storage failed. The history accepts no more items then. */
   readonly onFailure: (error: unknown) => void;
 }
 
-/** The history of a stream: writes blocks to the storage when they are complete, and reads them back. */
+/**
+ * The history of a stream: stores new items, reads them back, and deletes those that were dropped.
+ *
+ * It uses group commit: while one write is being synced, the items of all producers collect for the next. A write takes
+ * the new items of each block as one record, whether the block is complete or not.
+ */
 export class StoredHistory {
   readonly blocks: RetainedBlocks;
   readonly #init: StoredHistoryInit;
-  /** Complete blocks in the order in which they are written. */
-  #unwritten: Block[] = [];
+  /** The blocks with items that no write has taken yet. Those of one run are in order. */
+  readonly #unwritten = new Set<Block>();
+  /** Bytes that wait for a write or are being written. */
   #unwrittenBytes = 0;
-  #writing: Promise<void> | undefined;
-  #waiting: (() => void)[] = [];
-  #droppedBefore = 0;
+  /** The places of dropped records that the storage still has. */
+  #dropped: unknown[] = [];
+  #isCommitDue = false;
   #isDropDue = false;
+  #writing: Promise<void> | undefined;
+  /** Called when the commit that takes the items so far has ended. */
+  #afterCommit: (() => void)[] = [];
+  readonly #nextCommit: OncePerTurn;
+  #syncTimer: Timer | undefined;
+  #waiting: (() => void)[] = [];
+  readonly #failedReads = new WeakMap<Block, number>();
   readonly #steps: ClockSteps;
-  #damaged: number;
-  #failed = false;
+  #damaged = 0;
+  #failure: { readonly error: unknown } | undefined;
   #closed = false;
 
   constructor(init: StoredHistoryInit) {
     this.#init = init;
-    this.#damaged = init.log?.damaged ?? 0;
     this.#steps = new ClockSteps(init.clock);
+    this.#nextCommit = new OncePerTurn(init.clock, () => this.#commitNow());
     this.blocks = new RetainedBlocks(init.limits, {
-      sealed: (block) => this.#sealed(block),
-      dropped: (block) => this.#dropped(block),
+      appended: (block, bytes) => this.#appended(block, bytes),
+      dropped: ({ places }) => {
+        for (const place of places) this.#dropped.push(place);
+      },
     });
-    for (const { items, bytes, toMs, ...header } of init.log?.found ?? []) {
-      this.blocks.restore(new Block({ ...header, stored: { items, bytes, toMs } }));
-    }
+    if (init.log !== undefined) this.#restore(init.log);
     this.#tick();
   }
 
@@ -55,10 +91,15 @@ export class StoredHistory {
 
   /** Adds items. `atMs`: when any history first retained them. */
   append(producer: PeerId, at: Offset, batch: VersionedFrames, atMs: number): void {
-    if (this.#failed || this.#closed) return;
+    if (this.#failure !== undefined || this.#closed) return;
     this.#correctTimes();
     this.blocks.append(producer, at, batch, atMs);
     this.#init.onChange();
+  }
+
+  /** Syncs the new items at the end of this turn of the event loop, without waiting for more. */
+  syncSoon(): void {
+    if (this.#unwritten.size > 0) this.#nextCommit.schedule();
   }
 
   /** Calls back as soon as the storage has caught up: immediately, if it is not behind. */
@@ -69,23 +110,39 @@ export class StoredHistory {
 
   /** The retained items of each run. With a time, also where items of that age or newer start. */
   runs(sinceMs?: number): RetainedRun[] {
-    this.#correctTimes();
-    this.blocks.expire(this.#init.clock.now());
+    this.#expire();
     return this.blocks.runs(sinceMs);
   }
 
-  /** The items of a block so far; `undefined` if the storage cannot read them. */
+  /**
+   * The items of a block so far; `undefined` if the block is damaged, and no longer part of the history. Rejects if the
+   * storage cannot read it at the moment.
+   */
   read(block: Block): Uint8Array | Promise<Uint8Array | undefined> {
     return block.frames ?? this.#load(block);
   }
 
-  /** Completes the open blocks and waits until everything is durable. */
+  /**
+   * Waits until the items so far are durable, and those that were dropped are deleted.
+   *
+   * @throws `STORAGE_FAILED`.
+   */
   async flush(): Promise<void> {
-    this.blocks.seal(this.#init.clock.now(), "all");
-    while (this.#writing !== undefined) await this.#writing;
-    if (!this.#failed) await this.#init.log?.sync();
+    if (this.#init.log === undefined) return;
+    if (this.#failure === undefined) {
+      await new Promise<void>((resolve) => {
+        this.#afterCommit.push(resolve);
+        this.#isDropDue = true;
+        this.#commitNow();
+      });
+    }
+    if (this.#failure === undefined) return;
+    const message =
+      "the storage of the history failed, so its last items may not be stored; see error.cause";
+    throw new MosaikError("STORAGE_FAILED", message, { cause: this.#failure.error });
   }
 
+  /** Stores what is left and closes the storage. A failure is reported through `onFailure`. */
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
@@ -97,20 +154,43 @@ export class StoredHistory {
     return this.#unwrittenBytes > unwrittenBytesMax;
   }
 
-  /** Completes blocks that have been open for long enough, and drops expired ones. */
+  #restore(log: BlockLog): void {
+    const { records, dropped, damaged, tornBytes } = log.takeFound();
+    const { logger, clock } = this.#init;
+    this.#damaged = damaged;
+    if (damaged > 0) {
+      logger.error("a part of the stored history is damaged; readers get gaps", { damaged });
+    }
+    if (tornBytes > 0) {
+      logger.warn("the last write of the history was interrupted and is discarded", { tornBytes });
+    }
+    for (const run of dropped) this.blocks.restoreDropped(run);
+    for (const { header, place } of records) {
+      if (!this.blocks.restore(header, place)) this.#dropped.push(place);
+    }
+    this.blocks.expire(clock.now());
+  }
+
+  /** Completes blocks that have been open for long enough, and deletes dropped ones from the storage. */
   #tick(): void {
     const { clock } = this.#init;
     clock.after(blockOpenMs, () => {
       if (this.#closed) return;
-      const { items } = this.blocks;
-      this.#correctTimes();
+      this.#expire();
       this.blocks.seal(clock.now());
-      this.blocks.expire(clock.now());
-      if (items !== this.blocks.items) this.#init.onChange();
-      const { log } = this.#init;
-      if (log !== undefined && this.#isDropDue && !this.#failed) this.#writing ??= this.#write(log);
+      if (this.#dropped.length > 0) {
+        this.#isDropDue = true;
+        this.#commitNow();
+      }
       this.#tick();
     });
+  }
+
+  #expire(): void {
+    const { items } = this.blocks;
+    this.#correctTimes();
+    this.blocks.expire(this.#init.clock.now());
+    if (items !== this.blocks.items) this.#init.onChange();
   }
 
   /** Without this, all items would seem too old after a clock that was behind is set. */
@@ -119,80 +199,139 @@ export class StoredHistory {
     if (stepMs !== 0) this.blocks.shift(stepMs);
   }
 
-  #sealed(block: Block): void {
-    if (this.#init.log === undefined || this.#failed) return;
-    this.#unwritten.push(block);
-    this.#unwrittenBytes += block.bytes;
-    this.#writing ??= this.#write(this.#init.log);
+  #appended(block: Block, bytes: number): void {
+    if (this.#init.log === undefined) return;
+    this.#unwritten.add(block);
+    this.#unwrittenBytes += bytes;
+    if (this.#unwrittenBytes >= commitBytes) this.syncSoon();
+    else this.#syncTimer ??= this.#init.clock.after(syncDelayMs, () => this.#commitNow());
+  }
+
+  /** Starts a commit, or else asks for one as soon as the running one has ended. */
+  #commitNow(): void {
+    const { log } = this.#init;
+    this.#syncTimer?.cancel();
+    this.#syncTimer = undefined;
+    if (log === undefined || this.#failure !== undefined) return;
+    this.#isCommitDue = true;
+    this.#writing ??= this.#write(log);
   }
 
   async #write(log: BlockLog): Promise<void> {
-    try {
-      while (this.#unwritten.length > 0) {
-        const batch = this.#unwritten;
-        this.#unwritten = [];
-        let bytes = 0;
-        for (const block of batch) {
-          bytes += block.bytes;
-          await log.append(headerOf(block), block.frames ?? new Uint8Array());
+    while (this.#isCommitDue && this.#failure === undefined) {
+      const [calls, isDropDue] = [this.#afterCommit, this.#isDropDue];
+      this.#afterCommit = [];
+      this.#isCommitDue = false;
+      this.#isDropDue = false;
+      try {
+        await this.#commit(log);
+        if (isDropDue && this.#dropped.length > 0) {
+          await log.drop(this.#dropped.splice(0), this.blocks.droppedRuns);
         }
-        await log.sync();
-        for (const block of batch) block.release();
-        this.#unwrittenBytes -= bytes;
-        if (!this.#isBehind) this.#resumeWaiting();
+      } catch (error) {
+        this.#fail(error);
       }
-      if (this.#isDropDue) {
-        this.#isDropDue = false;
-        await log.dropBefore(this.#droppedBefore);
-      }
-    } catch (error) {
-      this.#fail(error);
-    } finally {
-      this.#writing = undefined;
+      for (const call of calls) call();
     }
+    this.#writing = undefined;
   }
 
-  #dropped(block: Block): void {
-    if (block.number < this.#droppedBefore) return;
-    this.#droppedBefore = block.number + 1;
-    this.#isDropDue = true;
+  async #commit(log: BlockLog): Promise<void> {
+    if (this.#unwritten.size === 0) return;
+    const taken = [...this.#unwritten].map((block) => ({ block, record: block.unstored() }));
+    this.#unwritten.clear();
+    const places = await log.append(taken.map(({ record }) => record));
+    invariant(places.length === taken.length, "a log returns a place for each record");
+    for (const [index, { block, record }] of taken.entries()) {
+      this.#unwrittenBytes -= record.header.bytes;
+      this.blocks.markStored(block, record.header, places[index]);
+      if (block.isDropped) this.#dropped.push(places[index]);
+    }
+    if (!this.#isBehind) this.#resumeWaiting();
+    this.#init.onSynced();
+    this.#init.onChange();
   }
 
   async #load(block: Block): Promise<Uint8Array | undefined> {
-    const { log, logger } = this.#init;
-    const frames = await log?.read(block.number).catch((error: unknown) => {
-      logger.error("cannot read a block of history", { number: block.number, error });
-      return undefined;
-    });
-    if (frames !== undefined) return frames;
+    const { logger } = this.#init;
+    const records = await this.#readRecords(block);
+    if (records !== undefined && areRecordsOf(block, records)) {
+      const frames = records.map((record) => record.frames);
+      return frames.length === 1 ? frames[0] : concatBytes(...frames);
+    }
+    const intact = await this.#intactRecords(block);
+    if (block.isDropped) return undefined;
     logger.error("a block of history is damaged; readers get a gap instead", {
       producer: block.producer,
       from: block.sequence,
       items: block.items,
+      intactItems: intact.reduce((sum, { header }) => sum + header.items, 0),
     });
     this.#damaged++;
-    this.blocks.remove(block);
+    this.blocks.remove(block, intact);
     this.#init.onChange();
     return undefined;
   }
 
+  /** The records of a damaged block that can still be read. */
+  async #intactRecords(block: Block): Promise<PlacedRecord[]> {
+    const intact: PlacedRecord[] = [];
+    let next = block.sequence;
+    for (const place of [...block.places]) {
+      const records = await this.#init.log?.read([place]).catch(() => undefined); // it counts as damaged
+      const header = records?.[0]?.header;
+      if (header === undefined || !isPartOf(block, header) || header.sequence < next) continue;
+      intact.push({ header, place });
+      next = header.sequence + header.items;
+    }
+    return intact;
+  }
+
+  /** A failed read says nothing about the block, so it counts as damaged only if several fail in a row. */
+  async #readRecords(block: Block): Promise<StoredRecord[] | undefined> {
+    try {
+      const records = await this.#init.log?.read(block.places);
+      this.#failedReads.delete(block);
+      return records;
+    } catch (error) {
+      const failed = (this.#failedReads.get(block) ?? 0) + 1;
+      this.#failedReads.set(block, failed);
+      if (failed < readAttemptsMax) throw error;
+      this.#init.logger.error("cannot read a block of history", { attempts: failed, error });
+      return undefined;
+    }
+  }
+
   #fail(error: unknown): void {
-    if (this.#failed) return;
-    this.#failed = true;
-    this.#unwritten = [];
+    if (this.#failure !== undefined) return;
+    this.#failure = { error };
+    this.#unwritten.clear();
     this.#unwrittenBytes = 0;
     this.#resumeWaiting();
     this.#init.onFailure(error);
+    for (const call of this.#afterCommit.splice(0)) call();
   }
 
   #resumeWaiting(): void {
-    const waiting = this.#waiting;
-    this.#waiting = [];
-    for (const call of waiting) call();
+    for (const call of this.#waiting.splice(0)) call();
   }
 }
 
-function headerOf(block: Block): BlockHeader {
-  const { number, producer, incarnation, sequence, items, bytes, fromMs, toMs, version } = block;
-  return { number, producer, incarnation, sequence, items, bytes, fromMs, toMs, version };
+/** True if records contain exactly the items of a block. Whatever a storage returns, no other items are served. */
+function areRecordsOf(block: Block, records: readonly StoredRecord[]): boolean {
+  let next = block.sequence;
+  for (const { header } of records) {
+    if (!isPartOf(block, header) || header.sequence !== next) return false;
+    next += header.items;
+  }
+  return next === block.end;
+}
+
+function isPartOf(block: Block, header: RecordHeader): boolean {
+  return (
+    header.producer === block.producer &&
+    header.incarnation === block.incarnation &&
+    header.version === block.version &&
+    header.sequence + header.items <= block.end
+  );
 }

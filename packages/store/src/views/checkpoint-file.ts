@@ -2,42 +2,62 @@ import { concatBytes } from "@mosaik/primitives";
 import type { Directory, OpenFile } from "@mosaik/storage";
 import { openChunk, type Sha256, type StoredCheckpoint, sealChunk } from "./checkpoint-storage.ts";
 
-const fileName = "checkpoint";
-/** The file in which the next checkpoint is written, before it replaces the current one. */
-const draftName = "checkpoint.new";
-
 /**
- * The checkpoint of a view in a directory. The file has each chunk after its length (4 bytes) and its
- * hash.
+ * A file that is replaced atomically, such as the checkpoint of a view. It has each chunk after its length (4 bytes)
+ * and its hash.
  */
 export class CheckpointFile implements StoredCheckpoint {
   readonly #directory: Directory;
   readonly #hash: Sha256;
+  readonly #name: string;
 
-  constructor(directory: Directory, hash: Sha256) {
+  constructor(directory: Directory, hash: Sha256, name = "checkpoint") {
     this.#directory = directory;
     this.#hash = hash;
+    this.#name = name;
   }
 
   async read(): Promise<Uint8Array | undefined> {
-    if (!(await this.#directory.list()).includes(fileName)) return undefined;
-    return this.#withFile(fileName, async (file) => {
+    const chunks = await this.#readChunks();
+    return chunks && this.#open(chunks);
+  }
+
+  /** Like {@link read}, but tells a damaged file from a storage that fails: only the latter rejects. */
+  async readIntact(): Promise<Uint8Array | "damaged" | undefined> {
+    const chunks = await this.#readChunks();
+    try {
+      return chunks && this.#open(chunks);
+    } catch {
+      return "damaged";
+    }
+  }
+
+  #open(chunks: readonly Uint8Array[]): Uint8Array {
+    return concatBytes(...chunks.map((chunk) => openChunk(chunk, this.#hash)));
+  }
+
+  async #readChunks(): Promise<Uint8Array[] | undefined> {
+    if (!(await this.#directory.list()).includes(this.#name)) return undefined;
+    return this.#withFile(this.#name, async (file) => {
       const size = await file.size();
       const chunks: Uint8Array[] = [];
       for (let at = 0; at < size; ) {
         const head = await file.read(at, 4);
         const length =
           head.byteLength < 4 ? 0 : new DataView(head.buffer, head.byteOffset).getUint32(0);
-        chunks.push(openChunk(await file.read(at + 4, length), this.#hash));
+        chunks.push(await file.read(at + 4, length));
+        if (length === 0) break; // it is damaged, and what follows has no meaning
         at += 4 + length;
       }
-      return concatBytes(...chunks);
+      return chunks;
     });
   }
 
   async replace(chunks: Iterable<Uint8Array>): Promise<void> {
+    const draftName = `${this.#name}.new`;
+    // After a crash during the renaming, both names may lead to the current file, which must not be overwritten.
+    await this.#directory.remove(draftName);
     await this.#withFile(draftName, async (file) => {
-      await file.truncate(0);
       let at = 0;
       for (const chunk of chunks) {
         const sealed = sealChunk(chunk, this.#hash);
@@ -48,7 +68,7 @@ export class CheckpointFile implements StoredCheckpoint {
       }
       await file.sync();
     });
-    await this.#directory.rename(draftName, fileName);
+    await this.#directory.rename(draftName, this.#name);
     await this.#directory.sync();
   }
 

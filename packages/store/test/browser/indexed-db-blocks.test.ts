@@ -9,7 +9,7 @@ import { createMemoryNetwork } from "@mosaik/transport/memory";
 import { deleteDB, openDB } from "idb";
 import { beforeEach, describe, expect, it } from "vitest";
 import { z } from "zod";
-import { type BlockHeader, history } from "../../src/index.ts";
+import { history, type StoredRecord } from "../../src/index.ts";
 
 const Count = defineStream("count", { schema: z.number() });
 const database = `mosaik/history/${Count.id}`;
@@ -17,13 +17,11 @@ const storage = indexedDbBlocks();
 
 beforeEach(() => deleteDB(database));
 
-function header(number: number): BlockHeader {
-  const producer = peerId(new Uint8Array(32).fill(1));
-  const incarnation = "00".repeat(8);
-  return {
-    number,
-    producer,
-    incarnation,
+const run = { producer: peerId(new Uint8Array(32).fill(1)), incarnation: "00".repeat(8) };
+
+function record(number: number): StoredRecord {
+  const header = {
+    ...run,
     sequence: number * 2,
     items: 2,
     bytes: 10,
@@ -31,37 +29,40 @@ function header(number: number): BlockHeader {
     toMs: 2,
     version: 1,
   };
+  return { header, frames: new Uint8Array(10).fill(number) };
 }
 
-const frames = (number: number): Uint8Array => new Uint8Array(10).fill(number);
-
 describe("the history of a stream in IndexedDB", () => {
-  it("is complete after it is opened again, without dropped blocks", async () => {
+  it("has its records in the order of writing after it is opened again, without dropped ones", async () => {
     const log = await storage.open(Count.id);
-    for (let number = 0; number < 12; number++) await log.append(header(number), frames(number));
-    await log.dropBefore(3);
+    const places = await log.append([0, 1, 2, 3].map(record));
+    await log.drop([places[0], places[3]], [{ ...run, end: 2, toMs: 2 }]);
+    await log.append([record(4)]);
     await log.close();
     const again = await storage.open(Count.id);
-    expect(again.found).toEqual(Array.from({ length: 9 }, (_, at) => header(at + 3)));
-    expect(again.damaged).toBe(0);
-    expect(await again.read(11)).toEqual(frames(11));
-    expect(await again.read(2)).toBeUndefined();
+    const { records, ...rest } = again.takeFound();
+    expect(rest).toEqual({ dropped: [{ ...run, end: 2, toMs: 2 }], damaged: 0, tornBytes: 0 });
+    expect(await again.read(records.map(({ place }) => place))).toEqual([1, 2, 4].map(record));
+    expect(await again.read([places[3]])).toBeUndefined();
     await again.close();
   });
 
-  it("detects changed frames and invalid headers", async () => {
+  it("detects changed frames, changed headers and invalid headers", async () => {
     const log = await storage.open(Count.id);
-    for (let number = 0; number < 3; number++) await log.append(header(number), frames(number));
+    const keys = (await log.append([0, 1, 2, 3].map(record))).map(Number);
     await log.close();
     const raw = await openDB(database);
-    const value: Uint8Array = await raw.get("frames", 1);
+    const value: Uint8Array = await raw.get("frames", keys[1] ?? 0);
     value[35] = 99;
-    await raw.put("frames", value, 1);
-    await raw.put("headers", { ...header(2), items: "many" });
+    await raw.put("frames", value, keys[1]);
+    await raw.put("headers", { ...record(2).header, sequence: 100 }, keys[2]);
+    await raw.put("headers", { ...record(3).header, items: "many" }, keys[3]);
     raw.close();
     const again = await storage.open(Count.id);
-    expect([again.found.length, again.damaged]).toEqual([2, 1]);
-    expect([await again.read(0), await again.read(1)]).toEqual([frames(0), undefined]);
+    const { records, damaged } = again.takeFound();
+    expect(damaged).toBe(1);
+    const read = await Promise.all(records.map(({ place }) => again.read([place])));
+    expect(read).toEqual([[record(0)], undefined, undefined]);
     await again.close();
   });
 

@@ -1,4 +1,3 @@
-import { createHash } from "node:crypto";
 import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -13,17 +12,10 @@ import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { describe, expect, it } from "vitest";
 import { blockFiles } from "../../src/history/block-files.ts";
 import { openSegmentLog } from "../../src/history/segment-log.ts";
-import { type BlockStorage, history } from "../../src/index.ts";
+import { history } from "../../src/index.ts";
 import { Account, Bytes, numbered } from "./account.ts";
 import { type Cluster, inCluster, type Node } from "./cluster.ts";
-
-const sha256 = (bytes: Uint8Array): Uint8Array => createHash("sha256").update(bytes).digest();
-
-function on(disk: MemoryDisk): BlockStorage {
-  const open: BlockStorage["open"] = async (stream) =>
-    openSegmentLog(disk.open(stream), stream, sha256);
-  return { durable: true, open };
-}
+import { on, sha256 } from "./on-disk.ts";
 
 async function send(producer: Producer<Uint8Array>, to: number): Promise<void> {
   for (let n = producer.position.sequence; n < to; n++) await producer.send(numbered(n));
@@ -39,8 +31,10 @@ async function killed(cluster: Cluster, disk: MemoryDisk, crash?: "dropped" | "t
   await send(producer, 3_000);
   await cluster.until(() => store.status.value.items === 3_000);
   await store.flush();
-  await send(producer, 3_100); // in an open block, which is not stored yet
-  await cluster.sleep(100);
+  await send(producer, 3_050);
+  await cluster.until(() => store.status.value.durableItems === 3_050);
+  await send(producer, 3_100); // these are not synced yet
+  await cluster.sleep(50);
   cluster.kill(storeNode);
   if (crash === undefined) disk.kill();
   else disk.crash(crash);
@@ -80,7 +74,7 @@ describe("a history on a disk", () => {
     inCluster(async (cluster) => {
       const disk = new MemoryDisk();
       const { source, secretKey } = await killed(cluster, disk);
-      const [file] = disk.files(Bytes.id).filter(({ name }) => name.startsWith("blocks-"));
+      const [file] = disk.files(Bytes.id).filter(({ name }) => name.startsWith("segment-"));
       disk.flip(Bytes.id, file?.name ?? "", 5_000);
       const store = await restarted(cluster, disk, secretKey);
       const node = await cluster.node();
@@ -95,7 +89,7 @@ describe("a history on a disk", () => {
     inCluster(async (cluster) => {
       const disk = new MemoryDisk();
       const { source, secretKey } = await killed(cluster, disk);
-      const [file] = disk.files(Bytes.id).filter(({ name }) => name.startsWith("blocks-"));
+      const [file] = disk.files(Bytes.id).filter(({ name }) => name.startsWith("segment-"));
       disk.flip(Bytes.id, file?.name ?? "", 50);
       const store = await restarted(cluster, disk, secretKey);
       expect(store.status.value.damagedBlocks).toBe(1);
@@ -107,7 +101,6 @@ describe("a history on a disk", () => {
     const disk = new MemoryDisk();
     const open = () => openSegmentLog(disk.open(Bytes.id), Bytes.id, sha256);
     const header = {
-      number: 0,
       producer: peerId(new Uint8Array(32)),
       incarnation: "00".repeat(8),
       sequence: 0,
@@ -118,15 +111,16 @@ describe("a history on a disk", () => {
       version: 7,
     };
     const written = await open();
-    await written.append(header, Uint8Array.of(1, 2, 3));
+    await written.append([{ header, frames: Uint8Array.of(1, 2, 3) }]);
     await written.close();
     const setFormat = async (format: number): Promise<void> => {
       const directory = disk.open(Bytes.id);
-      const file = await directory.open("blocks-0", "buffered");
+      const file = await directory.open("segment-0", "buffered");
       const bytes = Buffer.from(await file.read(0, 128));
       bytes.writeUInt16BE(format, 4);
-      const hash = sha256(Buffer.concat([bytes.subarray(0, 120), encodeId(Bytes.id)]));
-      bytes.set(hash.subarray(0, 8), 120);
+      const place = new Uint8Array(16); // segment 0, offset 0
+      const hash = sha256(Buffer.concat([bytes.subarray(0, 116), encodeId(Bytes.id), place]));
+      bytes.set(hash.subarray(0, 12), 116);
       await file.write(0, bytes);
       await file.close();
       await directory.close();
@@ -139,7 +133,7 @@ describe("a history on a disk", () => {
     });
     await setFormat(1);
     const reopened = await open();
-    expect([reopened.found, reopened.damaged]).toEqual([[header], 0]);
+    expect(reopened.takeFound()).toMatchObject({ records: [{ header }], damaged: 0 });
     await reopened.close();
   });
 
@@ -157,6 +151,7 @@ describe("a history on a disk", () => {
       await send(producer, 2_000);
       await cluster.until(() => store.status.value.state === "failed");
       expect(store.status.value.error).toMatchObject({ code: "ENOSPC" });
+      await expect(store.flush()).rejects.toMatchObject({ code: "STORAGE_FAILED" });
       await send(producer, 2_100);
       await store.close();
     }));
@@ -213,7 +208,7 @@ describe("a history in files, over sockets", () => {
     expect(account.story).toEqual(["items 0 to 5499"]);
     await storeNode.close();
     const [stream = ""] = await readdir(folder);
-    const [first = ""] = (await readdir(join(folder, stream))).sort();
+    const first = "segment-0";
     const content = await readFile(join(folder, stream, first));
     content[10_000] = (content[10_000] ?? 0) ^ 1;
     await writeFile(join(folder, stream, first), content);
