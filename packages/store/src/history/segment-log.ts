@@ -3,7 +3,13 @@ import { msgpackCodec } from "@mosaik/primitives/msgpack";
 import type { Directory, OpenFile } from "@mosaik/storage";
 import { openSegmentsMax, segmentBytesMax } from "../config.ts";
 import { CheckpointFile } from "../views/checkpoint-file.ts";
-import type { BlockLog, DroppedRun, FoundRecords, PlacedRecord, StoredRecord } from "./block-storage.ts";
+import type {
+  BlockLog,
+  DroppedRun,
+  FoundRecords,
+  PlacedRecord,
+  StoredRecord,
+} from "./block-storage.ts";
 import {
   checkFormat,
   headerBytes,

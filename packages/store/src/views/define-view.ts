@@ -21,7 +21,10 @@ export interface FoldContext {
 export interface ViewDefinition<Item, Value> {
   readonly name: string;
   readonly from: StreamDefinition<Item, never>;
-  /** Hash of the definition without its functions. Only nodes with equal ids share states. */
+  /**
+   * Hash of the view's name, version and codec and of the name of its stream. Only nodes with equal ids share states.
+   * It does not depend on the version of the stream.
+   */
   readonly id: Digest;
   readonly version: number;
   readonly key: (item: Item, context: FoldContext) => string | undefined;
@@ -43,7 +46,9 @@ export interface ViewOptions<Item, Value> {
   /** The value of an entry after an item; `undefined` to remove the entry. */
   readonly reduce: (value: Value, item: Item, context: FoldContext) => Value | undefined;
   /**
-   * Increase it with every change of `key`, `initial` or `reduce`, so that nodes fold the stream again.
+   * Increase it with every change of the keys or values that `key`, `initial` and `reduce` produce, so that nodes fold
+   * the stream again. A new version of the stream keeps the view's state: **if the values contain items, and so change
+   * with the stream, increase this version too.**
    * Default: 1.
    */
   readonly version?: number;
@@ -97,6 +102,6 @@ export function defineView<Item, Value>(
   }
   checkInteger("the version of a view", version, 0, 0xffff);
   const codec = options.codec ?? (superjsonCodec as Codec<Value>); // the result of `reduce` must fit it
-  const parts = [name, `${version}`, codec.id, from.id, `${from.version}`, from.codec.id];
+  const parts = [name, `${version}`, codec.id, from.id];
   return { name, from, id: digest("mosaik/view", ...parts), version, key, initial, reduce, codec };
 }

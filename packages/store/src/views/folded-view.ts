@@ -6,6 +6,8 @@ import {
   type OptionNames,
   type StreamId,
 } from "@mosaik/primitives";
+import { itemBytesMax } from "@mosaik/streams/advanced";
+import { frameHeaderBytes } from "@mosaik/transport/advanced";
 import { type NodeEnvironment, repairGapTimeoutMs, snapshotWaitMs } from "../config.ts";
 import type { History } from "../history.ts";
 import type { PeersByRole } from "../peers.ts";
@@ -73,6 +75,8 @@ export class FoldedView<Item, Value> extends View<Value> {
   readonly #options: FoldSettings;
   readonly #fold: Fold<Item, Value>;
   readonly #onClose: () => void;
+  /** The keys of the entries that could not be sent, so that each is logged once. */
+  readonly #omitted = new Set<string>();
   #replay: HistoryConsumer<Item> | undefined;
   /** Receives the first state from another node. */
   #client: ViewClient<Value> | undefined;
@@ -157,7 +161,8 @@ export class FoldedView<Item, Value> extends View<Value> {
       id: this.#definition.id,
       codec: this.#definition.codec,
       servers: this.#trustedServers,
-      onState: (state) => start(state),
+      // Folding on from a state that lacks an entry would give that entry a wrong value.
+      onState: (state) => start(state.omitted?.size ? undefined : state),
     });
     this.#client = client;
     const timer = this.#environment.context.clock.after(waitMs, () => start());
@@ -216,7 +221,6 @@ export class FoldedView<Item, Value> extends View<Value> {
   }
 
   #served(): ServedView {
-    const { codec } = this.#definition;
     const state = (): ViewState<Value> => this.state;
     return {
       get keys() {
@@ -228,8 +232,31 @@ export class FoldedView<Item, Value> extends View<Value> {
       get missed() {
         return state().missed;
       },
-      frameOf: (key) => encodeEntry({ key, value: state().entries.get(key) }, codec),
+      frameOf: (key) => this.#frameOf(key),
     };
+  }
+
+  /** The frame of an entry for readers. If its value cannot be sent, they are told so, and get all other entries. */
+  #frameOf(key: string): Uint8Array {
+    const { codec, name } = this.#definition;
+    let facts: { readonly bytes: number } | { readonly error: unknown };
+    try {
+      const frame = encodeEntry({ key, value: this.state.entries.get(key) }, codec);
+      const bytes = frame.byteLength - frameHeaderBytes;
+      if (bytes <= itemBytesMax) {
+        this.#omitted.delete(key);
+        return frame;
+      }
+      facts = { bytes };
+    } catch (error) {
+      facts = { error };
+    }
+    if (!this.#omitted.has(key)) {
+      const message = `readers of the view do not get an entry, because it exceeds ${itemBytesMax} bytes or cannot be encoded: make its value smaller, or correct it`;
+      this.#environment.context.log.child(name).warn(message, { key, ...facts });
+    }
+    this.#omitted.add(key);
+    return encodeEntry({ key, value: undefined, isOmitted: true }, codec);
   }
 
   #publishFolded(): void {
@@ -356,7 +383,7 @@ class ViewRepair<Item, Value> {
       codec,
       servers: (info) => info.peer !== self && servers(info),
       onState: (state) => {
-        if (state.missed < missed()) onState(state);
+        if (state.missed < missed() && !state.omitted?.size) onState(state);
         else client.close(); // until other nodes serve the view
       },
     });

@@ -6,6 +6,7 @@ import {
   decodeId,
   encodeHex,
   encodeId,
+  type Logger,
   type PeerId,
   type Timer,
 } from "@mosaik/primitives";
@@ -41,6 +42,7 @@ export class RemoteView<Item, Value> extends View<Value> {
   readonly #environment: NodeEnvironment;
   readonly #client: ViewClient<Value>;
   readonly #onClose: () => void;
+  readonly #log: Logger;
   /** Time since which the server's version is older than the published one. */
   #staleSince: number | undefined;
   /** True if the next published state may differ in any entry. */
@@ -56,6 +58,7 @@ export class RemoteView<Item, Value> extends View<Value> {
     super(definition);
     this.#environment = environment;
     this.#onClose = onClose;
+    this.#log = environment.context.log.child(definition.name);
     this.#client = new ViewClient<Value>({
       environment,
       id: definition.id,
@@ -82,9 +85,18 @@ export class RemoteView<Item, Value> extends View<Value> {
       if (now - this.#staleSince < staleServerMs) return;
     }
     this.#staleSince = undefined;
+    this.#warnOfOmitted(state);
     this.publish(state, this.#isResyncDue ? "all" : changed);
     this.#isResyncDue = false;
     this.setReady();
+  }
+
+  #warnOfOmitted({ omitted = new Set() }: ViewState<Value>): void {
+    const keys = [...omitted].filter((key) => !this.omitted.has(key));
+    if (keys.length === 0) return;
+    const message =
+      "entries of the view are too large to be sent or cannot be encoded, so this node lacks them; view.omitted has their keys";
+    this.#log.warn(message, { key: keys[0], entries: keys.length });
   }
 }
 
@@ -180,6 +192,7 @@ class ServerConnection<Value> implements LinkListener<ViewMessage> {
   readonly #onEnd: (end: ConnectionEnd) => void;
   readonly #credit = new ReceiveCredit(viewWindowBytes, itemBytesMax);
   readonly #entries = newEntries<Value>();
+  readonly #omitted = new Set<string>();
   #changed: Set<string> | "all" = "all";
   #version = new Map<PeerId, Offset>();
   #hasDelivered = false;
@@ -226,12 +239,15 @@ class ServerConnection<Value> implements LinkListener<ViewMessage> {
     const isAllowed = this.#credit.receive(cost);
     const entries = isAllowed ? decodeViewEntries(frames, count, this.#init.codec) : undefined;
     if (entries === undefined) return this.#link?.close("protocol-violation");
-    for (const { key, value } of entries) {
+    for (const { key, value, isOmitted } of entries) {
+      if (isOmitted) this.#omitted.add(key);
+      else this.#omitted.delete(key);
       if (value === undefined) this.#entries.delete(key);
       else this.#entries.set(key, value);
       if (this.#changed !== "all") this.#changed.add(key);
     }
-    if (this.#entries.size > viewEntriesMax) return this.#link?.close("too-large");
+    if (this.#entries.size + this.#omitted.size > viewEntriesMax)
+      return this.#link?.close("too-large");
     if (this.#changed !== "all" && this.#changed.size > watchedKeysMax) this.#changed = "all";
     const more = Math.max(0, this.#entries.size - this.#most.entries);
     this.#most.entries += more;
@@ -256,6 +272,7 @@ class ServerConnection<Value> implements LinkListener<ViewMessage> {
       entries: this.#entries.clone(),
       version: this.#version,
       missed: message.missed,
+      omitted: new Set(this.#omitted),
     };
     const changed = this.#changed;
     this.#version = new Map();

@@ -8,9 +8,8 @@ import {
   OncePerTurn,
   type PeerId,
 } from "@mosaik/primitives";
-import { framesCost, itemBytesMax, SendCredit } from "@mosaik/streams/advanced";
+import { framesCost, SendCredit } from "@mosaik/streams/advanced";
 import type { LinkListener } from "@mosaik/transport";
-import { frameHeaderBytes } from "@mosaik/transport/advanced";
 import { type NodeEnvironment, viewChunkBytes, viewWindowBytes } from "../config.ts";
 import type { Position } from "../position.ts";
 import { ReaderAcceptor } from "../reader-acceptor.ts";
@@ -27,7 +26,7 @@ export interface ServedView {
   readonly keys: Iterable<string>;
   readonly version: Position;
   readonly missed: number;
-  /** The data frame of an entry with its current value. */
+  /** The data frame of an entry with its current value, or of the news that it cannot be sent. Never throws. */
   frameOf(key: string): Uint8Array;
 }
 
@@ -203,8 +202,7 @@ class ViewConnection implements LinkListener<ViewMessage> {
     let bytes = 0;
     let cost = 0;
     for (const key of this.#waiting) {
-      const frame = this.#frameOf(key);
-      if (frame === undefined) return false;
+      const frame = this.#view.frameOf(key);
       const next = cost + framesCost(frame, 1);
       if (!(cost === 0 ? this.#credit.allowsOne(next) : this.#credit.allows(next))) break;
       cost = next;
@@ -217,18 +215,6 @@ class ViewConnection implements LinkListener<ViewMessage> {
     this.#credit.spend(cost);
     this.#link.sendData(concatBytes(...frames));
     return true;
-  }
-
-  /** The frame of an entry. Disconnects the reader if there is none: its state would be incomplete. */
-  #frameOf(key: string): Uint8Array | undefined {
-    try {
-      const frame = this.#view.frameOf(key);
-      if (frame.byteLength <= frameHeaderBytes + itemBytesMax) return frame;
-      this.#link.close("too-large");
-    } catch {
-      this.#link.close("internal", "cannot encode an entry of the view");
-    }
-    return undefined;
   }
 
   #sendVersion(): void {

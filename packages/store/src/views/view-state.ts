@@ -18,6 +18,8 @@ export interface ViewState<Value> {
   readonly version: Position;
   /** Number of items that are known to be missing. */
   readonly missed: number;
+  /** The keys of entries that the view has but its server could not send. Default: none. */
+  readonly omitted?: ReadonlySet<string>;
 }
 
 /** Creates an empty tree of entries, sorted by key. */
@@ -46,16 +48,23 @@ export function copyPosition(
 export interface ViewEntry<Value> {
   readonly key: string;
   readonly value: Value | undefined;
+  /** True if the entry has a value that cannot be sent. */
+  readonly isOmitted?: boolean;
 }
 
-/** Encodes an entry as a data frame: 2 bytes key length, the key, 1 byte flag (0: removed), the value. */
+const flags = { removed: 0, present: 1, omitted: 2 } as const;
+
+/** Encodes an entry as a data frame: 2 bytes key length, the key, 1 byte of {@link flags}, the value. */
 export function encodeEntry<Value>(
-  { key, value }: ViewEntry<Value>,
+  { key, value, isOmitted }: ViewEntry<Value>,
   codec: Codec<Value>,
 ): Uint8Array {
   const name = encodeUtf8(key);
   const head = Uint8Array.of(name.byteLength >>> 8, name.byteLength);
-  const body = value === undefined ? [Uint8Array.of(0)] : [Uint8Array.of(1), codec.encode(value)];
+  const body =
+    value === undefined
+      ? [Uint8Array.of(isOmitted ? flags.omitted : flags.removed)]
+      : [Uint8Array.of(flags.present), codec.encode(value)];
   return frame(frameKinds.data, concatBytes(head, name, ...body));
 }
 
@@ -81,7 +90,7 @@ function decodeEntry<Value>(bytes: Uint8Array, codec: Codec<Value>): ViewEntry<V
   if (bytes.byteLength < 3) return undefined;
   const length = ((bytes[0] ?? 0) << 8) | (bytes[1] ?? 0);
   const flag = bytes[2 + length];
-  if (length > viewKeyBytesMax || flag === undefined || flag > 1) return undefined;
+  if (length > viewKeyBytesMax || flag === undefined || flag > flags.omitted) return undefined;
   let key: string;
   try {
     key = decodeUtf8(bytes.subarray(2, 2 + length));
@@ -89,7 +98,10 @@ function decodeEntry<Value>(bytes: Uint8Array, codec: Codec<Value>): ViewEntry<V
     return undefined;
   }
   const rest = bytes.subarray(3 + length);
-  if (flag === 0) return rest.byteLength === 0 ? { key, value: undefined } : undefined;
+  if (flag !== flags.present) {
+    if (rest.byteLength > 0) return undefined;
+    return { key, value: undefined, ...(flag === flags.omitted && { isOmitted: true }) };
+  }
   const decoded = codec.decode(new Uint8Array(rest.buffer, rest.byteOffset, rest.byteLength));
   if (!decoded.ok || decoded.value === undefined) return undefined;
   return { key, value: decoded.value };

@@ -25,6 +25,8 @@ export interface ViewChange<Value> {
   readonly isResync: boolean;
 }
 
+const noKeys: ReadonlySet<string> = new Set();
+
 interface Watcher {
   add(changed: ReadonlySet<string>, isResync: boolean): void;
   end(): void;
@@ -62,11 +64,20 @@ export abstract class View<Value> {
   }
 
   /**
-   * True if items are known to be missing. The view may then differ from others of the same version. A folded
+   * The keys of entries that exist but that this reader lacks, because the server cannot send them: their encoded
+   * value exceeds 4 MiB, or the codec refuses it. `get()` returns `undefined` for them until they can be sent again.
+   * Always empty on a node that folds the view.
+   */
+  get omitted(): ReadonlySet<string> {
+    return this.state.omitted ?? noKeys;
+  }
+
+  /**
+   * True if items are known to be missing, or entries are {@link omitted}. The view may then differ from others of the same version. A folded
    * view replaces its state when another node serves a better one or has the missing items.
    */
   get partial(): boolean {
-    return this.missed > 0;
+    return this.missed > 0 || this.omitted.size > 0;
   }
 
   /** Number of entries. */
@@ -96,7 +107,7 @@ export abstract class View<Value> {
   get when(): {
     /** Met when there is a state: history was folded, or a server has sent its state. */
     ready(options?: { readonly signal?: AbortSignal }): Condition;
-    /** Met while there is a state and no item is known to be missing. */
+    /** Met while there is a state and it is not `partial`. */
     complete(options?: { readonly signal?: AbortSignal }): Condition;
     /** Met when the view contains every item before a position. */
     reaches(version: Position, options?: { readonly signal?: AbortSignal }): Condition;
@@ -108,7 +119,7 @@ export abstract class View<Value> {
       },
       complete: (options) => {
         checkOptions("when.complete()", options, waitOptions);
-        return condition(this.#state, ({ missed }) => this.#ready.value && missed === 0, options);
+        return condition(this.#state, () => this.#ready.value && !this.partial, options);
       },
       reaches: (version, options) => {
         checkOptions("when.reaches()", options, waitOptions);
