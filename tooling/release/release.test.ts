@@ -190,6 +190,23 @@ describe.each([
     expect(printed).toBe("object\nobject\n");
   });
 
+  it("lets an application export its definitions with `declaration: true`", {
+    timeout: checkMs,
+  }, async () => {
+    await copyFile(
+      join(root, "tooling/release/src/exported-definitions.ts"),
+      join(home, "api.mts"),
+    );
+    const compiler = join(root, "node_modules/typescript7/bin/tsc");
+    const flags = "--declaration --emitDeclarationOnly --module nodenext --strict --skipLibCheck";
+    await run(process.execPath, [compiler, ...flags.split(" "), "--target", "esnext", "api.mts"], {
+      cwd: home,
+    });
+    const declared = await readFile(join(home, "api.d.mts"), "utf8");
+    const packagesNamed = [...declared.matchAll(/import\("([^"/]+)/g)].map(([, name]) => name);
+    expect([...new Set(packagesNamed)]).toEqual(["mosaik"]);
+  });
+
   it("has one version of what must not be there twice, by the word of mosaik doctor", {
     timeout: checkMs,
   }, async () => {

@@ -6,13 +6,10 @@ import {
   type OptionNames,
 } from "@mosaik/primitives";
 import {
-  type CheckedServices,
   type ComposeNodeOptions,
   type ComposeNodeTuning,
   composeNode,
   type NodeHandle,
-  type ServiceFactories,
-  type ServicesOf,
   type TransportFactory,
 } from "@mosaik/transport";
 import { checkSecrets } from "@mosaik/transport/advanced";
@@ -22,6 +19,9 @@ import {
   libp2pLog,
   libp2pTransport,
 } from "@mosaik/transport/libp2p";
+// Imported by the name of the package, so that the declarations of `mosaik` refer to those of `mosaik/advanced`. The
+// compiler of an application then knows that module, and can name its types when it writes declarations of its own.
+import type { CheckedServices, ServiceFactories, ServicesOf } from "mosaik/advanced";
 import {
   type DataFolder,
   type StandardServices,
