@@ -28,6 +28,7 @@ describe("bundled for browsers", () => {
     ["@mosaik/store", 60],
     ["@mosaik/store/browser", 7],
     ["mosaik", 389],
+    ["mosaik/advanced", 385],
   ])("%s asks for nothing of Node, and is below %i kB compressed", async (entry, kilobytes) => {
     const { ofNode, gzipped } = await bundle(entry);
     expect(ofNode).toEqual([]);

@@ -88,7 +88,7 @@ export function mayUse(user: string, used: string, forTests: boolean): boolean {
 
 /** The name of the package that an import takes from; `undefined` for files and modules of Node. */
 export function packageOf(specifier: string): string | undefined {
-  if (/^(\.|node:)/.test(specifier)) return undefined;
+  if (/^(\.|#|node:)/.test(specifier)) return undefined; // "#" begins a private import of a package
   const parts = specifier.split("/");
   return specifier.startsWith("@") ? parts.slice(0, 2).join("/") : parts[0];
 }
