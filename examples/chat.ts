@@ -14,4 +14,5 @@ createInterface({ input: process.stdin })
   .on("line", (text) => said.trySend({ from, text }))
   .on("close", () => node.close());
 
-for await (const line of node.streams.consume(Chat)) console.log(`${line.from}: ${line.text}`);
+const heard = node.streams.consume(Chat, { own: false });
+for await (const line of heard) console.log(`${line.from}: ${line.text}`);

@@ -20,5 +20,5 @@ console.log(`others join with: node notes.mts ${node.invite()}`);
 createInterface({ input: process.stdin })
   .on("line", (line) => lines.push([line]))
   .on("close", () => node.close());
-for await (const edit of node.history.consume(Edits, { start: "first" }))
+for await (const edit of node.history.consume(Edits, { start: "first", own: false }))
   applyUpdate(notes, edit, node);

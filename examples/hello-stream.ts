@@ -12,4 +12,5 @@ async function greet() {
 }
 
 void greet();
-for await (const { from, n } of node.streams.consume(Hello)) console.log(`${from} says ${n}`);
+const heard = node.streams.consume(Hello, { own: false }); // only the greetings of others
+for await (const { from, n } of heard) console.log(`${from} says ${n}`);

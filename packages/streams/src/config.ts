@@ -1,6 +1,7 @@
 import type { Discovery } from "@mosaik/discovery";
 import type { BufferPool } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
+import type { ConsumerCounts } from "./consumer/consumer-counts.ts";
 import type { QueueLimits } from "./producer/outgoing-queue.ts";
 
 /** Options of the streams service. */
@@ -50,6 +51,8 @@ export interface StreamsEnvironment {
   readonly buffers: BufferPool;
   /** The memory of the queues of all producers. */
   readonly queueMemory: QueueLimits;
+  /** How many consumers the node has for each stream. */
+  readonly consumerCounts: ConsumerCounts;
   /** When all producers send what they collected. */
   readonly turnEnd: { add(call: () => void): void };
 }
@@ -70,6 +73,13 @@ export const closeDeadlineMsDefault = 2_000;
 
 /** Timeout of an attempt to subscribe, from the dial to the producer's answer. */
 export const subscribeTimeoutMs = 10_000;
+
+/**
+ * How long a new producer waits for the other known consumers after the first has subscribed, in milliseconds. Too
+ * small: consumers that need a new connection get a gap in place of the first items. Too large: a consumer that never
+ * comes delays the first item for that long.
+ */
+export const firstConsumersMs = 1_000;
 
 /** Largest item, bytes as encoded. All nodes must agree on it: it limits the frames of the protocol. */
 export const itemBytesMax = 4 * 1024 * 1024;

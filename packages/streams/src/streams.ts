@@ -18,6 +18,7 @@ import {
 } from "./config.ts";
 import { withRoundTrip } from "./connected-peers.ts";
 import { Consumer } from "./consumer/consumer.ts";
+import { ConsumerCounts } from "./consumer/consumer-counts.ts";
 import { Inbox } from "./consumer/inbox.ts";
 import {
   type ConsumeOptions,
@@ -81,7 +82,16 @@ export function streams(
       const buffers = createSendBuffers();
       const queueMemory = new QueueMemory(context.clock, queuedBytesMax);
       const turnEnd = new TurnEnd(context.clock);
-      return new Streams({ context, discovery, buffers, queueMemory, turnEnd, closeDeadlineMs });
+      const consumerCounts = new ConsumerCounts();
+      return new Streams({
+        context,
+        discovery,
+        buffers,
+        queueMemory,
+        consumerCounts,
+        turnEnd,
+        closeDeadlineMs,
+      });
     },
   };
 }
@@ -169,8 +179,8 @@ export class Streams implements Service {
 
   /**
    * Starts to consume a stream: subscribes to all matching producers, now and when they appear, and
-   * again after a subscription is lost. Each consumer receives its own copy of all items. A node does
-   * not consume its own items.
+   * again after a subscription is lost. Each consumer receives its own copy of all items. That includes
+   * the items that this node produces itself, unless `own` is false.
    *
    * @throws `CLOSED` if the service is closed. `RangeError` if an option is out
    * of range, such as a filter with an unknown operator.
@@ -196,7 +206,8 @@ export class Streams implements Service {
       ...choices,
       listener: acknowledgements ?? inbox,
       traces: true,
-      own: false,
+      own: options.own ?? true,
+      reportsMissedStart: true,
       relays: options.group === undefined && lag === undefined && filter === undefined,
       alsoReads,
     });

@@ -35,6 +35,8 @@ const Subscribe = v.object({
   entry: bytes(1, 32 * 1024),
   /** Id of the latest run of the producer that the consumer knows. If its own is earlier, it begins a later one. */
   after: v.optional(bytes(8, 8)),
+  /** How many consumers of the stream the node has, see `FirstConsumers`. Default: 1. */
+  consumers: v.optional(count(1)),
   /** The consumer group that the consumer is a member of, and its number among the consumers of its node. */
   group: v.optional(
     v.object({ name: v.pipe(v.string(), v.minLength(1), v.maxLength(128)), member: count(0) }),
@@ -75,6 +77,11 @@ const Accepted = v.object({
   incarnation: bytes(8, 8),
   /** Sequence of the next item. */
   sequence: count(0),
+  /**
+   * Milliseconds since the producer started, if it has sent items already. A consumer that has waited for longer
+   * reports these items as a gap. Left out for a member of a group that the producer knew before.
+   */
+  ageMs: v.optional(count(0)),
   /** Version of the items, if it is not the one in `version` of `subscribe`. */
   version: v.optional(version),
   /** A smaller window than the one in `subscribe`, for a stream of low priority. */

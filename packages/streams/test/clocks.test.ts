@@ -14,7 +14,10 @@ test.each([-3_600_000, -60_000, 60_000, 3_600_000])(
       const pairs = [
         [wrong, right],
         [right, wrong],
-      ].map(([from, to]) => [from?.streams.produce(Text), to?.streams.consume(Text)] as const);
+      ].map(
+        ([from, to]) =>
+          [from?.streams.produce(Text), to?.streams.consume(Text, { own: false })] as const,
+      );
       await cluster.sleep(120_000);
       wrong.clock.step(-skewMs);
       for (const [producer, consumer] of pairs) {

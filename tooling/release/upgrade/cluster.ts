@@ -148,7 +148,7 @@ export class Cluster {
     return [...expected].flatMap(([to, writers]) => {
       const items = new Set(contents[to]);
       const missing = [...writers].flatMap(([writer, numbers]): (number | string)[] => {
-        if (to === "stream" && writer === name) return []; // a consumer does not receive its own items
+        if (to === "stream" && writer === name) return []; // they consume with `own: false`
         if (!hasLatestOnly(to)) return [...numbers].filter((one) => !items.has(`${writer}:${one}`));
         const last = [...items].find((item) => item.startsWith(`${writer}:`))?.split(":")[1] ?? 0;
         return Math.max(...numbers) > Number(last) ? [writer] : [];

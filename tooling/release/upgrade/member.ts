@@ -105,9 +105,9 @@ const node = await createNode({
   seeds,
 });
 const ticks = node.streams.produce(Tick);
-const heard = node.streams.consume(Tick);
+const heard = node.streams.consume(Tick, { own: false });
 await node.history.retain(Tick, { items: 100_000 });
-const history = node.history.consume(Tick, { start: "first" });
+const history = node.history.consume(Tick, { start: "first", own: false });
 const replayed = new Set<string>();
 const view = node.views.fold(Ticks);
 const options = { key, founders: 3, timings: lanTimings };

@@ -51,7 +51,7 @@ export interface HistoryConsumeOptions {
    * `{ produce, serve }` chooses them separately. Default: all.
    */
   readonly peers?: PeerPredicate | PeersByRole;
-  /** True to include the items of this node. Default: false. */
+  /** Whether to include the items that this node produces itself. Default: true. */
   readonly own?: boolean;
   /** Settings for experts. */
   readonly tuning?: {
@@ -96,7 +96,7 @@ export class HistoryConsumer<Item> implements AsyncIterable<Item> {
   ) {
     checkOptions("history.consume()", options, consumeOptions);
     checkOptions("tuning", options.tuning, { gapTimeoutMs: true, windowBytes: true });
-    const { start = "first", own = false } = options;
+    const { start = "first", own = true } = options;
     const { gapTimeoutMs = gapTimeoutMsDefault, windowBytes = fetchWindowBytes } =
       options.tuning ?? {};
     const positionOf = startOf(start);

@@ -267,10 +267,10 @@ describe("a late reader", () => {
       expect(account.story).toEqual(["gap 0 to 25 (not-retained)", "items 25 to 29"]);
     }));
 
-  it("reads the items and the history of its own node with the option own", () =>
+  it("reads the items and the history of its own node by default", () =>
     inCluster(async (cluster) => {
       const { source, producer } = await retaining(cluster, 20);
-      const account = new Account(source.history.consume(Bytes, { own: true }));
+      const account = new Account(source.history.consume(Bytes));
       await cluster.until(() => account.next(source.peer) === 20);
       await send(producer, 25);
       await cluster.until(() => account.next(source.peer) === 25);

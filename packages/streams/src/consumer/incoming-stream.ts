@@ -5,6 +5,7 @@ import {
   isMosaikError,
   type Logger,
   type PeerId,
+  type StreamId,
   type Timer,
 } from "@mosaik/primitives";
 import type { CloseReason, CommonReason, LinkListener } from "@mosaik/transport";
@@ -150,6 +151,7 @@ export class SequenceTracker {
 /** The parts of a consumer that all of its subscriptions share. */
 export interface ConsumerContext {
   readonly environment: StreamsEnvironment;
+  readonly streamId: StreamId;
   readonly log: Logger;
   readonly listener: RawListener;
   readonly stats: ConsumerStats;
@@ -164,6 +166,8 @@ export interface ConsumerContext {
 
 /** Callbacks of an {@link IncomingStream}. */
 export interface IncomingStreamEvents {
+  /** Since when the consumer has been waiting for this producer, in milliseconds of the monotonic clock. */
+  readonly waitingSinceMs: number;
   /** Called when the producer has told how many consumers it has. `isSubscribed`: this one is among them. */
   onLoad(consumers: number, isSubscribed: boolean): void;
   /** Called when the link is open and its round-trip time known. Returns false to give up. */
@@ -226,7 +230,15 @@ export class IncomingStream
     const latest = [tracker.incarnation ?? "", consumer.latestRun(peer) ?? ""].sort().at(-1);
     const after = latest ? { after: decodeHex(latest) } : {};
     this.#positions = consumer.request.group && new MemberPositions();
-    this.#request = { kind: "subscribe", ...consumer.request, window, entry, ...after };
+    const consumers = consumer.environment.consumerCounts.of(consumer.streamId).all;
+    this.#request = {
+      kind: "subscribe",
+      ...consumer.request,
+      window,
+      entry,
+      ...(consumers > 1 && { consumers }),
+      ...after,
+    };
     const { filter, lag } = consumer.request;
     this.#runs = filter === undefined && lag === undefined ? undefined : new ItemRuns(this);
     this.#credit = new ReceiveCredit(window, StreamProtocol.dataBytesMax, isConflating(lag));
@@ -446,7 +458,7 @@ export class IncomingStream
 
   #start({ sequence, selection, ...accepted }: StreamMessage & { kind: "accepted" }): void {
     const incarnation = encodeHex(accepted.incarnation);
-    const missed = this.#missedBefore(incarnation, sequence);
+    const missed = this.#missedBefore(incarnation, sequence, accepted.ageMs);
     if (missed === "impossible") return this.#closeAsViolation();
     this.#timer.cancel();
     this.#incarnation = incarnation;
@@ -459,9 +471,22 @@ export class IncomingStream
     this.#events.onSubscribed(this, sequence);
   }
 
-  /** Items missed since the last subscription. Those of a group went to other members. */
-  #missedBefore(incarnation: string, sequence: number): number | "unknown" | "impossible" {
+  /** Items missed before this subscription. `ageMs`: see the message `accepted`. */
+  #missedBefore(
+    incarnation: string,
+    sequence: number,
+    ageMs: number | undefined,
+  ): number | "unknown" | "impossible" {
+    const isFirst = this.#tracker.incarnation === undefined;
     const missed = this.#tracker.resume(incarnation, sequence);
+    if (isFirst && ageMs !== undefined) {
+      // Durations are compared, because the clocks of two machines may differ. The answer took some time to get here,
+      // so in doubt the consumer counts as the older of the two, and reports the gap.
+      const waitedMs =
+        this.#consumer.environment.context.clock.monotonic() - this.#events.waitingSinceMs;
+      return waitedMs >= ageMs ? sequence : 0;
+    }
+    // What a member of a group did not get since its last subscription went to the other members.
     return this.#positions === undefined || missed === "unknown" ? missed : 0;
   }
 

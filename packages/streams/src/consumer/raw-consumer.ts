@@ -49,6 +49,11 @@ import { type SubscribingConsumer, Subscription } from "./subscription.ts";
 export interface ConsumeOptions<Item = unknown> {
   /** Decides which producers to subscribe to, among those that `allow.produce` of the definition allows. Default: all. */
   readonly peers?: PeerRule;
+  /**
+   * Whether to consume the items that this node produces itself. Default: true, so that a program behaves the same
+   * in one process as in two. With `false`, a node that both produces and consumes a stream hears only the others.
+   */
+  readonly own?: boolean;
   /** Condition for being online. Default: always, even without a producer. */
   readonly onlineWhen?: SubscriptionCount;
   /** Filter for items. Producers evaluate it, and send only items that match. Default: all items. */
@@ -83,6 +88,7 @@ export interface ConsumeOptions<Item = unknown> {
 
 export const consumeOptions: OptionNames<ConsumeOptions> = {
   peers: true,
+  own: true,
   onlineWhen: true,
   filter: true,
   lag: true,
@@ -100,6 +106,11 @@ export interface RawConsumeOptions extends ConsumeOptions {
   readonly traces?: boolean;
   /** Includes items that this node produces itself. Default: false. */
   readonly own?: boolean;
+  /**
+   * Reports a gap if a producer that started after this consumer has sent items before the subscription. Default:
+   * false, for listeners that tell from the sequences what they lack.
+   */
+  readonly reportsMissedStart?: boolean;
   /** Id of the latest run of a producer that is known from elsewhere, such as a history. Default: none. */
   readonly latestRun?: (producer: PeerId) => string | undefined;
   /**
@@ -115,7 +126,7 @@ const rawConsumeOptions: OptionNames<RawConsumeOptions> = {
   ...consumeOptions,
   listener: true,
   traces: true,
-  own: true,
+  reportsMissedStart: true,
   latestRun: true,
   relays: true,
   alsoReads: true,
@@ -208,6 +219,7 @@ export class RawConsumer {
     this.#peers = rule && new PeerDecisions(rule, { clock: context.clock, log, review });
     this.#consumer = {
       environment,
+      streamId: definition.id,
       log,
       listener,
       stats: new ConsumerStats(context, definition.name),
@@ -225,6 +237,8 @@ export class RawConsumer {
         ...(options.lag && { lag: encodeLagChoice(options.lag) }),
       },
       matchesPeers: this.#peers?.allows ?? (() => true),
+      isUndecided: (producer) => this.#peers?.pending(producer) !== undefined,
+      startedAtMs: options.reportsMissedStart ? context.clock.monotonic() : Infinity,
       asksLoad: this.#best?.needsLoads === true,
       onLoad: (producer, consumers, isSubscribed) => {
         this.#best?.setLoad(producer, consumers, isSubscribed);
@@ -238,6 +252,7 @@ export class RawConsumer {
         this.#subscribed(subscription, stream, sequence),
       onEnd: (subscription, stream) => this.#ended(subscription, stream),
     };
+    environment.consumerCounts.change(definition.id, own, 1);
     this.#offer = discovery.offer("stream.consumer", definition.id);
     if (this.#best?.needsLoads === true) this.#measureLater(this.#best);
     this.review();
@@ -348,6 +363,7 @@ export class RawConsumer {
     this.#measuring?.cancel();
     this.#peers?.close();
     this.#onClose();
+    this.#consumer.environment.consumerCounts.change(this.definition.id, this.#own, -1);
     this.#offer[Symbol.dispose]();
     this.sampler.close();
     for (const subscription of this.#subscriptions.values()) subscription.close();

@@ -16,6 +16,10 @@ import { SubscribeRetry } from "./subscribe-retry.ts";
 export interface SubscribingConsumer extends ConsumerContext {
   /** Filter for producers. */
   readonly matchesPeers: PeerPredicate;
+  /** True while an asynchronous `peers` rule has not decided about a producer. */
+  isUndecided(producer: PeerId): boolean;
+  /** When the consumer started, in milliseconds of the monotonic clock. Infinite if it reports no missed start. */
+  readonly startedAtMs: number;
   /** True if a producer that matches is among the best, or if there is no such choice. */
   isChosen(producer: PeerInfo, isSubscribed: boolean): boolean;
   /** Called when a producer has told how many consumers it has. */
@@ -40,6 +44,9 @@ export class Subscription implements IncomingStreamEvents {
   #isOffered = false;
   /** Result of the `peers` rule before there was a link. */
   #isWanted = false;
+  /** True if one of the two ends turned the other down. Items that were sent meanwhile were not meant for this consumer. */
+  #isTurnedDown = false;
+  #waitingSinceMs: number;
   #stream: IncomingStream | undefined;
   /** Former streams with items that the application has not taken. */
   #former: IncomingStream[] = [];
@@ -49,12 +56,17 @@ export class Subscription implements IncomingStreamEvents {
     const { context } = consumer.environment;
     this.#consumer = consumer;
     this.#entry = entry;
+    this.#waitingSinceMs = consumer.startedAtMs;
     this.#retry = new SubscribeRetry(retryTimings, context.random);
   }
 
   /** The stream of items, if the subscription is established. */
   get stream(): IncomingStream | undefined {
     return this.#stream?.subscribed === true ? this.#stream : undefined;
+  }
+
+  get waitingSinceMs(): number {
+    return this.#waitingSinceMs;
   }
 
   /** True if only the position in the producer's items is left to remember. */
@@ -109,6 +121,7 @@ export class Subscription implements IncomingStreamEvents {
     const isPossible =
       matchesPeers(info) || (info.rttMs === undefined && matchesPeers(withRoundTrip(entry, 0)));
     this.#isWanted = isPossible && this.#consumer.isChosen(info, false);
+    if (!this.#isWanted && !this.#consumer.isUndecided(entry.peer)) this.#isTurnedDown = true;
     if (this.#isWanted) this.#subscribe(isChanged || !wasWanted);
     else this.#stream?.close("not-wanted");
   }
@@ -119,6 +132,7 @@ export class Subscription implements IncomingStreamEvents {
    */
   withdraw(): void {
     this.#isOffered = false;
+    this.#waitAgain();
     this.#retry.withdraw();
     this.#timer?.cancel();
   }
@@ -150,6 +164,7 @@ export class Subscription implements IncomingStreamEvents {
   onEnd(stream: IncomingStream, reason: RefusalReason): void {
     this.#stream = undefined;
     this.#former.push(stream);
+    if (reason === "not-wanted" || reason === "not-allowed") this.#isTurnedDown = true;
     this.#retry.end(this.#now(), reason);
     if (this.#isOffered) this.#scheduleRetry();
     else this.#retry.withdraw();
@@ -164,8 +179,15 @@ export class Subscription implements IncomingStreamEvents {
     if (window === undefined || !this.#consumer.acquireSlot()) return;
     this.#timer?.cancel();
     this.#retry.start();
+    this.#waitAgain();
     const { peer } = this.#entry;
     this.#stream = new IncomingStream(this.#consumer, peer, window, this.#tracker, this);
+  }
+
+  /** After a refusal, only the time from now on counts as waiting for the producer. */
+  #waitAgain(): void {
+    if (this.#isTurnedDown) this.#waitingSinceMs = Math.max(this.#waitingSinceMs, this.#now());
+    this.#isTurnedDown = false;
   }
 
   #scheduleRetry(): void {

@@ -60,6 +60,10 @@ export class ConsumerGroups {
     return this.#groups.size;
   }
 
+  has(name: string): boolean {
+    return this.#groups.has(name);
+  }
+
   get members(): readonly MemberStream[] {
     return [...this.#groups.values()].flatMap(({ members }) => [...members]);
   }

@@ -17,6 +17,7 @@ import type { ProducedStream } from "../diagnostics.ts";
 import { PendingCalls } from "../pending-calls.ts";
 import { Sampler } from "../sampler.ts";
 import type { StreamLink, Subscribe } from "../wire.ts";
+import { FirstConsumers } from "./first-consumers.ts";
 import { hasSpace, holdsUp, spaceLeft } from "./lag-policies.ts";
 import type { EncodedBatch, Space } from "./outgoing-queue.ts";
 import type { OutgoingStream } from "./outgoing-stream.ts";
@@ -52,6 +53,9 @@ export class FanOut {
   readonly traces: boolean;
   /** Created for the first consumer: a producer without consumers needs few parts. */
   #subscribers: Subscribers | undefined;
+  /** The consumers that a new producer waits for. Undefined once that wait is over, or if it needs no consumer. */
+  #firstConsumers: FirstConsumers | undefined;
+  readonly #startedAtMs: number;
   /** True if an item must be kept for a consumer or a group. */
   #hasReceivers = false;
   #hasGroups = false;
@@ -113,6 +117,13 @@ export class FanOut {
       environment.context.log.child(definition.name),
     );
     this.#isOnline = this.connected.online;
+    this.#startedAtMs = environment.context.clock.monotonic();
+    if (!this.#isOnline) {
+      this.#firstConsumers = new FirstConsumers(environment, definition.id, () => {
+        this.#stopWaitingForFirst();
+        this.#changed();
+      });
+    }
     this.#writer = new BatchWriter(environment.buffers);
     this.#onClose = onClose;
     this.#translation = translation;
@@ -248,13 +259,20 @@ export class FanOut {
       ownHistory: this.#ownHistory,
       run: this.#run,
       stats: this.#stats,
+      startedAtMs: this.#startedAtMs,
       sequence: () => this.#sequence,
       subscribe: (...asking) => this.subscribe(...asking),
       distribute: () => this.#distribute(),
       progressed: () => this.#progressed(),
       changed: () => this.#changed(),
     });
-    return this.#subscribers.subscribe(link, message, info);
+    const subscribed = this.#subscribers.subscribe(link, message, info);
+    // With a promise, this method is called again when `allow` has decided.
+    if (this.#firstConsumers !== undefined && !(subscribed instanceof Promise)) {
+      this.#firstConsumers.arrive(link.peer, message.consumers ?? 1);
+      this.#changed();
+    }
+    return subscribed;
   }
 
   /** Evaluates `allow` again, because the catalog has changed. */
@@ -287,6 +305,7 @@ export class FanOut {
     const { context, closeDeadlineMs } = this.#environment;
     this.#isOpen = false;
     this.#sampler?.close();
+    this.#stopWaitingForFirst();
     this.#updateOutcome();
     this.#distribute();
     this.#subscribers?.finish();
@@ -308,7 +327,9 @@ export class FanOut {
   #changed(): void {
     const { all = [], groups, selections } = this.#subscribers ?? {};
     this.#stats.setConsumers(all.length);
-    this.connected.set(all.map(({ info }) => info));
+    if (all.length > 0 && !this.#firstConsumers?.keepsWaiting()) this.#stopWaitingForFirst();
+    // The first consumers count all at once, so that no condition lets the application send before the last is there.
+    if (this.#firstConsumers === undefined) this.connected.set(all.map(({ info }) => info));
     this.#isOnline = this.connected.online;
     const needsNoOthers = this.connected.isOnlineWith(
       (groups?.members ?? []).map(({ info }) => info),
@@ -322,6 +343,11 @@ export class FanOut {
     this.#updateOutcome();
     this.#resolveFlushes();
     if (all.length === 0) this.#onEmpty?.();
+  }
+
+  #stopWaitingForFirst(): void {
+    this.#firstConsumers?.close();
+    this.#firstConsumers = undefined;
   }
 
   readonly #endTurn = (): void => {

@@ -46,7 +46,11 @@ export interface ProduceOptions {
   readonly allow?: PeerRule;
   /** Largest number of consumers. More are refused with `no-capacity`. Default: 1,024. */
   readonly maxConsumers?: number;
-  /** Condition for being online. Default: one consumer. */
+  /**
+   * The consumers that the producer needs to be online; `send()` waits for them. Default: one consumer. A new producer
+   * also waits, for at most a second, for the other consumers that it knows of, so that they get its first items.
+   * With `{ atLeast: 0 }` it never waits, and consumers that were waiting get a gap for the items that they missed.
+   */
   readonly onlineWhen?: SubscriptionCount;
   /** Limit of how far a consumer may fall behind. */
   readonly lag?: LagOptions;

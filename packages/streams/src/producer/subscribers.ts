@@ -36,6 +36,8 @@ export interface SubscribedProducer {
   readonly ownHistory: () => OwnHistory | undefined;
   readonly run: ProducerRun;
   readonly stats: ProducerStats;
+  /** When the producer started, in milliseconds of the monotonic clock. */
+  readonly startedAtMs: number;
   /** Sequence of the next item, over all runs. */
   sequence(): number;
   /** Accepts or refuses a consumer that a rule has decided about. */
@@ -129,7 +131,7 @@ export class Subscribers {
     message: Subscribe,
     info: PeerInfo | undefined,
   ): Subscribed | Promise<Subscribed> {
-    const { definition, run, settings, stats } = this.#producer;
+    const { definition, environment, run, settings, startedAtMs, stats } = this.#producer;
     const { version } = definition;
     const asking = { request: message, info, consumers: this.all.length };
     const refusal = this.#admission.refusalOf(link.peer, asking);
@@ -150,6 +152,10 @@ export class Subscribers {
     const translate = (batch: EncodedBatch) =>
       isSame ? batch : this.forms.translate(batch, agreed);
     const limits = settings.pace;
+    // Earlier items of a known group went to its other members, or still wait for it.
+    const isNewcomer = group === undefined || this.groups?.has(group.name) !== true;
+    const sequence = this.#producer.sequence() - run.start;
+    const ageMs = Math.floor(environment.context.clock.monotonic() - startedAtMs);
     const stream = group
       ? this.#consumerGroups().join({ link, info, group, windowBytes, bulk, limits, translate })
       : this.#add(link, info, { ...message, traces }, agreed, bulk);
@@ -157,7 +163,8 @@ export class Subscribers {
     link.send({
       kind: "accepted",
       incarnation: run.incarnation,
-      sequence: this.#producer.sequence() - run.start,
+      sequence,
+      ...(isNewcomer && sequence > 0 && { ageMs }),
       ...(agreed !== message.version && { version: agreed }),
       ...(stream.selection && { selection: stream.selection.state }),
       ...(stream.selection?.filter !== undefined && { filters: true }),
@@ -263,7 +270,9 @@ export class Subscribers {
       },
     });
     this.active.add(stream);
-    if (message.relays && stream.isPlain && !message.lag) this.tree?.add(stream, link);
+    // A consumer on this node would pass items on over the same network interface, which saves nothing.
+    const mayRelay = message.relays && link.peer !== environment.context.peer;
+    if (mayRelay && stream.isPlain && !message.lag) this.tree?.add(stream, link);
     return stream;
   }
 

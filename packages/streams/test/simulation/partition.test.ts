@@ -17,13 +17,17 @@ describe("after a partition of one node, with all nodes producing and consuming"
             return streams.consume(Word);
           });
           const complete = (): boolean =>
-            consumers.every(({ producers }) => producers.length === nodes.length - 1);
+            consumers.every(({ producers }) => producers.length === nodes.length);
           await cluster.until(complete, 3_000);
           const [cut, ...others] = nodes.map(({ peer }) => peer).reverse();
           const partition = cluster.memory.partition(cut === undefined ? [] : [cut], others);
+          const isolated = consumers.at(-1);
           const gone = ({ producers }: (typeof consumers)[number]): boolean =>
             producers.every(({ peer }) => peer !== cut);
-          await cluster.until(() => consumers.every(gone), 60_000);
+          await cluster.until(
+            () => consumers.slice(0, -1).every(gone) && isolated?.producers.length === 1,
+            60_000,
+          );
           await cluster.sleep(seed * 1_000);
           partition[Symbol.dispose]();
           await cluster.until(complete, 15_000);

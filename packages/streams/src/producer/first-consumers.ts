@@ -1,0 +1,61 @@
+import type { PeerId, StreamId, Timer } from "@mosaik/primitives";
+import { firstConsumersMs, rememberedMax, type StreamsEnvironment } from "../config.ts";
+
+/**
+ * The consumers that were waiting for a stream when its producer started. They all learn of the producer at about the
+ * same time, but one of them is the first to subscribe. If the producer went online then, the others would miss its
+ * first items, so it waits until each consumer in its catalog has subscribed or was refused.
+ *
+ * Some never come: they have died, or they prefer other producers. So the wait ends after {@link firstConsumersMs}.
+ */
+export class FirstConsumers {
+  readonly #environment: StreamsEnvironment;
+  readonly #stream: StreamId;
+  readonly #onTimeout: () => void;
+  /** For each node of which a consumer has arrived, how many have. */
+  readonly #arrived = new Map<PeerId, number>();
+  /** The nodes of which all consumers have arrived. */
+  readonly #complete = new Set<PeerId>();
+  #timer: Timer | undefined;
+
+  constructor(environment: StreamsEnvironment, stream: StreamId, onTimeout: () => void) {
+    this.#environment = environment;
+    this.#stream = stream;
+    this.#onTimeout = onTimeout;
+  }
+
+  /**
+   * Records a consumer that was accepted or refused. The catalog only says that a node consumes the stream, so each
+   * consumer tells how many its node has: `consumersOfNode`.
+   */
+  arrive(peer: PeerId, consumersOfNode: number): void {
+    // Nodes that are refused can come in any number while no consumer starts the time limit.
+    if (!this.#arrived.has(peer) && this.#arrived.size >= rememberedMax) return;
+    const arrived = (this.#arrived.get(peer) ?? 0) + 1;
+    this.#arrived.set(peer, arrived);
+    if (arrived >= consumersOfNode) this.#complete.add(peer);
+  }
+
+  /** True while a consumer is still expected. The time limit runs from the first call that returns true. */
+  keepsWaiting(): boolean {
+    if (this.#haveAllArrived()) return false;
+    this.#timer ??= this.#environment.context.clock.after(firstConsumersMs, this.#onTimeout);
+    return true;
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+  }
+
+  #haveAllArrived(): boolean {
+    const { context, discovery, consumerCounts } = this.#environment;
+    // A node that has just started does not know yet who is waiting, while its own consumers subscribe at once.
+    if (!discovery.joined.value) return false;
+    const { own } = consumerCounts.of(this.#stream);
+    if ((this.#arrived.get(context.peer) ?? 0) < own) return false;
+    for (const { peer } of discovery.catalog.value.offering("stream.consumer", this.#stream)) {
+      if (!this.#complete.has(peer)) return false;
+    }
+    return true;
+  }
+}
