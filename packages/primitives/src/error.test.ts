@@ -66,3 +66,12 @@ it("a result is a value or an error", () => {
   expect(ok(1)).toEqual({ ok: true, value: 1 });
   expect(fail("why")).toEqual({ ok: false, error: "why" });
 });
+
+it("instanceof accepts the error of another copy of the class, but not for a subclass", () => {
+  class Special extends MosaikError {}
+  const ofAnotherCopy = Object.assign(new Error("closed"), { [Symbol.for("mosaik.error")]: true });
+  expect(ofAnotherCopy instanceof MosaikError).toBe(true);
+  expect(new Error("plain") instanceof MosaikError).toBe(false);
+  expect(new MosaikError("CLOSED", "closed") instanceof Special).toBe(false);
+  expect(new Special("CLOSED", "closed") instanceof Special).toBe(true);
+});

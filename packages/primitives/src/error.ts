@@ -49,11 +49,20 @@ export class MosaikError<Code extends ErrorCode = ErrorCode> extends Error {
     this.data = init.data ?? {};
     Object.defineProperty(this, brand, { value: true });
   }
+
+  /**
+   * Lets `instanceof MosaikError` recognise the errors of a second copy of this class. One process
+   * can have two: in a CommonJS project, tsx loads a module once for `require` and once for `import()`.
+   */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    // biome-ignore lint/complexity/noThisInStatic: subclasses inherit this method and keep the usual test
+    return this === MosaikError ? isMosaikError(value) : super[Symbol.hasInstance](value);
+  }
 }
 
 /**
- * True if the value is a {@link MosaikError}, optionally with a certain code and detail. Unlike
- * `instanceof`, it also recognises the errors of another installed copy of mosaik.
+ * True if the value is a {@link MosaikError}, optionally with a certain code and detail. It
+ * also recognises the errors of another installed copy of mosaik.
  *
  * @example
  * ```ts

@@ -3,7 +3,15 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createGroupKey, createNode, defineFunction, defineMap, defineStream } from "mosaik";
+import {
+  createGroupKey,
+  createNode,
+  defineFunction,
+  defineMap,
+  defineStream,
+  MosaikError,
+} from "mosaik";
+import { serveHealth } from "mosaik/operations";
 import { z } from "zod";
 
 const Upload = z.object({ at: z.date(), data: z.instanceof(Buffer), tags: z.set(z.string()) });
@@ -28,6 +36,7 @@ export async function runScenario(): Promise<string> {
     listen: [],
     seeds: server.addresses.filter((address) => address.includes("/ws")),
   });
+  const health = await serveHealth(server, { listen: "127.0.0.1:0" });
   try {
     server.functions.serve(Echo, (upload) => upload);
     const upload = { at: new Date(0), data: Buffer.from("bytes"), tags: new Set(["tag"]) };
@@ -41,8 +50,14 @@ export async function runScenario(): Promise<string> {
     await stock.when.online();
     await stock.set("nails", 7);
 
+    // This error comes from code that is loaded on first use.
+    const refusal = await createNode({ network, dir }).catch((error: unknown) => error);
+    if (!(refusal instanceof MosaikError))
+      throw new Error(`expected a MosaikError, got ${refusal}`);
+
     return `${at.getUTCFullYear()} ${data.toString()} ${tags.has("tag")} ${item?.word} ${stock.get("nails")}`;
   } finally {
+    await health.close();
     await Promise.all([byWebSocket.close(), byMdns.close(), server.close()]);
     await rm(dir, { recursive: true });
   }
