@@ -31,8 +31,12 @@ export const longTests: readonly string[] = globSync(
     // an upgrade of real processes, and the build of the site
     "tooling/release/upgrade/upgrade.test.ts",
     "tooling/site/site.test.ts",
-    // the packed packages in tsx, esbuild, Next.js, NestJS and jest
-    "tooling/release/loading.test.ts",
   ],
   { cwd: join(import.meta.dirname, ".."), exclude: ["examples/hello-stream.test.ts"] },
 );
+
+/**
+ * The long test that runs the packed packages in tsx, esbuild, Next.js, NestJS and jest. Its builds
+ * take every processor, so it runs after the clusters of real processes and not beside them.
+ */
+export const loadingTest = "tooling/release/loading.test.ts";

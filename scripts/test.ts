@@ -12,7 +12,7 @@ import { availableParallelism, setPriority } from "node:os";
 import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
 import { enableBrowserTests, findChromium } from "./browser/chromium.ts";
-import { longTests, ofProcesses } from "./test-kinds.ts";
+import { loadingTest, longTests, ofProcesses } from "./test-kinds.ts";
 
 interface Step {
   readonly name: string;
@@ -52,7 +52,9 @@ const tests = (name: string, projects: readonly string[], config = "vitest.confi
     "run",
     `--config=${config}`,
     ...projects.map((project) => `--project=${project}`),
-    ...longTests.map((file) => `--exclude=${join(root, file).replaceAll("\\", "/")}`),
+    ...[...longTests, loadingTest].map(
+      (file) => `--exclude=${join(root, file).replaceAll("\\", "/")}`,
+    ),
   ],
 });
 
@@ -90,13 +92,17 @@ const bundle: Step = {
 
 /** Rows of lanes: the lanes of one row run side by side, the steps of one lane one after the other. */
 function plan(): readonly (readonly (readonly Step[])[])[] {
-  const only = (name: string, files: readonly string[]): Step[][] => [
-    [{ name, command: "vitest", args: ["run", ...files] }],
-  ];
-  if (filters[0] === "--long") return [[[bundle]], only("long tests", longTests)];
+  const only = (name: string, files: readonly string[]): Step => ({
+    name,
+    command: "vitest",
+    args: ["run", ...files],
+  });
+  if (filters[0] === "--long") {
+    return [[[bundle]], [[only("long tests", longTests), only("loading tests", [loadingTest])]]];
+  }
   return [
     [[lint], [typecheck], [bundle]],
-    filters.length > 0 ? only("tests", filters) : [waiting, computing],
+    filters.length > 0 ? [[only("tests", filters)]] : [waiting, computing],
   ];
 }
 
