@@ -119,7 +119,8 @@ export interface FunctionOptions<
   readonly version?: number;
   /**
    * True if running a call twice does no harm. Then a call whose handler was lost runs again
-   * elsewhere. Default: false, the caller is told that the outcome is unknown.
+   * elsewhere, and so does a call whose handler has been silent for 5 to 8 seconds: the first answer counts.
+   * Default: false, the caller is told that the outcome is unknown.
    */
   readonly idempotent?: boolean;
   /**

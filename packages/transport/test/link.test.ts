@@ -357,3 +357,46 @@ describe("a connection", () => {
     ).rejects.toMatchObject({ code: "UNAVAILABLE", detail: "no-address", retryable: true });
   });
 });
+
+describe("a connection that times out", () => {
+  /** Freezes a peer to which there is an ordinary link, and returns when the connection counts as lost. */
+  async function timeOut(patienceMs: number | undefined) {
+    const pair = new Pair();
+    const [ada, ben] = [await pair.node(1), await pair.node(2)];
+    const ordinary = watch(await pair.link(ada, ben));
+    const patient = await pair.world.settle(ada.echo.context.open(EchoProtocol, ben.peer));
+    patient.listen({
+      message: () => {},
+      closed: () => {},
+      ...(patienceMs !== undefined && { retired: (silentMs: number) => silentMs < patienceMs }),
+    });
+    const lost: string[] = [];
+    ada.echo.context.onDisconnect((_, { name }) => lost.push(name));
+    pair.memory.freeze(ben.peer);
+    const opening = ada.echo.context.open(EchoProtocol, ben.peer).catch((error: unknown) => error);
+    const afterMs = await pair.world.runUntil(() => lost.length > 0);
+    await pair.world.run(1);
+    return { pair, ada, ordinary, patient, opening, lost, afterMs };
+  }
+
+  it("is lost for everything else at the same moment, whether or not a link outlasts it", async () => {
+    const [closed, retired] = [await timeOut(undefined), await timeOut(30_000)];
+    expect(retired.afterMs).toBe(closed.afterMs);
+    expect([closed.patient.closed, retired.patient.closed]).toEqual([true, false]);
+    for (const { ada, ordinary, opening, lost } of [closed, retired]) {
+      expect(lost).toEqual(["timeout"]);
+      expect(ada.connections.value.size).toBe(0);
+      expect(ordinary.reasons).toMatchObject([{ name: "lost", by: "transport" }]);
+      expect(await opening).toMatchObject({ code: "UNAVAILABLE" });
+    }
+  });
+
+  it("ends when its last link gives up, and is not reported again", async () => {
+    const { pair, patient, lost } = await timeOut(30_000);
+    await pair.world.run(20_000);
+    expect(patient.closed).toBe(false);
+    await pair.world.run(10_000);
+    expect(patient.closed).toBe(true);
+    expect(lost).toEqual(["timeout"]);
+  });
+});

@@ -49,6 +49,9 @@ export interface CallOptions {
    * Time for the call, from now to its answer, milliseconds. It includes waiting for a handler, and the
    * calls that the handler makes. Infinity: no deadline. Default: 10,000, or Infinity if the input or
    * output is streamed.
+   *
+   * The call does not start after this time. Until then it waits for a handler whose process is blocked, and
+   * also for one whose machine has vanished; without a deadline, it waits for 60 seconds of silence.
    */
   readonly timeoutMs?: number;
   /** Ends the call. The `signal` of its handler then aborts as well. */
