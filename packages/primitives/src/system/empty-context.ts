@@ -1,4 +1,4 @@
-import { AsyncResource } from "node:async_hooks";
+import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 import type { Detach } from "../detached.ts";
 
 /**
@@ -17,9 +17,12 @@ export function createDetach(): Detach {
   );
   for (const key of inherited) Reflect.set(root, key, undefined);
 
-  // Each function gets a resource of its own, because `enterWith()` of Node 22 writes to the current resource.
-  // Deriving it from the root takes a fraction of the time of the constructor.
   if (inherited.length > 0) {
+    // Since Node 24, `enterWith()` replaces the current context, and leaves the resource as it is.
+    const isStoredOnResource = "kResourceStore" in new AsyncLocalStorage();
+    if (!isStoredOnResource) return (run) => root.runInAsyncScope(run);
+    // In Node 22 it writes to the current resource, so each function needs its own. Deriving that from the root
+    // takes a fraction of the time of the constructor.
     return (run) => (Object.create(root) as AsyncResource).runInAsyncScope(run);
   }
   // Other runtimes keep the context in private fields. There, functions get the context in which mosaik was loaded.
