@@ -190,6 +190,31 @@ describe.each([
     expect(printed).toBe("object\nobject\n");
   });
 
+  it("has one version of what must not be there twice, by the word of mosaik doctor", {
+    timeout: checkMs,
+  }, async () => {
+    const doctor = ["doctor", "--json", "--timeout", "1s"];
+    const printed = await run(join(home, "node_modules/.bin/mosaik"), doctor, { cwd: home });
+    expect(JSON.parse(printed).findings).toContainEqual({
+      check: "packages",
+      level: "ok",
+      text: "no library is installed in two versions",
+    });
+  });
+});
+
+describe("mosaik alone, installed by pnpm, which hides the packages below it", () => {
+  let home = "";
+
+  beforeAll(async () => {
+    home = join(folder, "alone");
+    await mkdir(home);
+    const overrides = tarballsOf("mosaik");
+    await writeFile(join(home, "package.json"), JSON.stringify({ type: "module" }));
+    await writeFile(join(home, "pnpm-workspace.yaml"), JSON.stringify({ overrides }));
+    await managers.pnpm.run(["add", `mosaik@${overrides["mosaik"]}`, "zod"], home);
+  }, installMs);
+
   it("lets an application export its definitions with `declaration: true`", {
     timeout: checkMs,
   }, async () => {
@@ -205,18 +230,6 @@ describe.each([
     const declared = await readFile(join(home, "api.d.mts"), "utf8");
     const packagesNamed = [...declared.matchAll(/import\("([^"/]+)/g)].map(([, name]) => name);
     expect([...new Set(packagesNamed)]).toEqual(["mosaik"]);
-  });
-
-  it("has one version of what must not be there twice, by the word of mosaik doctor", {
-    timeout: checkMs,
-  }, async () => {
-    const doctor = ["doctor", "--json", "--timeout", "1s"];
-    const printed = await run(join(home, "node_modules/.bin/mosaik"), doctor, { cwd: home });
-    expect(JSON.parse(printed).findings).toContainEqual({
-      check: "packages",
-      level: "ok",
-      text: "no library is installed in two versions",
-    });
   });
 });
 

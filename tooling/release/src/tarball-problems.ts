@@ -11,7 +11,8 @@ export async function shapeProblems(file: string): Promise<string[]> {
 
 /**
  * Problems that the types of a tarball cause for its users, a line each. Packages are ES modules
- * alone, which `require()` loads on every Node that is supported.
+ * alone, which `require()` loads on every Node that is supported. The old resolution `node10` knows
+ * nothing of `exports`, and is not supported.
  */
 export async function typeProblems(file: string): Promise<string[]> {
   const analysis = await checkPackage(createPackageFromTarballData(await readFile(file)));
@@ -19,5 +20,6 @@ export async function typeProblems(file: string): Promise<string[]> {
   return analysis.problems
     .filter(({ kind }) => kind !== "CJSResolvesToESM")
     .filter((problem) => !("resolutionKind" in problem && problem.resolutionKind === "node10"))
+    .filter((problem) => !("resolutionOption" in problem && problem.resolutionOption === "node10"))
     .map((problem) => JSON.stringify(problem));
 }
