@@ -11,7 +11,7 @@ export {
 } from "./bytes.ts";
 export { abortable, Cleanup, isPromise, onAbort } from "./cleanup.ts";
 export { type Clock, ClockSteps, every, type Timer } from "./clock.ts";
-export { type Binary, bytesOf, isBinary } from "./codec/binary.ts";
+export { type Binary, isBinary, viewBytes } from "./codec/binary.ts";
 export { cborCodec } from "./codec/cbor.ts";
 export { type Codec, codecDepthMax, jsonCodec, rawCodec } from "./codec/codec.ts";
 export { superjsonCodec, superjsonText } from "./codec/superjson.ts";

@@ -1,5 +1,5 @@
 import { equalBytes } from "./bytes.ts";
-import { binaryTypeOf, bytesOf, isBinary } from "./codec/binary.ts";
+import { binaryTypeOf, isBinary, viewBytes } from "./codec/binary.ts";
 import { codecDepthMax, isPlainObject } from "./codec/codec.ts";
 
 // Functions over values as trees of "plain data": primitives, plain objects, arrays, dates, maps, sets and
@@ -108,7 +108,7 @@ function isEqual(one: unknown, other: unknown, depthLeft: number, compared: Comp
     // Some codecs do not record whether bytes were a Buffer.
     const areBytes = one instanceof Uint8Array && other instanceof Uint8Array;
     if (!areBytes && binaryTypeOf(one) !== binaryTypeOf(other)) return false;
-    return equalBytes(bytesOf(one), bytesOf(other));
+    return equalBytes(viewBytes(one), viewBytes(other));
   }
   if (Object.getPrototypeOf(one) !== Object.getPrototypeOf(other)) return false;
   if (one instanceof Date) return Object.is(one.getTime(), (other as Date).getTime());

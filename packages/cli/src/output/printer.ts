@@ -1,4 +1,4 @@
-import { bytesOf, isBinary, sanitizeJson, sanitizeText } from "@mosaik/primitives";
+import { isBinary, sanitizeJson, sanitizeText, viewBytes } from "@mosaik/primitives";
 import type { formats, PrintFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { cell, type Line, paint, type Span, type Style, widthOf } from "../terminal/text.ts";
@@ -202,7 +202,7 @@ export function jsonOf(value: unknown): string {
 function plain(this: Record<string, unknown>, key: string, value: unknown): unknown {
   // `value` is the result of `toJSON`, which for a `Buffer` is a list of numbers.
   const original = this[key];
-  if (isBinary(original)) return Buffer.from(bytesOf(original)).toString("base64");
+  if (isBinary(original)) return Buffer.from(viewBytes(original)).toString("base64");
   if (typeof value === "bigint") return value.toString();
   if (value instanceof Map) return Object.fromEntries(value);
   if (value instanceof Set) return [...value];

@@ -7,7 +7,7 @@ export function isBinary(value: unknown): value is Binary {
 }
 
 /** The bytes of a binary value, without a copy. A view gives only its own part of the buffer. */
-export function bytesOf(value: Binary): Uint8Array {
+export function viewBytes(value: Binary): Uint8Array {
   return ArrayBuffer.isView(value)
     ? new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
     : new Uint8Array(value);

@@ -1,6 +1,6 @@
 import { decodeHex, decodeUtf8, encodeHex, encodeUtf8 } from "../bytes.ts";
 import { MosaikError } from "../error.ts";
-import { type Binary, binaryTypeOf, bytesOf, createBinary, isBinary } from "./binary.ts";
+import { type Binary, binaryTypeOf, createBinary, isBinary, viewBytes } from "./binary.ts";
 import {
   attemptDecode,
   attemptEncode,
@@ -206,7 +206,7 @@ class Writer {
     if (value instanceof Error)
       return this.#inner("Error", this.#fields(errorFields(value), depthLeft));
     if (isBinary(value)) {
-      return this.#as(["bytes", binaryTypeOf(value)], this.#sink.add(bytesOf(value)));
+      return this.#as(["bytes", binaryTypeOf(value)], this.#sink.add(viewBytes(value)));
     }
     if (value instanceof RegExp) return this.#as("regexp", String(value));
     if (value instanceof URL) return this.#as("URL", value.toString());
