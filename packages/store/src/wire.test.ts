@@ -17,7 +17,7 @@ const examples: HistoryMessage[] = [
   {
     kind: "open",
     stream: new Uint8Array(32).fill(1),
-    codec: "superjson/2",
+    codec: "superjson/1",
     version: 1,
     window: 4 * 1024 * 1024,
     entry: new Uint8Array(500).fill(2),

@@ -124,7 +124,7 @@ const streamOptions: OptionNames<StreamOptions<never>> = {
  * const Reading = defineStream("sensor.reading", {
  *   schema: z.object({ id: z.string(), celsius: z.number(), at: z.date() }),
  * });
- * console.log(Reading.codec.id); // superjson/2
+ * console.log(Reading.codec.id); // superjson/1
  * ```
  */
 export function defineStream<Item = unknown, Input = Item>(

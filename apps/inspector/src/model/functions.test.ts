@@ -4,7 +4,7 @@ import type { Fact } from "./fact.ts";
 import { functionsOf } from "./functions.ts";
 import { applyFacts, emptySnapshot } from "./snapshot.ts";
 
-const identity = { name: "quote", function: "f1", version: 1, codec: "superjson/2" };
+const identity = { name: "quote", function: "f1", version: 1, codec: "superjson/1" };
 
 /** A report of a node that serves and calls the function. */
 function report(

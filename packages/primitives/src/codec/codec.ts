@@ -8,7 +8,7 @@ import { binaryTypeOf, isBinary } from "./binary.ts";
  * Decoders must handle any bytes: they never throw and never change a prototype.
  */
 export interface Codec<Value = unknown> {
-  /** The id on the wire, with the version of the format: `superjson/2`. */
+  /** The id on the wire, with the version of the format: `superjson/1`. */
   readonly id: string;
   /**
    * The bytes of a value.

@@ -27,7 +27,7 @@ import {
  * of a class arrives as a plain object.
  */
 export const superjsonCodec: Codec = {
-  id: "superjson/2",
+  id: "superjson/1",
   encode: (value) =>
     attemptEncode("superjson", () => {
       if (isPlainJson(value)) return encodeUtf8(`{"json":${JSON.stringify(value)}}`);
