@@ -1,4 +1,4 @@
-import { encodeHex, type GroupId, type Infer } from "@mosaik/primitives";
+import { encodeHex, type GroupId, type Infer, summarizeValue } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { defineAction, defineSection } from "@mosaik/transport/advanced";
 import * as v from "valibot";
@@ -358,17 +358,11 @@ function describeEntry(
   if (frame === undefined) return entry;
   const commands = frame.commands.map((bytes) => {
     const decoded = codec.decode(bytes);
-    return decoded.ok ? textOf(decoded.value) : `${bytes.byteLength} bytes`;
+    return decoded.ok
+      ? summarizeValue(decoded.value, commandLengthMax)
+      : `${bytes.byteLength} bytes`;
   });
   return { ...entry, commands, by: writerOf(frame.session) };
-}
-
-function textOf(value: unknown): string {
-  try {
-    return (JSON.stringify(value) ?? "undefined").slice(0, commandLengthMax);
-  } catch {
-    return "not JSON"; // a value may hold what JSON has no form for
-  }
 }
 
 type Answer = Infer<typeof GroupSnapshotSection.value>;

@@ -105,6 +105,7 @@ export { BoundedQueue, EventStream, type EventStreamInit } from "./queues.ts";
 export { jitter, type Random, randomInteger, sample, seededRandom } from "./random.ts";
 export { hashText, rendezvousScore } from "./rendezvous.ts";
 export { sanitizeJson, sanitizeText } from "./sanitize.ts";
+export { summarizeValue } from "./summarize-value.ts";
 export { TokenBucket, type TokenBucketInit } from "./token-bucket.ts";
 export {
   checkTrace,

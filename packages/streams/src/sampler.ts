@@ -2,8 +2,8 @@ import {
   type Clock,
   type Codec,
   type Infer,
-  isBinary,
   type PeerId,
+  summarizeValue,
   type Timer,
   TokenBucket,
 } from "@mosaik/primitives";
@@ -89,30 +89,7 @@ export class Sampler {
     const head = Uint8Array.from(encoded.subarray(0, sampleLimits.headBytes));
     const decoded = codec.decode?.(Uint8Array.from(encoded));
     return decoded?.ok === true
-      ? { head, text: formatItem(decoded.value, sampleLimits.textMax) }
+      ? { head, text: summarizeValue(decoded.value, sampleLimits.textMax) }
       : { head };
   }
-}
-
-/**
- * Formats any value as text for people: JSON in which values that JSON cannot express are described,
- * cut to `lengthMax` characters. Never throws.
- */
-export function formatItem(item: unknown, lengthMax: number): string {
-  try {
-    return (JSON.stringify(item, describeValue) ?? String(item)).slice(0, lengthMax);
-  } catch {
-    return "(cannot be displayed)"; // a cycle, or a toJSON that throws
-  }
-}
-
-function describeValue(this: Record<string, unknown>, key: string, value: unknown): unknown {
-  // `value` is the result of `toJSON`, which for a `Buffer` is a list of numbers.
-  const original = this[key];
-  if (isBinary(original)) return { bytes: original.byteLength };
-  if (typeof value === "bigint") return `${value}n`;
-  if (typeof value === "symbol" || typeof value === "function") return `(${typeof value})`;
-  if (value instanceof Map) return { map: [...value] };
-  if (value instanceof Set) return { set: [...value] };
-  return value;
 }

@@ -1,36 +1,38 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { formatItem } from "./sampler.ts";
+import { summarizeValue } from "./summarize-value.ts";
 
 describe("an item as text", () => {
   it("is JSON", () => {
     fc.assert(
       fc.property(fc.jsonValue(), (item) => {
-        expect(formatItem(item, 1e6)).toBe(JSON.stringify(item));
+        expect(summarizeValue(item, 1e6)).toBe(JSON.stringify(item));
       }),
     );
   });
 
   it("describes what JSON cannot express", () => {
     const item = { big: 5n, map: new Map([["a", 1]]), set: new Set([2]), bytes: new Uint8Array(3) };
-    expect(JSON.parse(formatItem(item, 1e6))).toEqual({
+    expect(JSON.parse(summarizeValue(item, 1e6))).toEqual({
       big: "5n",
       map: { map: [["a", 1]] },
       set: { set: [2] },
       bytes: { bytes: 3 },
     });
-    expect(formatItem([Buffer.of(1), new ArrayBuffer(2)], 100)).toBe('[{"bytes":1},{"bytes":2}]');
-    expect(formatItem(undefined, 100)).toBe("undefined");
+    expect(summarizeValue([Buffer.of(1), new ArrayBuffer(2)], 100)).toBe(
+      '[{"bytes":1},{"bytes":2}]',
+    );
+    expect(summarizeValue(undefined, 100)).toBe("undefined");
   });
 
   it("is cut, and never throws", () => {
-    expect(formatItem("x".repeat(1_000), 10)).toHaveLength(10);
+    expect(summarizeValue("x".repeat(1_000), 10)).toHaveLength(10);
     const itself: { self?: unknown } = {};
     itself.self = itself;
-    expect(formatItem(itself, 100)).toBe("(cannot be displayed)");
+    expect(summarizeValue(itself, 100)).toBe("(cannot be displayed)");
     fc.assert(
       fc.property(fc.anything({ withBigInt: true, withDate: true, withMap: true }), (item) => {
-        expect(formatItem(item, 64).length).toBeLessThanOrEqual(64);
+        expect(summarizeValue(item, 64).length).toBeLessThanOrEqual(64);
       }),
     );
   });
