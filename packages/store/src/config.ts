@@ -73,6 +73,9 @@ export const segmentBytesMax = 8 * 1024 * 1024;
 /** Bytes in flight from each producer to a history, which has to hold them while it fills a gap. */
 export const retainWindowBytes = 16 * 1024 * 1024;
 
+/** Time for which a history that is closed waits for items that its own node has already sent. */
+export const ownItemsWaitMs = 2_000;
+
 /** Bytes that a history sends for one request, so that requests of other readers get their turn. */
 export const fetchBytesMax = 8 * 1024 * 1024;
 
@@ -106,6 +109,12 @@ export const discoveryGraceMs = 1_000;
  * to the last. `atEnd`: the last one if it has read everything and the producer is not connected.
  */
 export const pollMs = { first: 25, last: 500, atEnd: 5_000 } as const;
+
+/**
+ * Intervals at which a reader asks histories for producers that it does not know. A producer that came and went while
+ * the reader was not subscribed is found only this way.
+ */
+export const producersPollMs = { firstMs: 250, longestMs: 5_000 } as const;
 
 /**
  * Largest gap that is filled while the live stream waits. For a larger one the reader unsubscribes, reads

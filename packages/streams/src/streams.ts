@@ -246,6 +246,11 @@ export class Streams implements Service {
     this.#ownHistory = history;
   }
 
+  /** The position of this node's producer of a stream; `undefined` if it has none. For services that retain streams. */
+  positionOf(stream: StreamIdentity): Producer<unknown>["position"] | undefined {
+    return this.#producers.get(stream.id)?.producer.position;
+  }
+
   /** Closes all consumers and producers. Producers first send what is queued. Idempotent. */
   close(): Promise<void> {
     this.#closing ??= this.#close();

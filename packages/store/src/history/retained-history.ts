@@ -8,12 +8,14 @@ import {
   type PeerId,
   type Watch,
   WatchSource,
+  waitAtMost,
   waitOptions,
 } from "@mosaik/primitives";
 import type { StreamIdentity } from "@mosaik/streams";
 import { framesCost, isDefinition } from "@mosaik/streams/advanced";
 import {
   type HistoryEnvironment,
+  ownItemsWaitMs,
   reportedProducersMax,
   retainDefaults,
   retainGapTimeoutMs,
@@ -206,7 +208,7 @@ export class RetainedHistory {
     return this.#history.flush();
   }
 
-  /** Stops retaining and serving the stream, and stores what is not stored yet. Idempotent. */
+  /** Stops retaining and serving the stream, and stores what it has received and what its own node has sent. Idempotent. */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
@@ -269,12 +271,22 @@ export class RetainedHistory {
     this.#offer[Symbol.dispose]();
   }
 
+  /** A node closes its histories before its producers, whose last items may still be on their way here. */
+  async #receiveOwnItems(): Promise<void> {
+    const { context, streams } = this.#environment;
+    const sent = streams.positionOf(this.stream);
+    if (sent === undefined) return;
+    await waitAtMost(context.clock, ownItemsWaitMs, this.#reader.whenArrived(context.peer, sent));
+  }
+
   async #close(): Promise<void> {
-    this.#problem?.[Symbol.dispose]();
-    this.#reader.close();
     this.#offer[Symbol.dispose]();
     this.#onClose();
+    await this.#receiveOwnItems();
+    this.#reader.deliverHeld();
     await this.#history.close();
+    this.#reader.close();
+    this.#problem?.[Symbol.dispose]();
     const { state } = this.#status.value;
     const last = state === "failed" ? state : "closed";
     this.#status.set({ ...this.#status.value, ...this.#figures(), state: last });

@@ -198,6 +198,21 @@ export class ProducerCursor<Source> {
     return lag;
   }
 
+  /** True if a live subscription is still to bring items before an offset. */
+  awaitsLive({ incarnation, sequence }: Offset): boolean {
+    return this.#live?.incarnation === incarnation && this.#live.end < sequence;
+  }
+
+  /**
+   * Takes the live items that wait for earlier ones, when the reader ends. Takes none while a history is sending the
+   * earlier ones: a later reader can get all of them there, in order.
+   */
+  takeHeld(): LiveBatch<Source>[] {
+    if (this.#fetch !== undefined) return [];
+    this.#heldBytes = 0;
+    return this.#held.splice(0);
+  }
+
   /** A live subscription started. */
   onSubscribed(incarnation: string, sequence: number): void {
     this.#live = { incarnation, end: sequence };

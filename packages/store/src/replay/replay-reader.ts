@@ -1,5 +1,5 @@
 import type { PeerPredicate } from "@mosaik/discovery";
-import { OncePerTurn, type PeerId, type Timer } from "@mosaik/primitives";
+import { backoffMs, OncePerTurn, type PeerId, type Timer } from "@mosaik/primitives";
 import type { StreamIdentity } from "@mosaik/streams";
 import {
   framesCost,
@@ -7,7 +7,7 @@ import {
   type RawListener,
   type RawSource,
 } from "@mosaik/streams/advanced";
-import type { HistoryEnvironment } from "../config.ts";
+import { type HistoryEnvironment, producersPollMs } from "../config.ts";
 import { type Frames, withoutFirst } from "../frames.ts";
 import type { Offset, Position } from "../position.ts";
 import { HistoryClients, type HistoryRequest } from "./history-client.ts";
@@ -67,6 +67,9 @@ export class ReplayReader implements RawListener {
   readonly #catalogListener: Disposable;
   /** One review for all changes in a turn of the event loop. */
   readonly #nextReview: OncePerTurn;
+  #pollTimer: Timer | undefined;
+  /** Called when live items have arrived or a subscription has ended. */
+  #onLive: () => void = () => {};
   #closed = false;
 
   constructor(init: ReplayReaderInit) {
@@ -102,6 +105,7 @@ export class ReplayReader implements RawListener {
     this.#catalogListener = discovery.catalog.subscribe(() => this.#nextReview.schedule());
     // `peers` was called for all producers in the catalog, so each one has a cursor now.
     context.clock.soon(() => this.#advanceAll());
+    this.#pollLater(1);
   }
 
   /** The offset of the next item of each producer. */
@@ -125,9 +129,33 @@ export class ReplayReader implements RawListener {
     return producers.length > 0 && producers.every(({ peer }) => this.#cursors.get(peer)?.isLive);
   }
 
+  /**
+   * Resolves when the live items of a producer before an offset have arrived, or its subscription has ended. Only one
+   * call may wait at a time.
+   */
+  whenArrived(producer: PeerId, offset: Offset): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onLive = () => {
+        if (!this.#cursors.get(producer)?.cursor.awaitsLive(offset)) resolve();
+      };
+      this.#onLive();
+    });
+  }
+
+  /**
+   * Delivers the live items that wait for earlier ones, just before the reader is closed. The listener may get items
+   * that it already has, and is not told of the gaps between them.
+   */
+  deliverHeld(): void {
+    for (const { cursor } of this.#cursors.values()) {
+      for (const batch of cursor.takeHeld()) this.#deliver({ do: "deliver", batch, skip: 0 });
+    }
+  }
+
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
+    this.#pollTimer?.cancel();
     this.#catalogListener[Symbol.dispose]();
     for (const { timer } of this.#cursors.values()) timer?.cancel();
     this.#histories.close();
@@ -145,6 +173,7 @@ export class ReplayReader implements RawListener {
     const { incarnation, version } = source;
     state.cursor.onBatch({ source, incarnation, sequence, frames, items, version });
     this.#advance(state);
+    this.#onLive();
   }
 
   onGap(): void {
@@ -155,6 +184,7 @@ export class ReplayReader implements RawListener {
     const state = this.#cursorOf(source.peer);
     state.cursor.onUnsubscribed();
     this.#advance(state);
+    this.#onLive();
   }
 
   #cursorOf(producer: PeerId): CursorState {
@@ -183,12 +213,29 @@ export class ReplayReader implements RawListener {
     this.#init.listener.onLiveChanged();
   }
 
+  /** Asks the histories from time to time, because no cursor asks for a producer that is still unknown. */
+  #pollLater(attempt: number): void {
+    const ms = backoffMs(producersPollMs, attempt, "no-jitter");
+    this.#pollTimer = this.#init.environment.context.clock.after(ms, () => {
+      this.#histories.list();
+      this.#pollLater(attempt + 1);
+    });
+  }
+
+  /** True if the items of a producer are to be read, whether or not it still produces the stream. */
+  #isWanted(producer: PeerId): boolean {
+    const { environment, own, producers } = this.#init;
+    const { context, discovery } = environment;
+    const isOwn = producer === context.peer;
+    if (isOwn && !own) return false;
+    if (producers === undefined) return true;
+    const info = isOwn ? discovery.catalog.value.me : discovery.info(producer);
+    return info !== undefined && producers(info) === true;
+  }
+
   #holdingsChanged(): void {
-    if (this.#init.producers === undefined) {
-      const { peer } = this.#init.environment.context;
-      for (const producer of this.#histories.holdings.producers) {
-        if (producer !== peer || this.#init.own) this.#cursorOf(producer);
-      }
+    for (const producer of this.#histories.holdings.producers) {
+      if (!this.#cursors.has(producer) && this.#isWanted(producer)) this.#cursorOf(producer);
     }
     for (const { cursor } of this.#cursors.values()) {
       for (const gap of cursor.lateItems(this.#histories.holdings)) {
