@@ -168,6 +168,18 @@ export const flushesBeforePause = 32;
 /** Pending `send()` calls per producer; more are rejected with `OVERLOADED`. */
 export const pendingSendsMax = 65_536;
 
+/** Bytes of encoded items whose `send()` calls may wait for keepers or for room, at a producer with `confirm`. */
+export const waitingSendBytesMax = 64 * 1024 * 1024;
+
+/**
+ * Time for which a `send()` with `confirm` waits for enough keepers before it fails without sending. Too small: sends
+ * fail while a node starts. Too large: a deployment without a keeper seems to hang.
+ */
+export const keeperWaitMs = 10_000;
+
+/** Time in which keepers must confirm an item that was sent. It lets a keeper restart. */
+export const confirmTimeoutMs = 30_000;
+
 /**
  * Time that a producer keeps the items of a consumer group without members. Too small: a group whose last
  * member restarts loses items. Too large: groups that were given up use memory, each up to the lag limits.

@@ -10,6 +10,12 @@ interface PendingCall<Call, Result> {
 /** Calls that wait for their results, in the order in which they were made. Each can be aborted. */
 export class PendingCalls<Call, Result = void> {
   readonly #calls = new Set<PendingCall<Call, Result>>();
+  #weight = 0;
+
+  /** The total weight of the calls. */
+  get weight(): number {
+    return this.#weight;
+  }
 
   get size(): number {
     return this.#calls.size;
@@ -20,13 +26,13 @@ export class PendingCalls<Call, Result = void> {
     return this.#calls.values();
   }
 
-  /** Adds a call. The promise rejects with the reason of `signal` if it aborts first. */
-  add(call: Call, signal: AbortSignal | undefined): Promise<Result> {
+  /** Adds a call. The promise rejects with the reason of `signal` if it aborts first. `weight` is its size in any unit. */
+  add(call: Call, signal: AbortSignal | undefined, weight = 0): Promise<Result> {
     return new Promise((resolve, reject) => {
       if (signal?.aborted) return reject(signal.reason);
       const abort = (): void => pending.reject(signal?.reason);
       const remove = (): void => {
-        this.#calls.delete(pending);
+        if (this.#calls.delete(pending)) this.#weight -= weight;
         signal?.removeEventListener("abort", abort);
       };
       const pending: PendingCall<Call, Result> = {
@@ -42,6 +48,7 @@ export class PendingCalls<Call, Result = void> {
       };
       signal?.addEventListener("abort", abort, { once: true });
       this.#calls.add(pending);
+      this.#weight += weight;
     });
   }
 }

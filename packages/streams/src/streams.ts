@@ -246,9 +246,11 @@ export class Streams implements Service {
     this.#ownHistory = history;
   }
 
-  /** The position of this node's producer of a stream; `undefined` if it has none. For services that retain streams. */
-  positionOf(stream: StreamIdentity): Producer<unknown>["position"] | undefined {
-    return this.#producers.get(stream.id)?.producer.position;
+  /** This node's producer of a stream, if it has one. For services that retain streams. */
+  producerOf(
+    stream: StreamIdentity,
+  ): Pick<Producer<unknown>, "position" | "consumers"> | undefined {
+    return this.#producers.get(stream.id)?.producer;
   }
 
   /** Closes all consumers and producers. Producers first send what is queued. Idempotent. */

@@ -45,6 +45,8 @@ const Subscribe = v.object({
   traces: v.optional(v.boolean()),
   /** True if the consumer can take items from other consumers and pass them on, see `tree-member.ts`. */
   relays: v.optional(v.boolean()),
+  /** True if the consumer is a keeper: it syncs the items to a disk, and can confirm that in `credit`. */
+  keeps: v.optional(v.boolean()),
   /** Filter of the items that the consumer wants, see `filter.ts`. */
   filter: v.optional(bytes(1, filterLimits.bytesMax)),
   /** The consumer's choice for when it is slow, see `lag-choice.ts`. */
@@ -65,6 +67,8 @@ const Subscribe = v.object({
  */
 const Credit = v.object({
   kind: v.literal("credit"),
+  /** From a keeper that was asked to confirm: the sequences that it has synced, or that its storage has failed. */
+  stored: v.optional(v.union([v.object({ from: count(0), to: count(1) }), v.literal("failed")])),
   bytes: v.optional(count(1)),
   taken: v.optional(count(0)),
   acknowledged: v.optional(count(0)),
@@ -88,6 +92,11 @@ const Accepted = v.object({
   window: v.optional(count(windowBytesMin)),
   /** True if the items have trace contexts. */
   traces: v.optional(v.boolean()),
+  /**
+   * True if the producer wants confirmations from this keeper. `sequence` is then that of its oldest unconfirmed item,
+   * which an earlier subscription may have had already.
+   */
+  confirms: v.optional(v.boolean()),
   /** True if the producer applies the filter of `subscribe`. Otherwise the consumer does. */
   filters: v.optional(v.boolean()),
   /** The consumer's selection, if it has one: its number at the producer, and the items so far that it selected. */
@@ -191,6 +200,8 @@ const StreamMessage = v.variant("kind", [
 
 /** A message between a producer and a consumer. Items travel beside messages, as data frames. */
 export type StreamMessage = v.InferOutput<typeof StreamMessage>;
+/** What a keeper says about its storage: it has synced the items `from` up to `to` (exclusive), or it has failed. */
+export type StoredReport = NonNullable<v.InferOutput<typeof Credit>["stored"]>;
 /** The first message of a consumer. */
 export type Subscribe = v.InferOutput<typeof Subscribe>;
 /** The first message of a consumer to another one that passes items on. */

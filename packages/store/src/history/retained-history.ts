@@ -12,7 +12,7 @@ import {
   waitOptions,
 } from "@mosaik/primitives";
 import type { StreamIdentity } from "@mosaik/streams";
-import { framesCost, isDefinition } from "@mosaik/streams/advanced";
+import { framesCost, isDefinition, type RawSource } from "@mosaik/streams/advanced";
 import {
   type HistoryEnvironment,
   ownItemsWaitMs,
@@ -102,6 +102,8 @@ export class RetainedHistory {
   readonly #position = new WatchSource<Position>(new Map());
   readonly #onClose: () => void;
   readonly #isDurable: boolean;
+  /** The subscriptions to producers that wait for confirmations, and the end of the items that each was told of. */
+  readonly #confirming = new Map<PeerId, { readonly source: RawSource; to: number }>();
   /** The number of damaged blocks that were counted. */
   #damagedCounted = 0;
   #problem: Disposable | undefined;
@@ -138,7 +140,7 @@ export class RetainedHistory {
       clock: context.clock,
       logger: context.log.child(stream.name),
       onChange: () => this.#nextUpdate.schedule(),
-      onSynced: () => {},
+      onSynced: () => this.#confirm(),
       onFailure: (error) => this.#fail(error),
     });
     this.#status = new WatchSource<HistoryStatus>({
@@ -165,12 +167,15 @@ export class RetainedHistory {
       gapTimeoutMs: retainGapTimeoutMs,
       patience: retainPatience,
       subscribesFirst: true,
+      keeps: this.#isDurable,
       windowBytes: retainWindowBytes,
       listener: {
         onItems: (origin, batch, _, atMs) =>
           this.#retain(origin, { ...batch, version: batch.version ?? stream.version }, atMs),
         onGap: () => this.#nextUpdate.schedule(),
         onLiveChanged: () => {},
+        onSubscribed: (source) => this.#subscribed(source),
+        onUnsubscribed: ({ peer }) => this.#confirming.delete(peer),
       },
     });
     this.#offer = server.serveHistory(stream, this.#history, options.allow);
@@ -241,8 +246,25 @@ export class RetainedHistory {
     const { producer, incarnation, sequence } = origin;
     if (incarnation === undefined) return;
     this.#history.append(producer, { incarnation, sequence }, batch, atMs);
+    if (this.#confirming.has(producer)) this.#history.syncSoon();
     const cost = framesCost(batch.frames, batch.items);
     this.#history.whenWritten(() => origin.acknowledge(cost));
+  }
+
+  #subscribed(source: RawSource): void {
+    if (source.confirm === undefined) return;
+    this.#confirming.set(source.peer, { source, to: 0 });
+    this.#confirm(); // the confirmations of an earlier subscription no longer count
+  }
+
+  /** Tells the producers that wait for it which of their items are synced. */
+  #confirm(): void {
+    for (const [producer, told] of this.#confirming) {
+      const stored = this.#history.blocks.storedRange(producer, told.source.incarnation);
+      if (stored.to <= Math.max(told.to, stored.from)) continue;
+      told.to = stored.to;
+      told.source.confirm?.(stored);
+    }
   }
 
   #countDamaged(): void {
@@ -267,6 +289,7 @@ export class RetainedHistory {
     log.error(message, data);
     this.#problem = diagnostics.addProblem("history.failed", message, data);
     this.#status.set({ ...this.#status.value, state: "failed", error });
+    for (const { source } of this.#confirming.values()) source.confirm?.("failed");
     this.#reader.close();
     this.#offer[Symbol.dispose]();
   }
@@ -274,9 +297,10 @@ export class RetainedHistory {
   /** A node closes its histories before its producers, whose last items may still be on their way here. */
   async #receiveOwnItems(): Promise<void> {
     const { context, streams } = this.#environment;
-    const sent = streams.positionOf(this.stream);
-    if (sent === undefined) return;
-    await waitAtMost(context.clock, ownItemsWaitMs, this.#reader.whenArrived(context.peer, sent));
+    const producer = streams.producerOf(this.stream);
+    if (!producer?.consumers.some(({ peer }) => peer === context.peer)) return;
+    const arrived = this.#reader.whenArrived(context.peer, producer.position);
+    await waitAtMost(context.clock, ownItemsWaitMs, arrived);
   }
 
   async #close(): Promise<void> {

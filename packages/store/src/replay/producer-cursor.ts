@@ -198,9 +198,9 @@ export class ProducerCursor<Source> {
     return lag;
   }
 
-  /** True if a live subscription is still to bring items before an offset. */
-  awaitsLive({ incarnation, sequence }: Offset): boolean {
-    return this.#live?.incarnation === incarnation && this.#live.end < sequence;
+  /** True if the live subscription has brought its items before an offset. */
+  hasLiveUpTo({ incarnation, sequence }: Offset): boolean {
+    return this.#live?.incarnation === incarnation && this.#live.end >= sequence;
   }
 
   /**

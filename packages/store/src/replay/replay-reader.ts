@@ -22,6 +22,9 @@ interface ReplayListener {
   onGap(producer: PeerId, gap: Gap): void;
   /** {@link ReplayReader.isLive} may have changed. */
   onLiveChanged(): void;
+  /** Called when a live subscription has started or ended. */
+  onSubscribed?(source: RawSource): void;
+  onUnsubscribed?(source: RawSource): void;
 }
 
 /** Settings of a {@link ReplayReader}. */
@@ -43,6 +46,8 @@ export interface ReplayReaderInit {
   readonly gapTimeoutMs: number;
   readonly patience?: Patience;
   readonly subscribesFirst: boolean;
+  /** True if the listener syncs the items to a disk and confirms that to producers that ask for it. */
+  readonly keeps?: boolean;
   readonly windowBytes: number;
   readonly listener: ReplayListener;
 }
@@ -68,8 +73,8 @@ export class ReplayReader implements RawListener {
   /** One review for all changes in a turn of the event loop. */
   readonly #nextReview: OncePerTurn;
   #pollTimer: Timer | undefined;
-  /** Called when live items have arrived or a subscription has ended. */
-  #onLive: () => void = () => {};
+  /** The call of {@link whenArrived} that waits. */
+  #arrival: { readonly producer: PeerId; readonly offset: Offset; resolve(): void } | undefined;
   #closed = false;
 
   constructor(init: ReplayReaderInit) {
@@ -94,6 +99,7 @@ export class ReplayReader implements RawListener {
     this.#consumer = streams.consumeRaw(definition, {
       listener: this,
       own: init.own,
+      keeps: init.keeps === true,
       alsoReads,
       tuning: { windowBytes },
       latestRun: (producer) => this.#cursorOf(producer).cursor.latestRun(this.#histories.holdings),
@@ -135,10 +141,9 @@ export class ReplayReader implements RawListener {
    */
   whenArrived(producer: PeerId, offset: Offset): Promise<void> {
     return new Promise((resolve) => {
-      this.#onLive = () => {
-        if (!this.#cursors.get(producer)?.cursor.awaitsLive(offset)) resolve();
-      };
-      this.#onLive();
+      const cursor = this.#cursors.get(producer)?.cursor;
+      if (this.#closed || !cursor?.wantsLive || cursor.hasLiveUpTo(offset)) resolve();
+      else this.#arrival = { producer, offset, resolve };
     });
   }
 
@@ -164,8 +169,10 @@ export class ReplayReader implements RawListener {
 
   onSubscribed(source: RawSource, sequence: number): void {
     const state = this.#cursorOf(source.peer);
+    this.#init.listener.onSubscribed?.(source);
     state.cursor.onSubscribed(source.incarnation, sequence);
     this.#advance(state);
+    this.#checkArrival(state);
   }
 
   onBatch(source: RawSource, frames: Uint8Array, items: number, sequence: number): void {
@@ -173,7 +180,7 @@ export class ReplayReader implements RawListener {
     const { incarnation, version } = source;
     state.cursor.onBatch({ source, incarnation, sequence, frames, items, version });
     this.#advance(state);
-    this.#onLive();
+    this.#checkArrival(state);
   }
 
   onGap(): void {
@@ -182,9 +189,16 @@ export class ReplayReader implements RawListener {
 
   onUnsubscribed(source: RawSource): void {
     const state = this.#cursorOf(source.peer);
+    this.#init.listener.onUnsubscribed?.(source);
     state.cursor.onUnsubscribed();
     this.#advance(state);
-    this.#onLive();
+    if (this.#arrival?.producer === source.peer) this.#arrival.resolve();
+  }
+
+  #checkArrival({ cursor }: CursorState): void {
+    const arrival = this.#arrival;
+    if (arrival?.producer === cursor.producer && cursor.hasLiveUpTo(arrival.offset))
+      arrival.resolve();
   }
 
   #cursorOf(producer: PeerId): CursorState {
@@ -229,7 +243,7 @@ export class ReplayReader implements RawListener {
     const isOwn = producer === context.peer;
     if (isOwn && !own) return false;
     if (producers === undefined) return true;
-    const info = isOwn ? discovery.catalog.value.me : discovery.info(producer);
+    const info = isOwn ? { ...discovery.catalog.value.me, rttMs: 0 } : discovery.info(producer);
     return info !== undefined && producers(info) === true;
   }
 

@@ -23,7 +23,11 @@ describe("a replay gets the items of a producer that it never subscribed to", ()
 
   it("if that came and went while the reader was following another one", () =>
     inCluster(async (cluster) => {
-      const [keeper, brief, late] = [await cluster.node(), await cluster.node(), await cluster.node()];
+      const [keeper, brief, late] = [
+        await cluster.node(),
+        await cluster.node(),
+        await cluster.node(),
+      ];
       await keeper.history.retain(Sales);
       const reader = late.history.consume(Sales);
       await keeper.streams.produce(Sales).send(1);

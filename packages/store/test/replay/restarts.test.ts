@@ -111,17 +111,20 @@ describe("a history that restarts", () => {
       expect((await shop(cluster, disk)).history.status.value.items).toBe(20);
     }));
 
-  it.each([0, 5_000])("has what its own node sent just before it was closed, %i ms after the first item", (ms) =>
-    inCluster(async (cluster) => {
-      const disk = new MemoryDisk();
-      const { node, producer } = await shop(cluster, disk);
-      await producer.send("the first");
-      if (ms > 0) await cluster.sleep(ms);
-      for (const item of tenFrom(100)) await producer.send(item);
-      await node.close();
-      const again = await shop(cluster, disk);
-      expect(await replayed(cluster, again.node)).toEqual(["the first", ...tenFrom(100)]);
-    }));
+  it.each([0, 5_000])(
+    "has what its own node sent just before it was closed, %i ms after the first item",
+    (ms) =>
+      inCluster(async (cluster) => {
+        const disk = new MemoryDisk();
+        const { node, producer } = await shop(cluster, disk);
+        await producer.send("the first");
+        if (ms > 0) await cluster.sleep(ms);
+        for (const item of tenFrom(100)) await producer.send(item);
+        await node.close();
+        const again = await shop(cluster, disk);
+        expect(await replayed(cluster, again.node)).toEqual(["the first", ...tenFrom(100)]);
+      }),
+  );
 
   it("serves items after a read of the disk has failed once", () =>
     inCluster(async (cluster) => {

@@ -18,6 +18,7 @@ import {
   type FollowRequest,
   type RefusalReason,
   type SelectionState,
+  type StoredReport,
   type StreamLink,
   type StreamMessage,
   StreamProtocol,
@@ -90,7 +91,8 @@ export class ConsumerStats {
  *
  * Invariants:
  * 1. Each item of an incarnation is counted once: as received or as lost.
- * 2. The position never decreases within an incarnation.
+ * 2. The position never decreases within an incarnation. Only keepers, which get unconfirmed items again, are
+ *    exempt from both.
  */
 export class SequenceTracker {
   #incarnation: string | undefined;
@@ -133,6 +135,11 @@ export class SequenceTracker {
     if (selection === undefined || before?.number !== selection.number) return 0;
     const lost = selection.selected - before.selected;
     return lost >= 0 && lost <= missed ? missed - lost : 0;
+  }
+
+  /** Goes back to an earlier item of the current run, which the producer sends to a keeper again. */
+  rewind(incarnation: string, sequence: number): void {
+    if (incarnation === this.#incarnation) this.#position = Math.min(this.#position, sequence);
   }
 
   /** Counts selected items that were received or lost. */
@@ -185,6 +192,7 @@ export class IncomingStream
   implements GroupSource, RunListener, TreeSubscription, LinkListener<StreamMessage>
 {
   readonly peer: PeerId;
+  confirm: ((report: StoredReport) => void) | undefined;
   readonly #consumer: ConsumerContext;
   readonly #tracker: SequenceTracker;
   readonly #events: IncomingStreamEvents;
@@ -458,6 +466,10 @@ export class IncomingStream
 
   #start({ sequence, selection, ...accepted }: StreamMessage & { kind: "accepted" }): void {
     const incarnation = encodeHex(accepted.incarnation);
+    if (accepted.confirms && this.#request.keeps) {
+      this.confirm = (stored) => this.send({ kind: "credit", stored });
+      this.#tracker.rewind(incarnation, sequence);
+    }
     const missed = this.#missedBefore(incarnation, sequence, accepted.ageMs);
     if (missed === "impossible") return this.#closeAsViolation();
     this.#timer.cancel();

@@ -118,6 +118,11 @@ export interface RawConsumeOptions extends ConsumeOptions {
    * then another one than that of the subscription. Default: false.
    */
   readonly relays?: boolean;
+  /**
+   * True if the listener syncs the items to a disk, and says so through `confirm` of their source. A producer that wants
+   * this starts each subscription with its unconfirmed items, so the listener may get items again. Default: false.
+   */
+  readonly keeps?: boolean;
   /** Earlier versions that the listener reads too. `version` of a source says which one it gets. Default: none. */
   readonly alsoReads?: readonly number[];
 }
@@ -129,6 +134,7 @@ const rawConsumeOptions: OptionNames<RawConsumeOptions> = {
   reportsMissedStart: true,
   latestRun: true,
   relays: true,
+  keeps: true,
   alsoReads: true,
 };
 
@@ -231,6 +237,7 @@ export class RawConsumer {
         ...(alsoReads.length > 0 && { alsoReads: [...alsoReads] }),
         window: windowBytes,
         ...(options.traces && { traces: true }),
+        ...(options.keeps && { keeps: true }),
         ...(options.relays && { relays: true }),
         ...(group !== undefined && { group: { name: group, member: number } }),
         ...(options.filter && { filter: encodeFilter(options.filter) }),

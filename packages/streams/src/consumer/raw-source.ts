@@ -1,4 +1,5 @@
 import type { PeerId } from "@mosaik/primitives";
+import type { StoredReport } from "../wire.ts";
 
 /** The origin of encoded items: one subscription to one producer. */
 export interface RawSource {
@@ -16,6 +17,11 @@ export interface RawSource {
    * which counts in a consumer group. Default: 1.
    */
   acknowledge(cost: number, items?: number): void;
+  /**
+   * Tells the producer which items of this run are synced, or that the storage has failed. It exists only if the
+   * consumer has the option `keeps` and the producer wants confirmations.
+   */
+  readonly confirm?: ((report: StoredReport) => void) | undefined;
   /** Counts an item that the application took and cannot read. */
   countUnreadable(error: unknown): void;
   /** Counts an item that the application took and that the filter leaves out. */

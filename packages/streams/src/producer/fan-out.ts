@@ -17,8 +17,9 @@ import type { ProducedStream } from "../diagnostics.ts";
 import { PendingCalls } from "../pending-calls.ts";
 import { Sampler } from "../sampler.ts";
 import type { StreamLink, Subscribe } from "../wire.ts";
+import { Confirmations } from "./confirmations.ts";
 import { FirstConsumers } from "./first-consumers.ts";
-import { hasSpace, holdsUp, spaceLeft } from "./lag-policies.ts";
+import { hasSpace, holdsUp, least, spaceLeft } from "./lag-policies.ts";
 import type { EncodedBatch, Space } from "./outgoing-queue.ts";
 import type { OutgoingStream } from "./outgoing-stream.ts";
 import type { OwnHistory } from "./own-history.ts";
@@ -42,6 +43,8 @@ const noStreams: ReadonlySet<OutgoingStream> = new Set();
 export class FanOut {
   readonly definition: StreamIdentity;
   readonly connected: ConnectedPeers;
+  /** The items that wait for keepers, if the producer has the option `confirm`. */
+  readonly confirmations: Confirmations | undefined;
   #sampler: Sampler | undefined;
   /** Called when {@link outcome} has become `sent` or `closed`: pending sends can be settled. */
   onOutcome: () => void = () => {};
@@ -124,6 +127,15 @@ export class FanOut {
         this.#changed();
       });
     }
+    this.confirmations =
+      this.#settings.confirm &&
+      new Confirmations({
+        ...this.#settings.confirm,
+        limits: this.#settings.lag,
+        clock: environment.context.clock,
+        log: environment.context.log.child(definition.name),
+        onProgress: () => this.#progressed(),
+      });
     this.#writer = new BatchWriter(environment.buffers);
     this.#onClose = onClose;
     this.#translation = translation;
@@ -151,6 +163,11 @@ export class FanOut {
   /** Outcome of sending an item now. */
   get outcome(): SendOutcome {
     return this.#outcome;
+  }
+
+  /** Sequence of the next item, over all runs. */
+  get sequence(): number {
+    return this.#sequence;
   }
 
   /** Id of this run of the producer, and sequence of its next item. */
@@ -259,6 +276,7 @@ export class FanOut {
       ownHistory: this.#ownHistory,
       run: this.#run,
       stats: this.#stats,
+      confirmations: this.confirmations,
       startedAtMs: this.#startedAtMs,
       sequence: () => this.#sequence,
       subscribe: (...asking) => this.subscribe(...asking),
@@ -280,13 +298,14 @@ export class FanOut {
     this.#subscribers?.review();
   }
 
-  /** Waits until all items so far were written to the links of the remaining consumers. */
+  /** Waits until all items so far were written to the links of the remaining consumers, and none waits for keepers. */
   flush(signal?: AbortSignal): Promise<void> {
     this.#distribute();
     this.#flushes ??= new PendingCalls();
     const flushed = this.#flushes.add(this.#sequence, signal);
     this.#resolveFlushes();
-    return flushed;
+    if (this.confirmations === undefined) return flushed;
+    return Promise.all([flushed, this.confirmations.whenSettled(signal)]).then(() => {});
   }
 
   /**
@@ -308,13 +327,19 @@ export class FanOut {
     this.#stopWaitingForFirst();
     this.#updateOutcome();
     this.#distribute();
-    this.#subscribers?.finish();
     this.#offer[Symbol.dispose]();
     this.connected.close();
+    const endMs = context.clock.monotonic() + closeDeadlineMs;
+    if (this.confirmations !== undefined) {
+      // Keepers end their subscriptions when they learn of the last item, so their confirmations must come first.
+      await waitAtMost(context.clock, closeDeadlineMs, this.confirmations.whenSettled());
+      this.confirmations.close();
+    }
+    this.#subscribers?.finish();
     const empty = Promise.withResolvers<void>();
     this.#onEmpty = empty.resolve;
     if (!this.#subscribers?.all.length) empty.resolve();
-    await waitAtMost(context.clock, closeDeadlineMs, empty.promise);
+    await waitAtMost(context.clock, Math.max(0, endMs - context.clock.monotonic()), empty.promise);
     this.#subscribers?.close(reason);
   }
 
@@ -383,6 +408,7 @@ export class FanOut {
       }
     }
     paused?.push(batch);
+    this.confirmations?.push(batch, this.#sequence - batch.items);
     tree?.push(batch, this.#sequence - batch.items);
     if (this.#hasGroups) groups?.push(batch, this.#sequence - batch.items, this.#keys);
     this.#keys = [];
@@ -431,13 +457,14 @@ export class FanOut {
 
   #updateOutcome(): void {
     const consumers = this.#lagging();
-    const space = this.#space(consumers);
+    let space = this.#space(consumers);
     this.#overrun = hasSpace(space) ? [...consumers].filter(holdsUp) : [];
+    if (this.confirmations !== undefined) space = least(space, this.confirmations.space);
     const groups = this.#hasGroups ? this.#subscribers?.groups : undefined;
     this.#budget.limitTo(groups === undefined ? space : groups.limit(space));
     const before = this.#outcome;
     if (!this.#isOpen) this.#outcome = "closed";
-    else if (!this.#isOnline) this.#outcome = "offline";
+    else if (!this.#isOnline || this.confirmations?.hasKeepers === false) this.#outcome = "offline";
     else this.#outcome = this.#budget.isLeft ? "sent" : "full";
     if (this.#outcome === before) return;
     if (this.#outcome === "sent" || this.#outcome === "closed") this.onOutcome();

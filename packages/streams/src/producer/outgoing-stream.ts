@@ -3,7 +3,13 @@ import { type Clock, concatBytes } from "@mosaik/primitives";
 import type { CloseReason, LinkListener } from "@mosaik/transport";
 import { frame, frameKinds } from "@mosaik/transport/advanced";
 import { stallMs } from "../config.ts";
-import { type StreamLink, type StreamMessage, StreamProtocol, type Subscribe } from "../wire.ts";
+import {
+  type StoredReport,
+  type StreamLink,
+  type StreamMessage,
+  StreamProtocol,
+  type Subscribe,
+} from "../wire.ts";
 import type { BulkWindow } from "./bulk-window.ts";
 import { createPace, type Pace, type PaceLimits } from "./egress.ts";
 import type { OutgoingQueue, TakenFrames } from "./outgoing-queue.ts";
@@ -14,6 +20,8 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
   queue: OutgoingQueue;
   /** Handles messages of the consumer other than credit. Returns false if it is not allowed. */
   onOther: ((message: StreamMessage) => boolean) | undefined;
+  /** Handles the reports of a keeper that was asked to confirm items. Returns false for an impossible one. */
+  onStored: ((report: StoredReport) => boolean) | undefined;
   /** Number of times that there was something to send, since the consumer ran out of credit. */
   flushesWithoutCredit = 0;
   /** True if the consumer has ever returned credit. */
@@ -166,6 +174,10 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
 
   message(message: StreamMessage): void {
     if (message.kind !== "credit" && this.onOther?.(message)) return;
+    if (message.kind === "credit" && message.stored !== undefined) {
+      if (!this.onStored?.(message.stored)) return this.#link.close("protocol-violation");
+      if (message.bytes === undefined) return;
+    }
     const cost = message.kind === "credit" ? message.bytes : undefined;
     if (cost === undefined || !this.queue.addCredit(cost)) {
       return this.#link.close("protocol-violation");

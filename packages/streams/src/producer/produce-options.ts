@@ -4,6 +4,7 @@ import { consumersMaxDefault, lagDefaults } from "../config.ts";
 import { checkCountOptions, type SubscriptionCount } from "../connected-peers.ts";
 import type { ProducedStream } from "../diagnostics.ts";
 import type { Subscribe } from "../wire.ts";
+import type { ConfirmOptions } from "./confirmations.ts";
 import { type PaceLimits, SharedEgress } from "./egress.ts";
 import type { Lag } from "./outgoing-queue.ts";
 import type { Selection } from "./selection.ts";
@@ -52,6 +53,13 @@ export interface ProduceOptions {
    * With `{ atLeast: 0 }` it never waits, and consumers that were waiting get a gap for the items that they missed.
    */
   readonly onlineWhen?: SubscriptionCount;
+  /**
+   * Makes `send()` resolve only when the item is synced to disk by a keeper, which is a node that retains the stream
+   * with `history.retain()` on a durable storage. `true` asks for one keeper, `{ keepers: 2 }` for two different nodes.
+   * The limits in `lag` also bound the items that are sent and not confirmed. Default: false, and `send()` resolves
+   * when the item is queued.
+   */
+  readonly confirm?: boolean | ConfirmOptions;
   /** Limit of how far a consumer may fall behind. */
   readonly lag?: LagOptions;
   /** Limits of the bytes per second that the producer sends. */
@@ -76,6 +84,7 @@ const produceOptions: OptionNames<ProduceOptions> = {
   allow: true,
   maxConsumers: true,
   onlineWhen: true,
+  confirm: true,
   lag: true,
   egress: true,
   priority: true,
@@ -90,6 +99,8 @@ const lagOptions: OptionNames<LagOptions> = {
   allowWait: true,
 };
 
+const confirmOptions: OptionNames<ConfirmOptions> = { keepers: true, peers: true };
+
 const egressOptions: OptionNames<EgressOptions> = {
   bytesPerSecond: true,
   bytesPerSecondEach: true,
@@ -102,12 +113,17 @@ export function checkProduceOptions(options: ProduceOptions): void {
   checkOptions("egress", options.egress, egressOptions);
   checkCountOptions("onlineWhen", options.onlineWhen);
   checkRule("allow", options.allow);
+  if (typeof options.confirm === "boolean") return;
+  checkOptions("confirm", options.confirm, confirmOptions);
+  checkRule("confirm.peers", options.confirm?.peers);
 }
 
 /** The options of a producer, checked, with their defaults. */
 export interface ProducerSettings {
   readonly allow: PeerRule | undefined;
   readonly consumersMax: number;
+  /** The keepers that must confirm an item, if any must. */
+  readonly confirm: ConfirmOptions | undefined;
   readonly lag: Lag;
   /** True if consumers may choose that the producer waits for them. */
   readonly allowsWait: boolean;
@@ -131,11 +147,14 @@ export interface ProducerSettings {
 export function producerSettings(options: ProduceOptions, clock: Clock): ProducerSettings {
   const { maxConsumers = consumersMaxDefault, lag = {}, egress = {} } = options;
   checkInteger("maxConsumers", maxConsumers, 0);
+  const confirm = options.confirm === true ? {} : options.confirm || undefined;
+  if (confirm) checkInteger("confirm.keepers", confirm.keepers ?? 1, 1, maxConsumers);
   const checked = checkedLag(lag);
   const isLow = isLowPriority(options.priority);
   return {
     allow: options.allow,
     consumersMax: maxConsumers,
+    confirm,
     lag: checked,
     allowsWait: lag.allowWait ?? checked.policy === "wait",
     pace: egressLimits(egress, clock),

@@ -4,15 +4,17 @@ import {
   MosaikError,
   type OptionNames,
   type PreparedValue,
+  type Timer,
   type TraceContext,
   waitOptions,
 } from "@mosaik/primitives";
-import { pendingSendsMax } from "../config.ts";
+import { keeperWaitMs, pendingSendsMax, waitingSendBytesMax } from "../config.ts";
 import type { StreamConditions, SubscriptionInfo } from "../connected-peers.ts";
 import { encodeValidItem, type StreamDefinition, validateItem } from "../define-stream.ts";
 import { withTrace } from "../item-trace.ts";
 import { PendingCalls } from "../pending-calls.ts";
 import { writableOf } from "../web-streams.ts";
+import type { Confirmations } from "./confirmations.ts";
 import type { FanOut, SendOutcome } from "./fan-out.ts";
 
 const sent = Promise.resolve();
@@ -34,13 +36,18 @@ interface PendingSend<Item> {
   readonly item: unknown;
   readonly valid: Item;
   readonly bytes: Uint8Array;
+  readonly signal: AbortSignal | undefined;
+  /** When it began to wait, by the monotonic clock. Only a producer with `confirm` needs it. */
+  readonly sinceMs: number;
 }
 
 /** The sending side of a stream. Created by `streams.produce()`. */
 export class Producer<Item, Input = Item> {
   readonly definition: StreamDefinition<Item, Input>;
   readonly #fanOut: FanOut;
-  #sends: PendingCalls<PendingSend<Item>> | undefined;
+  #sends: PendingCalls<PendingSend<Item>, Promise<void> | undefined> | undefined;
+  /** Runs while sends wait at a producer with `confirm`. */
+  #keepersTimer: Timer | undefined;
 
   constructor(definition: StreamDefinition<Item, Input>, fanOut: FanOut) {
     this.definition = definition;
@@ -76,9 +83,14 @@ export class Producer<Item, Input = Item> {
    * room. Resolves when the item is queued, not when it arrives. Items keep their order and reach each
    * consumer at most once. If the filters of all consumers leave an item out, it is not encoded.
    *
-   * @throws `CLOSED` (the item is in `data.item`), `INVALID_VALUE`,
-   * `TOO_LARGE`, or `OVERLOADED` if 65,536 sends are pending already; the reason of
-   * `signal` if it aborts.
+   * If the producer has the option `confirm`, it also waits for enough keepers, and resolves only when they have synced
+   * the item. Keep many calls pending for throughput: one sync confirms all that have arrived.
+   *
+   * @throws If the item was not sent: `CLOSED` (the item is in `data.item`), `INVALID_VALUE`, `TOO_LARGE`,
+   * `OVERLOADED` if 65,536 sends are waiting already (with `confirm`, also if they have 64 MiB), `UNAVAILABLE` if there
+   * were too few keepers for ten seconds, or the reason of `signal` if it aborts.
+   * @throws `UNKNOWN_OUTCOME` only with `confirm`, if the item was sent and **may or may not be stored**: keepers did not
+   * confirm it within 30 seconds, the storage of a needed keeper failed, the producer was closed, or `signal` aborted.
    */
   send(item: Input, options?: SendOptions): Promise<void> {
     try {
@@ -89,13 +101,11 @@ export class Producer<Item, Input = Item> {
       if (this.#fanOut.outcome === "closed") throw closedError(item);
       const valid = validateItem(this.definition, item);
       if (this.#fanOut.outcome === "sent" && !this.#sends?.size) {
+        const { confirmations, sequence } = this.#fanOut;
         this.#append(valid, trace);
-        return sent;
+        return confirmations?.add(sequence, item, signal) ?? sent;
       }
-      const bytes = this.#encode(valid, trace);
-      this.#sends ??= new PendingCalls();
-      if (this.#sends.size >= pendingSendsMax) throw fullError(item);
-      return this.#sends.add({ item, valid: valid.value, bytes }, signal);
+      return this.#sendLater(item, valid.value, this.#encode(valid, trace), signal);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -106,11 +116,16 @@ export class Producer<Item, Input = Item> {
    * send: it creates no promise. `full` means that the producer waits for its consumers (see `lag`),
    * that `send()` calls are pending, or that this turn of the event loop has sent 32,768 items or 4 MiB.
    *
-   * @throws `INVALID_VALUE` or `TOO_LARGE`.
+   * @throws `INVALID_VALUE` or `TOO_LARGE`. `TypeError` if the producer has the option `confirm`.
    */
   trySend(item: Input, options?: Pick<SendOptions, "trace">): SendOutcome {
     checkOptions("trySend()", options, trySendOptions);
-    const { outcome } = this.#fanOut;
+    const { outcome, confirmations } = this.#fanOut;
+    if (confirmations !== undefined) {
+      throw new TypeError(
+        "trySend() cannot wait for keepers: use send() with the option `confirm`",
+      );
+    }
     if (outcome !== "sent") return outcome;
     if (this.#sends?.size) return "full";
     this.#append(validateItem(this.definition, item), options?.trace);
@@ -119,7 +134,8 @@ export class Producer<Item, Input = Item> {
 
   /**
    * Waits until all items sent so far were passed to the network. Consumers that disconnect meanwhile
-   * are not waited for.
+   * are not waited for. It says nothing about storage. With `confirm`, it also waits until the `send()` calls of those
+   * items have resolved or rejected.
    *
    * @throws the reason of `signal` if it aborts.
    */
@@ -152,6 +168,44 @@ export class Producer<Item, Input = Item> {
     return this.close();
   }
 
+  /** Lets a send wait until it is its turn and there is room. */
+  #sendLater(
+    item: unknown,
+    valid: Item,
+    bytes: Uint8Array,
+    signal: AbortSignal | undefined,
+  ): Promise<void> {
+    const { confirmations } = this.#fanOut;
+    this.#sends ??= new PendingCalls();
+    if (this.#sends.size >= pendingSendsMax)
+      throw fullError(item, `${pendingSendsMax.toLocaleString("en")} sends`);
+    if (confirmations !== undefined) {
+      const { weight } = this.#sends;
+      if (weight + bytes.byteLength > waitingSendBytesMax)
+        throw fullError(item, `sends of ${weight} bytes`);
+      this.#watchKeepers(confirmations);
+    }
+    const sinceMs = confirmations?.clock.monotonic() ?? 0;
+    // The promise adopts that of the confirmation, if it is resolved with one.
+    return this.#sends.add(
+      { item, valid, bytes, signal, sinceMs },
+      signal,
+      bytes.byteLength,
+    ) as Promise<void>;
+  }
+
+  /** Rejects the waiting sends for which there have been too few keepers for too long. */
+  #watchKeepers(confirmations: Confirmations): void {
+    this.#keepersTimer ??= confirmations.clock.after(keeperWaitMs / 10, () => {
+      this.#keepersTimer = undefined;
+      for (const { call, reject } of this.#sends ?? []) {
+        const refusal = confirmations.refusalOf(call.item, call.sinceMs);
+        if (refusal === undefined) return this.#watchKeepers(confirmations);
+        reject(refusal);
+      }
+    });
+  }
+
   /** Appends a valid item. It is not encoded if no consumer wants it. */
   #append(valid: PreparedValue<Item>, trace: TraceContext | undefined): void {
     const item = valid.value; // filters and keys see what consumers will get
@@ -174,7 +228,7 @@ export class Producer<Item, Input = Item> {
       const { outcome } = this.#fanOut;
       if (outcome === "closed") reject(closedError(call.item));
       else if (outcome === "sent") {
-        resolve();
+        resolve(this.#fanOut.confirmations?.add(this.#fanOut.sequence, call.item, call.signal));
         if (this.#fanOut.isWanted(call.valid)) this.#fanOut.append(call.bytes, call.valid);
         else this.#fanOut.skip(call.valid);
       } else return;
@@ -188,8 +242,7 @@ function closedError(item: unknown): MosaikError {
   });
 }
 
-function fullError(item: unknown): MosaikError {
-  const pending = pendingSendsMax.toLocaleString("en");
-  const message = `${pending} sends are already pending; await send() before sending more`;
+function fullError(item: unknown, pending: string): MosaikError {
+  const message = `${pending} are already pending; await send() before sending more`;
   return new MosaikError("OVERLOADED", message, { data: { item } });
 }

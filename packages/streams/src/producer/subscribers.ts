@@ -6,6 +6,7 @@ import type { StreamIdentity, Translation } from "../define-stream.ts";
 import type { StreamLink, StreamMessage, StreamReason, Subscribe } from "../wire.ts";
 import { agreedVersion, ConsumerAdmission } from "./acceptor.ts";
 import { BulkWindow } from "./bulk-window.ts";
+import type { Confirmations, Keeper } from "./confirmations.ts";
 import { ConsumerGroups } from "./consumer-groups.ts";
 import { ConsumerTree } from "./consumer-tree.ts";
 import { ItemForms } from "./item-forms.ts";
@@ -36,6 +37,7 @@ export interface SubscribedProducer {
   readonly ownHistory: () => OwnHistory | undefined;
   readonly run: ProducerRun;
   readonly stats: ProducerStats;
+  readonly confirmations: Confirmations | undefined;
   /** When the producer started, in milliseconds of the monotonic clock. */
   readonly startedAtMs: number;
   /** Sequence of the next item, over all runs. */
@@ -71,6 +73,8 @@ export class Subscribers {
   groups: ConsumerGroups | undefined;
   readonly #producer: SubscribedProducer;
   readonly #admission: ConsumerAdmission;
+  /** The consumers that confirm items. */
+  readonly #keepers = new Map<OutgoingStream, Keeper>();
   readonly #memory: MemoryShare;
   /** The limits of the settings, as far as memory is free. */
   readonly #lag: Lag;
@@ -152,13 +156,24 @@ export class Subscribers {
     const translate = (batch: EncodedBatch) =>
       isSame ? batch : this.forms.translate(batch, agreed);
     const limits = settings.pace;
+    const unconfirmed = this.#isKeeper(message, info)
+      ? this.#producer.confirmations?.unconfirmed
+      : undefined;
+    const first = unconfirmed?.sequence ?? this.#producer.sequence();
     // Earlier items of a known group went to its other members, or still wait for it.
     const isNewcomer = group === undefined || this.groups?.has(group.name) !== true;
-    const sequence = this.#producer.sequence() - run.start;
+    const sequence = first - run.start;
     const ageMs = Math.floor(environment.context.clock.monotonic() - startedAtMs);
     const stream = group
       ? this.#consumerGroups().join({ link, info, group, windowBytes, bulk, limits, translate })
-      : this.#add(link, info, { ...message, traces }, agreed, bulk);
+      : this.#add(
+          link,
+          info,
+          { ...message, traces, keeps: unconfirmed !== undefined },
+          agreed,
+          bulk,
+          first,
+        );
     stats.accept(link.peer);
     link.send({
       kind: "accepted",
@@ -169,8 +184,12 @@ export class Subscribers {
       ...(stream.selection && { selection: stream.selection.state }),
       ...(stream.selection?.filter !== undefined && { filters: true }),
       ...(traces && { traces: true }),
+      ...(unconfirmed && { confirms: true }),
       ...(bulk && !group && { window: bulk.bytes }),
     });
+    if (unconfirmed !== undefined && stream instanceof OutgoingStream) {
+      this.#addKeeper(stream, unconfirmed.batches.map(translate));
+    }
     this.#producer.changed();
     this.groups?.share();
     return stream;
@@ -236,13 +255,38 @@ export class Subscribers {
     this.#producer.stats.refuse(link.peer, reason);
   }
 
-  /** Adds a consumer that gets the items in a version. */
+  /** True if a consumer can confirm items: it stores them, gets all of them from this node, and is trusted to. */
+  #isKeeper({ keeps, group, filter, lag, relays }: Subscribe, info: PeerInfo): boolean {
+    if (!keeps || group || filter || lag || relays) return false;
+    return this.#producer.confirmations?.matches(info) === true;
+  }
+
+  /** Counts the confirmations of a new subscription, and sends it the unconfirmed batches. */
+  #addKeeper(stream: OutgoingStream, batches: readonly EncodedBatch[]): void {
+    const { confirmations, run } = this.#producer;
+    if (confirmations === undefined || !this.active.has(stream)) return;
+    const keeper = confirmations.join(stream.info.peer);
+    const { start } = run;
+    this.#keepers.set(stream, keeper);
+    stream.onStored = (stored) => {
+      if (stored !== "failed")
+        return confirmations.report(keeper, start + stored.from, start + stored.to);
+      confirmations.fail(keeper);
+      this.#producer.changed();
+      return true;
+    };
+    for (const batch of batches) stream.queue.push(batch);
+    stream.flush();
+  }
+
+  /** Adds a consumer that gets the items in a version, from a sequence on. */
   #add(
     link: StreamLink,
     info: PeerInfo,
     message: Subscribe,
     agreed: number,
     bulk: BulkWindow | undefined,
+    sequence: number,
   ): OutgoingStream {
     const { definition, environment, settings, stats } = this.#producer;
     const { version } = definition;
@@ -250,8 +294,13 @@ export class Subscribers {
     const isSameVersion = agreed === version && agreed === message.version;
     const isSameForm = message.traces === settings.traces;
     const selection = isSameVersion && isSameForm ? this.selections.join(message) : undefined;
-    const lag = withPolicy(this.#lag, policyFor(message.lag, selection, this.#lag));
-    const queueInit = { lag, windowBytes: message.window, sequence: this.#producer.sequence() };
+    const policy = policyFor(message.lag, selection, this.#lag);
+    // A keeper that is too slow gets the unconfirmed items when it subscribes again; dropped ones it would never get.
+    const lag = withPolicy(
+      this.#lag,
+      message.keeps && policy === "drop-oldest" ? "disconnect" : policy,
+    );
+    const queueInit = { lag, windowBytes: message.window, sequence };
     const stream = new OutgoingStream({
       link,
       version: agreed,
@@ -277,6 +326,9 @@ export class Subscribers {
   }
 
   #remove(stream: OutgoingStream, isLost: boolean): void {
+    const keeper = this.#keepers.get(stream);
+    this.#keepers.delete(stream);
+    if (keeper !== undefined) this.#producer.confirmations?.leave(keeper);
     const wasRelayed = this.tree?.remove(stream) === true;
     if (!this.active.delete(stream) && !this.paused?.delete(stream) && !wasRelayed) return;
     if (stream.selection !== undefined) this.selections.leave(stream.selection, isLost);
@@ -347,6 +399,8 @@ export class Subscribers {
     const start = Math.min(next, this.groups?.position ?? next); // groups still need earlier items
     if (!run.beginAfter(known, start)) return false;
     for (const stream of this.all) stream.close("going-away");
+    // Keepers know the unconfirmed items by their offsets in the former run, so they cannot get them again.
+    this.#producer.confirmations?.giveUp("the producer had to begin a new run");
     return true;
   }
 }
