@@ -1,7 +1,7 @@
 /** The output of `pnpm bench help`. */
 export const help = `Side-by-side benchmarks: ours, the ceilings and the peers, in one run.
 
-  pnpm bench streams|sharing|limits|functions|actors|jobs|groups|collections|journal|diagnostics|discovery|browser|weight [--json] [--quick] [--case NAME]... [--side NAME]... [--profile FOLDER] [--page]
+  pnpm bench streams|sharing|confirmed|limits|functions|actors|jobs|groups|collections|journal|diagnostics|discovery|browser|weight [--json] [--quick] [--case NAME]... [--side NAME]... [--profile FOLDER] [--page]
   pnpm bench list
   pnpm bench help
 
@@ -21,6 +21,10 @@ sharing   Items from one producer to a group of eight members, each a process, o
           nats    peer: a queue group of core NATS, plain TCP, without acknowledgements
           redis   peer: a consumer group of Redis Streams, over a Unix socket. Each is left out with a
                   line on stderr where its server is not on the PATH
+confirmed Items of 1 KiB from one process to another that stores them, with 256 sends and with 1 pending.
+          ours    produce(stream, { confirm: true }) and a keeper, which syncs before it confirms
+          nats    peer: JetStream with file storage, plain TCP, which does not sync before it confirms;
+                  left out with a line on stderr where no nats-server is on the PATH
 functions Calls from one process to two others on loopback, with 1, 64 and 1,024 pending.
           ours       the public API of @mosaik/functions over the libp2p transport
           nats       peer: NATS request/reply, plain TCP; left out with a line on stderr where no

@@ -3,6 +3,7 @@ import { parseArgs } from "node:util";
 import { benchCases as actorCases } from "./actors/bench.ts";
 import { benchBrowser, benchCases as browserCases } from "./browser/bench.ts";
 import { benchCases as collectionCases } from "./collections/bench.ts";
+import { benchCases as confirmedCases } from "./confirmed/bench.ts";
 import { benchCases as diagnosticsCases } from "./diagnostics/bench.ts";
 import { benchCases as discoveryCases } from "./discovery/bench.ts";
 import { figuresReport } from "./figures-report.ts";
@@ -72,6 +73,7 @@ async function run(
       for (const { name } of streamCases) console.log(`streams ${name}`);
       for (const { name } of limitCases) console.log(`limits ${name}`);
       for (const { name } of sharingCases) console.log(`sharing ${name}`);
+      for (const { name } of confirmedCases) console.log(`confirmed ${name}`);
       for (const { name } of functionCases) console.log(`functions ${name}`);
       for (const { name } of actorCases) console.log(`actors ${name}`);
       for (const { name } of jobCases) console.log(`jobs ${name}`);
@@ -89,6 +91,8 @@ async function run(
       return exitCode(await runCases(limitCases, options, print(figuresReport("limits"))));
     case "sharing":
       return exitCode(await runCases(sharingCases, options, print(figuresReport("sharing"))));
+    case "confirmed":
+      return exitCode(await runCases(confirmedCases, options, print(figuresReport("confirmed"))));
     case "functions":
       return exitCode(await runCases(functionCases, options, print(figuresReport("functions"))));
     case "actors":
