@@ -128,7 +128,7 @@ describe("problems are reported", () => {
     const first = await node({ secret });
     const args = [...ward(first), "--secret-env", "OTHER"];
     const { exitCode, out } = await invoke(["doctor", "--json", ...args], {
-      env: { OTHER: "0f".repeat(16) },
+      env: { OTHER: "7c1e9a40b35fd8266e04c7f1a9b28d53" },
     });
     expect(exitCode).toBe(7);
     expect(out).toContain("WRONG_NETWORK");

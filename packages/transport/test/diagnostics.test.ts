@@ -345,7 +345,7 @@ describe("the entrance", () => {
     expect((await ask("read", writeKey)).grant).toBe("read");
     expect((await ask("write", writeKey)).grant).toBe("write");
     await expect(ask("write", readKey)).rejects.toMatchObject(refused);
-    await expect(ask("read", "0f".repeat(16))).rejects.toMatchObject(refused);
+    await expect(ask("read", "7c1e9a40b35fd8266e04c7f1a9b28d53")).rejects.toMatchObject(refused);
   });
 
   it("takes the key that an invite brought, or the node's own, where none is given", async () => {
