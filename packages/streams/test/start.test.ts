@@ -51,6 +51,17 @@ describe("the first items of a new producer", () => {
       expect([await received(own), await received(waiting)]).toEqual([[1], [1]]);
     }));
 
+  it("leave as soon as a new node has joined, if its consumers subscribed before that", () =>
+    inCluster(async (cluster) => {
+      await cluster.node();
+      const source = await cluster.node();
+      const own = source.streams.consume(News);
+      const producer = source.streams.produce(News);
+      await cluster.within(500, producer.send(1));
+      await producer.close();
+      expect(await received(own)).toEqual([1]);
+    }));
+
   it("wait a second at most, and are a gap for a consumer that takes longer", () =>
     inCluster(async (cluster) => {
       const [source, one, two] = await Promise.all([

@@ -11,17 +11,18 @@ import { firstConsumersMs, rememberedMax, type StreamsEnvironment } from "../con
 export class FirstConsumers {
   readonly #environment: StreamsEnvironment;
   readonly #stream: StreamId;
-  readonly #onTimeout: () => void;
+  readonly #onEnd: () => void;
   /** For each node of which a consumer has arrived, how many have. */
   readonly #arrived = new Map<PeerId, number>();
   /** The nodes of which all consumers have arrived. */
   readonly #complete = new Set<PeerId>();
   #timer: Timer | undefined;
+  #subscriptions: readonly Disposable[] = [];
 
-  constructor(environment: StreamsEnvironment, stream: StreamId, onTimeout: () => void) {
+  constructor(environment: StreamsEnvironment, stream: StreamId, onEnd: () => void) {
     this.#environment = environment;
     this.#stream = stream;
-    this.#onTimeout = onTimeout;
+    this.#onEnd = onEnd;
   }
 
   /**
@@ -39,12 +40,20 @@ export class FirstConsumers {
   /** True while a consumer is still expected. The time limit runs from the first call that returns true. */
   keepsWaiting(): boolean {
     if (this.#haveAllArrived()) return false;
-    this.#timer ??= this.#environment.context.clock.after(firstConsumersMs, this.#onTimeout);
+    if (this.#timer !== undefined) return true;
+    const { context, discovery } = this.#environment;
+    this.#timer = context.clock.after(firstConsumersMs, this.#onEnd);
+    // The wait can also end without an arrival: the node finishes joining, or an expected consumer leaves.
+    const review = (): void => {
+      if (this.#haveAllArrived()) this.#onEnd();
+    };
+    this.#subscriptions = [discovery.joined.subscribe(review), discovery.catalog.subscribe(review)];
     return true;
   }
 
   close(): void {
     this.#timer?.cancel();
+    for (const subscription of this.#subscriptions) subscription[Symbol.dispose]();
   }
 
   #haveAllArrived(): boolean {
