@@ -152,6 +152,18 @@ export const lagDefaults = {
 } as const;
 
 /**
+ * Default of `lag.bytesMax` for consumers with `latestBy`. Their queue does not grow with their delay but with the
+ * number of keys, so it must hold a whole table: here 65,536 keys of 1 KiB.
+ */
+export const latestBytesMaxDefault = 64 * 1024 * 1024;
+
+/** Largest object that counts as a key of `latestBy`, in bytes as encoded. Keys take memory beside their items. */
+export const keyBytesMax = 256;
+
+/** Longest interval that a consumer may choose with `lag.sample`, in milliseconds. */
+export const sampleIntervalMaxMs = 3_600_000;
+
+/**
  * Time after which a consumer that returns no credit is not waited for, if the producer has another one to send to
  * or is online without it. Too small: a hiccup fills its queue. Too large: the others are delayed that long.
  */
@@ -268,6 +280,8 @@ export const filterLimits = {
   /** Fields and values. Each costs a comparison of an item. */
   valuesMax: 256,
   depthMax: 8,
+  /** Fields in a path such as `venue.name`. */
+  pathFieldsMax: 16,
   /** Characters in diagnostics. */
   textMax: 512,
 } as const;

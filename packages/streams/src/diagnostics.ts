@@ -52,11 +52,14 @@ const produced = v.object({
   lost: v.object({ total: count, lastHour: count }),
   /** The most recently refused consumers by peer, and the reasons. */
   refused: v.record(text, v.object({ at: v.number(), reason: text })),
-  /** Consumer groups by name. `members`: the number of unacknowledged items of each, by peer. */
+  /**
+   * Consumer groups. This is a list because peers choose the names, and some, such as `constructor`, cannot be keys.
+   * `members`: the number of unacknowledged items of each, by peer.
+   */
   groups: v.optional(
-    v.record(
-      text,
+    v.array(
       v.object({
+        name: text,
         waitingItems: count,
         waitingBytes: count,
         unacknowledged: count,

@@ -50,6 +50,46 @@ describe("a filter", () => {
     }
   });
 
+  it("sees only the fields that are sent, and never throws", () => {
+    const item = Object.defineProperties(
+      { tags: ["fx"], text: "abc", bytes: Uint8Array.of(1) },
+      {
+        hidden: { value: 1 },
+        broken: {
+          enumerable: true,
+          get: () => {
+            throw new Error("broken");
+          },
+        },
+      },
+    );
+    const paths = [
+      "hidden",
+      "broken",
+      "toString.caller",
+      "__proto__",
+      "tags.length",
+      "text.length",
+      "bytes.0",
+    ];
+    expect(paths.filter((path) => compileFilter({ [path]: { $exists: true } })(item))).toEqual([]);
+  });
+
+  it("reads each part of an item with cycles only once for each field of a path", () => {
+    let reads = 0;
+    const friends: unknown[] = [];
+    for (let count = 0; count < 3; count++) {
+      friends.push({
+        get friends() {
+          reads++;
+          return friends;
+        },
+      });
+    }
+    expect(compileFilter({ [`${"friends.".repeat(10)}name`]: "ada" })({ friends })).toBe(false);
+    expect(reads).toBe(3 * 9);
+  });
+
   const refused: readonly [unknown, RegExp][] = [
     [{ $where: "this.price > 1" }, /unknown operator "\$where"/],
     [{ symbol: { $regex: "(a+)+$" } }, /unknown operator "\$regex"/],
@@ -57,6 +97,14 @@ describe("a filter", () => {
     [{ symbol: { $in: "EURUSD" } }, /\$in in a filter needs an array/],
     [{ symbol: { $eq: /x/ } }, /can compare only with/],
     [{ $and: [] }, /at least one filter/],
+    [{ symbol: /x/ }, /can compare only with/],
+    [{ symbol: undefined }, /can compare only with .* got undefined/],
+    [{ at: new Date(Number.NaN) }, /valid date/],
+    [{ symbol: {} }, /"symbol" in a filter needs an operator/],
+    [{ price: { $not: 5 } }, /"price" in a filter needs an operator/],
+    [{ "venue..name": 1 }, /is not a path/],
+    [{ [`${"a.".repeat(16)}a`]: 1 }, /at most 16 fields/],
+    [{ $or: Array.from({ length: 300 }, () => ({})) }, /at most 256 values/],
     [[], /must be an object/],
     [{ price: { $in: Array.from({ length: 257 }, (_, value) => value) } }, /at most 256 values/],
     [JSON.parse(`${'{"$and":['.repeat(20)}{}${"]}".repeat(20)}`), /at most 8 levels/],

@@ -1,37 +1,10 @@
+// Filters in a part of MongoDB's query language. `test/mongodb/` has MongoDB's own answers, which are the specification.
 import { superjsonCodec } from "@mosaik/primitives";
-import {
-  $and,
-  $eq,
-  $exists,
-  $gt,
-  $gte,
-  $in,
-  $lt,
-  $lte,
-  $ne,
-  $nin,
-  $nor,
-  $not,
-  $or,
-  and,
-  createFactory,
-  eq,
-  exists,
-  gt,
-  gte,
-  lt,
-  lte,
-  ne,
-  nin,
-  nor,
-  not,
-  or,
-  within,
-} from "@ucast/mongo2js";
 import { filterLimits } from "./config.ts";
+import { parsePath, readField } from "./field-path.ts";
 
 /** A value that filters compare with fields of items. */
-export type FilterValue = string | number | boolean | Date | null;
+export type FilterValue = string | number | bigint | boolean | Date | null;
 
 /** Comparisons of one field of an item. All of them must hold. */
 export interface FieldFilter<Value = FilterValue> {
@@ -66,8 +39,9 @@ type FieldsOf<Item> = unknown extends Item
 /**
  * A filter for the items of a stream, in a part of MongoDB's query language: `{ symbol: "EURUSD", price: {
  * $gt: 1.1 } }`. All conditions must hold. A dot leads to a nested field: `"venue.name"`. A condition on
- * an array holds if it does for one of its elements. Values of different types are never equal, greater or
- * less. At most 256 values in 8 levels.
+ * an array holds if it does for one of its elements. Numbers and bigints compare by value; values of other
+ * different types are never equal, greater or less. `null` also matches a missing field, and so do `$ne`, `$nin` and
+ * `$not` of any other value. At most 256 fields, operators and values in 8 levels.
  */
 export type StreamFilter<Item = unknown> =
   | (FieldsOf<Item> & { readonly [path: `${string}.${string}`]: FilterValue | FieldFilter })
@@ -75,26 +49,17 @@ export type StreamFilter<Item = unknown> =
   | { readonly $or: readonly StreamFilter<Item>[] }
   | { readonly $nor: readonly StreamFilter<Item>[] };
 
-const compile = createFactory(
-  { $and, $eq, $exists, $gt, $gte, $in, $lt, $lte, $ne, $nin, $nor, $not, $or },
-  { and, eq, exists, gt, gte, in: within, lt, lte, ne, nin, nor, not, or },
-  { compare: compareValues },
-);
-
-/** Operators that combine filters. */
-const combining = new Set(["$and", "$or", "$nor"]);
-/** Operators that compare a field with a value. */
-const comparing = new Set(["$eq", "$ne", "$gt", "$gte", "$lt", "$lte"]);
+/** A test of an item, or of a value in it. A missing value is `undefined`. */
+type Test = (value: unknown) => boolean;
 
 /**
- * Compiles a filter, which may come from a peer: it contains data only, no code and no regular expressions.
+ * Compiles a filter, which may come from a peer: it contains data only, no code and no regular expressions. The
+ * result never throws, and its cost is at most proportional to the size of the filter times the size of the item.
  *
- * @throws `RangeError` if it is not an {@link StreamFilter} or has too many values.
+ * @throws `RangeError` if it is not a {@link StreamFilter} or has too many values.
  */
 export function compileFilter(filter: unknown): (item: unknown) => boolean {
-  new FilterCheck().checkFilter(filter, 0);
-  const matches = compile(filter as Record<string, never>); // checked above
-  return (item) => typeof item === "object" && item !== null && matches(item as never);
+  return new FilterCompiler().filter(filter, 0);
 }
 
 /**
@@ -123,71 +88,204 @@ export function readFilter(bytes: Uint8Array): ((item: unknown) => boolean) | un
 /** A filter as text for people, cut to the length that diagnostics accept. */
 export function formatFilter(bytes: Uint8Array): string {
   const decoded = superjsonCodec.decode(bytes);
-  return decoded.ok ? JSON.stringify(decoded.value).slice(0, filterLimits.textMax) : "(unreadable)";
+  if (!decoded.ok) return "(unreadable)";
+  const withBigints = (_: string, value: unknown) =>
+    typeof value === "bigint" ? `${value}n` : value;
+  return JSON.stringify(decoded.value, withBigints).slice(0, filterLimits.textMax);
 }
 
-/** The check of one filter: its form, and the number of its values. */
-class FilterCheck {
-  #values = 0;
+/** Checks and compiles one filter, and counts its parts. */
+class FilterCompiler {
+  #parts = 0;
 
-  checkFilter(filter: unknown, depth: number): void {
-    for (const [key, value] of this.#entries(filter, depth)) {
-      if (!combining.has(key)) {
-        if (key.startsWith("$")) throw unknownOperator(key);
-        this.#checkField(value, depth + 1);
-      } else if (Array.isArray(value) && value.length > 0) {
-        for (const each of value) this.checkFilter(each, depth + 1);
-      } else throw new RangeError(`${key} in a filter needs an array of at least one filter`);
+  filter(filter: unknown, depth: number): Test {
+    if (!isPlainObject(filter)) {
+      throw new RangeError("a filter must be an object such as { price: { $gt: 1 } }");
+    }
+    return allOf(
+      this.#entries(filter, depth).map(([key, value]) =>
+        key.startsWith("$")
+          ? this.#combination(key, value, depth + 1)
+          : this.#field(key, value, depth + 1),
+      ),
+    );
+  }
+
+  #combination(operator: string, filters: unknown, depth: number): Test {
+    if (operator !== "$and" && operator !== "$or" && operator !== "$nor")
+      throw unknownOperator(operator);
+    if (!Array.isArray(filters) || filters.length === 0) {
+      throw new RangeError(`${operator} in a filter needs an array of at least one filter`);
+    }
+    const tests = Array.from(filters, (each) => this.filter(each, depth));
+    if (operator === "$and") return allOf(tests);
+    const any: Test = (item) => tests.some((test) => test(item));
+    return operator === "$or" ? any : not(any);
+  }
+
+  #field(name: string, condition: unknown, depth: number): Test {
+    const path = parsePath(name);
+    return isPlainObject(condition)
+      ? this.#operators(path, condition, depth)
+      : this.#operator(path, "$eq", condition, depth);
+  }
+
+  /** Each operator looks at the field by itself: `{ $gt: 1, $lt: 2 }` matches the array `[0, 3]`. */
+  #operators(path: readonly string[], operators: unknown, depth: number): Test {
+    const entries = isPlainObject(operators) ? this.#entries(operators, depth) : [];
+    if (entries.length === 0) {
+      throw new RangeError(
+        `the condition on "${path.join(".")}" in a filter needs an operator, such as { $gt: 1 }`,
+      );
+    }
+    return allOf(entries.map(([name, operand]) => this.#operator(path, name, operand, depth)));
+  }
+
+  /** The negative operators negate the whole test: `$ne` holds for an array only if no element is equal. */
+  #operator(path: readonly string[], operator: string, operand: unknown, depth: number): Test {
+    switch (operator) {
+      case "$eq":
+      case "$gt":
+      case "$gte":
+      case "$lt":
+      case "$lte": {
+        const wanted = this.#value(operand);
+        const holds = comparisons[operator];
+        return anyValueAt(path, (value) => holds(compare(value, wanted)));
+      }
+      case "$ne":
+        return not(this.#operator(path, "$eq", operand, depth));
+      case "$in":
+      case "$nin": {
+        if (!Array.isArray(operand))
+          throw new RangeError(`${operator} in a filter needs an array of values`);
+        const wanted = Array.from(operand, (each) => this.#value(each));
+        const isIn = anyValueAt(path, (value) => wanted.some((each) => compare(value, each) === 0));
+        return operator === "$in" ? isIn : not(isIn);
+      }
+      case "$exists": {
+        if (typeof operand !== "boolean") throw new RangeError("$exists needs true or false");
+        const exists = anyValueAt(path, (value) => value !== undefined);
+        return operand ? exists : not(exists);
+      }
+      case "$not":
+        return not(this.#operators(path, operand, depth + 1));
+      default:
+        throw unknownOperator(operator);
     }
   }
 
-  #checkField(condition: unknown, depth: number): void {
-    if (isValue(condition)) return this.#count(1);
-    for (const [key, value] of this.#entries(condition, depth)) {
-      if (comparing.has(key)) this.#checkValue(value);
-      else if (key === "$not") this.#checkField(value, depth + 1);
-      else if (key === "$in" || key === "$nin") this.#checkValues(key, value);
-      else if (key !== "$exists") throw unknownOperator(key);
-      else if (typeof value !== "boolean") throw new RangeError("$exists needs true or false");
-    }
-  }
-
-  #checkValues(key: string, values: unknown): void {
-    if (!Array.isArray(values)) throw new RangeError(`${key} in a filter needs an array of values`);
-    for (const value of values) this.#checkValue(value);
-  }
-
-  #checkValue(value: unknown): void {
-    if (!isValue(value)) {
-      const allowed = "a string, number, boolean, date or null";
-      throw new RangeError(`a filter can compare only with ${allowed}, got ${typeof value}`);
-    }
+  #value(value: unknown): FilterValue {
     this.#count(1);
+    if (isValue(value)) return value;
+    const allowed = "a string, finite number, bigint, boolean, valid date or null";
+    const got = typeof value === "number" ? value : typeof value;
+    throw new RangeError(`a filter can compare only with ${allowed}, got ${got}`);
   }
 
-  #count(values: number): void {
-    this.#values += values;
-    if (this.#values <= filterLimits.valuesMax) return;
-    throw new RangeError(`a filter can have at most ${filterLimits.valuesMax} values`);
-  }
-
-  #entries(part: unknown, depth: number): readonly (readonly [string, unknown])[] {
+  #entries(part: object, depth: number): readonly (readonly [string, unknown])[] {
     if (depth > filterLimits.depthMax) {
       throw new RangeError(`a filter can have at most ${filterLimits.depthMax} levels`);
     }
-    if (typeof part !== "object" || part === null || Array.isArray(part)) {
-      throw new RangeError(`a filter must be an object such as { price: { $gt: 1 } }`);
-    }
     const entries = Object.entries(part);
-    this.#count(entries.length);
+    this.#count(Math.max(1, entries.length)); // an empty filter costs a call too
     return entries;
   }
+
+  #count(parts: number): void {
+    this.#parts += parts;
+    if (this.#parts <= filterLimits.valuesMax) return;
+    throw new RangeError(
+      `a filter can have at most ${filterLimits.valuesMax} values, fields and operators`,
+    );
+  }
+}
+
+/** What each operator requires of the result of {@link compare}. None holds for `NaN`. */
+const comparisons = {
+  $eq: (order: number) => order === 0,
+  $gt: (order: number) => order > 0,
+  $gte: (order: number) => order >= 0,
+  $lt: (order: number) => order < 0,
+  $lte: (order: number) => order <= 0,
+};
+
+function allOf(tests: readonly Test[]): Test {
+  const [only] = tests;
+  if (only !== undefined && tests.length === 1) return only;
+  return (item) => tests.every((test) => test(item));
+}
+
+function not(test: Test): Test {
+  return (item) => !test(item);
+}
+
+/** Tests whether one of the values at a path passes `test`. There are several if the path leads through arrays. */
+function anyValueAt(path: readonly string[], test: Test): Test {
+  /** `seen`: for each position in the path, the arrays that were searched from there. */
+  function search(value: unknown, at: number, seen?: Set<unknown>[]): boolean {
+    const name = path[at];
+    if (name === undefined) return test(value) || (Array.isArray(value) && value.some(test));
+    if (!Array.isArray(value)) return search(readField(value, name), at + 1, seen);
+
+    // In an item with cycles or shared parts, a long path would reach the same array exponentially often.
+    if (seen !== undefined) {
+      seen[at] ??= new Set();
+      if (seen[at].has(value)) return false;
+      seen[at].add(value);
+    }
+    const searched = seen ?? [];
+    // The field is looked up in the elements that are objects. The others do not even count as lacking it.
+    if (value.some((element) => isDocument(element) && search(element, at, searched))) return true;
+
+    // A name such as "0" also selects one element. If that is an array, it is not searched for an equal element.
+    const element = readField(value, name);
+    if (element === undefined) return false;
+    if (at + 1 === path.length) return test(element);
+    return (isDocument(element) || Array.isArray(element)) && search(element, at + 1, searched);
+  }
+  return (item) => search(item, 0);
+}
+
+/** Compares a value of an item with one of a filter: negative, 0 or positive, or `NaN` if they have no order. */
+function compare(value: unknown, wanted: FilterValue): number {
+  if (value === wanted) return 0;
+  if (wanted === null) return value === undefined ? 0 : Number.NaN;
+  if (typeof wanted === "string")
+    return typeof value === "string" ? compareCodePoints(value, wanted) : Number.NaN;
+  if (typeof wanted === "boolean")
+    return typeof value === "boolean" ? Number(value) - Number(wanted) : Number.NaN;
+  if (wanted instanceof Date)
+    return value instanceof Date ? value.getTime() - wanted.getTime() : Number.NaN;
+  if (typeof value !== "number" && typeof value !== "bigint") return Number.NaN;
+  // JavaScript compares a number with a bigint exactly. A subtraction would need a conversion that rounds.
+  if (value < wanted) return -1;
+  if (value > wanted) return 1;
+  return Number.isNaN(value) ? Number.NaN : 0;
+}
+
+/** MongoDB orders strings by code points. `<` compares UTF-16 units, which puts "😀" before "Ａ". */
+function compareCodePoints(left: string, right: string): number {
+  let at = 0;
+  while (at < left.length && left.charCodeAt(at) === right.charCodeAt(at)) at++;
+  return (left.codePointAt(at) ?? -1) - (right.codePointAt(at) ?? -1);
+}
+
+/** True for a value of an item that has fields. */
+function isDocument(value: unknown): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  return !Array.isArray(value) && !(value instanceof Date) && !ArrayBuffer.isView(value);
+}
+
+/** True for an object literal, but not for a date, a regular expression or an array. */
+function isPlainObject(value: unknown): value is object {
+  return Object.prototype.toString.call(value) === "[object Object]";
 }
 
 function isValue(value: unknown): value is FilterValue {
   if (typeof value === "number") return Number.isFinite(value);
-  const isDate = value instanceof Date;
-  return value === null || typeof value === "string" || typeof value === "boolean" || isDate;
+  if (value instanceof Date) return !Number.isNaN(value.getTime());
+  return value === null || ["string", "bigint", "boolean"].includes(typeof value);
 }
 
 function unknownOperator(key: string): RangeError {
@@ -197,17 +295,3 @@ function unknownOperator(key: string): RangeError {
     `unknown operator "${key}" in a filter: expected one of ${known}; ${nested}`,
   );
 }
-
-/** Compares two values: -1, 0 or 1. Not a number if their types differ, so that no comparison holds. */
-function compareValues(left: unknown, right: unknown): -1 | 0 | 1 {
-  const a = left instanceof Date ? left.getTime() : left;
-  const b = right instanceof Date ? right.getTime() : right;
-  if (a === b) return 0;
-  if (typeof a !== typeof b || a === null || b === null || a === undefined) return incomparable;
-  const [x, y] = [a as number, b as number]; // of one type: strings compare in the same way
-  if (x > y) return 1;
-  return x < y ? -1 : incomparable;
-}
-
-/** The library compares results with -1, 0 and 1 only. */
-const incomparable = Number.NaN as -1;

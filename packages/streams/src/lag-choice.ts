@@ -1,4 +1,6 @@
 import { checkInteger, checkOptions } from "@mosaik/primitives";
+import { sampleIntervalMaxMs } from "./config.ts";
+import { parsePath } from "./field-path.ts";
 import type { Subscribe } from "./wire.ts";
 
 /**
@@ -6,6 +8,8 @@ import type { Subscribe } from "./wire.ts";
  *
  * - `latest`: it gets the newest item whenever it has read the one before.
  * - `{ latestBy: "symbol" }`: the same for each value of that field, which may be a path such as `"venue.name"`.
+ *   Items without the field share one key. If the newest items of all keys exceed the producer's `lag` limits, it
+ *   drops the oldest; both ends warn, and the gap has a `reason`.
  * - `{ sample: { everyMs: 100 } }`: as `latest`, but at most one item in that time.
  * - `drop-oldest`, `disconnect`, `wait`: as for a producer, see `LagOptions`. `wait` delays the producer's
  *   other consumers, so that the producer must allow it.
@@ -32,13 +36,19 @@ export function encodeLagChoice(choice: LagChoice): EncodedLagChoice {
   if (typeof choice === "object") checkOptions("lag", choice, { latestBy: true, sample: true });
   if (typeof choice === "object" && "latestBy" in choice) {
     const { latestBy: key } = choice;
-    if (key.length > 0 && key.length <= 128) return { policy: "latest", key };
-    throw new RangeError(`lag.latestBy must have 1 to 128 characters, got ${key.length}`);
+    if (typeof key !== "string") {
+      throw new TypeError(
+        `lag.latestBy must be the name of a field, such as "symbol", got ${typeof key}`,
+      );
+    }
+    checkInteger("the length of lag.latestBy", key.length, 1, 128);
+    parsePath(key);
+    return { policy: "latest", key };
   }
   if (typeof choice === "object" && "sample" in choice) {
     checkOptions("lag.sample", choice.sample, { everyMs: true });
     const { everyMs } = choice.sample;
-    checkInteger("lag.sample.everyMs", everyMs, 1, 3_600_000);
+    checkInteger("lag.sample.everyMs", everyMs, 1, sampleIntervalMaxMs);
     return { policy: "latest", everyMs };
   }
   if (["latest", "drop-oldest", "disconnect", "wait"].includes(choice)) return { policy: choice };

@@ -5,6 +5,7 @@ import {
   filterLimits,
   groupBatchItemsMax,
   itemBytesMax,
+  sampleIntervalMaxMs,
   versionsMax,
   windowBytesMax,
   windowBytesMin,
@@ -56,7 +57,7 @@ const Subscribe = v.object({
       /** Path of the field of which the newest item of each value is wanted. */
       key: v.optional(v.pipe(v.string(), v.maxLength(128))),
       /** Shortest time between two items, milliseconds. */
-      everyMs: v.optional(count(1)),
+      everyMs: v.optional(v.pipe(count(1), v.maxValue(sampleIntervalMaxMs))),
     }),
   ),
 });
@@ -115,6 +116,12 @@ const Items = v.object({
 
 /** Number of items that the producer dropped between the item before and the item after. */
 const Gap = v.object({ kind: v.literal("gap"), count: count(1) });
+
+/**
+ * For a consumer with `latestBy`: the next gap includes that many items that were the newest of their keys. The
+ * other items of such gaps were replaced by newer ones, which is no loss.
+ */
+const LostKeys = v.object({ kind: v.literal("lost-keys"), count: count(1) });
 
 /**
  * Positions of the next items among all items, for consumers with `filter` or `lag` in their `subscribe`. Runs of
@@ -185,6 +192,7 @@ const StreamMessage = v.variant("kind", [
   Accepted,
   Items,
   Gap,
+  LostKeys,
   Runs,
   End,
   AskLoad,

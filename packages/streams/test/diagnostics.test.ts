@@ -241,3 +241,17 @@ test("diagnostics show the catalog, subscriptions, refusals with reasons, and ev
   };
   await world.settle(script(), { withinMs: 60_000 });
 });
+
+test("the section stays readable whatever names and filters consumers choose", () =>
+  new Pair().run(async ({ one: hub, two: station, inspection }) => {
+    const Payments = defineStream<{ amount: bigint }>("payments");
+    const producer = station.streams.produce(Payments);
+    const names = ["constructor", "__proto__", "prototype"];
+    for (const group of names) hub.streams.consume(Payments, { group });
+    hub.streams.consume(Payments, { filter: { amount: 5n } });
+    await producer.when.subscribed({ atLeast: 4 });
+    const { produced } = await inspection.read(StreamsSection);
+    expect(produced[Payments.id]?.groups?.map(({ name }) => name).sort()).toEqual(names.sort());
+    const { consumed } = await (await station.diagnostics.inspect(hub.peer)).read(StreamsSection);
+    expect(Object.values(consumed).at(-1)?.filter).toBe('{"amount":"5n"}');
+  }));

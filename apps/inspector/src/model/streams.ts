@@ -99,8 +99,8 @@ function trouble({ droppedPerSecond = 0, waitingItems, waitingMax }: Subscriptio
 /** The consumer groups of a stream, sorted by name. */
 export function consumerGroupsOf({ producers }: Pick<Stream, "producers">): ConsumerGroup[] {
   const found = new Map<string, ConsumerGroup>();
-  for (const { groups = {} } of producers.values()) {
-    for (const [name, { members, waitingItems, waitingBytes }] of Object.entries(groups)) {
+  for (const { groups = [] } of producers.values()) {
+    for (const { name, members, waitingItems, waitingBytes } of groups) {
       const known = found.get(name) ?? {
         name,
         members: new Map(),
@@ -132,14 +132,14 @@ function addProduced(stream: Draft, peer: Peer, produced: ProducedStream): void 
   const before = Object.values(earlier?.value.produced ?? {}).find(
     ({ stream: id, incarnation }) => id === produced.stream && incarnation === produced.incarnation,
   );
-  const groups = Object.entries(produced.groups ?? {});
+  const groups = produced.groups ?? [];
   for (const [consumer, figures] of Object.entries(produced.consumers)) {
     const was = before?.consumers[consumer];
     stream.subscriptions.push({
       producer: peer.id,
       consumer,
       ...figures,
-      group: groups.find(([, { members }]) => Object.hasOwn(members, consumer))?.[0],
+      group: groups.find(({ members }) => Object.hasOwn(members, consumer))?.name,
       waitingMax: queueCapacity(produced.lag, figures),
       itemsPerSecond: perSecond(figures.items, was?.items, earlier?.elapsedMs),
       bytesPerSecond: perSecond(figures.bytes, was?.bytes, earlier?.elapsedMs),

@@ -236,7 +236,7 @@ function shareOf(
   groups: ProducedStream["groups"],
   consumer: string,
 ): Pick<SubscriptionRow, "group" | "unacknowledged"> {
-  for (const [group, { members }] of Object.entries(groups ?? {})) {
+  for (const { name: group, members } of groups ?? []) {
     const unacknowledged = members[consumer];
     if (unacknowledged !== undefined) return { group, unacknowledged };
   }

@@ -45,7 +45,8 @@ export type Delivery<Item> =
   /**
    * Items of the producer that this consumer will not receive. `count` is exact, or undefined if the
    * producer restarted: the number is unknown then. `reason`: the error of a single item that does not match
-   * the codec or schema of this node.
+   * the codec or schema of this node, or an `OVERLOADED` error if a consumer with `latestBy` lost the newest items
+   * of some keys.
    */
   | {
       readonly kind: "gap";
@@ -66,6 +67,8 @@ interface Entry {
   /** Offset of the next item in the frames, and its sequence. */
   offset: number;
   sequence: number;
+  /** The reason of a gap, if it has one. */
+  reason?: unknown;
 }
 
 /**
@@ -113,13 +116,14 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
   }
 
   /** Adds a gap. Adjacent gaps of one producer become one. */
-  onGap(source: RawSource, count: number | undefined): void {
+  onGap(source: RawSource, count: number | undefined, reason?: unknown): void {
     const last = this.#entries[this.#entries.length - 1];
     if (last !== undefined && last.frames === undefined && last.source.peer === source.peer) {
       last.items = sum(last.items, count);
+      last.reason ??= reason;
     } else {
       const gap = { frames: undefined, traces: false, items: count, offset: 0, sequence: 0 };
-      this.#entries.push({ source, ...gap });
+      this.#entries.push({ source, ...gap, reason });
     }
     this.reader.wake();
   }
@@ -210,7 +214,13 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
       const producer = entry.source.peer;
       if (entry.frames === undefined) {
         this.#removeHead();
-        return { kind: "gap", count: entry.items, producer };
+        const { reason } = entry;
+        return {
+          kind: "gap",
+          count: entry.items,
+          producer,
+          ...(reason !== undefined && { reason }),
+        };
       }
       const { sequence } = entry;
       const trace = entry.traces ? traceAt(entry.frames, entry.offset) : undefined;

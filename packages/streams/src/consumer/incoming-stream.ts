@@ -4,6 +4,7 @@ import {
   encodeHex,
   isMosaikError,
   type Logger,
+  MosaikError,
   type PeerId,
   type StreamId,
   type Timer,
@@ -47,8 +48,11 @@ export interface RawListener {
   onSubscribed(source: RawSource, sequence: number): void;
   /** Called with items that arrived: framed, back to back. `sequence`: sequence of the first item. */
   onBatch(source: RawSource, frames: Uint8Array, items: number, sequence: number): void;
-  /** Called when items are lost. `items` is undefined if the producer restarted: the number is unknown. */
-  onGap(source: RawSource, items: number | undefined): void;
+  /**
+   * Called when items are lost. `items` is undefined if the producer restarted: the number is unknown.
+   * `reason`: see the gap of a `Delivery`.
+   */
+  onGap(source: RawSource, items: number | undefined, reason?: unknown): void;
   /** Called when a subscription has ended. */
   onUnsubscribed(source: RawSource): void;
   /** Called when the consumer was closed: nothing follows. */
@@ -216,6 +220,9 @@ export class IncomingStream
   #traces = false;
   #filtered = 0;
   #hasUnreadable = false;
+  #hasLostKeys = false;
+  /** The reason of the next gap, if the producer gave one. */
+  #gapReason: MosaikError | undefined;
   #items = 0;
   #bytes = 0;
   #dropped = 0;
@@ -388,6 +395,8 @@ export class IncomingStream
     } else if (message.kind === "gap" && this.subscribed) {
       const lost = this.#tree === undefined ? message.count : this.#tree.omitted(message.count);
       if (lost > 0) this.omitted(0, lost);
+    } else if (message.kind === "lost-keys" && this.subscribed) {
+      this.#expectLostKeys(message.count);
     } else if (message.kind === "runs" && this.subscribed && this.#runs?.begin(message.runs))
       return;
     else if (message.kind === "items" && this.#positions !== undefined) {
@@ -504,7 +513,18 @@ export class IncomingStream
 
   #reportGap(items: number | undefined): void {
     this.#consumer.stats.countLost(items ?? 0);
-    this.#consumer.listener.onGap(this, items);
+    const reason = this.#gapReason;
+    this.#gapReason = undefined;
+    this.#consumer.listener.onGap(this, items, reason);
+  }
+
+  /** Gaps are normal for a consumer with `latestBy`, so one that is a loss needs a reason and a warning. */
+  #expectLostKeys(keys: number): void {
+    const message =
+      "data loss: the producer dropped the newest items of some keys, because its queue was full or it closed: read faster, or increase lag.itemsMax or lag.bytesMax of the producer";
+    this.#gapReason = new MosaikError("OVERLOADED", message, { data: { keys } });
+    if (!this.#hasLostKeys) this.#consumer.log.warn(message, { producer: this.peer, keys });
+    this.#hasLostKeys = true;
   }
 
   #closeAsViolation(): void {

@@ -87,12 +87,11 @@ export class ConsumerGroups {
 
   /** The groups for diagnostics. */
   describe(): NonNullable<ProducedStream["groups"]> {
-    const groups = [...this.#groups].map(([name, { members, waiting, behind, unacknowledged }]) => {
+    return [...this.#groups].map(([name, { members, waiting, behind, unacknowledged }]) => {
       const shares = [...members].map(({ info, unacknowledged }) => [info.peer, unacknowledged]);
       const waits = { waitingItems: waiting.items + behind, waitingBytes: waiting.bytes };
-      return [name, { ...waits, unacknowledged, members: Object.fromEntries(shares) }] as const;
+      return { name, ...waits, unacknowledged, members: Object.fromEntries(shares) };
     });
-    return Object.fromEntries(groups);
   }
 
   /** Bytes that wait for members. */

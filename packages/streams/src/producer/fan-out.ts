@@ -217,7 +217,7 @@ export class FanOut {
 
   /** Counts an item that no consumer wants, instead of {@link append}. */
   skip(value: unknown): void {
-    this.#subscribers?.selections.add(value, 0);
+    this.#subscribers?.selections.add(value);
     this.#count(0);
   }
 
@@ -230,7 +230,7 @@ export class FanOut {
       if (this.#writer.isFullFor(item.byteLength)) this.#distribute();
       if (!this.isPlain) this.#addChoices(value, item.byteLength);
       this.#writer.append(item);
-    }
+    } else if (!this.isPlain) this.#subscribers?.selections.add(value); // of consumers that may come back
     this.#count(item.byteLength);
   }
 
@@ -438,7 +438,9 @@ export class FanOut {
       const { queue } = stream;
       const before = queue.dropped;
       if (queue.policy === "drop-oldest" || queue.policy === "latest") queue.trim();
-      if (queue.policy === "drop-oldest") this.#stats.countLost(queue.dropped - before);
+      const trimmed = queue.dropped - before;
+      this.#stats.countLost(trimmed);
+      if (trimmed > 0 && queue.policy === "latest") this.#stats.warnOfLostKeys(stream.info.peer);
       if (stream.flushesWithoutCredit >= flushesBeforePause) subscribers.pause(stream);
     }
     for (const stream of this.#overrun) {

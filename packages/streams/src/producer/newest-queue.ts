@@ -22,7 +22,8 @@ interface WaitingItem {
  *
  * Invariants:
  * 1. There is at most one item for each key. They leave in the order in which they were produced.
- * 2. Every item is sent, waiting, dropped because a newer one replaced it, or skipped by the filter.
+ * 2. Every item is sent, waiting, dropped because a newer one replaced it, skipped by the filter, or trimmed.
+ *    The consumer is told how many were trimmed, because only those are a loss.
  * 3. The queue is within the lag limits, or holds a single item.
  */
 export class NewestQueue implements OutgoingQueue {
@@ -40,6 +41,8 @@ export class NewestQueue implements OutgoingQueue {
   /** The same up to the last item that was sent. */
   #told = 0;
   #toldSkipped = 0;
+  /** Items that were trimmed since the consumer was last told. */
+  #lostKeys = 0;
   #items = 0;
   #bytes = 0;
 
@@ -133,6 +136,13 @@ export class NewestQueue implements OutgoingQueue {
     return { gap: 0, frames: joined, runs };
   }
 
+  /** Takes the number of items that were dropped although they were the newest of their keys. */
+  takeLostKeys(): number {
+    const lost = this.#lostKeys;
+    this.#lostKeys = 0;
+    return lost;
+  }
+
   takeSkipped(): number {
     if (this.#waiting.size > 0) return 0;
     const skipped = this.#seenSkipped - this.#toldSkipped;
@@ -154,6 +164,7 @@ export class NewestQueue implements OutgoingQueue {
     for (const [key, { frame }] of this.#waiting) {
       this.#waiting.delete(key);
       this.#waitingBytes -= frame.byteLength;
+      this.#lostKeys++;
       if (!this.isOverLimit) return;
     }
   }

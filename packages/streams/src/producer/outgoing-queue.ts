@@ -69,6 +69,8 @@ export interface MemoryShare extends Disposable {
 export interface QueueLimits {
   /** Adds the queues of a producer with their limits, until the result is disposed. */
   add(queues: MeasuredQueues, lag: Lag): MemoryShare;
+  /** Further limits for queues that were added, which get lower in the same way. */
+  limit(lag: Lag): Lag;
   /** Counts bytes that were queued, and measures all queues from time to time. */
   count(bytes: number): void;
 }

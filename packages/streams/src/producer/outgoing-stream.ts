@@ -12,6 +12,7 @@ import {
 } from "../wire.ts";
 import type { BulkWindow } from "./bulk-window.ts";
 import { createPace, type Pace, type PaceLimits } from "./egress.ts";
+import { NewestQueue } from "./newest-queue.ts";
 import type { OutgoingQueue, TakenFrames } from "./outgoing-queue.ts";
 import type { Selection } from "./selection.ts";
 
@@ -127,6 +128,7 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
         return;
       }
       this.#pace?.spend(next.frames.byteLength);
+      this.#sendLostKeys(0);
       if (next.runs !== undefined) this.#sendRuns(next.runs, next);
       else {
         this.#toldDropped += next.gap;
@@ -164,7 +166,15 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
   /** Tells the consumer how many items it will not get, before the subscription is closed for good. */
   sendLastGap(): void {
     const count = this.queue.waiting.items + this.queue.dropped - this.#toldDropped;
+    this.#sendLostKeys(this.queue.waiting.items);
     if (count > 0) this.#link.send({ kind: "gap", count });
+  }
+
+  /** Tells a consumer with `latestBy` if its next gap is a loss. `unsent`: waiting items that it will never get. */
+  #sendLostKeys(unsent: number): void {
+    if (!(this.queue instanceof NewestQueue) || this.lag?.key === undefined) return;
+    const count = this.queue.takeLostKeys() + unsent;
+    if (count > 0) this.#link.send({ kind: "lost-keys", count });
   }
 
   /** Ends the subscription now. */

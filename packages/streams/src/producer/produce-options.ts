@@ -1,6 +1,6 @@
 import { checkRule, type PeerRule } from "@mosaik/discovery";
 import { type Clock, checkInteger, checkOptions, type OptionNames } from "@mosaik/primitives";
-import { consumersMaxDefault, lagDefaults } from "../config.ts";
+import { consumersMaxDefault, lagDefaults, latestBytesMaxDefault } from "../config.ts";
 import { checkCountOptions, type SubscriptionCount } from "../connected-peers.ts";
 import type { ProducedStream } from "../diagnostics.ts";
 import type { Subscribe } from "../wire.ts";
@@ -32,7 +32,7 @@ export interface LagOptions {
   readonly policy?: "disconnect" | "drop-oldest" | "wait";
   /** Items that the producer queues for one consumer. Default: 65,536. */
   readonly itemsMax?: number;
-  /** Bytes that the producer queues for one consumer. Default: 8 MiB. */
+  /** Bytes that the producer queues for one consumer. Default: 8 MiB, and 64 MiB for a consumer with `latestBy`. */
   readonly bytesMax?: number;
   /**
    * Allows consumers to choose `wait`, which lets a slow one delay all others. Default: only if that is `policy`.
@@ -125,6 +125,8 @@ export interface ProducerSettings {
   /** The keepers that must confirm an item, if any must. */
   readonly confirm: ConfirmOptions | undefined;
   readonly lag: Lag;
+  /** The limits for consumers that get only the newest items. */
+  readonly latestLag: Lag;
   /** True if consumers may choose that the producer waits for them. */
   readonly allowsWait: boolean;
   /** The limits for one consumer. All consumers of a producer share one of them. */
@@ -156,6 +158,7 @@ export function producerSettings(options: ProduceOptions, clock: Clock): Produce
     consumersMax: maxConsumers,
     confirm,
     lag: checked,
+    latestLag: { ...checked, policy: "latest", bytesMax: lag.bytesMax ?? latestBytesMaxDefault },
     allowsWait: lag.allowWait ?? checked.policy === "wait",
     pace: egressLimits(egress, clock),
     egress: { ...egress, ...(isLow && { priority: "low" }) },
@@ -208,13 +211,17 @@ function egressLimits(options: EgressOptions, clock: Clock): PaceLimits {
 export function policyFor(
   choice: Subscribe["lag"],
   selection: Selection | undefined,
-  { policy }: Lag,
+  { lag: { policy }, pace }: ProducerSettings,
 ): Lag["policy"] {
   switch (choice?.policy) {
     case "latest":
       return selection === undefined ? policy : "latest";
+    case "disconnect": {
+      // A producer waits while its own egress limit delays such a consumer. One with `drop-oldest` must never wait.
+      const isLimited = pace.bytesPerSecond !== undefined || pace.shared !== undefined;
+      return isLimited && policy === "drop-oldest" ? policy : "disconnect";
+    }
     case "drop-oldest":
-    case "disconnect":
     case "wait":
       return choice.policy;
     default:

@@ -18,6 +18,7 @@ export class ProducerStats {
   readonly #refused = new Map<PeerId, { readonly at: number; readonly reason: string }>();
   #measurement: OncePerTurn | undefined;
   #hasWarned = false;
+  #hasWarnedOfKeys = false;
   #lost = 0;
   /** Dropped items by minute of the monotonic clock, the oldest first. */
   readonly #lostByMinute = new Map<number, number>();
@@ -71,6 +72,15 @@ export class ProducerStats {
     this.#hasWarned = true;
     const message =
       "the producer waits for a consumer that hardly reads: read faster, or use another lag policy";
+    this.#context.log.child(this.#stream).warn(message, { consumer });
+  }
+
+  /** Says once that the newest items of all keys do not fit into the queue of a consumer with `latestBy`. */
+  warnOfLostKeys(consumer: PeerId): void {
+    if (this.#hasWarnedOfKeys) return;
+    this.#hasWarnedOfKeys = true;
+    const message =
+      "data loss: a consumer with latestBy has more keys waiting than its queue holds, and the oldest are dropped: increase lag.itemsMax or lag.bytesMax";
     this.#context.log.child(this.#stream).warn(message, { consumer });
   }
 

@@ -1,6 +1,7 @@
-import { type Clock, encodeHex, type Timer } from "@mosaik/primitives";
+import { type Clock, encodeHex, superjsonCodec, type Timer } from "@mosaik/primitives";
 import { frameHeaderBytes } from "@mosaik/transport/advanced";
-import { lostFilters } from "../config.ts";
+import { keyBytesMax, lostFilters } from "../config.ts";
+import { readField } from "../field-path.ts";
 import { formatFilter, readFilter } from "../filter.ts";
 import type { SelectionState, Subscribe } from "../wire.ts";
 import type { EncodedBatch, NewestItem } from "./outgoing-queue.ts";
@@ -27,7 +28,7 @@ export class Selection {
   /** Numbers of skipped items before each selected one, and after the last. */
   #before: number[] = [];
   #skipped = 0;
-  #isNextSelected = false;
+  #isNextMatch = false;
   /** Keys of the selected items, if only the newest item of each is wanted. */
   #keys: unknown[] = [];
 
@@ -49,15 +50,15 @@ export class Selection {
 
   /** Evaluates the filter for the producer's next item. {@link add} follows. */
   matches(item: unknown): boolean {
-    const isSelected = this.#matches === undefined || this.#matches(item);
-    if (isSelected) this.#selected++;
-    this.#isNextSelected = isSelected && this.users > 0;
-    return this.#isNextSelected;
+    this.#isNextMatch = this.#matches === undefined || this.#matches(item);
+    return this.#isNextMatch && this.users > 0;
   }
 
   /** Adds the producer's next item, after {@link matches}. If it is selected, its frame is written at `offset`. */
   add(item: unknown, offset: number, length: number): void {
-    if (!this.#isNextSelected) {
+    // Counted here and not in `matches`, because an item that cannot be encoded is never added.
+    if (this.#isNextMatch) this.#selected++;
+    if (!this.#isNextMatch || this.users === 0) {
       this.#skipped++;
       return;
     }
@@ -152,7 +153,7 @@ export class Selections {
     let selection = this.#byRequest.get(request);
     if (selection === undefined) {
       const text = usedFilter && formatFilter(usedFilter);
-      const keyOf = isNewest ? fieldReader(lag.key) : undefined;
+      const keyOf = isNewest ? keyReader(lag.key) : undefined;
       selection = new Selection({ number: ++this.#lastNumber, filter: text, matches, keyOf });
       this.#byRequest.set(request, selection);
       this.#all = [...this.#byRequest.values()];
@@ -199,9 +200,9 @@ export class Selections {
     return isSelected;
   }
 
-  /** Adds the producer's next item, after {@link matches}. `bytes`: its size; 0 if it is not written to the batch. */
-  add(item: unknown, bytes: number): void {
-    const length = bytes === 0 ? 0 : frameHeaderBytes + bytes;
+  /** Adds the producer's next item, after {@link matches}. `bytes`: its size, if it is written to the batch. */
+  add(item: unknown, bytes?: number): void {
+    const length = bytes === undefined ? 0 : frameHeaderBytes + bytes;
     for (const selection of this.#all) selection.add(item, this.#bytes, length);
     this.#bytes += length;
   }
@@ -218,13 +219,26 @@ export class Selections {
   }
 }
 
-/** Reads the field of an item at a path such as `venue.name`. Without a path, all items have one key. */
-function fieldReader(path: string | undefined): (item: unknown) => unknown {
+/** Reads the key of an item at a path such as `venue.name`. Without a path, all items have one key. */
+function keyReader(path: string | undefined): (item: unknown) => unknown {
   if (path === undefined) return () => undefined;
   const fields = path.split(".");
-  return (item) => {
-    let value = item;
-    for (const field of fields) value = (value as Record<string, unknown> | undefined)?.[field];
-    return value instanceof Date ? value.getTime() : value;
-  };
+  return (item) => asMapKey(fields.reduce(readField, item));
+}
+
+/**
+ * Turns a value into a key that a `Map` compares by content. By identity, two equal ids in bytes would be two keys,
+ * and one object that the application changes between items would be a single key.
+ */
+function asMapKey(value: unknown): unknown {
+  // The keys of objects begin with a NUL, so strings that do too get a second one.
+  if (typeof value === "string") return value.startsWith("\0") ? `\0${value}` : value;
+  if (typeof value !== "object" || value === null) return value;
+  try {
+    const encoded = superjsonCodec.encode(value);
+    if (encoded.byteLength <= keyBytesMax) return `\0${encodeHex(encoded)}`;
+  } catch {
+    // Only the codec of the stream knows this kind of object.
+  }
+  return Symbol("unique"); // no newer item replaces this one, which is the safe side
 }

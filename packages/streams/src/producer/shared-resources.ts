@@ -38,9 +38,13 @@ export class QueueMemory implements QueueLimits {
   add(queues: MeasuredQueues, lag: Lag): MemoryShare {
     this.#producers.add(queues);
     return {
-      lag: new MemoryLag(lag, lag.policy, this),
+      lag: this.limit(lag),
       [Symbol.dispose]: () => void this.#producers.delete(queues),
     };
+  }
+
+  limit(lag: Lag): Lag {
+    return new MemoryLag(lag, lag.policy, this);
   }
 
   count(bytes: number): void {

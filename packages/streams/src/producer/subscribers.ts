@@ -236,8 +236,11 @@ export class Subscribers {
     for (const stream of this.direct) {
       const { policy, waiting } = stream.queue;
       stream.sendLastGap();
-      if (policy !== "latest") stats.countLost(waiting.items);
-      if (policy === "latest" || policy === "drop-oldest") mayDrop.add(stream);
+      // With `latestBy`, each waiting item is all that the consumer would have got of its key.
+      const hasKeysWaiting = stream.lag?.key !== undefined && waiting.items > 0;
+      const wantsWaiting = policy !== "latest" || hasKeysWaiting;
+      if (wantsWaiting) stats.countLost(waiting.items);
+      if (!wantsWaiting || policy === "drop-oldest") mayDrop.add(stream);
     }
     stats.warnOfUnfinished(
       this.all.filter((stream) => !mayDrop.has(stream)).map(({ info }) => info.peer),
@@ -294,23 +297,25 @@ export class Subscribers {
     const isSameVersion = agreed === version && agreed === message.version;
     const isSameForm = message.traces === settings.traces;
     const selection = isSameVersion && isSameForm ? this.selections.join(message) : undefined;
-    const policy = policyFor(message.lag, selection, this.#lag);
+    const chosen = policyFor(message.lag, selection, settings);
     // A keeper that is too slow gets the unconfirmed items when it subscribes again; dropped ones it would never get.
-    const lag = withPolicy(
-      this.#lag,
-      message.keeps && policy === "drop-oldest" ? "disconnect" : policy,
-    );
+    const policy = message.keeps && chosen === "drop-oldest" ? "disconnect" : chosen;
+    const isLatest = policy === "latest";
+    const lag = isLatest
+      ? environment.queueMemory.limit(settings.latestLag)
+      : withPolicy(this.#lag, policy);
     const queueInit = { lag, windowBytes: message.window, sequence };
     const stream = new OutgoingStream({
       link,
       version: agreed,
       info,
-      queue: lag.policy === "latest" ? new NewestQueue(queueInit) : new SendQueue(queueInit),
+      queue: isLatest ? new NewestQueue(queueInit) : new SendQueue(queueInit),
       selection,
       lag: message.lag,
       isPlain: selection === undefined && agreed === version && isSameForm,
       bulk,
-      limits: { ...settings.pace, everyMs: message.lag?.everyMs },
+      // With any other policy, the consumer's interval would become the pace of the producer and of all its consumers.
+      limits: { ...settings.pace, everyMs: isLatest ? message.lag?.everyMs : undefined },
       clock: environment.context.clock,
       onProgress: () => this.#producer.progressed(),
       onEnd: (ended, reason) => {
