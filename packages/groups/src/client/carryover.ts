@@ -1,4 +1,4 @@
-import { type Clock, equalBytes, type Timer } from "@mosaik/primitives";
+import { backoffMs, type Clock, equalBytes, type Timer } from "@mosaik/primitives";
 import { submitBytesMax } from "../config.ts";
 import { type Applied, type Outcome, Replica } from "../member/replica.ts";
 import { decodeCommandFrame } from "../peers/frames.ts";
@@ -13,6 +13,9 @@ interface Carried {
   readonly outcomes: readonly Outcome<unknown>[];
 }
 
+/** The longest wait before a retry, as a multiple of the first wait. */
+const retryGrowthMax = 8;
+
 export interface CarryoverInit {
   readonly clock: Clock;
   readonly definition: MachineDefinition;
@@ -25,7 +28,7 @@ export interface CarryoverInit {
   readonly isCarried: (session: string) => boolean;
   /** The state of the new member. */
   readonly replica: { recall(session: string, sequence: number): unknown };
-  /** Interval before commands are proposed again, ms. */
+  /** Wait before commands are proposed again for the first time, ms. */
   readonly retryMs: number;
   readonly isOpen: () => boolean;
   /** True once the state of the new member may take the place of the former one's. */
@@ -48,6 +51,8 @@ export class Carryover {
   #again: Timer | undefined;
   /** Number of frames that were proposed; they may not be applied yet. */
   #proposed = 0;
+  /** Number of retries since a frame last took effect here. */
+  #vainRetries = 0;
   #applied = 0;
   /** Number of these that gave another result than in their former instance. */
   #different = 0;
@@ -73,6 +78,7 @@ export class Carryover {
       const isHere = replica.recall(frame.session, frame.sequence) !== "unseen";
       if (!isHere && !this.#lost.has(frame)) break;
       this.#next++;
+      this.#vainRetries = 0;
     }
     if (this.isPending) return this.#propose();
     if (!isCurrent()) return;
@@ -121,7 +127,11 @@ export class Carryover {
     this.#proposed = this.#next + batch.length;
     submit(batch);
     this.#again?.cancel();
-    this.#again = clock.after(retryMs, () => {
+    // A new member sees its proposals only after it has caught up with the log, and every copy of them makes
+    // that log longer. So it waits longer each time.
+    const policy = { firstMs: retryMs, longestMs: retryMs * retryGrowthMax };
+    this.#again = clock.after(backoffMs(policy, this.#vainRetries + 1, "no-jitter"), () => {
+      this.#vainRetries++;
       this.#proposed = this.#next; // earlier proposals may be lost
       this.look();
     });
