@@ -53,7 +53,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/operations/src/connectivity.ts": ["@mosaik/primitives"],
   "packages/operations/src/health/": [],
   "packages/store/src/frames.ts": ["@mosaik/streams/advanced", "@mosaik/transport/advanced"],
-  "packages/store/src/history/retained-blocks.ts": [],
+  "packages/store/src/history/retained-blocks.ts": ["@mosaik/primitives"],
   "packages/store/src/position.ts": [],
   "packages/store/src/replay/holdings.ts": [],
   "packages/store/src/replay/producer-cursor.ts": ["@mosaik/primitives"],

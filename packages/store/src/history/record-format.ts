@@ -8,6 +8,7 @@ import {
   type PeerId,
   type StreamId,
 } from "@mosaik/primitives";
+import type { Sha256 } from "../views/checkpoint-storage.ts";
 import type { RecordHeader, StoredRecord } from "./block-storage.ts";
 
 /*
@@ -37,9 +38,6 @@ export function checkFormat(stream: StreamId, format: number): void {
   const message = `the history of stream ${stream} has format ${format}, and this release reads format ${historyFormat}: install the release that wrote it`;
   throw new MosaikError("INCOMPATIBLE", message, { detail: "format" });
 }
-
-/** A hash function with a result of 32 bytes. */
-export type Sha256 = (bytes: Uint8Array) => Uint8Array;
 
 /** A header as it is stored. */
 export interface DecodedHeader {

@@ -3,6 +3,7 @@ import { msgpackCodec } from "@mosaik/primitives/msgpack";
 import type { Directory, OpenFile } from "@mosaik/storage";
 import { openSegmentsMax, segmentBytesMax } from "../config.ts";
 import { CheckpointFile } from "../views/checkpoint-file.ts";
+import type { Sha256 } from "../views/checkpoint-storage.ts";
 import type {
   BlockLog,
   DroppedRun,
@@ -15,7 +16,6 @@ import {
   headerBytes,
   historyFormat,
   RecordFormat,
-  type Sha256,
 } from "./record-format.ts";
 import { type ByteRange, scanSegment } from "./segment-scan.ts";
 
