@@ -66,7 +66,10 @@ export class BulkWindow {
       this.#bytes = this.#smallest;
       return;
     }
-    const factor = ((1 + queuedPart) * this.#usualMs) / tookMs;
+    // The time of a round shows the window of the round before, so a full correction would overshoot and build a
+    // queue. Like FAST TCP, go half of the way.
+    const correction = ((1 + queuedPart) * this.#usualMs) / tookMs;
+    const factor = (1 + correction) / 2;
     this.#resize(this.#bytes * Math.min(growthMax, Math.max(1 / growthMax, factor)));
   }
 
