@@ -49,6 +49,8 @@ export const nodeTests: string[] = [
   "**/{node,libp2p}/**", // what only a process has
   "packages/primitives/src/system/*.test.ts", // both platforms side by side
   "packages/primitives/src/codec/superjson-buffer.test.ts", // Buffer
+  "packages/primitives/src/codec/superjson-bytes.test.ts", // Buffer and node:vm
+  "packages/primitives/src/deadline.test.ts", // counts the listeners of a signal
   "packages/primitives/src/watch.test.ts", // uncaught errors of the process
   "packages/groups/src/storage/browser/indexed-db-storage.test.ts", // where there is none
   "packages/groups/src/group-key.test.ts", // how the console of Node shows it

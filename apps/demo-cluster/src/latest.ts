@@ -6,7 +6,6 @@ import {
   type MapWriter,
   type Node,
 } from "mosaik";
-import { z } from "zod";
 import { Summary } from "./contract.ts";
 import { founders } from "./ledger.ts";
 

@@ -1,10 +1,7 @@
 import { mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { discovery } from "@mosaik/discovery";
 import { systemClock } from "@mosaik/primitives/system";
-import { diagnostics } from "@mosaik/transport";
-import { libp2pTransport } from "@mosaik/transport/libp2p";
 import {
   createGroupKey,
   createNode,

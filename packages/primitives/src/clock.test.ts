@@ -1,6 +1,6 @@
+import { systemClock } from "@mosaik/primitives/system";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { ClockSteps, every } from "./clock.ts";
-import { systemClock } from "./system/node.ts";
 
 test("something that is repeated runs until it is ended, even if it ends itself", () => {
   vi.useFakeTimers({ now: 0 });

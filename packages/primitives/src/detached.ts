@@ -21,8 +21,9 @@ let detach: Detach = (run) => run();
  * import { systemClock } from "@mosaik/primitives/system";
  *
  * const tenant = new AsyncLocalStorage<string>();
- * const onFlush = (at: number) => console.log(at > 0, tenant.getStore());
- * tenant.run("red", () => detached(() => onFlush(systemClock.now()))); // true undefined
+ * const onFlush = (at: number) => ({ at, tenant: tenant.getStore() });
+ * const seen = tenant.run("red", () => detached(() => onFlush(systemClock.now())));
+ * console.log(seen.tenant); // undefined
  * ```
  */
 export function detached<Value>(run: () => Value): Value {

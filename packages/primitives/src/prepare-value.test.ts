@@ -1,4 +1,3 @@
-import { randomUUID } from "node:crypto";
 import { type } from "arktype";
 import { type as type2 } from "arktype2";
 import { Schema as Effect } from "effect";
@@ -37,7 +36,7 @@ const handWritten = <Input>(convert: (value: Input) => unknown): Schema => ({
 
 const toCents = (euros: number): number => euros * 100;
 const cents = z.number().transform(toCents);
-const id = z.string().default(() => randomUUID());
+const id = z.string().default(() => crypto.randomUUID());
 const price = { price: 5 };
 const converted = { price: 500 };
 
@@ -195,7 +194,7 @@ describe.each<[string, Schema]>([
   [
     "valibot",
     v.object({
-      id: v.optional(v.string(), () => randomUUID()),
+      id: v.optional(v.string(), () => crypto.randomUUID()),
       price: v.pipe(v.number(), v.transform(toCents)),
     }),
   ],
@@ -203,7 +202,7 @@ describe.each<[string, Schema]>([
     "arktype",
     type({
       "+": "delete",
-      id: ["string", "=", () => randomUUID()],
+      id: ["string", "=", () => crypto.randomUUID()],
       price: type("number").pipe(toCents),
     }),
   ],

@@ -75,8 +75,9 @@ describe("validate", () => {
     expect(validate(hook, "https://example.com").ok).toBe(true);
     const checked = validate(hook, "example.com");
     expect(checked).toHaveProperty("error.message", expect.stringContaining("checks threw"));
-    await new Promise(setImmediate);
-    expect(checked).toHaveProperty("error.cause.message", "Invalid URL");
+    await expect
+      .poll(() => checked)
+      .toHaveProperty("error.cause.message", expect.stringContaining("Invalid URL"));
   });
 
   it("turns what a validator throws into a mismatch", () => {

@@ -1,6 +1,14 @@
 import { allRules, checkRule, type PeerRule } from "@mosaik/discovery";
 import type { FunctionPolicy } from "@mosaik/functions";
-import { type Codec, checkDefineArguments, checkType, type Digest, digest, type OptionNames, isPromise } from "@mosaik/primitives";
+import {
+  type Codec,
+  checkDefineArguments,
+  checkType,
+  type Digest,
+  digest,
+  isPromise,
+  type OptionNames,
+} from "@mosaik/primitives";
 import type { StreamIdentity, StreamPolicy } from "@mosaik/streams";
 import type { PeerDecision } from "@mosaik/transport";
 import { endOf } from "@mosaik/transport/advanced";

@@ -87,6 +87,7 @@ describe("a group", () => {
       applied: 9,
       lag: 0,
       observers: 0,
+      version: 1,
       instance: "i",
     };
     const ways = { preference: "normal", state: "running", role: "leader", durable: true };

@@ -402,7 +402,7 @@ export class PendingCall implements OutgoingCall {
   }
 
   #unknownOutcome(reason: "timeout" | "lost" | "closed" | "not-wanted", why: string): MosaikError {
-    const { name, idempotent } = this.request.definition;
+    const { name } = this.request.definition;
     const message = `${why}; the call of "${name}" may or may not have run`;
     const data = { peer: this.#current?.handler.peer ?? this.#lost, reason };
     return new MosaikError("UNKNOWN_OUTCOME", message, { data });

@@ -1,4 +1,4 @@
-import { backoffMs, type Clock, type Logger, detached } from "@mosaik/primitives";
+import { backoffMs, type Clock, detached, type Logger } from "@mosaik/primitives";
 import {
   applyTurnBytes,
   applyTurnMs,

@@ -110,7 +110,7 @@ describe("a second tab", () => {
     const tab = await commands.openTab();
     const call = (name: string, input: unknown) => commands.callInTab(tab, inTab, name, input);
     const log = await open();
-    expect(await call("open", "mosaik")).toBe("locked");
+    expect(await call("open", "mosaik")).toBe("STORAGE_LOCKED");
     await log.close();
     expect(await call("open", "mosaik")).toBe("opened");
     await expect(open()).rejects.toMatchObject({ code: "STORAGE_LOCKED" });

@@ -68,7 +68,7 @@ describe("json", () => {
   });
 
   it("refuses bytes, which would arrive as an object or a list of numbers", () => {
-    for (const bytes of [Uint8Array.of(1), Buffer.of(1), new ArrayBuffer(1), new Float32Array(0)]) {
+    for (const bytes of [Uint8Array.of(1), new ArrayBuffer(1), new Float32Array(0)]) {
       for (const value of [bytes, { files: [{ bytes }] }]) {
         expect(() => jsonCodec.encode(value)).toThrow(/^JSON cannot encode a value of type/);
       }

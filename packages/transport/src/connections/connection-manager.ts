@@ -376,7 +376,7 @@ export class ConnectionManager {
    */
   async #awaitSimultaneousDial(peer: PeerId | undefined): Promise<ManagedConnection | undefined> {
     if (peer === undefined) return undefined;
-    const { local, clock, options } = this.#environment;
+    const { local, clock } = this.#environment;
     if (local > peer) {
       const connected = Promise.withResolvers<void>();
       using _ = this.#open.subscribe((open) => {
