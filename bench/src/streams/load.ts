@@ -1,11 +1,14 @@
-import { type Codec, rawCodec, superjsonCodec } from "@mosaik/primitives";
+import { type Codec, ok, rawCodec, type Schema, superjsonCodec } from "@mosaik/primitives";
 import { msgpackCodec } from "@mosaik/primitives/msgpack";
+import { z } from "zod";
 import { type Arrivals, firstNumber } from "./arrivals.ts";
 import type { BenchCase } from "./cases.ts";
 
 /** The items of a case: how they are made, and how they are read again. */
 export interface Load {
   readonly codec: Codec;
+  /** If there is a schema, our side uses it with the default codec, and `codec` is only for the other sides. */
+  readonly schema?: Schema | undefined;
   /** How many bytes an item has, encoded. */
   readonly itemBytes: number;
   /** An item with a number and marks. The bytes of a raw one are used again, later. */
@@ -19,6 +22,9 @@ export interface Load {
 /** The items of a case. */
 export function loadOf(bench: BenchCase): Load {
   if (bench.codec === "raw") return new RawLoad(bench.bytes);
+  if (bench.codec === "typed-rows" || bench.codec === "typed-text") {
+    return new ValueLoad(checkedJson, bench.bytes, { schema: TypedTrade, hasRows: bench.codec === "typed-rows" });
+  }
   return new ValueLoad(bench.codec === "msgpack" ? msgpackCodec : superjsonCodec, bench.bytes);
 }
 
@@ -75,7 +81,7 @@ interface Trade {
   readonly mark: number;
   readonly price: number;
   readonly note: string;
-  readonly at?: Date;
+  readonly at?: Date | number;
   readonly rows?: readonly Row[];
 }
 
@@ -86,22 +92,47 @@ interface Row {
   readonly quantity: number;
 }
 
+/** A trade with a timestamp in place of its date, which JSON could not carry. */
+const TypedTrade = z.object({
+  n: z.number(),
+  mark: z.number(),
+  price: z.number(),
+  note: z.string(),
+  at: z.number().optional(),
+  rows: z.array(z.object({ id: z.string(), side: z.enum(["buy", "sell"]), price: z.number(), quantity: z.number() })).optional(),
+});
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+
+/** What users of a broker write: plain JSON, which only the receiver validates. */
+const checkedJson: Codec = {
+  id: "checked-json",
+  encode: (value) => encoder.encode(JSON.stringify(value)),
+  decode: (bytes) => ok(TypedTrade.parse(JSON.parse(decoder.decode(bytes)))),
+};
+
 /** Largest size of the encoded length of a note. */
 const noteHeadBytes = 4;
 
 /** Objects whose encoded form has the size asked for: number, rows, a date, and a note that fills up. */
 class ValueLoad implements Load {
   readonly codec: Codec;
+  readonly schema: Schema | undefined;
   readonly itemBytes: number;
   readonly #note: string;
   readonly #rows: readonly Row[] | undefined;
-  readonly #at = new Date(1_700_000_000_000);
+  readonly #at: Date | number;
 
-  constructor(codec: Codec, bytes: number) {
+  constructor(codec: Codec, bytes: number, options: { schema?: Schema; hasRows?: boolean } = {}) {
+    const { schema, hasRows = bytes >= 256 } = options;
+    const atMs = 1_700_000_000_000;
+    this.#at = schema === undefined ? new Date(atMs) : atMs;
+    this.schema = schema;
     this.codec = codec;
     const sizeOf = (rows: readonly Row[] | undefined, note: string): number =>
       codec.encode(this.#trade(firstNumber, 0, rows, note)).byteLength;
-    this.#rows = bytes < 256 ? undefined : rowsFor(bytes, (rows) => sizeOf(rows, ""));
+    this.#rows = hasRows ? rowsFor(bytes, (rows) => sizeOf(rows, "")) : undefined;
     const missing = Math.max(0, bytes - sizeOf(this.#rows, ""));
     let note = "x".repeat(Math.max(0, missing - noteHeadBytes));
     while (sizeOf(this.#rows, note) < bytes) note += "x";

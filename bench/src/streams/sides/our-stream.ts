@@ -18,8 +18,8 @@ export function createNode(
 }
 
 /** The stream of a load. */
-function streamOf({ codec }: Load): StreamDefinition<unknown> {
-  return defineStream("bench", { codec });
+function streamOf({ codec, schema }: Load): StreamDefinition<unknown> {
+  return defineStream("bench", schema === undefined ? { codec } : { schema });
 }
 
 /** Produces at a node; `isReady` once all consumers are there. */
