@@ -18,12 +18,17 @@ const codecs: readonly CodecName[] = ["raw", "msgpack", "superjson"];
 const sizes = [64, 1024, 65_536];
 const fanouts = [1, 4, 16];
 
-const typed = (["typed-rows", "typed-text"] as const).map((codec) => ({ name: `${codec}-1024-1to1`, codec, bytes: 1024, consumers: 1 }));
+const typed = (["typed-rows", "typed-text"] as const).map((codec) => ({
+  name: `${codec}-1024-1to1`,
+  codec,
+  bytes: 1024,
+  consumers: 1,
+}));
 
 /** All cases. Those of one fan-out, which share their processes, are side by side. */
 export const benchCases: readonly BenchCase[] = fanouts.flatMap((consumers) => [
-...  codecs.flatMap((codec) =>
+  ...codecs.flatMap((codec) =>
     sizes.map((bytes) => ({ name: `${codec}-${bytes}-1to${consumers}`, codec, bytes, consumers })),
   ),
-...(consumers === 1 ? typed : []),
+  ...(consumers === 1 ? typed : []),
 ]);

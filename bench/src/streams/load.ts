@@ -23,7 +23,10 @@ export interface Load {
 export function loadOf(bench: BenchCase): Load {
   if (bench.codec === "raw") return new RawLoad(bench.bytes);
   if (bench.codec === "typed-rows" || bench.codec === "typed-text") {
-    return new ValueLoad(checkedJson, bench.bytes, { schema: TypedTrade, hasRows: bench.codec === "typed-rows" });
+    return new ValueLoad(checkedJson, bench.bytes, {
+      schema: TypedTrade,
+      hasRows: bench.codec === "typed-rows",
+    });
   }
   return new ValueLoad(bench.codec === "msgpack" ? msgpackCodec : superjsonCodec, bench.bytes);
 }
@@ -99,7 +102,16 @@ const TypedTrade = z.object({
   price: z.number(),
   note: z.string(),
   at: z.number().optional(),
-  rows: z.array(z.object({ id: z.string(), side: z.enum(["buy", "sell"]), price: z.number(), quantity: z.number() })).optional(),
+  rows: z
+    .array(
+      z.object({
+        id: z.string(),
+        side: z.enum(["buy", "sell"]),
+        price: z.number(),
+        quantity: z.number(),
+      }),
+    )
+    .optional(),
 });
 
 const encoder = new TextEncoder();

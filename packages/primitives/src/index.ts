@@ -12,6 +12,7 @@ export {
 export { abortable, Cleanup, isPromise, onAbort } from "./cleanup.ts";
 export { type Clock, ClockSteps, every, type Timer } from "./clock.ts";
 export { type Binary, isBinary, viewBytes } from "./codec/binary.ts";
+export { encodeBorrowed, keepBorrowed } from "./codec/borrowed.ts";
 export { cborCodec } from "./codec/cbor.ts";
 export { type Codec, codecDepthMax, jsonCodec, rawCodec } from "./codec/codec.ts";
 export { superjsonCodec, superjsonText } from "./codec/superjson.ts";

@@ -6,6 +6,7 @@ import {
   checkOptions,
   checkSchemas,
   concatBytes,
+  encodeBorrowed,
   hashText,
   isMosaikError,
   type Logger,
@@ -200,17 +201,20 @@ export function encodeItem<Item, Input>(
 }
 
 /**
- * Encodes an item of a stream that {@link validateItem} returned.
+ * Encodes an item of a stream that {@link validateItem} returned. With `borrowed`, the caller must copy the bytes at
+ * once, see `encodeBorrowed`.
  *
  * @throws `INVALID_VALUE` or `TOO_LARGE`.
  */
 export function encodeValidItem<Item>(
   { codec, name }: StreamDefinition<Item, never>,
   { value: item, encodedInput }: PreparedValue<Item>,
+  bytesAre: "owned" | "borrowed" = "owned",
 ): Uint8Array {
   let bytes: Uint8Array;
   try {
-    bytes = encodedInput ?? codec.encode(item);
+    bytes =
+      encodedInput ?? (bytesAre === "borrowed" ? encodeBorrowed(codec, item) : codec.encode(item));
   } catch (cause) {
     throw invalidItem(name, item, cause);
   }

@@ -1,5 +1,5 @@
 import type { PeerInfo } from "@mosaik/discovery";
-import { encodeHex, type Timer, waitAtMost } from "@mosaik/primitives";
+import { encodeHex, keepBorrowed, type Timer, waitAtMost } from "@mosaik/primitives";
 import { frameHeaderBytes } from "@mosaik/transport/advanced";
 import {
   flushesBeforePause,
@@ -227,9 +227,14 @@ export class FanOut {
    */
   append(item: Uint8Array, value: unknown): void {
     if (this.#hasReceivers) {
-      if (this.#writer.isFullFor(item.byteLength)) this.#distribute();
+      let bytes = item;
+      if (this.#writer.isFullFor(item.byteLength)) {
+        // Distributing may call the application's logger, which may send to another stream and reuse borrowed bytes.
+        bytes = keepBorrowed(item);
+        this.#distribute();
+      }
       if (!this.isPlain) this.#addChoices(value, item.byteLength);
-      this.#writer.append(item);
+      this.#writer.append(bytes);
     } else if (!this.isPlain) this.#subscribers?.selections.add(value); // of consumers that may come back
     this.#count(item.byteLength);
   }

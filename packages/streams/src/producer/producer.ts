@@ -210,7 +210,7 @@ export class Producer<Item, Input = Item> {
   #append(valid: PreparedValue<Item>, trace: TraceContext | undefined): void {
     const item = valid.value; // filters and keys see what consumers will get
     if (this.#fanOut.isPlain && trace === undefined) {
-      this.#fanOut.append(encodeValidItem(this.definition, valid), item);
+      this.#fanOut.append(encodeValidItem(this.definition, valid, "borrowed"), item);
     } else if (this.#fanOut.isWanted(item)) this.#fanOut.append(this.#encode(valid, trace), item);
     else this.#fanOut.skip(item);
   }
