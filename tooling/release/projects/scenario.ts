@@ -1,5 +1,6 @@
 // The program that every project in this folder runs. It touches each part of mosaik that is loaded
 // on first use, because those are the parts that bundlers and test runners break.
+import { AsyncLocalStorage } from "node:async_hooks";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -16,6 +17,7 @@ import { z } from "zod";
 
 const Upload = z.object({ at: z.date(), data: z.instanceof(Buffer), tags: z.set(z.string()) });
 const Echo = defineFunction("echo", { input: Upload, output: Upload });
+const Tenant = defineFunction("tenant", { input: z.null(), output: z.string().optional() });
 const Words = defineStream("words", { schema: z.object({ word: z.string() }) });
 const Stock = defineMap("stock", { schema: z.number(), durability: "fsync" });
 
@@ -41,6 +43,12 @@ export async function runScenario(): Promise<string> {
     server.functions.serve(Echo, (upload) => upload);
     const upload = { at: new Date(0), data: Buffer.from("bytes"), tags: new Set(["tag"]) };
     const { at, data, tags } = await byMdns.functions.call(Echo, upload, { timeoutMs: 60_000 });
+
+    // A bundler must not drop the code that gives handlers an empty context.
+    const tenant = new AsyncLocalStorage<string>();
+    server.functions.serve(Tenant, () => tenant.getStore());
+    const seen = await tenant.run("red", () => server.functions.call(Tenant, null));
+    if (seen !== undefined) throw new Error(`the handler ran in the context of ${seen}`);
 
     const words = byWebSocket.streams.consume(Words);
     await server.streams.produce(Words).send({ word: "hello" });
