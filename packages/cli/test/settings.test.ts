@@ -72,6 +72,18 @@ describe("sources of settings", () => {
     expect(missing.err).toContain("error[USAGE]: missing required option --issuer-key");
   });
 
+  test("a misspelt field of the config file is refused, and a field of another command is not", async () => {
+    const cwd = mkdtempSync(join(tmpdir(), "mosaik-settings-"));
+    const withConfig = (config: object) => {
+      writeFileSync(join(cwd, "mosaik.config.json"), JSON.stringify(config));
+      return invoke(["version"], { cwd });
+    };
+    expect((await withConfig({ admitt: "key" })).err).toContain(
+      'error[INVALID_CONFIG]: mosaik.config.json has no option "admitt": did you mean "admit"?',
+    );
+    expect(await withConfig({ admit: "key" })).toMatchObject({ exitCode: 0, err: "" });
+  });
+
   test("errors are JSON if any source requests it", async () => {
     const args = ["context", "show", "nothing"];
     const asJson = mkdtempSync(join(tmpdir(), "mosaik-settings-"));

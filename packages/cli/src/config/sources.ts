@@ -6,9 +6,10 @@ import {
   InvalidArgumentError,
   type Option,
 } from "@commander-js/extra-typings";
+import { checkOptions } from "@mosaik/primitives";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
-import { collect, secretOf } from "./options.ts";
+import { collect, programOf, secretOf, withSubcommands } from "./options.ts";
 
 /** Values of options that are not on the command line. */
 export interface Sources {
@@ -16,6 +17,12 @@ export interface Sources {
   readonly context: string | undefined;
   /** The value from the source with the highest precedence. */
   find(option: Option): SettingValue | undefined;
+  /**
+   * Refuses fields of the config file and the context that are not among these names.
+   *
+   * @throws `INVALID_CONFIG`.
+   */
+  checkNames(names: readonly string[]): void;
 }
 
 /** The value of an option and its source. */
@@ -60,6 +67,16 @@ export function openSources(environment: Environment, context: string | undefine
         if (raw !== undefined) return { value: parsed(option, raw, source), source, rank };
       }
       return undefined;
+    },
+    checkNames(names) {
+      // Editors look for `$schema` in any JSON file.
+      const known = Object.fromEntries([...names, "$schema"].map((each) => [each, true]));
+      try {
+        checkOptions(configFileName, config, known);
+        checkOptions(`the context ${used}`, fields, known);
+      } catch (cause) {
+        throw new CliError("INVALID_CONFIG", (cause as TypeError).message, { cause }); // it throws nothing else
+      }
     },
   };
 }
@@ -215,6 +232,9 @@ export async function fillFromSources(environment: Environment, command: Command
   const givenSecrets = new Set(given.map(secretOf));
   const { context }: { context?: unknown } = command.opts();
   const sources = openSources(environment, typeof context === "string" ? context : undefined);
+  // One file serves all commands, so it may have the options of others. A misspelt `admit` must not pass.
+  const known = withSubcommands(programOf(command)).flatMap(({ options }) => options);
+  sources.checkNames(known.map((option) => option.attributeName()));
   const best = new Map<string, readonly [Option, SettingValue]>();
   for (const option of command.options) {
     const secret = secretOf(option);
