@@ -101,7 +101,13 @@ export function defineCollections<const Parts extends CollectionDefinitions>(
       `a group must have 1 to ${sharedCollectionsMax} collections, got ${names.length}`,
     );
   }
-  for (const { name: part, durability, collections, versions } of parts) {
+  for (const { name: part, durability, collections, versions, allow } of parts) {
+    // All parts share one group, so a rule of a single part could not be enforced.
+    if (allow !== undefined) {
+      throw new TypeError(
+        `"${part}" has an "allow" of its own, which has no effect in the group "${name}": give "allow" to defineCollections() instead`,
+      );
+    }
     if (durability !== options.durability || collections.length !== 1) {
       const expected = `expected a single collection with the durability "${options.durability}"`;
       throw new TypeError(`cannot add "${part}" to the group "${name}": ${expected}`);

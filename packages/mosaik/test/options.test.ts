@@ -390,3 +390,11 @@ it("`peers` of a history applies to producers and to retaining nodes, unless it 
       1,
     ]);
   }));
+
+it("a part of defineCollections cannot have a rule of its own, which would be dropped", () => {
+  const durability = "memory";
+  const part = defineMap("part", { durability, schema: z.number(), allow: { write: () => false } });
+  expect(() => defineCollections("all", { durability, collections: { part } })).toThrow(
+    'give "allow" to defineCollections() instead',
+  );
+});
