@@ -55,7 +55,7 @@ test("a page can be read without JavaScript, programs included", () => {
 
 test("the names of a package have their types, options and defaults", () => {
   const text = (pages.get("/reference/api-mosaik.html") ?? "").replaceAll(/<[^>]+>/g, "");
-  expect(text).toContain("export interface AllServices");
+  expect(text).toContain("export interface NodeOptions");
   expect(text).toMatch(/readonly dir\?: string/);
 });
 

@@ -142,7 +142,7 @@ test("misuse is a sentence that says what is allowed", async () => {
     ],
     [
       () => defineStream("x", z.string() as never),
-      'the options of the stream "x" must be an object such as { schema }, got an object',
+      'the options of defineStream("x") must be an object such as { schema, codec }, got a schema',
     ],
     [
       () => defineStream("x", { schema: {} as never }),
