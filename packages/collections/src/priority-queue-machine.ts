@@ -103,7 +103,7 @@ export class QueueMachine<Key extends CollectionKey, Value>
   }
 
   entries(options: { readonly reverse?: boolean } = {}): IterableIterator<QueueEntry<Key, Value>> {
-    checkOptions("entries()", options, { reverse: true });
+    checkOptions("entries()", options, { reverse: "boolean" });
     return reading(this.#ranked.values(options), (entry) => this.#read(entry));
   }
 

@@ -142,7 +142,7 @@ const functionOptions: OptionNames<FunctionOptions<never, never, never>> = {
   allow: true,
   codec: true,
   version: true,
-  idempotent: true,
+  idempotent: "boolean",
   shardBy: true,
 };
 

@@ -74,7 +74,7 @@ const machineOptions: OptionNames<MachineOptions<never, never, never, never>> = 
   resultCodec: true,
   sameResult: true,
   allow: true,
-  sharesPositions: true,
+  sharesPositions: "boolean",
 };
 
 /**

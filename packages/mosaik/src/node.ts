@@ -152,9 +152,9 @@ const libp2pNames: OptionNames<Omit<Libp2pTransportOptions, "tuning">> = {
   listen: true,
   announce: true,
   origins: true,
-  mdns: true,
+  mdns: "boolean",
   relay: true,
-  viaRelays: true,
+  viaRelays: "boolean",
   webrtc: true,
 };
 

@@ -37,3 +37,25 @@ test("a name that every object inherits is not an option", () => {
 test.each([null, 5, "fast", [], () => true])("%s is refused in place of options", (options) => {
   expect(check(options)).toThrow("the options of serve() must be an object");
 });
+
+test("a promise of options is refused, because its rules would be dropped", () => {
+  expect(check(Promise.resolve({ allow: () => false }))).toThrow("got a promise: await it first");
+});
+
+test("a Map of options is refused", () => {
+  expect(check(new Map([["allow", () => false]]))).toThrow("must be a plain object");
+});
+
+test.each(["false", 0, null])("%j is refused for a switch", (loopback) => {
+  expect(() => checkOptions("diagnostics", { loopback }, { loopback: "boolean" })).toThrow(
+    'the option "loopback" of diagnostics must be true or false',
+  );
+});
+
+test("a string is refused for a time", () => {
+  expect(check({ timeoutMs: "5" })).toThrow(
+    new TypeError(
+      'the option "timeoutMs" of serve() must be a number of milliseconds, got a string',
+    ),
+  );
+});

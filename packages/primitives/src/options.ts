@@ -2,11 +2,17 @@ import { checkType } from "./error.ts";
 
 /**
  * The names of all options of a function. As a record, the list does not compile if an option is
- * missing or misspelt.
+ * missing or misspelt. A switch is marked `"boolean"` and every other option `true`.
  */
-export type OptionNames<Options> = Readonly<
-  Record<Options extends unknown ? keyof Options : never, true>
->;
+export type OptionNames<Options> = {
+  readonly [Name in NamesOf<Options>]: MarkOf<NonNullable<ValueOf<Options, Name>>>;
+};
+
+// Options may be a union of several forms, so these two types look at each of them.
+type NamesOf<Options> = Options extends unknown ? keyof Options : never;
+type ValueOf<Options, Name> = Options extends unknown ? Options[Name & keyof Options] : never;
+
+type MarkOf<Value> = [Value] extends [never] ? true : [Value] extends [boolean] ? "boolean" : true;
 
 /** The names of the options of a function that takes only a `signal`, for {@link checkOptions}. */
 export const waitOptions: OptionNames<{ readonly signal?: AbortSignal }> = { signal: true };
@@ -44,8 +50,9 @@ const synonyms: readonly (readonly [words: readonly string[], meanings: readonly
  * misspelt `allow` or `secret` must not leave a service open. `undefined` stands for no options.
  *
  * @param owner - The function or the nested option as users write it, such as `serve()` or `lag`.
- * @throws `TypeError` if `options` is not an object or has an unknown name. The message suggests
- * the option that was probably meant, or lists all of them.
+ * @throws `TypeError` if `options` is not an object, has an unknown name, or has a switch that is not
+ * a boolean or a time that is a string. For an unknown name, the message suggests the option that
+ * was probably meant, or lists all of them.
  * @example
  * ```ts
  * import { checkOptions, type OptionNames } from "@mosaik/primitives";
@@ -53,7 +60,7 @@ const synonyms: readonly (readonly [words: readonly string[], meanings: readonly
  * interface GreetOptions {
  *   readonly loud?: boolean;
  * }
- * const greetOptions: OptionNames<GreetOptions> = { loud: true };
+ * const greetOptions: OptionNames<GreetOptions> = { loud: "boolean" };
  *
  * function greet(name: string, options?: GreetOptions): string {
  *   checkOptions("greet()", options, greetOptions); // { lound } throws: did you mean "loud"?
@@ -67,9 +74,30 @@ export function checkOptions(owner: string, options: unknown, known: object): vo
   if (typeof options !== "object" || options === null || Array.isArray(options)) {
     checkType(`the options of ${owner}`, "an object", options, false);
   }
-  for (const name in options) {
-    if (Object.hasOwn(known, name)) continue;
-    throw new TypeError(`${owner} has no option "${name}": ${advice(name, Object.keys(known))}`);
+  const given = options as Readonly<Record<string | symbol, unknown>>; // an object, as checked
+  // These objects have no names to check, so every rule in them would be dropped in silence.
+  if (typeof given["then"] === "function") {
+    throw new TypeError(`the options of ${owner} must be an object, got a promise: await it first`);
+  }
+  if (given[Symbol.iterator] !== undefined) {
+    throw new TypeError(`the options of ${owner} must be a plain object, got a collection`);
+  }
+  for (const name in given) {
+    if (!Object.hasOwn(known, name)) {
+      throw new TypeError(`${owner} has no option "${name}": ${advice(name, Object.keys(known))}`);
+    }
+    // Settings often come from the environment, where "false" is a string that counts as true.
+    const value = given[name];
+    if (
+      value !== undefined &&
+      typeof value !== "boolean" &&
+      Reflect.get(known, name) === "boolean"
+    ) {
+      checkType(`the option "${name}" of ${owner}`, "true or false", value, false);
+    }
+    if (typeof value === "string" && name.endsWith("Ms")) {
+      checkType(`the option "${name}" of ${owner}`, "a number of milliseconds", value, false);
+    }
   }
 }
 

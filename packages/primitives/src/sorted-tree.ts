@@ -16,7 +16,7 @@ export interface KeyRange<Key> {
   readonly reverse?: boolean;
 }
 
-const rangeOptions: OptionNames<KeyRange<unknown>> = { start: true, end: true, reverse: true };
+const rangeOptions: OptionNames<KeyRange<unknown>> = { start: true, end: true, reverse: "boolean" };
 
 /** A sorted map (a B+ tree) whose clones take no time: two share what neither has changed since. */
 export class SortedTree<Key, Value> {

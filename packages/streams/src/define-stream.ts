@@ -109,7 +109,7 @@ const streamOptions: OptionNames<StreamOptions<never>> = {
   previous: true,
   partitionBy: true,
   allow: true,
-  sensitive: true,
+  sensitive: "boolean",
 };
 
 /**

@@ -151,7 +151,11 @@ const optionNames: OptionNames<ComposeNodeOptions> = {
 };
 const tuningNames: OptionNames<ComposeNodeTuning> = { connections: true, system: true };
 const systemNames: OptionNames<SystemPorts> = { clock: true, random: true, ed25519: true };
-const inviteNames: OptionNames<InviteOptions> = { withSecret: true, readKey: true, writeKey: true };
+const inviteNames: OptionNames<InviteOptions> = {
+  withSecret: "boolean",
+  readKey: true,
+  writeKey: true,
+};
 
 /** Options of {@link NodeHandle.invite}: secrets that the invite carries. Default: none. */
 export interface InviteOptions {

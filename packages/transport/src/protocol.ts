@@ -89,7 +89,7 @@ const protocolOptions: OptionNames<ProtocolOptions<never, never>> = {
   message: true,
   oldest: true,
   dataBytesMax: true,
-  runOnLimitedConnection: true,
+  runOnLimitedConnection: "boolean",
   reasons: true,
 };
 

@@ -31,7 +31,7 @@ const contentNames: OptionNames<RevocationContent> = {
   secretKey: true,
   network: true,
   lifetimeMs: true,
-  lift: true,
+  lift: "boolean",
   peer: true,
   ticket: true,
 };

@@ -38,7 +38,7 @@ const optionNames: OptionNames<JwtTicketsOptions> = {
   keys: true,
   audience: true,
   class: true,
-  anyPeer: true,
+  anyPeer: "boolean",
 };
 
 /**

@@ -17,7 +17,7 @@ export interface OpenDirectoryOptions {
   readonly allowBlockingWrites?: boolean;
 }
 
-const optionNames: OptionNames<OpenDirectoryOptions> = { allowBlockingWrites: true };
+const optionNames: OptionNames<OpenDirectoryOptions> = { allowBlockingWrites: "boolean" };
 
 /**
  * Opens or creates a directory of the file system, and locks it against other processes until it is

@@ -68,7 +68,7 @@ export interface HistoryConsumeOptions {
 const consumeOptions: OptionNames<HistoryConsumeOptions> = {
   start: true,
   peers: true,
-  own: true,
+  own: "boolean",
   tuning: true,
 };
 

@@ -88,7 +88,7 @@ export interface ConsumeOptions<Item = unknown> {
 
 export const consumeOptions: OptionNames<ConsumeOptions> = {
   peers: true,
-  own: true,
+  own: "boolean",
   onlineWhen: true,
   filter: true,
   lag: true,
@@ -130,11 +130,11 @@ export interface RawConsumeOptions extends ConsumeOptions {
 const rawConsumeOptions: OptionNames<RawConsumeOptions> = {
   ...consumeOptions,
   listener: true,
-  traces: true,
-  reportsMissedStart: true,
+  traces: "boolean",
+  reportsMissedStart: "boolean",
   latestRun: true,
-  relays: true,
-  keeps: true,
+  relays: "boolean",
+  keeps: "boolean",
   alsoReads: true,
 };
 

@@ -89,14 +89,14 @@ const produceOptions: OptionNames<ProduceOptions> = {
   egress: true,
   priority: true,
   fanout: true,
-  traces: true,
+  traces: "boolean",
 };
 
 const lagOptions: OptionNames<LagOptions> = {
   policy: true,
   itemsMax: true,
   bytesMax: true,
-  allowWait: true,
+  allowWait: "boolean",
 };
 
 const confirmOptions: OptionNames<ConfirmOptions> = { keepers: true, peers: true };

@@ -107,7 +107,7 @@ const sectionOptions: OptionNames<Omit<Section<unknown>, "name">> = {
   version: true,
   value: true,
   query: true,
-  isContent: true,
+  isContent: "boolean",
 };
 
 const actionOptions: OptionNames<Omit<Action<unknown, unknown>, "name">> = {

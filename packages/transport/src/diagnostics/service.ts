@@ -36,7 +36,7 @@ export interface DiagnosticsOptions {
 const optionNames: OptionNames<DiagnosticsOptions> = {
   readKey: true,
   writeKey: true,
-  loopback: true,
+  loopback: "boolean",
   localKey: true,
 };
 

@@ -129,9 +129,9 @@ const optionNames: OptionNames<Libp2pTransportOptions> = {
   announce: true,
   origins: true,
   relay: true,
-  viaRelays: true,
+  viaRelays: "boolean",
   webrtc: true,
-  mdns: true,
+  mdns: "boolean",
   tuning: true,
 };
 const tuningNames: OptionNames<Libp2pTuning> = {

@@ -26,7 +26,7 @@ export interface IndexedDbStorageOptions {
   readonly persist?: boolean;
 }
 
-const optionNames: OptionNames<IndexedDbStorageOptions> = { name: true, persist: true };
+const optionNames: OptionNames<IndexedDbStorageOptions> = { name: true, persist: "boolean" };
 
 /** A {@link LogStorage} in a browser. */
 export interface IndexedDbStorage extends LogStorage {

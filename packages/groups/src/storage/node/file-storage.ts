@@ -33,10 +33,10 @@ interface FileStorageTuning {
   readonly allowBlockingWrites?: boolean;
 }
 
-const optionNames: OptionNames<FileStorageOptions> = { repairs: true, tuning: true };
+const optionNames: OptionNames<FileStorageOptions> = { repairs: "boolean", tuning: true };
 const tuningNames: OptionNames<FileStorageTuning> = {
   segmentBytesMax: true,
-  allowBlockingWrites: true,
+  allowBlockingWrites: "boolean",
 };
 
 /**
