@@ -136,6 +136,22 @@ describe("the items that a node produces itself", () => {
       expect([await received(all), await received(others)]).toEqual([[1, 2], []]);
     }));
 
+  it("reach its consumers that have a filter or want only the latest", () =>
+    inCluster(async (cluster) => {
+      const { streams } = await cluster.node();
+      const Numbers = defineStream<{ n: number }>("numbers");
+      const odd = streams.consume(Numbers, { filter: { n: { $in: [1, 3] } } });
+      const latest = streams.consume(Numbers, { lag: "latest" });
+      const producer = streams.produce(Numbers);
+      await Promise.all([0, 1, 2, 3].map((n) => producer.send({ n })));
+      await cluster.sleep(100);
+      expect([odd.tryReceive(), odd.tryReceive()]).toEqual([{ n: 1 }, { n: 3 }]);
+      expect(odd.stats).toMatchObject({ items: 2, filtered: 2, gaps: 0 });
+      let last = await latest.receive();
+      while (last?.n !== 3) last = await latest.receive();
+      expect(latest.stats.items + latest.stats.gaps).toBe(4);
+    }));
+
   it("are shared between its members of a group and those of other nodes", () =>
     inCluster(async (cluster) => {
       const nodes = await Promise.all([cluster.node(), cluster.node()]);

@@ -35,6 +35,11 @@ export function writeFrameHeader(
   into[offset + 3] = length;
 }
 
+/** The kind of the frame at an offset, see {@link frameKinds}. */
+export function frameKind(frames: Uint8Array, offset: number): number {
+  return readHeader(frames, offset) >>> 30;
+}
+
 /** The length of the payload of the frame at an offset. */
 export function frameLength(frames: Uint8Array, offset: number): number {
   return readHeader(frames, offset) & lengthMask;

@@ -1,5 +1,5 @@
 import { type Clock, MosaikError, OncePerTurn, type PeerId } from "@mosaik/primitives";
-import { frameHeaderBytes, frameLength } from "./framing.ts";
+import { frameHeaderBytes, frameKind, frameKinds, frameLength } from "./framing.ts";
 import {
   type CloseReason,
   closeReason,
@@ -142,6 +142,12 @@ class LoopbackEnd<Value, Reasons extends ReasonTable> implements Link<Value, Rea
   }
 
   #data(frames: Uint8Array, listener: LinkListener<Value>): void {
+    if (frameKind(frames, 0) === frameKinds.message) {
+      const end = frameHeaderBytes + frameLength(frames, 0);
+      this.#message(frames.subarray(frameHeaderBytes, end), listener);
+      if (!this.closed && end < frames.byteLength) this.#data(frames.subarray(end), listener);
+      return;
+    }
     let count = 0;
     for (let at = 0; at < frames.byteLength; count++) {
       at += frameHeaderBytes + frameLength(frames, at);

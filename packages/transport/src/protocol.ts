@@ -174,7 +174,8 @@ export interface Link<Value, Reasons extends ReasonTable = ReasonTable> {
   /**
    * Sends data frames with their headers (see `writeFrameHeader`). Several links may share the bytes,
    * which must not change afterwards, or not before the call of `sent`: the link has written them and
-   * reads them no more. Not every link calls it. Otherwise like `send`.
+   * reads them no more. Not every link calls it. The frame of a message may come before them, which
+   * saves a write. Otherwise like `send`.
    */
   sendData(frames: Uint8Array, sent?: () => void): boolean;
   /** Sets the listener; called once, in the turn in which the link was opened or accepted. */
