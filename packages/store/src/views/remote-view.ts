@@ -43,8 +43,8 @@ export class RemoteView<Item, Value> extends View<Value> {
   readonly #client: ViewClient<Value>;
   readonly #onClose: () => void;
   readonly #log: Logger;
-  /** Time since which the server's version is older than the published one. */
-  #staleSince: number | undefined;
+  /** The server's latest state while it is older than the published one, and the timer that publishes it anyway. */
+  #stale: { state: ViewState<Value>; readonly timer: Timer } | undefined;
   /** True if the next published state may differ in any entry. */
   #isResyncDue = true;
   #closed = false;
@@ -73,18 +73,28 @@ export class RemoteView<Item, Value> extends View<Value> {
     this.#closed = true;
     this.#onClose();
     this.#client.close();
+    this.#stale?.timer.cancel();
     this.end();
   }
 
-  /** Publishes a state. One that is older than the current state is ignored for some time. */
+  /** Publishes a state. One that is older than the current state is held back for some time. */
   #take(state: ViewState<Value>, changed: ReadonlySet<string> | "all"): void {
-    const now = this.#environment.context.clock.monotonic();
-    if (!reaches(state.version, this.version)) {
-      this.#staleSince ??= now;
-      this.#isResyncDue = true;
-      if (now - this.#staleSince < staleServerMs) return;
+    if (reaches(state.version, this.version)) return this.#accept(state, changed);
+    this.#isResyncDue = true;
+    if (this.#stale !== undefined) {
+      this.#stale.state = state;
+      return;
     }
-    this.#staleSince = undefined;
+    // If the stream is quiet, the server sends nothing more, so the time must end by itself.
+    const { clock } = this.#environment.context;
+    const timer = clock.after(staleServerMs, () => this.#accept(stale.state, "all"));
+    const stale = { state, timer };
+    this.#stale = stale;
+  }
+
+  #accept(state: ViewState<Value>, changed: ReadonlySet<string> | "all"): void {
+    this.#stale?.timer.cancel();
+    this.#stale = undefined;
     this.#warnOfOmitted(state);
     this.publish(state, this.#isResyncDue ? "all" : changed);
     this.#isResyncDue = false;

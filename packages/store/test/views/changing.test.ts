@@ -75,3 +75,23 @@ it("an entry that is too large to be sent is reported, and readers get all other
     await read.when.complete();
     expect([read.get("large"), read.omitted.size]).toEqual([[], 0]);
   }));
+
+it("a reader takes the older state of a new server after ten seconds, although the stream is quiet", () =>
+  inCluster(async (cluster) => {
+    const Sale = defineStream<number>("sale");
+    const Total = defineView("total", { from: Sale, initial: () => 0, reduce: (a, b) => a + b });
+    const read = (await cluster.node()).views.read(Total);
+    const serve = async (amount: number) => {
+      const node = await cluster.node();
+      node.views.fold(Total);
+      await node.streams.produce(Sale).send(amount);
+      return node;
+    };
+    const first = await serve(1);
+    await cluster.until(() => read.get() === 1);
+    await first.close();
+    await serve(2);
+    await cluster.sleep(8_000);
+    expect(read.get()).toBe(1);
+    await cluster.until(() => read.get() === 2);
+  }));
