@@ -67,6 +67,8 @@ export class History implements Service {
   /** Streams whose history is open or being opened. */
   readonly #retained = new Set<StreamId>();
   readonly #histories = new Set<RetainedHistory>();
+  /** The calls of {@link retain} that are opening a storage. Closing waits for them, so that no folder stays locked. */
+  readonly #opening = new Set<Promise<void>>();
   readonly #readers = new Set<{ close(): Promise<void> }>();
   #closing: Promise<void> | undefined;
 
@@ -105,6 +107,8 @@ export class History implements Service {
       throw new MosaikError("ALREADY_EXISTS", message);
     }
     this.#retained.add(stream.id);
+    const opening = Promise.withResolvers<void>();
+    this.#opening.add(opening.promise);
     try {
       const { storage: chosen = this.#storage } = options;
       const storage = chosen === "memory" ? undefined : chosen;
@@ -126,6 +130,9 @@ export class History implements Service {
     } catch (error) {
       this.#retained.delete(stream.id);
       throw error;
+    } finally {
+      this.#opening.delete(opening.promise);
+      opening.resolve();
     }
   }
 
@@ -182,6 +189,7 @@ export class History implements Service {
   async #close(): Promise<void> {
     for (const reader of [...this.#readers]) void reader.close();
     await Promise.all([...this.#histories].map((retained) => retained.close()));
+    await Promise.all(this.#opening);
     this.#server.close();
   }
 

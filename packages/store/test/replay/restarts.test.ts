@@ -140,3 +140,13 @@ describe("a history that restarts", () => {
       expect([failures < 0, history.status.value.damagedBlocks]).toEqual([true, 0]);
     }));
 });
+
+it("a node that is closed while it opens a history leaves the folder unlocked", () =>
+  inCluster(async (cluster) => {
+    const disk = new MemoryDisk({ onCall: () => cluster.sleep(100).then(() => "done") });
+    const node = await cluster.node();
+    const refused = node.history.retain(Text, { storage: on(disk) }).catch((error) => error);
+    await node.close();
+    await disk.open(Text.id).close();
+    expect(await refused).toMatchObject({ code: "CLOSED" });
+  }));
