@@ -178,7 +178,8 @@ export class ProducerCursor<Source> {
   get isLive(): boolean {
     const [next, live] = [this.#next, this.#live];
     if (next === undefined || live === undefined || this.#held.length > 0) return false;
-    return next.incarnation === live.incarnation && next.sequence === live.end;
+    // A reader may start at an offset that the producer has not reached yet.
+    return next.incarnation === live.incarnation && next.sequence >= live.end;
   }
 
   /** Number of items that are known to have been sent and were not delivered. */
