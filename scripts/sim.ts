@@ -2,9 +2,8 @@
 const simulations: Readonly<Record<string, string>> = {
   groups: "../packages/groups/test/sim/main.ts",
   queue: "../packages/collections/test/queue/main.ts",
-  replay: "../packages/store/test/simulation/main.ts",
+  streams: "../packages/store/test/model/main.ts",
   verdict: "../packages/cli/test/plant/main.ts",
-  views: "../packages/store/test/simulation/main.ts",
 };
 
 const [what = ""] = process.argv.slice(2);

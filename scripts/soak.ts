@@ -5,6 +5,7 @@ import { join } from "node:path";
 const runs: Readonly<Record<string, string>> = {
   groups: "../packages/groups/test/processes/main.ts",
   operations: "../packages/collections/test/operations/main.ts",
+  streams: "../packages/store/test/model/processes/main.ts",
   collections: "../packages/collections/test/model/main.ts",
 };
 
@@ -14,7 +15,7 @@ if (path === undefined) {
   process.stderr.write(`usage: pnpm soak ${Object.keys(runs).join("|")} [options]\n`);
   process.exitCode = 2;
 } else {
-  if (what === "operations") await useBundle();
+  if (what === "operations" || what === "streams") await useBundle();
   await import(path);
 }
 

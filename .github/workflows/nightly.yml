@@ -24,10 +24,12 @@ jobs:
             run: pnpm sim groups --mutants
           - name: planted bugs in small worlds
             run: pnpm verify --mutants
-          - name: replay
-            run: pnpm sim replay --seeds 5000 --from "$FROM"
-          - name: views
-            run: pnpm sim views --seeds 5000 --from "$FROM"
+          - name: streams
+            run: pnpm sim streams --seeds 20000 --from "$FROM"
+          - name: planted bugs in streams
+            run: pnpm sim streams --mutants
+          - name: streams in processes
+            run: pnpm soak streams --minutes 30 --seed "$FROM"
           - name: false alarms
             run: pnpm sim verdict --seeds 200 --from "$FROM"
           - name: small worlds

@@ -2,18 +2,17 @@ import { realpathSync } from "node:fs";
 import { registerHooks } from "node:module";
 import { pathToFileURL } from "node:url";
 
-/** Text that stands in one place of the sources of groups and storage, and what to put there instead. */
+/** Text that stands in one place of the sources, and what to put there instead. */
 export interface Patch {
   readonly from: string;
   readonly to: string;
 }
 
-/** The sources that can have planted bugs. */
+/** The sources that can have planted bugs of groups. */
 export const plantable: readonly string[] = [
   `${import.meta.dirname}/../src/`,
   `${realpathSync(`${import.meta.dirname}/../node_modules/@mosaik/storage`)}/src/`,
 ];
-const roots = plantable.map((folder) => pathToFileURL(folder).href);
 
 /** The environment for a process that plants a bug: it loads the sources, not what was bundled of them. */
 export const withSources = (): NodeJS.ProcessEnv => ({ ...process.env, NODE_OPTIONS: "" });
@@ -23,7 +22,8 @@ export const withSources = (): NodeJS.ProcessEnv => ({ ...process.env, NODE_OPTI
  * its text, in whichever file that is. Returns a check to call once all is loaded: it throws unless
  * each patch fitted in exactly one place.
  */
-export function plant(patches: readonly Patch[]): () => void {
+export function plant(patches: readonly Patch[], folders = plantable): () => void {
+  const roots = folders.map((folder) => pathToFileURL(folder).href);
   const places = patches.map((patch) => ({ patch, files: [] as string[] }));
   registerHooks({
     load: (url, context, nextLoad) => {

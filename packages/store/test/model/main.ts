@@ -1,0 +1,114 @@
+import { execFile } from "node:child_process";
+import { fileURLToPath } from "node:url";
+import { parseArgs, promisify } from "node:util";
+import { plant, withSources } from "../../../groups/test/plant.ts";
+import { type Mutant, mutants, plantable } from "./mutants.ts";
+
+/*
+ * The simulation of streams, consumer groups, keepers and views:
+ *
+ *   pnpm sim streams --seeds 200 [--from 1]               many seeds
+ *   pnpm sim streams --seed 7 [--trace]                   one seed again
+ *   pnpm sim streams --mutants [--seeds 500] [--only X,Y] planted bugs, up to N seeds each
+ *   pnpm sim streams --planted X --seed 7 [--trace]       one seed with a planted bug
+ *
+ * Fails if there was a violation, or if a planted bug was not found. Progress goes to stderr; the last line of stdout is
+ * the result.
+ */
+
+const { values } = parseArgs({
+  allowPositionals: true,
+  options: {
+    seeds: { type: "string" },
+    from: { type: "string", default: "1" },
+    seed: { type: "string" },
+    only: { type: "string" },
+    planted: { type: "string" },
+    mutants: { type: "boolean", default: false },
+    trace: { type: "boolean", default: false },
+  },
+});
+
+const say = (line: string): boolean => process.stdout.write(`${line}\n`);
+const note = (line: string): boolean => process.stderr.write(`${line}\n`);
+
+const planted = mutants.find(({ name }) => name === values.planted);
+if (values.planted !== undefined && planted === undefined) {
+  throw new RangeError(`unknown planted bug "${values.planted}": see mutants.ts`);
+}
+const checkPlanted = plant(planted?.patches ?? [], plantable);
+// Modules that are loaded from here on contain the bug.
+const { simulate } = await import("./simulation.ts");
+checkPlanted();
+
+/** Rejections that nobody handles. They would end a real process. */
+const unhandled: string[] = [];
+process.on("unhandledRejection", (error) => unhandled.push(`unhandled rejection: ${error}`));
+
+async function run(seed: number) {
+  const outcome = await simulate(seed, values.trace ? say : undefined);
+  return { ...outcome, violations: [...outcome.violations, ...unhandled.splice(0)] };
+}
+
+interface Campaign {
+  readonly seeds: number;
+  readonly failed: readonly { readonly seed: number; readonly violation: string }[];
+}
+
+/** Runs seeds. With a planted bug, it stops at the first violation. */
+async function runMany(from: number, seedsMax: number): Promise<boolean> {
+  const failed: Campaign["failed"][number][] = [];
+  const totals: Record<string, number> = {};
+  const before = process.cpuUsage();
+  let seeds = 0;
+  while (seeds < seedsMax && !(planted && failed.length > 0)) {
+    const seed = from + seeds++;
+    const { violations, counts } = await run(seed);
+    for (const [name, count] of Object.entries(counts)) totals[name] = (totals[name] ?? 0) + count;
+    const [violation] = violations;
+    if (violation !== undefined) {
+      failed.push({ seed, violation });
+      note(`seed ${seed}: ${violation}`);
+    }
+    if (seeds % 500 === 0) note(`${seeds} of ${seedsMax} seeds, ${failed.length} with violations`);
+  }
+  const { user, system } = process.cpuUsage(before);
+  const cpuMsPerSeed = Math.round((user + system) / 1_000 / seeds);
+  say(JSON.stringify({ seeds, violations: failed.length, cpuMsPerSeed, ...totals, failed }));
+  return planted !== undefined || failed.length === 0;
+}
+
+/** Plants a bug in another process. It is caught if a seed has a violation that it does not have without the bug. */
+async function hunt({ name, bug }: Mutant, seedsMax: number): Promise<boolean> {
+  const program = fileURLToPath(import.meta.url);
+  const options = ["--planted", name, "--seeds", `${seedsMax}`, "--from", values.from];
+  const { stdout } = await promisify(execFile)(
+    process.execPath,
+    ["--conditions=mosaik-source", program, ...options],
+    { env: withSources() },
+  );
+  const { seeds, failed }: Campaign = JSON.parse(stdout);
+  const [found] = failed;
+  const isCaught = found !== undefined && (await run(found.seed)).violations.length === 0;
+  const how = found === undefined ? "" : ` (seed ${found.seed}: ${found.violation.split("\n")[0]})`;
+  note(`${isCaught ? "caught" : "MISSED"} in ${seeds} seeds: ${name}: ${bug}${how}`);
+  return isCaught;
+}
+
+async function main(): Promise<boolean> {
+  if (values.seed !== undefined) {
+    const outcome = await run(Number(values.seed));
+    say(JSON.stringify(outcome));
+    return outcome.violations.length === 0;
+  }
+  if (!values.mutants) return runMany(Number(values.from), Number(values.seeds ?? 200));
+  const chosen = mutants.filter(({ name }) => values.only?.split(",").includes(name) ?? true);
+  const missed: string[] = [];
+  for (const mutant of chosen) {
+    if (!(await hunt(mutant, Number(values.seeds ?? 500)))) missed.push(mutant.name);
+  }
+  say(JSON.stringify({ caught: chosen.length - missed.length, total: chosen.length, missed }));
+  return missed.length === 0;
+}
+
+process.exitCode = (await main()) ? 0 : 1;

@@ -1,0 +1,50 @@
+import { globSync, readFileSync } from "node:fs";
+import { describe, expect, inject, it } from "vitest";
+import { mutants, plantable } from "./mutants.ts";
+import { simulate } from "./simulation.ts";
+
+/**
+ * Seeds that found a bug. A change of the stories gives a seed another meaning, so each of these bugs is also planted in
+ * mutants.ts or has a test of its own.
+ */
+const regressions: readonly (readonly [seed: number, bug: string])[] = [
+  [6, "a closed node kept a history locked"],
+  [9, "a selecting consumer got wrong items from its own node"],
+  [30, "a replay that started ahead of its producer was never live"],
+  [85, "a reader kept the state of a dead server"],
+];
+
+// More seeds: pnpm sim streams --seeds 200
+describe("streams, consumer groups, keepers and views keep their promises", () => {
+  it.each([1, 8, 4, 2, 3].slice(0, inject("casesMax")))(
+    "in the story of seed %i",
+    async (seed) => {
+      const { violations, counts } = await simulate(seed);
+      expect(violations).toEqual([]);
+      expect(counts["replayed"]).toBeGreaterThan(0);
+    },
+    60_000,
+  );
+
+  it.each(regressions)(
+    "in the story of seed %i, which found that %s",
+    async (seed) => expect((await simulate(seed)).violations).toEqual([]),
+    60_000,
+  );
+
+  it("the same way whenever a seed is run", async () => {
+    expect(await simulate(5)).toEqual(await simulate(5));
+  }, 60_000);
+});
+
+it("every patch of a planted bug matches exactly one place in the sources", () => {
+  const sources = plantable
+    .flatMap((root) => globSync("**/*.ts", { cwd: root }).map((file) => root + file))
+    .filter((file) => !file.endsWith(".test.ts"))
+    .map((file) => readFileSync(file, "utf8"))
+    .join("\0");
+  const mismatches = mutants.flatMap(({ name, patches }) =>
+    patches.filter(({ from }) => sources.split(from).length !== 2).map(() => name),
+  );
+  expect(mismatches).toEqual([]);
+});
