@@ -12,10 +12,14 @@ const node = await createNode({ network: "orders", tags: [role], seeds });
 
 if (role === "packer") {
   // Start as many as you need, and kill one in the middle of an order: another packs it.
-  for await (const { number, customer } of node.streams.consume(Orders, { group: "packers" })) {
-    console.log(`packing order ${number} of ${customer}`);
-    await setTimeout(200);
-  }
+  node.streams.work(
+    Orders,
+    async ({ number, customer }) => {
+      console.log(`packing order ${number} of ${customer}`);
+      await setTimeout(200);
+    },
+    { group: "packers" },
+  );
 } else {
   console.log(`now run, once or more: node orders.mts packer ${node.invite()}`);
   const orders = node.streams.produce(Orders);

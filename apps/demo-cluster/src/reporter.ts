@@ -1,5 +1,5 @@
-import type { Consumer, MapReader, Node, View } from "mosaik";
-import type { Catalog, CollectionStatus, SubscriptionInfo } from "mosaik/advanced";
+import type { Consumer, MapReader, Node, StreamDefinition, StreamWorker, View } from "mosaik";
+import type { Catalog, CollectionStatus, PeerPredicate, SubscriptionInfo } from "mosaik/advanced";
 import { Audit, sumOf } from "./audit.ts";
 import type { Status, Summary } from "./contract.ts";
 import type { LedgerGroup } from "./ledger.ts";
@@ -27,7 +27,7 @@ interface Sending {
 /** Collects the status of a node and sends it. */
 export class Reporter {
   readonly #node: Node;
-  readonly #consumers = new Map<Consumer<Stamped>, Audit>();
+  readonly #consumers = new Map<Consumer<Stamped> | StreamWorker, Audit>();
   readonly #producers = new Set<Sending>();
   /** The numbers of the newest items that this node recorded of a shared stream, by producer. */
   readonly #recorded = new Map<string, number[]>();
@@ -94,23 +94,28 @@ export class Reporter {
     }
   }
 
-  /** Reads a member of a consumer group to its end. It gets only some of the items, and each is recorded once. */
-  async record<Item extends Stamped>(
-    consumer: Consumer<Item>,
+  /** Joins a consumer group. This node gets only some of the items, and records the number of each. */
+  record<Item extends Stamped>(
+    stream: StreamDefinition<Item, never>,
     take: (item: Item) => void,
-  ): Promise<void> {
-    this.#consumers.set(consumer, new Audit());
-    for await (const delivery of consumer.deliveries()) {
-      const { producer } = delivery;
-      if (delivery.kind === "gap") {
-        if (delivery.count === undefined) this.#recorded.delete(producer); // it counts from 0 again
-        continue;
-      }
-      this.#late(consumer.definition.name + producer, Date.now() - delivery.item.at);
-      take(delivery.item);
-      const numbers = [...(this.#recorded.get(producer) ?? []), delivery.sequence];
-      this.#recorded.set(producer, numbers.slice(-recordedMax));
-    }
+    options: { readonly group: string; readonly peers: PeerPredicate },
+  ): void {
+    const worker = this.#node.streams.work(
+      stream,
+      (item, { producer, sequence }) => {
+        this.#late(stream.name + producer, Date.now() - item.at);
+        take(item);
+        const numbers = [...(this.#recorded.get(producer) ?? []), sequence];
+        this.#recorded.set(producer, numbers.slice(-recordedMax));
+      },
+      {
+        ...options,
+        onGap: ({ producer, count }) => {
+          if (count === undefined) this.#recorded.delete(producer); // it counts from 0 again
+        },
+      },
+    );
+    this.#consumers.set(worker, new Audit());
   }
 
   /** Calls `send` with the status after each change, and at regular intervals. */

@@ -102,6 +102,7 @@ export {
   type ProduceOptions,
   type Producer,
   type StreamDefinition,
+  type StreamWorker,
 } from "@mosaik/streams";
 export type { NodeStatus } from "@mosaik/transport";
 export { createNode, type Node, type NodeOptions } from "./node.ts";

@@ -72,7 +72,9 @@ it("consumers, filters, keys, histories and views of a stream see items converte
     await shop.history.retain(Prices);
     const all = bank.streams.consume(Prices);
     const dear = bank.streams.consume(Prices, { filter: { price: { $gte: 600 } } });
-    const member = bank.streams.consume(Prices, { group: "tills" });
+    const [live, kept]: [unknown[], unknown[]] = [[], []];
+    bank.streams.work(Prices, (item) => live.push(item), { group: "tills" });
+    bank.history.work(Prices, (item) => kept.push(item), { group: "tills" });
     const producer = shop.streams.produce(Prices);
     shop.history.provideInitialState(producer, () => [{ price: "9" }]);
     await network.sleep(2_000);
@@ -84,7 +86,8 @@ it("consumers, filters, keys, histories and views of a stream see items converte
     const both = [{ price: 500 }, { price: 600 }];
     expect(await take<{ price: number }>(all, 2)).toEqual(both);
     expect(await take(dear, 1)).toEqual([{ price: 600 }]);
-    expect(await take(member, 2)).toEqual(both);
+    await network.sleep(1_000);
+    expect([live, kept]).toEqual([both, both]);
     expect([...keys]).toEqual([500, 600]);
     expect(await take(bank.history.consume(Prices, { start: "first" }), 2)).toEqual(both);
     const initial = bank.history.consume(Prices, { start: "initial-state" });

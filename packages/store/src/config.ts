@@ -193,3 +193,21 @@ export const checkpointDelayMs = 10_000;
 
 /** Largest number of changed keys that wait for a watcher; beyond it, the watcher gets a resync. */
 export const watchedKeysMax = 65_536;
+
+/** Limits of the consumer groups that a keeper coordinates. */
+export const groupLimits = {
+  /** Time after a group's progress until its position is stored and sent to other keepers. A crash repeats that much. */
+  saveIntervalMs: 1_000,
+  /** Groups of one stream whose positions are stored. Further groups are refused. */
+  positionsMax: 1_024,
+  /** Time without members after which the position of a group may make room for another one. */
+  unusedMs: 7 * 86_400_000,
+  /** Other keepers of one stream that are remembered. */
+  keepersMax: 64,
+  /** Time for which a group that is opened waits for the positions of other keepers. Too small: items are repeated. */
+  answerWaitMs: 2_000,
+  /** Default of `tuning.absentKeeperMs`. */
+  absentKeeperMs: 600_000,
+  /** Bytes that a group reads from each history beyond what its queue has room for. */
+  windowBytes: 1024 * 1024,
+} as const;

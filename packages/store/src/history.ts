@@ -1,17 +1,27 @@
 import { checkRule, type Discovery, type PeerPredicate } from "@mosaik/discovery";
 import {
   checkDefinition,
+  checkInteger,
   checkOptions,
   MosaikError,
   type PeerId,
   type StreamId,
 } from "@mosaik/primitives";
-import type { Producer, StreamDefinition, StreamIdentity, Streams } from "@mosaik/streams";
+import type {
+  ItemHandler,
+  Producer,
+  StreamDefinition,
+  StreamIdentity,
+  Streams,
+  StreamWorker,
+  StreamWorkOptions,
+} from "@mosaik/streams";
 import { encodeItem } from "@mosaik/streams/advanced";
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import type { HistoryEnvironment } from "./config.ts";
+import { GroupPositions } from "./consumer-groups/group-positions.ts";
 import { RetainedStreamsSection } from "./diagnostics.ts";
-import type { BlockStorage } from "./history/block-storage.ts";
+import type { BlockLog, BlockStorage } from "./history/block-storage.ts";
 import { HistoryServer } from "./history/history-server.ts";
 import {
   parseLimits,
@@ -21,7 +31,6 @@ import {
 } from "./history/retained-history.ts";
 import { peersByRole } from "./peers.ts";
 import { type HistoryConsumeOptions, HistoryConsumer } from "./replay/history-consumer.ts";
-import { ownHistory } from "./replay/own-history.ts";
 import { version } from "./version.ts";
 
 /** Options of {@link history}. */
@@ -70,13 +79,13 @@ export class History implements Service {
   /** The calls of {@link retain} that are opening a storage. Closing waits for them, so that no folder stays locked. */
   readonly #opening = new Set<Promise<void>>();
   readonly #readers = new Set<{ close(): Promise<void> }>();
+  readonly #workers = new Set<StreamWorker>();
   #closing: Promise<void> | undefined;
 
   constructor(environment: HistoryEnvironment, options: HistoryOptions = {}) {
     this.#environment = environment;
     this.#storage = options.storage;
     this.#server = new HistoryServer(environment);
-    environment.streams.provideHistory(ownHistory(environment));
     environment.context.diagnostics.addSection(RetainedStreamsSection, () =>
       Object.fromEntries(
         [...this.#histories].map((retained) => [retained.stream.id, retained.describe()]),
@@ -98,6 +107,8 @@ export class History implements Service {
     checkOptions("retain()", options, retainOptions);
     parseLimits(options);
     checkRule("allow", options.allow);
+    checkOptions("tuning", options.tuning, { absentKeeperMs: true });
+    checkInteger("tuning.absentKeeperMs", options.tuning?.absentKeeperMs ?? 1, 1, 2 ** 31 - 1);
     const { context } = this.#environment;
     const isOwn: PeerPredicate = ({ peer }) => peer === context.peer;
     const chosenPeers = options.peers === "own" ? { produce: isOwn } : options.peers;
@@ -113,13 +124,14 @@ export class History implements Service {
       const { storage: chosen = this.#storage } = options;
       const storage = chosen === "memory" ? undefined : chosen;
       const log = await storage?.open(stream.id);
+      const positions = await this.#loadPositions(stream, log);
       if (this.#closing !== undefined) await log?.close();
       this.#checkOpen();
       const retained = new RetainedHistory(
         this.#environment,
         this.#server,
         stream,
-        { ...options, peers, storage, log },
+        { ...options, peers, storage, log, positions },
         () => {
           this.#retained.delete(stream.id);
           this.#histories.delete(retained);
@@ -156,6 +168,39 @@ export class History implements Service {
   }
 
   /**
+   * Joins a durable consumer group. It works like `streams.work()`, but a node that retains the stream gives out the
+   * items and stores the group's position. So the group handles every retained item at least once, whichever producers,
+   * keepers and members restart. A new group starts at the first retained item. While no keeper runs, it waits.
+   *
+   * The option `peers` chooses among the keepers, and must be the same for all members.
+   *
+   * @throws `CLOSED`; `TypeError` or `RangeError` if an option is invalid.
+   * @example
+   * ```ts
+   * import type { History } from "@mosaik/store";
+   * import { defineStream } from "@mosaik/streams";
+   *
+   * const Orders = defineStream<{ customer: string }>("orders", {
+   *   partitionBy: (order) => order.customer,
+   * });
+   * // Some node has called history.retain(Orders).
+   * const startShipping = (history: History, ship: (customer: string) => Promise<void>) =>
+   *   history.work(Orders, (order) => ship(order.customer), { group: "shipping", concurrency: 8 });
+   * ```
+   */
+  work<Item>(
+    definition: StreamDefinition<Item, never>,
+    handler: ItemHandler<NoInfer<Item>>,
+    options: StreamWorkOptions<NoInfer<Item>>,
+  ): StreamWorker {
+    this.#checkOpen();
+    const onClosed = (): void => void this.#workers.delete(worker);
+    const worker = this.#environment.streams.workAtKeeper(definition, handler, options, onClosed);
+    this.#workers.add(worker);
+    return worker;
+  }
+
+  /**
    * Provides an initial state for consumers that start with `start: "initial-state"`, until the result is
    * disposed of. The state replaces all items that the producer has sent at the time of the call to
    * `initialState`, so it must match this moment. Its items may be read later.
@@ -180,17 +225,32 @@ export class History implements Service {
     });
   }
 
-  /** Closes all consumers and retained histories. Idempotent. */
+  /** Closes all workers, consumers and retained histories. Idempotent. */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
   }
 
   async #close(): Promise<void> {
+    // The keeper of a worker may be this node, and must stay until the running handlers are acknowledged.
+    if (this.#workers.size > 0)
+      await Promise.all([...this.#workers].map((worker) => worker.close()));
     for (const reader of [...this.#readers]) void reader.close();
     await Promise.all([...this.#histories].map((retained) => retained.close()));
     await Promise.all(this.#opening);
     this.#server.close();
+  }
+
+  /** Reads the positions of a stream's consumer groups. Closes the log if that fails. */
+  async #loadPositions(stream: StreamIdentity, log: BlockLog | undefined): Promise<GroupPositions> {
+    const { context } = this.#environment;
+    try {
+      return await GroupPositions.load(log, context.clock, context.log.child(stream.name));
+    } catch (cause) {
+      await log?.close().catch(() => {}); // the first error says more
+      const message = `cannot read the positions of the consumer groups of "${stream.name}"; see error.cause`;
+      throw new MosaikError("STORAGE_FAILED", message, { cause });
+    }
   }
 
   #checkOpen(): void {

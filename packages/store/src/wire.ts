@@ -90,7 +90,29 @@ const InitialState = v.object({
   sequence: count(0),
 });
 
+/** Largest number of producers in one `group` or `version` message. */
+export const offsetsPerMessage = 256;
+
+const offsets = v.pipe(
+  v.array(v.object({ producer, incarnation, sequence: count(0) })),
+  v.maxLength(offsetsPerMessage),
+);
+
+/** Keeper to keeper: send a `group` for each consumer group, then `end`, and another `group` whenever one advances. */
+const FollowGroups = v.object({ kind: v.literal("follow-groups") });
+
+/** Keeper to keeper: a consumer group has finished all items before these offsets. */
+const Group = v.object({
+  kind: v.literal("group"),
+  name: v.pipe(v.string(), v.minLength(1), v.maxLength(128)),
+  /** When the group last had members, in wall-clock milliseconds. */
+  usedAtMs: time,
+  offsets,
+});
+
 const HistoryMessage = v.variant("kind", [
+  FollowGroups,
+  Group,
   OpenReplay,
   List,
   Fetch,
@@ -125,19 +147,13 @@ export type HistoryLink = Link<HistoryMessage, (typeof HistoryProtocol)["reasons
 /** Reader to server, the first message: the view that it reads. */
 const OpenView = v.object({ kind: v.literal("open"), view: bytes(32, 32), entry });
 
-/** Largest number of producers in one `version` message. */
-export const offsetsPerMessage = 256;
-
 /**
  * Server to reader: with the entries sent so far, the reader's state is exactly the view at this version.
  * `more`: another message with more producers follows.
  */
 const Version = v.object({
   kind: v.literal("version"),
-  offsets: v.pipe(
-    v.array(v.object({ producer, incarnation, sequence: count(0) })),
-    v.maxLength(offsetsPerMessage),
-  ),
+  offsets,
   more: v.boolean(),
   /** Number of items that are known to be missing in the view. */
   missed: count(0),

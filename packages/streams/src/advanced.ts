@@ -16,4 +16,10 @@ export {
   versionsRead,
 } from "./define-stream.ts";
 export { agreedVersion } from "./producer/acceptor.ts";
-export type { OwnHistory, OwnItems, OwnRange } from "./producer/own-history.ts";
+export type {
+  GroupFeed,
+  KeptGroup,
+  KeptGroups,
+  KeptGroupsOptions,
+} from "./producer/kept-groups.ts";
+export type { GroupItemOrigin } from "./producer/work-queue.ts";

@@ -198,11 +198,43 @@ export const confirmTimeoutMs = 30_000;
  */
 export const idleGroupMs = 600_000;
 
-/** Consumer groups without members that a producer keeps; it gives up the oldest first. */
+/** Consumer groups of a stream without members that a producer or a keeper holds in memory. */
 export const idleGroupsMax = 16;
 
-/** Items of a partitioned stream that a producer sends to a member of a group at a time. */
-export const groupBatchItemsMax = 4_096;
+/** Consumer groups of a stream that a producer or a keeper coordinates at a time. Each has a queue of its own. */
+export const groupsMax = 64;
+
+/** Items in one `assign` message. With more, the message could exceed its size limit. */
+export const assignedItemsMax = 2_048;
+
+/** Ranges and parcels in one `settle` message, for the same reason. */
+export const settledMax = 512;
+
+/** Largest `concurrency` of a member of a consumer group. */
+export const concurrencyMax = 65_536;
+
+/** Defaults of the options of `work()`. */
+export const workDefaults = {
+  attempts: 5,
+  firstMs: 100,
+  longestMs: 30_000,
+  closeTimeoutMs: 30_000,
+} as const;
+
+/**
+ * How long items wait at a member whose handlers are all busy before it gives them back, in milliseconds. Too small:
+ * items travel twice after every hiccup. Too large: a stuck member delays other keys for that long.
+ */
+export const prefetchWaitMs = 1_000;
+
+/** Time on one item after which a member is reported as stuck, in milliseconds. It keeps the item. */
+export const stuckMemberMs = 30_000;
+
+/** Interval at which a group with unfinished items looks for what holds it up, in milliseconds. */
+export const groupReviewMs = 5_000;
+
+/** Shortest time between two equal warnings of a member, in milliseconds. */
+export const workWarningIntervalMs = 10_000;
 
 /** Default of `maxConsumers`. */
 export const consumersMaxDefault = 1_024;

@@ -89,8 +89,8 @@ export interface StreamOptions<Item, Input = Item> {
    */
   readonly previous?: Readonly<Record<number, PreviousVersion<NoInfer<Input>>>>;
   /**
-   * Key of an item. In a consumer group, items with the same key go to the same member, in order. Producers
-   * call it. Default: none, and items go to the least busy member.
+   * Key of an item. A consumer group handles items with the same key one at a time and in order, though not always
+   * on the same member. Producers and keepers call it. Default: none, and items are handled in any order.
    */
   readonly partitionBy?: (item: Item) => string | number;
   /**
@@ -250,8 +250,8 @@ export interface Translation {
   translate(item: Uint8Array, version: number): Uint8Array;
   /** Hash of an item's key. 0 if the stream is not partitioned, or if `partitionBy` throws. */
   keyOf(item: unknown): number;
-  /** The same for an encoded item. */
-  keyOfEncoded(item: Uint8Array): number;
+  /** The same for an encoded item of a version. */
+  keyOfEncoded(item: Uint8Array, version: number): number;
 }
 
 /** Bytes that codecs of structured items refuse: the consumer gets a gap of one. */
@@ -283,7 +283,8 @@ export function translationOf<Item>(
       // A producer has only items of its definition.
       return definition.partitionBy ? hashText(String(definition.partitionBy(item as Item))) : 0;
     } catch (error) {
-      const message = "`partitionBy` threw an error; such items go to one member of each group";
+      const message =
+        "`partitionBy` threw an error; consumer groups treat all such items as having the same key";
       if (!hasNoKey) log().error(message, { error });
       hasNoKey = true;
       return 0;
@@ -303,12 +304,14 @@ export function translationOf<Item>(
       }
     },
     keyOf,
-    keyOfEncoded: (item) => {
+    keyOfEncoded: (item, version) => {
       if (definition.partitionBy === undefined) return 0;
       try {
-        return keyOf(decodeItem(definition, item));
+        return keyOf(decodeItem(definition, item, version));
       } catch {
-        return 0; // the member that gets the item cannot read it either, and reports a gap
+        // The schema of this node may be older than the producer's, while the key is where it always was.
+        const decoded = codec.decode(item);
+        return decoded.ok ? keyOf(decoded.value) : 0;
       }
     },
   };

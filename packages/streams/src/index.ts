@@ -7,6 +7,8 @@ export type {
 export type { Consumer } from "./consumer/consumer.ts";
 export type { Delivery } from "./consumer/inbox.ts";
 export type { ConsumeOptions, ConsumerTotals } from "./consumer/raw-consumer.ts";
+export type { ItemHandler, ItemRun, StreamWorkOptions } from "./consumer/work-options.ts";
+export type { StreamWorker, WorkerTotals } from "./consumer/worker.ts";
 export type { StreamPolicy } from "./define-stream.ts";
 export {
   defineStream,

@@ -3,6 +3,7 @@ import {
   checkDefinition,
   checkOptions,
   decodeId,
+  invariant,
   MosaikError,
   OncePerTurn,
   type OptionNames,
@@ -19,14 +20,18 @@ import {
 import { withRoundTrip } from "./connected-peers.ts";
 import { Consumer } from "./consumer/consumer.ts";
 import { ConsumerCounts } from "./consumer/consumer-counts.ts";
+import { HandlerPool } from "./consumer/handler-pool.ts";
 import { Inbox } from "./consumer/inbox.ts";
 import {
   type ConsumeOptions,
   checkRawConsumeOptions,
   consumeOptions,
+  type GroupSubscription,
   type RawConsumeOptions,
   RawConsumer,
 } from "./consumer/raw-consumer.ts";
+import { type ItemHandler, type StreamWorkOptions, workSettings } from "./consumer/work-options.ts";
+import { StreamWorker } from "./consumer/worker.ts";
 import {
   type StreamDefinition,
   type StreamIdentity,
@@ -38,7 +43,7 @@ import { compileFilter } from "./filter.ts";
 import { encodeLagChoice, isConflating, type LagChoice } from "./lag-choice.ts";
 import { SubscribeAcceptor } from "./producer/acceptor.ts";
 import { FanOut } from "./producer/fan-out.ts";
-import type { OwnHistory } from "./producer/own-history.ts";
+import { KeptGroups, type KeptGroupsOptions } from "./producer/kept-groups.ts";
 import { checkProduceOptions, type ProduceOptions } from "./producer/produce-options.ts";
 import { Producer } from "./producer/producer.ts";
 import { createSendBuffers, QueueMemory, TurnEnd } from "./producer/shared-resources.ts";
@@ -108,9 +113,9 @@ export class Streams implements Service {
   readonly #producers = new Map<StreamId, Produced>();
   /** The consumers, each with the number by which diagnostics identify it. */
   readonly #consumers = new Map<RawConsumer, number>();
-  /** The consumers that are members of groups. */
-  readonly #members = new Map<RawConsumer, Consumer<unknown>>();
-  #ownHistory: OwnHistory | undefined;
+  readonly #workers = new Set<StreamWorker>();
+  /** The groups that this node coordinates as a keeper, by stream. */
+  readonly #keptGroups = new Map<StreamId, KeptGroups>();
   #lastNumber = 0;
   /** Producers that are closing: they still send what is queued. */
   readonly #closingProducers = new Set<Promise<void>>();
@@ -164,14 +169,7 @@ export class Streams implements Service {
       void closing.then(() => this.#closingProducers.delete(closing));
     };
     const translation = translationOf(definition, () => this.#environment.context.log.child(name));
-    const fanOut = new FanOut(
-      this.#environment,
-      definition,
-      options,
-      onClose,
-      translation,
-      () => this.#ownHistory,
-    );
+    const fanOut = new FanOut(this.#environment, definition, options, onClose, translation);
     const producer = new Producer(definition, fanOut);
     this.#producers.set(id, { producer, fanOut });
     return producer;
@@ -190,34 +188,110 @@ export class Streams implements Service {
     options: ConsumeOptions<NoInfer<Item>> = {},
   ): Consumer<Item> {
     checkDefinition(definition, "defineStream");
+    if (typeof options === "object" && options !== null && "group" in options) {
+      throw new TypeError(
+        'consume() has no option "group": a consumer group needs a handler, as in work(stream, handler, { group })',
+      );
+    }
     checkOptions("consume()", options, consumeOptions);
     const { filter, lag, ...others } = options;
     const choices = { ...(filter && { filter }), ...(lag && { lag }) } as ConsumeOptions; // checked as data
-    const { context, closeDeadlineMs } = this.#environment;
     const inbox = new Inbox(definition, {
-      ...(options.group !== undefined && { groupClock: context.clock }),
       ...(filter && { matches: compileFilter(filter) }),
       isConflating: lag !== undefined && isConflating(encodeLagChoice(lag as LagChoice)),
     });
     const alsoReads = versionsRead(definition);
-    const { acknowledgements } = inbox;
     const raw = this.consumeRaw(definition, {
       ...others,
       ...choices,
-      listener: acknowledgements ?? inbox,
+      listener: inbox,
       traces: true,
       own: options.own ?? true,
       reportsMissedStart: true,
-      relays: options.group === undefined && lag === undefined && filter === undefined,
+      relays: lag === undefined && filter === undefined,
       alsoReads,
     });
-    if (acknowledgements === undefined) return new Consumer(definition, inbox, raw);
-    const member = new Consumer(definition, inbox, raw, () => {
-      this.#members.delete(raw);
-      return acknowledgements.leave(closeDeadlineMs);
+    return new Consumer(definition, inbox, raw);
+  }
+
+  /**
+   * Joins a consumer group, whose members share the items of a stream. An item is acknowledged when the handler
+   * returns. If the handler throws or the member dies, the item is redelivered, so it is handled at least once. With
+   * `partitionBy`, a producer's items with the same key are handled one at a time and in order.
+   *
+   * Each producer holds the group's items in its memory. **Those that are unfinished when it stops are lost.** For a
+   * group that outlives its producers, retain the stream and use `history.work()`.
+   *
+   * @throws `CLOSED` if the service is closed. `TypeError` or `RangeError` if an option is invalid.
+   * @example
+   * ```ts
+   * import { defineStream, type Streams } from "@mosaik/streams";
+   *
+   * const Orders = defineStream<{ customer: string }>("orders", {
+   *   partitionBy: (order) => order.customer,
+   * });
+   * const startShipping = (streams: Streams, ship: (customer: string) => Promise<void>) =>
+   *   streams.work(Orders, (order) => ship(order.customer), {
+   *     group: "shipping",
+   *     concurrency: 8,
+   *     retry: { attempts: 3 },
+   *     onDeadLetter: (order, error) => console.error("cannot ship", order, error),
+   *   });
+   * ```
+   */
+  work<Item>(
+    definition: StreamDefinition<Item, never>,
+    handler: ItemHandler<NoInfer<Item>>,
+    options: StreamWorkOptions<NoInfer<Item>>,
+  ): StreamWorker {
+    return this.#work(definition, handler, options, { isKept: false, onClosed: () => {} });
+  }
+
+  /**
+   * Like {@link work}, but joins the group at a keeper of the stream. For services that retain streams; applications
+   * call `history.work()`. `onClosed` is called when the worker has closed.
+   */
+  workAtKeeper<Item>(
+    definition: StreamDefinition<Item, never>,
+    handler: ItemHandler<Item>,
+    options: StreamWorkOptions<Item>,
+    onClosed: () => void,
+  ): StreamWorker {
+    return this.#work(definition, handler, options, { isKept: true, onClosed });
+  }
+
+  #work<Item>(
+    definition: StreamDefinition<Item, never>,
+    handler: ItemHandler<Item>,
+    options: StreamWorkOptions<Item>,
+    { isKept, onClosed }: { readonly isKept: boolean; readonly onClosed: () => void },
+  ): StreamWorker {
+    checkDefinition(definition, "defineStream");
+    const settings = workSettings(handler, options);
+    const { context } = this.#environment;
+    const listener = new HandlerPool({ context, definition, handler, options, settings });
+    const { peers, own = true, tuning: { windowBytes } = {} } = options;
+    const group = {
+      name: options.group,
+      concurrency: settings.concurrency,
+      ...(isKept && { isKept, isPartitioned: definition.partitionBy !== undefined }),
+    };
+    const rawOptions = {
+      listener,
+      own,
+      ...(peers !== undefined && { peers }),
+      ...(windowBytes !== undefined && { tuning: { windowBytes } }),
+      traces: true,
+      reportsMissedStart: true,
+      alsoReads: versionsRead(definition),
+    };
+    const raw = this.#addConsumer(definition, rawOptions, { group, listener });
+    const worker = new StreamWorker(listener, raw, () => {
+      this.#workers.delete(worker);
+      onClosed();
     });
-    this.#members.set(raw, member);
-    return member;
+    this.#workers.add(worker);
+    return worker;
   }
 
   /**
@@ -228,22 +302,43 @@ export class Streams implements Service {
    * of range.
    */
   consumeRaw(definition: StreamIdentity, options: RawConsumeOptions): RawConsumer {
+    return this.#addConsumer(definition, options);
+  }
+
+  #addConsumer(
+    definition: StreamIdentity,
+    options: RawConsumeOptions,
+    membership?: GroupSubscription,
+  ): RawConsumer {
     this.#checkOpen();
     checkRawConsumeOptions(options);
     const number = ++this.#lastNumber;
-    const consumer = new RawConsumer(this.#environment, definition, options, number, () =>
-      this.#consumers.delete(consumer),
+    const onClose = () => this.#consumers.delete(consumer);
+    const consumer: RawConsumer = new RawConsumer(
+      this.#environment,
+      definition,
+      options,
+      onClose,
+      membership,
     );
     this.#consumers.set(consumer, number);
     return consumer;
   }
 
   /**
-   * Gives producers access to their retained items, so that consumer groups continue where they were after all of
-   * their members were away for long. For services that retain streams.
+   * Coordinates the consumer groups that {@link workAtKeeper} joins, until the result is closed. For services that
+   * retain streams, which supply the items and store the positions.
+   *
+   * @throws `CLOSED` if the service is closed.
    */
-  provideHistory(history: OwnHistory): void {
-    this.#ownHistory = history;
+  coordinateGroups(definition: StreamIdentity, options: KeptGroupsOptions): KeptGroups {
+    this.#checkOpen();
+    const { id } = definition;
+    invariant(!this.#keptGroups.has(id), "a node retains a stream once");
+    const onClose = () => this.#keptGroups.delete(id);
+    const groups = new KeptGroups(this.#environment, definition, options, onClose);
+    this.#keptGroups.set(id, groups);
+    return groups;
   }
 
   /** This node's producer of a stream, if it has one. For services that retain streams. */
@@ -253,7 +348,7 @@ export class Streams implements Service {
     return this.#producers.get(stream.id)?.producer;
   }
 
-  /** Closes all consumers and producers. Producers first send what is queued. Idempotent. */
+  /** Closes all workers, consumers and producers. Handlers finish first, and producers send what is queued. Idempotent. */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
@@ -261,15 +356,23 @@ export class Streams implements Service {
 
   async #close(): Promise<void> {
     this.#catalogListener[Symbol.dispose]();
-    const leaving = [...this.#consumers.keys()].map((consumer) => {
-      return this.#members.get(consumer)?.close() ?? consumer.close();
-    });
+    // Running handlers may still send, so the producers stay open for them.
+    if (this.#workers.size > 0)
+      await Promise.all([...this.#workers].map((worker) => worker.close()));
+    for (const consumer of [...this.#consumers.keys()]) consumer.close();
+    const leaving = [...this.#keptGroups.values()].map((groups) => groups.close());
     for (const { fanOut } of [...this.#producers.values()]) void fanOut.close("going-away");
     await Promise.all([...leaving, ...this.#closingProducers]);
     this.#server[Symbol.dispose]();
   }
 
   #subscribe(link: StreamLink, message: Subscribe): ReturnType<FanOut["subscribe"]> {
+    const { group } = message;
+    if (group?.isKept) {
+      const groups = this.#keptGroups.get(decodeId<StreamId>(message.stream));
+      if (groups === undefined) return void link.close("not-found");
+      return groups.subscribe(link, { ...message, group }, this.#consumerInfo(link, message));
+    }
     const produced = this.#producers.get(decodeId<StreamId>(message.stream));
     if (produced === undefined) {
       link.close("not-found");
@@ -304,6 +407,7 @@ export class Streams implements Service {
     const isNews = peers !== this.#reviewedPeers; // mostly it is, unless the own entry changed
     this.#reviewedPeers = peers;
     if (isNews) for (const { fanOut } of this.#producers.values()) fanOut.review();
+    if (isNews) for (const groups of this.#keptGroups.values()) groups.review();
     for (const consumer of this.#consumers.keys()) consumer.review();
   }
 

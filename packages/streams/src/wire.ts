@@ -2,10 +2,12 @@ import { defineMessage, traceBytesMax } from "@mosaik/primitives";
 import { defineProtocol, type Link } from "@mosaik/transport";
 import * as v from "valibot";
 import {
+  assignedItemsMax,
+  concurrencyMax,
   filterLimits,
-  groupBatchItemsMax,
   itemBytesMax,
   sampleIntervalMaxMs,
+  settledMax,
   versionsMax,
   windowBytesMax,
   windowBytesMin,
@@ -38,9 +40,17 @@ const Subscribe = v.object({
   after: v.optional(bytes(8, 8)),
   /** How many consumers of the stream the node has, see `FirstConsumers`. Default: 1. */
   consumers: v.optional(count(1)),
-  /** The consumer group that the consumer is a member of, and its number among the consumers of its node. */
+  /** The consumer group that the consumer is a member of. */
   group: v.optional(
-    v.object({ name: v.pipe(v.string(), v.minLength(1), v.maxLength(128)), member: count(0) }),
+    v.object({
+      name: v.pipe(v.string(), v.minLength(1), v.maxLength(128)),
+      /** How many items the member handles at a time. */
+      concurrency: v.pipe(count(1), v.maxValue(concurrencyMax)),
+      /** True if the member asks a keeper for the retained items, and not a producer for its own. */
+      isKept: v.optional(v.boolean()),
+      /** True if the member's definition has `partitionBy`. */
+      isPartitioned: v.optional(v.boolean()),
+    }),
   ),
   /** True if the consumer reads items with trace contexts, see `item-trace.ts`. */
   traces: v.optional(v.boolean()),
@@ -62,17 +72,12 @@ const Subscribe = v.object({
   ),
 });
 
-/**
- * Credit from consumer to producer: the application took items of that cost. In a consumer group it has the
- * numbers of items that were taken and acknowledged since the last one, and no cost if none was taken.
- */
+/** Credit from consumer to producer: the application took items of that cost. */
 const Credit = v.object({
   kind: v.literal("credit"),
   /** From a keeper that was asked to confirm: the sequences that it has synced, or that its storage has failed. */
   stored: v.optional(v.union([v.object({ from: count(0), to: count(1) }), v.literal("failed")])),
   bytes: v.optional(count(1)),
-  taken: v.optional(count(0)),
-  acknowledged: v.optional(count(0)),
 });
 
 /** Answer from producer to consumer: subscribed. */
@@ -104,14 +109,55 @@ const Accepted = v.object({
   selection: v.optional(v.object({ number: count(0), selected: count(0) })),
 });
 
+/** Sequence of the next item, for a consumer that had items from another consumer. */
+const Items = v.object({ kind: v.literal("items"), sequence: count(0) });
+
+/** A list of counts. One check for the whole list costs far less than one for each element. */
+const counts = (lengthMax: number) =>
+  v.custom<number[]>(
+    (input) => Array.isArray(input) && input.length <= lengthMax && input.every(isCount),
+    "not a list of counts",
+  );
+
 /**
- * Sequence of the next item for a member of a consumer group, which gets only some of the items, and for a consumer
- * that had items from another one. Others are not sent this message. `skips`: the numbers of items that go to others after each item.
+ * From a coordinator to a member of a consumer group: one data frame follows for each of the `sequences`. The items
+ * form parcels, see `work-queue.ts`. Both ends give the items of a subscription ids, counting from 0.
  */
-const Items = v.object({
-  kind: v.literal("items"),
-  sequence: count(0),
-  skips: v.optional(v.pipe(v.array(count(0)), v.maxLength(groupBatchItemsMax))),
+const Assign = v.object({
+  kind: v.literal("assign"),
+  producer: bytes(32, 32),
+  incarnation: bytes(8, 8),
+  version,
+  sequences: counts(assignedItemsMax),
+  /** The number of items in each parcel. Default: 1 each. */
+  lengths: v.optional(counts(assignedItemsMax)),
+  /** How often handlers have thrown on the first item of each parcel. Default: 0 each. */
+  failures: v.optional(counts(assignedItemsMax)),
+});
+
+/** The rest of a parcel that a member gives back, from the item with this id on. */
+const ReturnedParcel = v.object({
+  id: count(0),
+  reason: v.picklist(["failed", "unreadable", "not-begun"]),
+  /** How long a failed item waits for its next attempt, in milliseconds. */
+  delayMs: v.optional(v.pipe(count(0), v.maxValue(2 ** 31 - 1))),
+});
+
+/** From a member to its coordinator: what became of items. It takes the place of `credit`. */
+const Settle = v.object({
+  kind: v.literal("settle"),
+  /** The acknowledged items, as pairs of a first id and a number of items. */
+  done: v.optional(counts(2 * settledMax)),
+  returned: v.optional(v.pipe(v.array(ReturnedParcel), v.maxLength(settledMax))),
+  /** True if the member wants no items until its next `settle`. */
+  isBusy: v.optional(v.boolean()),
+});
+
+/** From a coordinator to one member: the group will not get some items. Without `count`, their number is unknown. */
+const Missed = v.object({
+  kind: v.literal("missed"),
+  producer: bytes(32, 32),
+  count: v.optional(count(1)),
 });
 
 /** Number of items that the producer dropped between the item before and the item after. */
@@ -191,6 +237,9 @@ const StreamMessage = v.variant("kind", [
   Credit,
   Accepted,
   Items,
+  Assign,
+  Settle,
+  Missed,
   Gap,
   LostKeys,
   Runs,
@@ -210,6 +259,12 @@ const StreamMessage = v.variant("kind", [
 export type StreamMessage = v.InferOutput<typeof StreamMessage>;
 /** What a keeper says about its storage: it has synced the items `from` up to `to` (exclusive), or it has failed. */
 export type StoredReport = NonNullable<v.InferOutput<typeof Credit>["stored"]>;
+/** Items for a member of a consumer group. */
+export type Assign = v.InferOutput<typeof Assign>;
+/** What a member of a consumer group reports. */
+export type Settle = v.InferOutput<typeof Settle>;
+/** Items that a member of a consumer group gives back. */
+export type ReturnedParcel = v.InferOutput<typeof ReturnedParcel>;
 /** The first message of a consumer. */
 export type Subscribe = v.InferOutput<typeof Subscribe>;
 /** The first message of a consumer to another one that passes items on. */

@@ -1,13 +1,17 @@
+import { AsyncLocalStorage } from "node:async_hooks";
 import { rawCodec } from "@mosaik/primitives";
+import "@mosaik/primitives/system";
+import * as v from "valibot";
 import { describe, expect, it } from "vitest";
-import { type Consumer, defineStream } from "../src/index.ts";
+import { warnings } from "../../discovery/test/cluster.ts";
+import { defineStream, type StreamWorker } from "../src/index.ts";
 import { type Cluster, inCluster, type Node } from "./cluster.ts";
 
 const Count = defineStream<number>("count");
 
 interface Member {
   readonly node: Node;
-  readonly consumer: Consumer<number>;
+  readonly consumer: StreamWorker;
   readonly items: number[];
 }
 
@@ -19,14 +23,12 @@ async function membersOf(
 ): Promise<Member[]> {
   const nodes = await Promise.all(Array.from({ length: count }, () => cluster.node()));
   return nodes.map((node, index) => {
-    const consumer = node.streams.consume(Count, { group: "workers" });
     const items: number[] = [];
-    void (async () => {
-      for await (const item of consumer) {
-        items.push(item);
-        if (itemMs(index) > 0) await cluster.sleep(itemMs(index));
-      }
-    })();
+    const handle = (item: number) => {
+      items.push(item);
+      return itemMs(index) > 0 ? cluster.sleep(itemMs(index)) : undefined;
+    };
+    const consumer = node.streams.work(Count, handle, { group: "workers" });
     return { node, consumer, items };
   });
 }
@@ -68,10 +70,9 @@ describe("the members of a consumer group", () => {
       const [stuck, other] = members;
       await cluster.within(5_000, producer.when.subscribed({ atLeast: 2 }));
       for (const number of numbers(100)) await producer.send(number);
-      // The other one has an item in progress, and at most two ahead.
-      await cluster.until(() => other !== undefined && other.items.length >= 97, 20_000);
+      await cluster.until(() => other !== undefined && other.items.length === 99, 20_000);
       const held = numbers(100).filter((number) => !other?.items.includes(number));
-      expect(held).toEqual(expect.arrayContaining(stuck?.items ?? []));
+      expect(held).toEqual(stuck?.items);
       if (stuck) cluster.kill(stuck.node);
       await cluster.until(() => new Set(other?.items).size === 100, 20_000);
       expect(other?.items.toSorted((a, b) => a - b)).toEqual(numbers(100));
@@ -85,7 +86,7 @@ describe("the members of a consumer group", () => {
       if (slow === undefined || other === undefined) throw new Error("no members");
       await cluster.within(5_000, producer.when.subscribed({ atLeast: 2 }));
       for (const number of numbers(100)) await producer.send(number);
-      await cluster.until(() => other.items.length >= 97, 20_000);
+      await cluster.until(() => other.items.length === 99, 20_000);
       const cut = cluster.memory.partition([slow.node.peer]);
       await cluster.until(() => other.items.length === 100, 60_000);
       cut[Symbol.dispose]();
@@ -136,13 +137,10 @@ describe("the members of a consumer group", () => {
       const nodes = await Promise.all([cluster.node(), cluster.node()]);
       const Bytes = defineStream<Uint8Array>("bytes", { codec: rawCodec });
       const producer = hub.streams.produce(Bytes, { egress: { bytesPerSecond: 100_000 } });
-      const members = nodes.map(({ streams }) => streams.consume(Bytes, { group: "workers" }));
+      const members = nodes.map(({ streams }) =>
+        streams.work(Bytes, () => {}, { group: "workers" }),
+      );
       await cluster.within(5_000, producer.when.subscribed({ atLeast: 2 }));
-      for (const member of members) {
-        void (async () => {
-          for await (const _ of member);
-        })();
-      }
       const sending = (async () => {
         for (let count = 0; count < 2_000; count++) await producer.send(new Uint8Array(996));
       })();
@@ -164,27 +162,12 @@ describe("the members of a consumer group", () => {
         },
       });
       const producer = hub.streams.produce(Orders);
-      const consumer = node.streams.consume(Orders, { group: "workers" });
-      for (const order of [{}, { customer: { id: 1 } }]) {
-        await cluster.within(5_000, producer.send(order));
-        expect(await cluster.within(1_000, consumer.receive())).toEqual(order);
-      }
-    }));
-
-  it("apply their filter to the items that they get", () =>
-    inCluster(async (cluster) => {
-      const [hub, node] = await Promise.all([cluster.node(), cluster.node()]);
-      const Orders = defineStream<{ total: number }>("orders");
-      const producer = hub.streams.produce(Orders);
-      const options = { group: "workers", filter: { total: { $lt: 3 } } } as const;
-      const consumer = node.streams.consume(Orders, options);
-      const items: number[] = [];
-      void (async () => {
-        for await (const { total } of consumer) items.push(total);
-      })();
-      for (const total of numbers(10)) await cluster.within(5_000, producer.send({ total }));
-      await cluster.within(500, producer.close()); // the others are acknowledged too
-      expect(items).toEqual([0, 1, 2]);
+      const handled: unknown[] = [];
+      node.streams.work(Orders, (order) => handled.push(order), { group: "workers" });
+      const orders = [{}, { customer: { id: 1 } }];
+      for (const order of orders) await cluster.within(5_000, producer.send(order));
+      await cluster.within(1_000, producer.flush());
+      expect(handled).toEqual(orders);
     }));
 
   it("find what was left when all were away for a while", () =>
@@ -203,56 +186,303 @@ describe("the members of a consumer group", () => {
       await cluster.until(() => after[0]?.items.length === 2, 20_000);
       expect(after[0]?.items).toEqual([0, 1]);
     }));
+});
 
-  it("may leave a loop: the item that was not acknowledged comes again", () =>
+const group = "workers";
+const forever = () => new Promise<void>(() => {});
+/** Items with the same last digit have the same key. */
+const ByDigit = defineStream<number>("by digit", { partitionBy: (number) => number % 10 });
+
+describe("a handler that throws", () => {
+  it("gets only that item again, after growing delays, until it is a dead letter", () =>
+    inCluster(async (cluster) => {
+      const producer = (await cluster.node()).streams.produce(ByDigit);
+      const events: (number | string)[] = [];
+      const attempts: { attempt: number; atMs: number }[] = [];
+      const handle = async (item: number, { attempt }: { attempt: number }) => {
+        if (item !== 9) return void events.push(item);
+        attempts.push({ attempt, atMs: cluster.world.clock().monotonic() });
+        throw new Error("poison");
+      };
+      const workers = [await cluster.node(), await cluster.node()].map(({ streams }) =>
+        streams.work(ByDigit, handle, {
+          group,
+          retry: { attempts: 4, firstMs: 1_000 },
+          onDeadLetter: (item, error, run) => events.push(`${item}: ${error}, ${run.attempt}`),
+        }),
+      );
+      for (const number of numbers(200)) await producer.send(number);
+      await cluster.within(8_000, producer.flush());
+      const ofKey = numbers(200).filter((number) => number % 10 === 9);
+      expect(events.slice(180)).toEqual(["9: Error: poison, 4", ...ofKey.slice(1)]);
+      expect(new Set(events).size).toBe(200);
+      expect(attempts.map(({ attempt }) => attempt)).toEqual([1, 2, 3, 4]);
+      for (const [index, { atMs }] of attempts.slice(1).entries()) {
+        expect(atMs - (attempts[index]?.atMs ?? 0)).toBeGreaterThanOrEqual(500 * 2 ** index);
+      }
+      const sum = (name: "done" | "failed" | "deadLetters") =>
+        workers.reduce((all, { stats }) => all + stats[name], 0);
+      expect([sum("done"), sum("failed"), sum("deadLetters")]).toEqual([200, 4, 1]);
+    }));
+
+  it("does not slow down the other items", () =>
     inCluster(async (cluster) => {
       const [hub, node] = await Promise.all([cluster.node(), cluster.node()]);
       const producer = hub.streams.produce(Count);
-      const consumer = node.streams.consume(Count, { group: "workers" });
-      for (const number of numbers(3)) await cluster.within(5_000, producer.send(number));
-      const items: number[] = [];
-      for await (const item of consumer) if (items.push(item) === 2) break;
-      for await (const item of consumer) if (items.push(item) === 4) break;
-      expect(items).toEqual([0, 1, 1, 2]);
+      const done: number[] = [];
+      const handle = (item: number, { attempt }: { attempt: number }) => {
+        if (item % 20 === 19 && attempt === 1) throw new Error("try again");
+        done.push(item);
+      };
+      node.streams.work(Count, handle, { group });
+      for (const number of numbers(1_000)) await producer.send(number);
+      await cluster.within(500, producer.flush());
+      expect(done.sort((a, b) => a - b)).toEqual(numbers(1_000));
     }));
 
-  it("may leave loops as often as they like, however small their window is", () =>
+  it.each([
+    ["there is no `onDeadLetter`", {}],
+    ["`onDeadLetter` throws", { onDeadLetter: () => Promise.reject(new Error("full")) }],
+  ])("keeps its item while %s", (_, options) =>
+    inCluster(async (cluster) => {
+      const { log, lines } = warnings();
+      const node = await cluster.nodeWith({ log });
+      const producer = node.streams.produce(Count);
+      const handle = (_: number, { attempt }: { attempt: number }) => {
+        if (attempt < 12) throw new Error("the database is down");
+      };
+      const worker = node.streams.work(Count, handle, { group, ...options });
+      await producer.send(0);
+      await cluster.within(200_000, producer.flush());
+      expect(worker.stats).toMatchObject({ done: 1, failed: 11, deadLetters: 0 });
+      expect(lines[0]?.message).toBe("a handler threw an error; its item will be tried again");
+    }),
+  );
+});
+
+describe("a worker", () => {
+  it("handles as many items at a time as its concurrency, and those of a key in order", () =>
     inCluster(async (cluster) => {
       const [hub, node] = await Promise.all([cluster.node(), cluster.node()]);
-      const Texts = defineStream<string>("texts");
-      const producer = hub.streams.produce(Texts);
-      const consumer = node.streams.consume(Texts, {
-        group: "workers",
-        tuning: { windowBytes: 1_024 },
+      const Bookings = defineStream<number>("bookings", {
+        partitionBy: (number) => Math.floor(number / 2) % 5,
       });
-      const texts = numbers(8).map((number) => `${number}`.repeat(300));
-      for (const text of texts) await cluster.within(5_000, producer.send(text));
-      for (let round = 0; round < 8; round++) {
-        const loop = consumer[Symbol.asyncIterator]();
-        expect((await cluster.within(20_000, loop.next())).value).toBe(texts[0]);
-        await cluster.sleep(100); // the next item arrives
-        await loop.return?.();
+      const producer = hub.streams.produce(Bookings);
+      const accounts: number[][] = [[], [], [], [], []];
+      let [running, most] = [0, 0];
+      const book = async (number: number) => {
+        const account = Math.floor(number / 2) % 5;
+        const before = accounts[account] ?? [];
+        most = Math.max(most, ++running);
+        await cluster.sleep(5 + ((number * 7) % 11));
+        accounts[account] = [...before, number];
+        running--;
+      };
+      node.streams.work(Bookings, book, { group, concurrency: 4 });
+      for (const number of numbers(200)) await producer.send(number);
+      await cluster.within(1_000, producer.flush());
+      expect(most).toBe(4);
+      expect(accounts).toEqual(
+        numbers(5).map((account) => numbers(200).filter((n) => Math.floor(n / 2) % 5 === account)),
+      );
+    }));
+
+  it("needs no round trip for each item of a single key", () =>
+    inCluster(async (cluster) => {
+      const [hub, node] = await Promise.all([cluster.node(), cluster.node()]);
+      const producer = hub.streams.produce(ByDigit);
+      const done: number[] = [];
+      node.streams.work(ByDigit, (item) => done.push(item / 10), { group, concurrency: 8 });
+      for (const number of numbers(5_000)) await producer.send(number * 10);
+      await cluster.within(500, producer.flush());
+      expect(done).toEqual(numbers(5_000));
+    }));
+
+  it.each(["worker", "node"])("finishes its item before the %s has closed", (closed) =>
+    inCluster(async (cluster) => {
+      const [hub, oldNode, newNode] = [
+        await cluster.node(),
+        await cluster.node(),
+        await cluster.node(),
+      ];
+      const producer = hub.streams.produce(ByDigit);
+      const events: string[] = [];
+      const taking = (name: string, ms: number) => async (item: number) => {
+        events.push(`${name} begins ${item}`);
+        await cluster.sleep(ms);
+        events.push(`${name} ends ${item}`);
+      };
+      const old = oldNode.streams.work(ByDigit, taking("old", 5_000), { group });
+      for (const item of [0, 10]) await producer.send(item);
+      await cluster.until(() => events.length > 0);
+      await newNode.streams.work(ByDigit, taking("new", 10), { group }).when.subscribed();
+      await (closed === "node" ? oldNode : old).close();
+      await producer.flush();
+      expect(events).toEqual(["old begins 0", "old ends 0", "new begins 10", "new ends 10"]);
+    }),
+  );
+
+  it("aborts a handler that outlasts the time for closing, and its item is no dead letter", () =>
+    inCluster(async (cluster) => {
+      const node = await cluster.node();
+      const producer = node.streams.produce(Count);
+      const events: string[] = [];
+      const old = node.streams.work(
+        Count,
+        (_, { signal }) =>
+          new Promise((_, reject) => {
+            events.push("begun");
+            signal.onabort = () => reject(events.push("aborted"));
+          }),
+        { group, retry: { attempts: 1 }, onDeadLetter: () => events.push("dead") },
+      );
+      await producer.send(0);
+      await cluster.until(() => events.length > 0);
+      node.streams.work(Count, () => events.push("done"), { group });
+      await cluster.within(30_001, old.close());
+      await producer.flush();
+      expect(events).toEqual(["begun", "aborted", "done"]);
+    }));
+
+  it("leaves items that it cannot read to a member that can, even to one that comes later", () =>
+    inCluster(async (cluster) => {
+      const orderOf = (ways: string[]) =>
+        defineStream("order", {
+          schema: v.object({ id: v.number(), way: v.picklist(ways) }),
+          partitionBy: ({ id }) => id % 10,
+        });
+      const [Old, New] = [orderOf(["post"]), orderOf(["post", "courier"])];
+      const [hub, oldNode, newNode] = [
+        await cluster.node(),
+        await cluster.node(),
+        await cluster.node(),
+      ];
+      const producer = hub.streams.produce(New);
+      const done: number[] = [];
+      const old = oldNode.streams.work(Old, ({ id }) => done.push(id), { group });
+      for (const id of numbers(200)) {
+        await producer.send({ id, way: id % 20 < 5 ? "courier" : "post" });
+      }
+      await cluster.sleep(10_000);
+      expect(done.toSorted((a, b) => a - b)).toEqual(numbers(200).filter((id) => id % 10 >= 5));
+      expect(hub.status.value.problems).toMatchObject([{ name: "stream.unreadable" }]);
+      newNode.streams.work(New, ({ id }) => done.push(id), { group });
+      await cluster.within(5_000, producer.flush());
+      for (const key of numbers(10)) {
+        const isOfKey = (id: number) => id % 10 === key;
+        expect(done.filter(isOfKey)).toEqual(numbers(200).filter(isOfKey));
+      }
+      expect(old.stats.gaps).toBe(0);
+      await cluster.until(() => hub.status.value.problems.length === 0, 6_000);
+    }));
+
+  it("that is stuck holds back only the key that it works on, and the producer reports it", () =>
+    inCluster(async (cluster) => {
+      const { log, lines } = warnings();
+      const [hub, stuck] = [await cluster.nodeWith({ log }), await cluster.node()];
+      const producer = hub.streams.produce(ByDigit);
+      const done: number[] = [];
+      const work = (item: number) => done.push(item);
+      // It is fast at first, so it has many items when it gets stuck.
+      stuck.streams.work(ByDigit, (item) => (item === 503 ? forever() : work(item)), { group });
+      for (const number of numbers(1_000)) await producer.send(number);
+      await cluster.sleep(500);
+      (await cluster.node()).streams.work(ByDigit, work, { group });
+      await cluster.sleep(40_000);
+      const expected = numbers(1_000).filter((number) => number < 503 || number % 10 !== 3);
+      expect(done.toSorted((a, b) => a - b)).toEqual(expected);
+      expect(lines).toMatchObject([{ facts: { group, member: stuck.peer, sequence: 503 } }]);
+      expect(hub.status.value.problems).toMatchObject([{ name: "stream.member-stuck" }]);
+    }));
+
+  it("runs each handler outside of the asynchronous context of its caller", () =>
+    inCluster(async (cluster) => {
+      const tenant = new AsyncLocalStorage<string>();
+      const node = await cluster.node();
+      const producer = node.streams.produce(Count);
+      const seen: unknown[] = [];
+      const handle = () => {
+        seen.push(tenant.getStore());
+        tenant.enterWith("blue");
+      };
+      await tenant.run("red", async () => {
+        node.streams.work(Count, handle, { group });
+        for (const number of numbers(20)) await producer.send(number);
+      });
+      await producer.flush();
+      expect(seen).toEqual(numbers(20).map(() => undefined));
+    }));
+
+  it("refuses options that would lose items", () =>
+    inCluster(async (cluster) => {
+      const { streams } = await cluster.node();
+      const work = (options: object) => () => streams.work(Count, () => {}, options as never);
+      expect(work({})).toThrow("needs the name of a consumer group");
+      expect(work({ group, retry: { attempts: 3 } })).toThrow("needs `onDeadLetter`");
+      expect(work({ group, filter: {} })).toThrow('no option "filter"');
+      expect(work({ group, concurrency: 0 })).toThrow(RangeError);
+      expect(() => streams.consume(Count, { group } as never)).toThrow("needs a handler");
+    }));
+});
+
+describe("a producer", () => {
+  it("that closes too early warns, and tells the group how many items it has not finished", () =>
+    inCluster(async (cluster) => {
+      const { log, lines } = warnings();
+      const [hub, node] = [await cluster.nodeWith({ log }), await cluster.node()];
+      const producer = hub.streams.produce(Count);
+      const gaps: unknown[] = [];
+      const onGap = (gap: unknown) => gaps.push(gap);
+      node.streams.work(Count, (item) => (item < 3 ? undefined : forever()), { group, onGap });
+      for (const number of numbers(10)) await producer.send(number);
+      await cluster.within(2_100, producer.close());
+      await cluster.sleep(100);
+      expect(gaps).toEqual([{ producer: hub.peer, count: 7 }]);
+      expect(lines).toMatchObject([{ facts: { group, items: 7 } }]);
+    }));
+
+  it("that drops the oldest items keeps the order of the others, and reports the exact number", () =>
+    inCluster(async (cluster) => {
+      const [hub, node] = await Promise.all([cluster.node(), cluster.node()]);
+      const producer = hub.streams.produce(ByDigit, {
+        lag: { policy: "drop-oldest", itemsMax: 20 },
+      });
+      const done: number[] = [];
+      const handle = async (item: number, { attempt }: { attempt: number }) => {
+        await cluster.sleep(10);
+        if (item % 7 === 0 && attempt === 1) throw new Error("try again");
+        done.push(item);
+      };
+      const worker = node.streams.work(ByDigit, handle, { group, concurrency: 2 });
+      for (const number of numbers(500)) {
+        await producer.send(number);
+        await cluster.sleep(1);
+      }
+      await cluster.within(5_000, producer.flush());
+      expect(done.length).toBeLessThan(200);
+      expect(done.length + worker.stats.gaps).toBe(500);
+      for (const key of numbers(10)) {
+        const ofKey = done.filter((item) => item % 10 === key);
+        expect(ofKey).toEqual(ofKey.toSorted((a, b) => a - b));
       }
     }));
 
-  it("work on as many items at a time as they have loops", () =>
+  it("keeps a group without members, however many groups another peer leaves behind", () =>
     inCluster(async (cluster) => {
-      const [hub, node] = await Promise.all([cluster.node(), cluster.node()]);
-      const producer = hub.streams.produce(Count);
-      const consumer = node.streams.consume(Count, { group: "workers" });
-      const busy = new Set<number>();
-      let most = 0;
-      const work = async () => {
-        for await (const item of consumer) {
-          busy.add(item);
-          most = Math.max(most, busy.size);
-          await cluster.sleep(1_000);
-          busy.delete(item);
-        }
+      const [hub, node, other] = [await cluster.node(), await cluster.node(), await cluster.node()];
+      const producer = hub.streams.produce(Count, { onlineWhen: { atLeast: 0 } });
+      const visit = async ({ streams }: Node, group: string) => {
+        const worker = streams.work(Count, () => {}, { group });
+        await worker.when.subscribed();
+        await worker.close();
+        await producer.when.unsubscribed();
       };
-      for (let loop = 0; loop < 8; loop++) void work();
-      for (const number of numbers(40)) await cluster.within(10_000, producer.send(number));
-      await cluster.sleep(3_000);
-      expect(most).toBe(8);
+      await visit(node, group);
+      await producer.send(7);
+      for (const number of numbers(70)) await visit(other, `group ${number}`);
+      const done: number[] = [];
+      node.streams.work(Count, (item) => done.push(item), { group });
+      await cluster.sleep(1_000);
+      expect(done).toEqual([7]);
     }));
 });

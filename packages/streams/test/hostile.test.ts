@@ -4,7 +4,7 @@ import { frame, frameKinds } from "@mosaik/transport/advanced";
 import { describe, expect, it } from "vitest";
 import { attemptsMax } from "../src/config.ts";
 import { defineStream } from "../src/index.ts";
-import { type StreamMessage, StreamProtocol } from "../src/wire.ts";
+import { type Settle, type StreamMessage, StreamProtocol } from "../src/wire.ts";
 import { type Cluster, inCluster, type ManualNode } from "./cluster.ts";
 
 const Text = defineStream<string>("text");
@@ -110,16 +110,21 @@ describe("a producer", () => {
       expect(producer.consumers).toEqual([]);
     }));
 
-  it("closes the link of a group's member that acknowledges items that it has not taken", () =>
+  it("closes the link of a group's member that acknowledges items that it does not have", () =>
     inCluster(async (cluster) => {
       const { node, producer, open } = await rig(cluster);
-      for (const counts of [{ taken: 2 }, { taken: 0, acknowledged: 1 }, { bytes: 1_000_000 }]) {
+      const claims: Partial<Settle>[] = [
+        { done: [1_000, 1] },
+        { done: [0, Number.MAX_SAFE_INTEGER] },
+        { returned: [{ id: 1_000, reason: "failed" }] },
+      ];
+      for (const claim of claims) {
         const member = await open();
-        member.link.send({ ...subscribe(node), group: { name: "workers", member: 1 } });
+        member.link.send({ ...subscribe(node), group: { name: "workers", concurrency: 1 } });
         await cluster.until(() => producer.consumers.length === 1);
         await producer.send("hello");
-        await cluster.until(() => member.messages.some(({ kind }) => kind === "items"));
-        member.link.send({ kind: "credit", ...counts });
+        await cluster.until(() => member.messages.some(({ kind }) => kind === "assign"));
+        member.link.send({ kind: "settle", ...claim });
         await cluster.until(() => member.reason !== undefined);
         expect(member.reason?.name).toBe("protocol-violation");
         await cluster.until(() => producer.consumers.length === 0);

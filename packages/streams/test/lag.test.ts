@@ -137,7 +137,8 @@ describe("a consumer that does not read", () => {
       const [n0, n1, n2] = await Promise.all([cluster.node(), cluster.node(), cluster.node()]);
       const producer = n0.streams.produce(Bytes, { lag: { itemsMax: 50 } });
       n1.streams.consume(Bytes, { tuning: { windowBytes: 10_000 } });
-      const got = readAll(n2.streams.consume(Bytes, { group: "workers" }));
+      const got: Uint8Array[] = [];
+      n2.streams.work(Bytes, (item) => got.push(item), { group: "workers" });
       await cluster.within(3_000, producer.when.subscribed({ atLeast: 2 }));
       for (let number = 0; number < 200; number++) void producer.send(numbered(number));
       await cluster.until(() => got.length === 200, 1_500);
@@ -148,7 +149,7 @@ describe("a consumer that does not read", () => {
       const [n0, n1, n2] = await Promise.all([cluster.node(), cluster.node(), cluster.node()]);
       const producer = n0.streams.produce(Bytes, { lag: { itemsMax: 100 } });
       const consumer = n1.streams.consume(Bytes, { tuning: { windowBytes: 10_000 } });
-      n2.streams.consume(Bytes, { group: "workers", tuning: { windowBytes: 2_000 } });
+      n2.streams.work(Bytes, () => new Promise(() => {}), { group: "workers" });
       await cluster.within(3_000, producer.when.subscribed({ atLeast: 2 }));
       let sent = await flood(cluster, producer, 1_000);
       await cluster.sleep(2_000);
@@ -353,22 +354,21 @@ describe("a producer that closes before a consumer has read", () => {
     }),
   );
 
-  it.each([
-    ["a member of a group", { group: "workers", tuning: { windowBytes: 2_000 } }, undefined],
-    ["items that are still on a slow link", {}, { bytesPerSecond: 20_000 }],
-  ])("warns also for %s", (_, options, network) =>
-    inCluster(async (cluster) => {
-      const { log, lines } = warnings();
-      const [n0, n1] = await Promise.all([cluster.nodeWith({ log }), cluster.node()]);
-      const producer = n0.streams.produce(Bytes);
-      const consumer = n1.streams.consume(Bytes, options);
-      await cluster.within(5_000, consumer.when.subscribed());
-      await flood(cluster, producer, 1_000);
-      await cluster.within(2_100, producer.close());
-      expect(consumer.stats.items).toBeLessThan(1_000);
-      expect(lines).toMatchObject([{ facts: { consumers: [n1.peer] } }]);
-    }, network),
-  );
+  it("warns also for items that are still on a slow link", () =>
+    inCluster(
+      async (cluster) => {
+        const { log, lines } = warnings();
+        const [n0, n1] = await Promise.all([cluster.nodeWith({ log }), cluster.node()]);
+        const producer = n0.streams.produce(Bytes);
+        const consumer = n1.streams.consume(Bytes);
+        await cluster.within(5_000, consumer.when.subscribed());
+        await flood(cluster, producer, 1_000);
+        await cluster.within(2_100, producer.close());
+        expect(consumer.stats.items).toBeLessThan(1_000);
+        expect(lines).toMatchObject([{ facts: { consumers: [n1.peer] } }]);
+      },
+      { bytesPerSecond: 20_000 },
+    ));
 
   it("loses nothing if it was flushed first", () =>
     inCluster(async (cluster) => {

@@ -26,12 +26,16 @@ it("members of consumer groups get trace contexts, also with low priority", () =
   inCluster(async (cluster) => {
     const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
     const producer = n0.streams.produce(Orders, { traces: true, priority: "low" });
-    const member = n1.streams.consume(Orders, { group: "workers", filter: { id: { $gt: 1 } } });
+    const traces: unknown[] = [];
+    n1.streams.work(Orders, (item, run) => traces.push([item, run.trace]), { group: "workers" });
     await cluster.until(() => producer.consumers.length === 1);
-    await producer.send({ id: 1 }, { trace });
+    await producer.send({ id: 1 });
     await producer.send({ id: 2 }, { trace });
-    const { value } = await member.deliveries()[Symbol.asyncIterator]().next();
-    expect(value).toMatchObject({ item: { id: 2 }, sequence: 1, trace });
+    await producer.flush();
+    expect(traces).toEqual([
+      [{ id: 1 }, undefined],
+      [{ id: 2 }, trace],
+    ]);
   }));
 
 it("consumers of encoded items and of another version get them without trace contexts", () =>
@@ -43,7 +47,8 @@ it("consumers of encoded items and of another version get them without trace con
     });
     const producer = n0.streams.produce(Next, { traces: true });
     const earlier = n1.streams.consume(Orders);
-    const member = n1.streams.consume(Orders, { group: "workers" });
+    const handled: unknown[] = [];
+    n1.streams.work(Orders, (item) => handled.push(item), { group: "workers" });
     const received: Uint8Array[] = [];
     const listener = {
       onSubscribed: () => {},
@@ -54,7 +59,8 @@ it("consumers of encoded items and of another version get them without trace con
     n1.streams.consumeRaw(Next, { listener });
     await cluster.until(() => producer.consumers.length === 3);
     await producer.send({ number: 7 }, { trace });
-    expect(await member.receive()).toEqual({ id: 7 });
+    await producer.flush();
+    expect(handled).toEqual([{ id: 7 }]);
     expect(await earlier.receive()).toEqual({ id: 7 });
     await cluster.until(() => received.length === 1);
     expect(received).toEqual([Next.codec.encode({ number: 7 })]);

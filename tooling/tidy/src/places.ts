@@ -79,10 +79,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/transport/src/framing.ts": [],
   "packages/streams/src/consumer/subscribe-retry.ts": ["@mosaik/primitives"],
   "packages/streams/src/credit.ts": ["@mosaik/transport/advanced"],
-  "packages/streams/src/producer/group-queue.ts": [
-    "@mosaik/primitives",
-    "@mosaik/transport/advanced",
-  ],
+  "packages/streams/src/producer/work-queue.ts": ["@mosaik/primitives"],
   "packages/streams/src/producer/lag-policies.ts": [],
   "packages/streams/src/producer/member-pace.ts": [],
   "packages/streams/src/producer/send-queue.ts": ["@mosaik/transport/advanced"],

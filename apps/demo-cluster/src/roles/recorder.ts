@@ -17,12 +17,11 @@ export function recorder({ node, name, reporter, key }: RoleContext): Work {
   const readings: Reading[] = [];
   const summaries: Summary[] = [];
   const raw = node.streams.consume(Telemetry, { peers: anyOf(flowOf(Telemetry).from) });
-  const gist = node.streams.consume(Summaries, {
+  void reporter.follow(raw, (reading) => keep(readings, reading));
+  reporter.record(Summaries, (summary) => keep(summaries, summary), {
     peers: anyOf(flowOf(Summaries).from),
     group: "recorders",
   });
-  void reporter.follow(raw, (reading) => keep(readings, reading));
-  void reporter.record(gist, (summary) => keep(summaries, summary));
   void node.history.retain(Summaries, { peers: { produce: anyOf(flowOf(Summaries).from) } });
   reporter.folds(node.views.fold(Totals));
   void joinLedger(node, key, "observer").then((group) => reporter.keeps(group));

@@ -118,7 +118,7 @@ const work: Readonly<Record<string, (node: Node, name: string) => Promise<void>>
     });
     await chores.add("the fence", { key: "paint" });
     void each(node.streams.consume(Summaries), () => {});
-    void each(node.streams.consume(Readings, { group: "climate" }), () => {});
+    node.streams.work(Readings, () => {}, { group: "climate" });
     await node.collections.reader(Latest, { ...options, storage: memoryStorage() });
   },
   async "slow-reader"(node) {

@@ -28,16 +28,8 @@ export async function openOurs({ addresses }: Place): Promise<SharingSide> {
   return {
     address: node.addresses[0] ?? "",
     async join(process) {
-      const consumer = node.streams.consume(Items, { group: "workers" });
-      void (async () => {
-        for await (const items of consumer.batches()) {
-          for (const item of items) {
-            const done = process(item);
-            if (done !== undefined) await done;
-          }
-        }
-      })();
-      await consumer.when.subscribed();
+      const worker = node.streams.work(Items, (item) => process(item), { group: "workers" });
+      await worker.when.subscribed();
     },
     ready: async (members) => {
       await produced().when.subscribed({ atLeast: members });

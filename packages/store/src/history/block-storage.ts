@@ -76,5 +76,12 @@ export interface BlockLog<Place = unknown> {
   read(places: readonly Place[]): Promise<StoredRecord[] | undefined>;
   /** Deletes records and their content for good, and replaces the list of dropped runs. */
   drop(places: readonly Place[], dropped: readonly DroppedRun[]): Promise<void>;
+  /** Reads what {@link writeGroups} stored last; `undefined` if it was never called. */
+  readGroups(): Promise<Uint8Array | "damaged" | undefined>;
+  /**
+   * Replaces the positions of the stream's consumer groups durably, completely or not at all. It need not wait for the
+   * calls that concern records. There is one call at a time, and it ends before `close` is called.
+   */
+  writeGroups(bytes: Uint8Array): Promise<void>;
   close(): Promise<void>;
 }

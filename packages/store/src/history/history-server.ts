@@ -21,6 +21,8 @@ import {
 import type { LinkListener } from "@mosaik/transport";
 import { frameHeaderBytes, frameKinds, writeFrameHeader } from "@mosaik/transport/advanced";
 import { blockBytesMax, fetchBytesMax, fetchesMax, type HistoryEnvironment } from "../config.ts";
+import type { GroupPositions } from "../consumer-groups/group-positions.ts";
+import { PositionsSender } from "../consumer-groups/positions-link.ts";
 import { type Frames, firstOf, withinCredit, withoutFirst } from "../frames.ts";
 import type { Offset } from "../position.ts";
 import { ReaderAcceptor } from "../reader-acceptor.ts";
@@ -47,6 +49,7 @@ interface ServedStream {
   readonly earlier: readonly number[];
   readonly translation: Translation | undefined;
   history: StoredHistory | undefined;
+  positions: GroupPositions | undefined;
   accept: PeerDecisions | undefined;
   initialState: EncodedInitialState | undefined;
   /** The readers, each with its last known catalog entry. */
@@ -84,16 +87,19 @@ export class HistoryServer {
   serveHistory(
     definition: StreamIdentity,
     history: StoredHistory,
+    positions: GroupPositions,
     given: PeerRule | undefined,
   ): Disposable {
     const accept = allRules(definition.allow?.consume, given);
     const stream = this.#stream(definition);
     const { clock, log } = this.#environment.context;
     stream.history = history;
+    stream.positions = positions;
     const review = (): void => this.#nextReview.schedule();
     stream.accept = accept && new PeerDecisions(accept, { clock, log, review });
     return this.#offer("stream.history", definition, () => {
       stream.history = undefined;
+      stream.positions = undefined;
       stream.accept?.close();
       stream.accept = undefined;
     });
@@ -139,6 +145,7 @@ export class HistoryServer {
       earlier: isWhole ? [...definition.previous.keys()] : [],
       translation: isWhole ? translationOf(definition, () => log) : undefined,
       history: undefined,
+      positions: undefined,
       accept: undefined,
       initialState: undefined,
       links: new Map<HistoryLink, PeerInfo | undefined>(),
@@ -227,6 +234,8 @@ class ServedReader implements LinkListener<HistoryMessage> {
   #response: ChunkedResponse | undefined;
   #waiting: { batch: Frames; readonly atMs: number } | undefined;
   #isReading = false;
+  /** Set if the reader is another keeper that follows the positions of consumer groups. */
+  #positions: PositionsSender | undefined;
 
   constructor(init: {
     readonly link: HistoryLink;
@@ -257,6 +266,11 @@ class ServedReader implements LinkListener<HistoryMessage> {
         if (this.#requests.length >= fetchesMax) return this.#link.close("protocol-violation");
         this.#requests.push(message);
         return this.#pump();
+      case "follow-groups":
+        if (this.#positions !== undefined) return this.#link.close("protocol-violation");
+        if (this.#stream.positions === undefined) return this.#link.close("not-found");
+        this.#positions = new PositionsSender(this.#link, this.#stream.positions);
+        return this.#positions.send();
       case "credit":
         if (!this.#credit.restore(message.bytes)) return this.#link.close("protocol-violation");
         return this.#pump();
@@ -266,10 +280,12 @@ class ServedReader implements LinkListener<HistoryMessage> {
   }
 
   drained(): void {
+    this.#positions?.send();
     this.#pump();
   }
 
   closed(): void {
+    this.#positions?.close();
     this.#requests.length = 0;
     this.#lists.length = 0;
     this.#response = undefined;

@@ -72,6 +72,8 @@ interface BlockSchema extends DBSchema {
   /** The checksum of a record, followed by its frames. */
   frames: { key: number; value: Uint8Array };
   manifest: { key: "dropped"; value: readonly DroppedRun[] };
+  /** The checksum of the positions of consumer groups, followed by them. */
+  groups: { key: "positions"; value: Uint8Array };
 }
 
 type Database = IDBPDatabase<BlockSchema>;
@@ -94,6 +96,7 @@ class IndexedDbLog implements BlockLog<number> {
           created.createObjectStore("headers", { autoIncrement: true });
           created.createObjectStore("frames");
           created.createObjectStore("manifest");
+          created.createObjectStore("groups");
         },
       });
       return new IndexedDbLog(database, await findRecords(database), release);
@@ -154,6 +157,20 @@ class IndexedDbLog implements BlockLog<number> {
       change.objectStore("manifest").put(dropped, "dropped"),
       change.done,
     ]);
+  }
+
+  async readGroups(): Promise<Uint8Array | "damaged" | undefined> {
+    const value: unknown = await this.#database.get("groups", "positions");
+    if (value === undefined) return undefined;
+    if (!(value instanceof Uint8Array)) return "damaged";
+    const bytes = value.subarray(checksumBytes);
+    return equalBytes(sha256(bytes), value.subarray(0, checksumBytes)) ? bytes : "damaged";
+  }
+
+  async writeGroups(bytes: Uint8Array): Promise<void> {
+    const change = this.#database.transaction("groups", "readwrite", durably);
+    const value = concatBytes(sha256(bytes), bytes);
+    await Promise.all([change.store.put(value, "positions"), change.done]);
   }
 
   async close(): Promise<void> {

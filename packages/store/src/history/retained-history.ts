@@ -14,6 +14,7 @@ import {
 import type { StreamIdentity } from "@mosaik/streams";
 import { framesCost, isDefinition, type RawSource } from "@mosaik/streams/advanced";
 import {
+  groupLimits,
   type HistoryEnvironment,
   ownItemsWaitMs,
   reportedProducersMax,
@@ -22,6 +23,8 @@ import {
   retainPatience,
   retainWindowBytes,
 } from "../config.ts";
+import { GroupKeeper } from "../consumer-groups/group-keeper.ts";
+import type { GroupPositions } from "../consumer-groups/group-positions.ts";
 import { historyMetrics, type RetainedStream } from "../diagnostics.ts";
 import type { VersionedFrames } from "../frames.ts";
 import type { PeersByRole } from "../peers.ts";
@@ -58,6 +61,14 @@ export interface RetainOptions {
   readonly storage?: BlockStorage | "memory";
   /** Decides which peers may read the history, in addition to `allow.consume` of the definition. Default: all. */
   readonly allow?: PeerRule;
+  /** Settings for experts. */
+  readonly tuning?: {
+    /**
+     * How long consumer groups wait for another keeper that is away, wherever it may have items that this keeper lacks,
+     * in milliseconds. **After that, items that only the absent keeper has are lost for the groups.** Default: 10 minutes.
+     */
+    readonly absentKeeperMs?: number;
+  };
 }
 
 export const retainOptions: OptionNames<RetainOptions> = {
@@ -67,6 +78,7 @@ export const retainOptions: OptionNames<RetainOptions> = {
   storage: true,
   allow: true,
   peers: true,
+  tuning: true,
 };
 
 /** State and size of a {@link RetainedHistory}. */
@@ -97,6 +109,7 @@ export class RetainedHistory {
   readonly #environment: HistoryEnvironment;
   readonly #history: StoredHistory;
   readonly #reader: ReplayReader;
+  readonly #groups: GroupKeeper;
   readonly #offer: Disposable;
   readonly #status: WatchSource<HistoryStatus>;
   readonly #position = new WatchSource<Position>(new Map());
@@ -120,6 +133,7 @@ export class RetainedHistory {
       readonly peers: PeersByRole;
       readonly storage: BlockStorage | undefined;
       readonly log: BlockLog | undefined;
+      readonly positions: GroupPositions;
     },
     onClose: () => void,
   ) {
@@ -127,6 +141,7 @@ export class RetainedHistory {
       this.#countDamaged();
       this.#status.set({ ...this.#status.value, ...this.#figures() });
       this.#position.set(this.position);
+      if (this.#groups.hasGroups) this.#groups.onRetained(this.#history.runs());
     });
     const { context } = environment;
     const limits = parseLimits(options);
@@ -178,7 +193,12 @@ export class RetainedHistory {
         onUnsubscribed: ({ peer }) => this.#confirming.delete(peer),
       },
     });
-    this.#offer = server.serveHistory(stream, this.#history, options.allow);
+    const { positions, allow, peers, tuning } = options;
+    const servers = peers.serve ?? (() => true);
+    const absentKeeperMs = tuning?.absentKeeperMs ?? groupLimits.absentKeeperMs;
+    const keeper = { environment, definition: stream, positions, servers, absentKeeperMs };
+    this.#groups = new GroupKeeper(keeper, allow);
+    this.#offer = server.serveHistory(stream, this.#history, positions, allow);
     this.#countDamaged();
   }
 
@@ -291,6 +311,7 @@ export class RetainedHistory {
     this.#status.set({ ...this.#status.value, state: "failed", error });
     for (const { source } of this.#confirming.values()) source.confirm?.("failed");
     this.#reader.close();
+    void this.#groups.close();
     this.#offer[Symbol.dispose]();
   }
 
@@ -304,9 +325,12 @@ export class RetainedHistory {
   }
 
   async #close(): Promise<void> {
+    const closingGroups = this.#groups.close();
+    // Other keepers get the last positions over the links that end with the offer.
+    if (this.#groups.hasGroups) await closingGroups;
     this.#offer[Symbol.dispose]();
     this.#onClose();
-    await this.#receiveOwnItems();
+    await Promise.all([this.#receiveOwnItems(), closingGroups]);
     this.#reader.deliverHeld();
     await this.#history.close();
     this.#reader.close();

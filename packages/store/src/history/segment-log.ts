@@ -11,12 +11,7 @@ import type {
   PlacedRecord,
   StoredRecord,
 } from "./block-storage.ts";
-import {
-  checkFormat,
-  headerBytes,
-  historyFormat,
-  RecordFormat,
-} from "./record-format.ts";
+import { checkFormat, headerBytes, historyFormat, RecordFormat } from "./record-format.ts";
 import { type ByteRange, scanSegment } from "./segment-scan.ts";
 
 /** Where a record is: its segment, and the range of its header and frames. */
@@ -85,6 +80,7 @@ class SegmentLog implements BlockLog<SegmentPlace> {
   readonly #hash: Sha256;
   readonly #segmentBytes: number;
   readonly #manifestFile: CheckpointFile;
+  readonly #groupsFile: CheckpointFile;
   /** The segments in the order of their numbers. */
   readonly #segments = new Set<Segment>();
   /** The open files, with the one that was used last at the end. */
@@ -105,6 +101,7 @@ class SegmentLog implements BlockLog<SegmentPlace> {
     this.#hash = hash;
     this.#segmentBytes = segmentBytes;
     this.#manifestFile = new CheckpointFile(directory, hash, "manifest");
+    this.#groupsFile = new CheckpointFile(directory, hash, "groups");
   }
 
   async load(): Promise<void> {
@@ -214,6 +211,14 @@ class SegmentLog implements BlockLog<SegmentPlace> {
         if (this.#segments.has(segment)) await this.#erase(segment, more);
       }
     });
+  }
+
+  readGroups(): Promise<Uint8Array | "damaged" | undefined> {
+    return this.#groupsFile.readIntact();
+  }
+
+  writeGroups(bytes: Uint8Array): Promise<void> {
+    return this.#groupsFile.replace([bytes]);
   }
 
   close(): Promise<void> {

@@ -65,6 +65,8 @@ export interface HistoryClientsInit {
   readonly servers: PeerPredicate;
   /** True to use this node's own history too. */
   readonly own: boolean;
+  /** Nodes that count as retaining the stream even while they are not in the catalog. */
+  readonly expected: Iterable<PeerId>;
   readonly windowBytes: number;
   /** Time whose position the histories report. */
   readonly sinceMs: number | undefined;
@@ -91,11 +93,13 @@ export class HistoryClients {
     const { discovery, context } = environment;
     const catalog = discovery.catalog.value;
     const peers = new Set<PeerId>();
+    // The first node that has an item is asked for it, and this one is the nearest.
+    if (own && catalog.me.offers.get("stream.history")?.has(definition.id)) peers.add(context.peer);
     for (const { peer } of catalog.offering("stream.history", definition.id)) {
       const info = discovery.info(peer);
       if (info !== undefined && servers(info)) peers.add(peer);
     }
-    if (own && catalog.me.offers.get("stream.history")?.has(definition.id)) peers.add(context.peer);
+    for (const peer of this.#init.expected) peers.add(peer);
     this.holdings.isAsking &&= discovery.isAsking("stream.history", definition.id);
     return this.holdings.setPeers(peers);
   }

@@ -9,6 +9,7 @@ import {
 } from "@mosaik/streams/advanced";
 import { type HistoryEnvironment, producersPollMs } from "../config.ts";
 import { type Frames, withoutFirst } from "../frames.ts";
+import type { RetainedRun } from "../history/retained-blocks.ts";
 import type { Offset, Position } from "../position.ts";
 import { HistoryClients, type HistoryRequest } from "./history-client.ts";
 import { type Gap, type NextAction, type Patience, ProducerCursor } from "./producer-cursor.ts";
@@ -42,6 +43,11 @@ export interface ReplayReaderInit {
   readonly own: boolean;
   /** True to use this node's own history. */
   readonly readsOwnHistory: boolean;
+  /**
+   * Set to read only retained items, without subscribing to producers. No item is reported missing before the
+   * `expectedServers` have answered, even those that are not in the catalog, or `gapTimeoutMs` has passed.
+   */
+  readonly historyOnly?: { readonly expectedServers: Iterable<PeerId> };
   readonly sinceMs: number | undefined;
   readonly gapTimeoutMs: number;
   readonly patience?: Patience;
@@ -68,7 +74,7 @@ export class ReplayReader implements RawListener {
   readonly #init: ReplayReaderInit;
   readonly #histories: HistoryClients;
   readonly #cursors = new Map<PeerId, CursorState>();
-  readonly #consumer: RawConsumer;
+  readonly #consumer: RawConsumer | undefined;
   readonly #catalogListener: Disposable;
   /** One review for all changes in a turn of the event loop. */
   readonly #nextReview: OncePerTurn;
@@ -89,6 +95,7 @@ export class ReplayReader implements RawListener {
       alsoReads,
       servers,
       own: readsOwnHistory,
+      expected: init.historyOnly?.expectedServers ?? [],
       windowBytes,
       sinceMs,
       onChange: () => this.#holdingsChanged(),
@@ -96,18 +103,21 @@ export class ReplayReader implements RawListener {
     if (this.#histories.review()) this.#histories.list();
     // A producer with thousands of offers is asked about this one before it matters.
     discovery.catalog.value.offering("stream.initial-state", definition.id);
-    this.#consumer = streams.consumeRaw(definition, {
-      listener: this,
-      own: init.own,
-      keeps: init.keeps === true,
-      alsoReads,
-      tuning: { windowBytes },
-      latestRun: (producer) => this.#cursorOf(producer).cursor.latestRun(this.#histories.holdings),
-      peers: (info) =>
-        (init.producers === undefined || init.producers(info) === true) &&
-        this.#cursorOf(info.peer).cursor.wantsLive &&
-        !this.#closed,
-    });
+    this.#consumer = init.historyOnly
+      ? undefined
+      : streams.consumeRaw(definition, {
+          listener: this,
+          own: init.own,
+          keeps: init.keeps === true,
+          alsoReads,
+          tuning: { windowBytes },
+          latestRun: (producer) =>
+            this.#cursorOf(producer).cursor.latestRun(this.#histories.holdings),
+          peers: (info) =>
+            (init.producers === undefined || init.producers(info) === true) &&
+            this.#cursorOf(info.peer).cursor.wantsLive &&
+            !this.#closed,
+        });
     this.#catalogListener = discovery.catalog.subscribe(() => this.#nextReview.schedule());
     // `peers` was called for all producers in the catalog, so each one has a cursor now.
     context.clock.soon(() => this.#advanceAll());
@@ -131,7 +141,7 @@ export class ReplayReader implements RawListener {
 
   /** True if there are producers and all known items of each were delivered. */
   get isLive(): boolean {
-    const { producers } = this.#consumer;
+    const producers = this.#consumer?.producers ?? [];
     return producers.length > 0 && producers.every(({ peer }) => this.#cursors.get(peer)?.isLive);
   }
 
@@ -157,6 +167,18 @@ export class ReplayReader implements RawListener {
     }
   }
 
+  /** Takes what the history of this node has now, without asking it over a link. */
+  reportOwn(runs: readonly RetainedRun[]): void {
+    if (this.#closed) return;
+    this.#histories.holdings.report(this.#init.environment.context.peer, this.#now(), runs);
+    this.#holdingsChanged();
+  }
+
+  /** Looks again at which nodes retain the stream. This happens by itself when the catalog changes. */
+  review(): void {
+    this.#nextReview.schedule();
+  }
+
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
@@ -164,7 +186,7 @@ export class ReplayReader implements RawListener {
     this.#catalogListener[Symbol.dispose]();
     for (const { timer } of this.#cursors.values()) timer?.cancel();
     this.#histories.close();
-    this.#consumer.close();
+    this.#consumer?.close();
   }
 
   onSubscribed(source: RawSource, sequence: number): void {
@@ -222,14 +244,15 @@ export class ReplayReader implements RawListener {
   #review(): void {
     if (this.#closed) return;
     if (this.#histories.review()) this.#histories.list();
-    this.#consumer.review();
+    this.#consumer?.review();
     this.#advanceAll();
     this.#init.listener.onLiveChanged();
   }
 
   /** Asks the histories from time to time, because no cursor asks for a producer that is still unknown. */
   #pollLater(attempt: number): void {
-    const ms = backoffMs(producersPollMs, attempt, "no-jitter");
+    // Without subscriptions, this is the only way to learn of a new producer that only other nodes retain.
+    const ms = backoffMs(producersPollMs, this.#init.historyOnly ? 1 : attempt, "no-jitter");
     this.#pollTimer = this.#init.environment.context.clock.after(ms, () => {
       this.#histories.list();
       this.#pollLater(attempt + 1);

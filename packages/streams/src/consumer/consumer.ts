@@ -16,20 +16,11 @@ export class Consumer<Item> implements AsyncIterable<Item> {
   readonly definition: StreamDefinition<Item, never>;
   readonly #inbox: Inbox<Item>;
   readonly #raw: RawConsumer;
-  readonly #leave: (() => Promise<void>) | undefined;
-  #closing: Promise<void> | undefined;
 
-  /** `leave` waits until a member of a consumer group has acknowledged its items. */
-  constructor(
-    definition: StreamDefinition<Item, never>,
-    inbox: Inbox<Item>,
-    raw: RawConsumer,
-    leave?: () => Promise<void>,
-  ) {
+  constructor(definition: StreamDefinition<Item, never>, inbox: Inbox<Item>, raw: RawConsumer) {
     this.definition = definition;
     this.#inbox = inbox;
     this.#raw = raw;
-    this.#leave = leave;
   }
 
   /** True while the `onlineWhen` condition is met. Default: always. */
@@ -109,18 +100,8 @@ export class Consumer<Item> implements AsyncIterable<Item> {
     return readableOf(this[Symbol.asyncIterator]());
   }
 
-  /**
-   * Ends all subscriptions and iterations. Items that have arrived can still be taken. A member of a consumer
-   * group leaves them to the others instead, and stays subscribed until its iterations have acknowledged what
-   * they took, for at most two seconds (`closeDeadlineMs`). Idempotent.
-   */
-  close(): Promise<void> {
-    this.#closing ??= this.#close();
-    return this.#closing;
-  }
-
-  async #close(): Promise<void> {
-    if (this.#leave !== undefined) await this.#leave();
+  /** Ends all subscriptions and iterations. Items that have arrived can still be taken. Idempotent. */
+  async close(): Promise<void> {
     this.#raw.close();
   }
 

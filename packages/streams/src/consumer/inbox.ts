@@ -1,16 +1,9 @@
-import {
-  type Clock,
-  microtasks,
-  OncePerTurn,
-  type PeerId,
-  type TraceContext,
-} from "@mosaik/primitives";
+import { microtasks, OncePerTurn, type PeerId, type TraceContext } from "@mosaik/primitives";
 import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
 import { itemCost } from "../credit.ts";
 import { decodeItem, type StreamDefinition } from "../define-stream.ts";
 import { itemOfTraced, traceOfTraced } from "../item-trace.ts";
 import { PendingCalls } from "../pending-calls.ts";
-import { Acknowledgements } from "./acknowledgements.ts";
 import { emptyInbox } from "./empty-inbox.ts";
 import type { RawListener } from "./incoming-stream.ts";
 import type { RawSource } from "./raw-source.ts";
@@ -27,8 +20,6 @@ export interface InboxSelection {
   readonly matches?: (item: unknown) => boolean;
   /** True if items are acknowledged only when the application asks for more, so that it gets the newest. */
   readonly isConflating?: boolean;
-  /** The clock of a consumer that is a member of a group. */
-  readonly groupClock?: Clock;
 }
 
 /** An item with its origin, or a gap in the items of a producer. */
@@ -84,8 +75,6 @@ interface Entry {
 export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<Item>> {
   /** Reader that waits for items. */
   readonly reader: InboxReader<Item, Delivery<Item>>;
-  /** The acknowledgements, if the consumer is a member of a group. */
-  readonly acknowledgements: Acknowledgements | undefined;
   readonly #definition: StreamDefinition<Item, never>;
   readonly #matches: InboxSelection["matches"];
   readonly #isConflating: boolean;
@@ -98,9 +87,7 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
     this.#definition = definition;
     this.#matches = selection.matches;
     this.#isConflating = selection.isConflating ?? false;
-    const { groupClock } = selection;
-    this.acknowledgements = groupClock && new Acknowledgements(this, groupClock);
-    this.reader = new InboxReader(this, this.acknowledgements);
+    this.reader = new InboxReader(this);
   }
 
   get empty(): boolean {
@@ -132,14 +119,6 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
 
   onClose(): void {
     this.reader.end();
-  }
-
-  /** Drops the items of a source that were not taken. Gaps stay: no other member is told about them. */
-  discard(source: RawSource): void {
-    this.#entries = this.#entries
-      .slice(this.#head)
-      .filter((entry) => entry?.frames === undefined || entry.source !== source);
-    this.#head = 0;
   }
 
   take(): Item | typeof emptyInbox {
@@ -183,12 +162,10 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
     let { offset } = entry;
     let left = items;
     let taken = 0;
-    let unacknowledged = left;
     for (; left > 0 && batch.length < max; left--) {
       if (taken >= acknowledgedBytesMin) {
-        source.acknowledge(taken, unacknowledged - left);
+        source.acknowledge(taken);
         taken = 0;
-        unacknowledged = left;
       }
       const length = frameLength(frames, offset);
       taken += itemCost(length);
@@ -205,7 +182,7 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
     entry.sequence += items - left;
     entry.items = left;
     if (left === 0) this.#removeHead();
-    source.acknowledge(taken, unacknowledged - left);
+    source.acknowledge(taken);
   }
 
   takeDelivery(): Delivery<Item> | undefined {
@@ -323,19 +300,13 @@ type Take<Value> = () => Value | typeof emptyInbox;
 /** Waits for the content of an inbox. Concurrent reads are served in the order in which they started. */
 export class InboxReader<Item, Delivery> {
   readonly #inbox: ReadableInbox<Item, Delivery>;
-  readonly #acknowledgements: Pick<Acknowledgements, "hold"> | undefined;
   /** Pending reads, each with its result after the end. */
   readonly #reads = new PendingCalls<{ take: Take<unknown>; whenEnded: unknown }, unknown>();
   readonly #waking = new OncePerTurn(microtasks, () => this.#serve());
   #isEnded = false;
 
-  /** `acknowledgements`: of a consumer group's member. */
-  constructor(
-    inbox: ReadableInbox<Item, Delivery>,
-    acknowledgements?: Pick<Acknowledgements, "hold">,
-  ) {
+  constructor(inbox: ReadableInbox<Item, Delivery>) {
     this.#inbox = inbox;
-    this.#acknowledgements = acknowledgements;
   }
 
   /**
@@ -390,27 +361,23 @@ export class InboxReader<Item, Delivery> {
 
   /** Creates the iterator by hand: an async generator would cost several promises per item. */
   #iterate<Value>(take: Take<Value>): AsyncIterator<Value> {
-    const held = this.#acknowledgements?.hold();
     const done = { done: true, value: undefined } as const;
     let isOver = false;
     const takeResult: Take<IteratorResult<Value>> = () => {
       if (isOver) return done; // a read was pending at the end: it takes nothing
-      const value = held === undefined ? take() : held.take(take);
-      if (value === emptyInbox) held?.acknowledge(); // items that were left out
+      const value = take();
       return value === emptyInbox ? emptyInbox : { done: false, value };
     };
     return {
       next: () => {
         if (isOver) return Promise.resolve(done);
         this.#waking.flush();
-        held?.acknowledge();
         const result = takeResult();
         if (result !== emptyInbox) return Promise.resolve(result);
         return this.#wait<IteratorResult<Value>>(takeResult, done, undefined);
       },
       return: () => {
         isOver = true;
-        held?.release();
         return Promise.resolve(done);
       },
     };

@@ -1,6 +1,7 @@
 import {
   type Counter,
   decodeHex,
+  decodeId,
   encodeHex,
   isMosaikError,
   type Logger,
@@ -10,6 +11,7 @@ import {
   type Timer,
 } from "@mosaik/primitives";
 import type { CloseReason, CommonReason, LinkListener } from "@mosaik/transport";
+import { frame, frameKinds } from "@mosaik/transport/advanced";
 import { type StreamsEnvironment, subscribeTimeoutMs } from "../config.ts";
 import { framesCost, payloadBytes, ReceiveCredit } from "../credit.ts";
 import { streamsMetrics } from "../diagnostics.ts";
@@ -19,6 +21,7 @@ import {
   type FollowRequest,
   type RefusalReason,
   type SelectionState,
+  type Settle,
   type StoredReport,
   type StreamLink,
   type StreamMessage,
@@ -26,21 +29,10 @@ import {
   type Subscribe,
   type TreeMessage,
 } from "../wire.ts";
-import { ItemRuns, MemberPositions, type RunListener } from "./item-positions.ts";
+import { type Assignment, AssignmentReader, type GroupSource } from "./assignments.ts";
+import { ItemRuns, type RunListener } from "./item-positions.ts";
 import type { RawSource } from "./raw-source.ts";
 import { TreeMember, type TreeSubscription } from "./tree-member.ts";
-
-/** The origin of a consumer group's items. Its producer is told which of them the application processed. */
-export interface GroupSource extends RawSource {
-  /** Cost of the items that the application has not taken. */
-  readonly waiting: number;
-  /** Reports items that the application took, with their total cost, and items that it acknowledged. */
-  report(progress: { cost: number; taken: number; acknowledged: number }): void;
-  /** Frees the part of the window that waiting items use: they were dropped. */
-  releaseWaiting(): void;
-  /** Ends the subscription; the consumer subscribes again soon. Others get what is not acknowledged. */
-  restart(): void;
-}
 
 /** Receiver of the encoded items of a consumer. Its methods are called synchronously; they must not throw. */
 export interface RawListener {
@@ -57,6 +49,14 @@ export interface RawListener {
   onUnsubscribed(source: RawSource): void;
   /** Called when the consumer was closed: nothing follows. */
   onClose?(): void;
+}
+
+/** Receiver of the items of a consumer group's member. */
+export interface MemberListener extends RawListener {
+  /** Called in place of `onBatch`. */
+  onAssignment(source: RawSource, assignment: Assignment): void;
+  /** Called when the group will not get some items. `count` is undefined if their number is unknown. */
+  onMissed(producer: PeerId, count: number | undefined): void;
 }
 
 /** Totals of a consumer over all of its subscriptions, former ones included. */
@@ -165,6 +165,8 @@ export interface ConsumerContext {
   readonly streamId: StreamId;
   readonly log: Logger;
   readonly listener: RawListener;
+  /** The same listener, if the consumer is a member of a group. */
+  readonly member: MemberListener | undefined;
   readonly stats: ConsumerStats;
   readonly sampler: Sampler;
   /** The `subscribe` message without the parts that differ between attempts. */
@@ -202,8 +204,8 @@ export class IncomingStream
   readonly #events: IncomingStreamEvents;
   readonly #request: Subscribe;
   readonly #credit: ReceiveCredit;
-  /** The sequences of the items, if this consumer is a member of a group. */
-  readonly #positions: MemberPositions | undefined;
+  /** Set if this consumer is a member of a group. */
+  readonly #assignments: AssignmentReader | undefined;
   readonly #abort = new AbortController();
   readonly #timer: Timer;
   #link: StreamLink | undefined;
@@ -244,7 +246,7 @@ export class IncomingStream
     const entry = discovery.signedEntry;
     const latest = [tracker.incarnation ?? "", consumer.latestRun(peer) ?? ""].sort().at(-1);
     const after = latest ? { after: decodeHex(latest) } : {};
-    this.#positions = consumer.request.group && new MemberPositions();
+    this.#assignments = consumer.member && new AssignmentReader();
     const consumers = consumer.environment.consumerCounts.of(consumer.streamId).all;
     this.#request = {
       kind: "subscribe",
@@ -330,6 +332,7 @@ export class IncomingStream
     this.#isOver = true;
     this.#timer.cancel();
     this.#tree?.close();
+    if (this.#assignments !== undefined) this.#credit.release(this.waiting); // a member drops what it has
     this.#abort.abort();
     this.#link?.close(closeReasons[reason] ?? "done");
     this.#events.onEnd(this, reason);
@@ -346,18 +349,10 @@ export class IncomingStream
     else if (bytes > 0) this.#link?.send({ kind: "credit", bytes });
   }
 
-  report({ cost, ...counts }: { cost: number; taken: number; acknowledged: number }): void {
+  settle(message: Settle, cost: number): void {
+    if (this.#isOver) return;
     this.#credit.release(cost);
-    if (this.#isOver) this.#events.onLateAcknowledge();
-    else this.#link?.send({ kind: "credit", ...(cost > 0 && { bytes: cost }), ...counts });
-  }
-
-  releaseWaiting(): void {
-    this.#credit.release(this.waiting);
-  }
-
-  restart(): void {
-    this.close("unreachable");
+    this.#link?.send(message);
   }
 
   send(message: StreamMessage): void {
@@ -399,8 +394,11 @@ export class IncomingStream
       this.#expectLostKeys(message.count);
     } else if (message.kind === "runs" && this.subscribed && this.#runs?.begin(message.runs))
       return;
-    else if (message.kind === "items" && this.#positions !== undefined) {
-      this.#positions.announce(message.sequence, message.skips);
+    else if (message.kind === "assign" && this.subscribed && this.#assignments?.begin(message))
+      return;
+    else if (message.kind === "missed" && this.subscribed && this.#consumer.member) {
+      this.#consumer.stats.countLost(message.count ?? 0);
+      this.#consumer.member.onMissed(decodeId<PeerId>(message.producer), message.count);
     } else if (message.kind === "end" && this.subscribed) this.close("not-found");
     else if (this.subscribed && this.#consumer.request.relays && isTreeMessage(message)) {
       this.#tree ??= new TreeMember(this.#consumer.environment, this);
@@ -413,10 +411,22 @@ export class IncomingStream
     if (!this.subscribed || !this.#credit.receive(cost)) return this.#closeAsViolation();
     if (this.#tree !== undefined) return this.#tree.receive(frames, count);
     this.#count(frames, count);
-    if (this.#positions !== undefined) {
-      this.#positions.number(frames, count, (...items) => this.#deliver(...items));
-    } else if (this.#runs === undefined) this.items(frames, count);
+    if (this.#assignments !== undefined) this.#assign(this.#assignments.receive(frames, count));
+    else if (this.#runs === undefined) this.items(frames, count);
     else this.#runs.receive(frames, count);
+  }
+
+  #assign(assignment: ReturnType<AssignmentReader["receive"]>): void {
+    if (assignment === "incomplete") return;
+    if (assignment === "unexpected") return this.#closeAsViolation();
+    const { sampler, member } = this.#consumer;
+    const [item] = assignment.items;
+    if (sampler.active && item !== undefined) {
+      const batch = { frames: frame(frameKinds.data, item), items: 1 };
+      const producer = decodeId<PeerId>(assignment.producer);
+      sampler.take(producer, batch, assignment.sequences[0] ?? 0, this.#traces);
+    }
+    member?.onAssignment(this, assignment);
   }
 
   deliver(source: RawSource, frames: Uint8Array, count: number): void {
@@ -508,7 +518,7 @@ export class IncomingStream
       return waitedMs >= ageMs ? sequence : 0;
     }
     // What a member of a group did not get since its last subscription went to the other members.
-    return this.#positions === undefined || missed === "unknown" ? missed : 0;
+    return this.#assignments === undefined || missed === "unknown" ? missed : 0;
   }
 
   #reportGap(items: number | undefined): void {

@@ -11,9 +11,11 @@ import {
   checkOptions,
   decodeId,
   encodeId,
+  hashText,
   jitter,
   type OptionNames,
   type PeerId,
+  rendezvousScore,
   type Timer,
 } from "@mosaik/primitives";
 import type { LinkListener } from "@mosaik/transport";
@@ -40,9 +42,20 @@ import { type ConsumedStream, streamsMetrics } from "../diagnostics.ts";
 import { encodeFilter, formatFilter, type StreamFilter } from "../filter.ts";
 import { encodeLagChoice, formatLagChoice, type LagChoice } from "../lag-choice.ts";
 import { Sampler } from "../sampler.ts";
-import type { FollowRequest, RefusalReason, StreamLink, StreamMessage } from "../wire.ts";
+import type {
+  FollowRequest,
+  RefusalReason,
+  StreamLink,
+  StreamMessage,
+  Subscribe,
+} from "../wire.ts";
 import { BestProducers, type ProducerCandidate } from "./best-producers.ts";
-import { ConsumerStats, type IncomingStream, type RawListener } from "./incoming-stream.ts";
+import {
+  ConsumerStats,
+  type IncomingStream,
+  type MemberListener,
+  type RawListener,
+} from "./incoming-stream.ts";
 import { type SubscribingConsumer, Subscription } from "./subscription.ts";
 
 /** Options of a consumer. */
@@ -61,16 +74,8 @@ export interface ConsumeOptions<Item = unknown> {
   /** Policy while this consumer is slower than a producer. Default: that of the producer's `lag`. */
   readonly lag?: LagChoice<Item>;
   /**
-   * Name of a consumer group, 1 to 128 characters. The group's members share the stream: each item goes to one
-   * of them, and to another one if the member fails before it acknowledged the item. An iteration acknowledges
-   * an item when it asks for the next one; `receive()` and `tryReceive()` acknowledge at once. Default: none,
-   * and this consumer gets all items. Not possible with `lag`.
-   */
-  readonly group?: string;
-  /**
    * Subscribes to this many of the producers that match `peers`: to those that it prefers. Others replace them when
-   * they fail, or when they are a fifth worse. Default: all. Not possible with `group`, whose members need all
-   * producers.
+   * they fail, or when they are a fifth worse. Default: all.
    */
   readonly best?: number;
   /** Decides which producers are the `best` ones; `least-busy` are those with the fewest consumers. Default: `nearest`. */
@@ -92,7 +97,6 @@ export const consumeOptions: OptionNames<ConsumeOptions> = {
   onlineWhen: true,
   filter: true,
   lag: true,
-  group: true,
   best: true,
   prefer: true,
   tuning: true,
@@ -146,6 +150,12 @@ export function checkRawConsumeOptions(options: RawConsumeOptions): void {
   checkRule("peers", options.peers);
 }
 
+/** The consumer group that a raw consumer is a member of. */
+export interface GroupSubscription {
+  readonly group: NonNullable<Subscribe["group"]>;
+  readonly listener: MemberListener;
+}
+
 /** Totals of a consumer. */
 export interface ConsumerTotals {
   /** Items received, and their bytes as encoded. */
@@ -169,7 +179,11 @@ export class RawConsumer {
   readonly #peers: PeerDecisions | undefined;
   readonly #best: BestProducers | undefined;
   readonly #own: boolean;
-  readonly #offer: Disposable;
+  /** The name of the group, if this consumer is a member that subscribes to a keeper instead of the producers. */
+  readonly #keptGroup: string | undefined;
+  /** The keeper that coordinates that group. */
+  #keeper: PeerId | undefined;
+  readonly #offer: Disposable | undefined;
   readonly #onClose: () => void;
   readonly #subscriptions = new Map<PeerId, Subscription>();
   /** Producers with another definition of the stream, as the status of the node shows them. */
@@ -186,27 +200,21 @@ export class RawConsumer {
   /** Timer of the next measurement of the producers' load. */
   #measuring: Timer | undefined;
 
-  /** `number` is unique among the consumers of the node. `onClose` is called when the consumer is closed. */
+  /** `onClose` is called when the consumer is closed. */
   constructor(
     environment: StreamsEnvironment,
     definition: StreamIdentity,
     options: RawConsumeOptions,
-    number: number,
     onClose: () => void,
+    membership?: GroupSubscription,
   ) {
-    const rule = allRules(definition.allow?.produce, options.peers);
+    this.#keptGroup = membership?.group.isKept ? membership.group.name : undefined;
+    const producers = this.#keptGroup === undefined ? definition.allow?.produce : undefined;
+    const rule = allRules(producers, options.peers);
     const { onlineWhen = { atLeast: 0 }, own = false, listener } = options;
     const { windowBytes = windowBytesDefault } = options.tuning ?? {};
     const { latestRun = () => undefined, alsoReads = [] } = options;
     checkInteger("tuning.windowBytes", windowBytes, windowBytesMin, windowBytesMax);
-    const { group } = options;
-    checkInteger("the length of the group's name", group?.length ?? 1, 1, 128);
-    if (group !== undefined && options.lag !== undefined) {
-      throw new TypeError("`group` and `lag` exclude each other: a group gets every item");
-    }
-    if (group !== undefined && options.best !== undefined) {
-      throw new TypeError("`group` and `best` exclude each other: members need all producers");
-    }
     if (options.prefer !== undefined && options.best === undefined) {
       throw new TypeError(
         "`prefer` needs `best`, the number of producers: best: 1 for one of them",
@@ -228,6 +236,7 @@ export class RawConsumer {
       streamId: definition.id,
       log,
       listener,
+      member: membership?.listener,
       stats: new ConsumerStats(context, definition.name),
       sampler: new Sampler(context.clock, definition),
       request: {
@@ -239,7 +248,7 @@ export class RawConsumer {
         ...(options.traces && { traces: true }),
         ...(options.keeps && { keeps: true }),
         ...(options.relays && { relays: true }),
-        ...(group !== undefined && { group: { name: group, member: number } }),
+        ...(membership && { group: membership.group }),
         ...(options.filter && { filter: encodeFilter(options.filter) }),
         ...(options.lag && { lag: encodeLagChoice(options.lag) }),
       },
@@ -251,7 +260,10 @@ export class RawConsumer {
         this.#best?.setLoad(producer, consumers, isSubscribed);
         if (isSubscribed) context.clock.soon(() => this.review());
       },
-      isChosen: (producer, isSubscribed) => this.#best?.includes(producer, isSubscribed) ?? true,
+      isChosen: (producer, isSubscribed) =>
+        this.#keptGroup === undefined
+          ? (this.#best?.includes(producer, isSubscribed) ?? true)
+          : producer.peer === this.#keeper,
       onRetryDue: () => this.#best && this.review(),
       latestRun,
       acquireSlot: () => this.#acquireSlot(),
@@ -259,8 +271,11 @@ export class RawConsumer {
         this.#subscribed(subscription, stream, sequence),
       onEnd: (subscription, stream) => this.#ended(subscription, stream),
     };
-    environment.consumerCounts.change(definition.id, own, 1);
-    this.#offer = discovery.offer("stream.consumer", definition.id);
+    // New producers wait for the consumers that they know of, and this one would never come.
+    if (this.#keptGroup === undefined) {
+      environment.consumerCounts.change(definition.id, own, 1);
+      this.#offer = discovery.offer("stream.consumer", definition.id);
+    }
     if (this.#best?.needsLoads === true) this.#measureLater(this.#best);
     this.review();
   }
@@ -335,7 +350,7 @@ export class RawConsumer {
     this.#ownEntry = catalog.me;
     this.#isSlotNeeded = false;
     const gone = new Set(this.#subscriptions.keys());
-    const others = catalog.offering("stream.producer", this.definition.id);
+    const others = catalog.offering(this.#offerKind, this.definition.id);
     const offering = this.#consumesOwn() ? [...others, catalog.me] : [...others];
     for (const entry of offering) {
       gone.delete(entry.peer);
@@ -343,6 +358,7 @@ export class RawConsumer {
       this.#subscriptions.set(entry.peer, new Subscription(this.#consumer, entry));
     }
     this.#best?.choose(this.#candidates(offering));
+    if (this.#keptGroup !== undefined) this.#chooseKeeper(this.#keptGroup, offering);
     for (const entry of offering) {
       this.#subscriptions.get(entry.peer)?.update(entry, areOwnClaimsNew);
     }
@@ -370,8 +386,10 @@ export class RawConsumer {
     this.#measuring?.cancel();
     this.#peers?.close();
     this.#onClose();
-    this.#consumer.environment.consumerCounts.change(this.definition.id, this.#own, -1);
-    this.#offer[Symbol.dispose]();
+    if (this.#offer !== undefined) {
+      this.#consumer.environment.consumerCounts.change(this.definition.id, this.#own, -1);
+      this.#offer[Symbol.dispose]();
+    }
     this.sampler.close();
     for (const subscription of this.#subscriptions.values()) subscription.close();
     this.#subscriptions.clear();
@@ -457,14 +475,33 @@ export class RawConsumer {
     });
   }
 
+  /**
+   * Chooses by the names alone, so that all members of a group choose the same keeper without talking to each other.
+   * A member that cannot reach that keeper waits: at a second keeper it would repeat the work of the others.
+   */
+  #chooseKeeper(group: string, offering: readonly PeerEntry[]): void {
+    const score = (peer: PeerId): number => rendezvousScore(hashText(group), hashText(peer));
+    const peers = this.#candidates(offering).map(({ info }) => info.peer);
+    // A keeper that has left the catalog may be closing, and waits for the items that this member has.
+    const isLeaving = (peer: PeerId): boolean =>
+      !offering.some((entry) => entry.peer === peer) &&
+      this.#subscriptions.get(peer)?.stream !== undefined;
+    if (this.#keeper !== undefined && isLeaving(this.#keeper)) return;
+    [this.#keeper] = peers.sort().sort((a, b) => score(b) - score(a));
+  }
+
+  get #offerKind(): string {
+    return this.#keptGroup === undefined ? "stream.producer" : "stream.history";
+  }
+
   #consumesOwn(): boolean {
     const { offers } = this.#consumer.environment.discovery.catalog.value.me;
-    return this.#own && offers.get("stream.producer")?.has(this.definition.id) === true;
+    return this.#own && offers.get(this.#offerKind)?.has(this.definition.id) === true;
   }
 
   #slotFreed(): void {
     this.#updateConnected();
-    if (this.#isSlotNeeded || this.#best !== undefined)
+    if (this.#isSlotNeeded || this.#best !== undefined || this.#keptGroup !== undefined)
       this.#consumer.environment.context.clock.soon(() => this.review());
   }
 

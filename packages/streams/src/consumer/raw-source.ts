@@ -12,11 +12,8 @@ export interface RawSource {
   readonly traces: boolean;
   /** True if the producer applies the consumer's filter. Otherwise the listener must. */
   readonly filters: boolean;
-  /**
-   * Returns credit to the producer: the application took items with that cost, see `framesCost`. `items`: their number,
-   * which counts in a consumer group. Default: 1.
-   */
-  acknowledge(cost: number, items?: number): void;
+  /** Returns credit to the producer: the application took items with that cost, see `framesCost`. */
+  acknowledge(cost: number): void;
   /**
    * Tells the producer which items of this run are synced, or that the storage has failed. It exists only if the
    * consumer has the option `keeps` and the producer wants confirmations.

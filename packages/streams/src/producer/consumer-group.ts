@@ -1,270 +1,225 @@
-import { rendezvousScore } from "@mosaik/primitives";
-import { GroupQueue, type NumberedBatch } from "./group-queue.ts";
-import type { MemberStream } from "./member-stream.ts";
-import type { Lag } from "./outgoing-queue.ts";
+import type { PeerId, Timer } from "@mosaik/primitives";
+import type { ServiceContext } from "@mosaik/transport";
+import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
+import { groupReviewMs, stuckMemberMs } from "../config.ts";
+import type { ReturnedParcel } from "../wire.ts";
+import { type JoiningMember, type MemberOwner, MemberStream } from "./member-stream.ts";
+import { type GroupItem, type GroupItemOrigin, WorkQueue } from "./work-queue.ts";
 
-/** The items of the producer that nodes retain, for its groups. */
-export interface GroupHistory {
-  /** True if a node retains the stream. */
-  isRetained(): boolean;
-  /** Reads items from a sequence on, up to another one or earlier. `end`: where it stopped. */
-  read(
-    from: number,
-    to: number,
-  ): Promise<{ readonly batches: readonly NumberedBatch[]; readonly end: number }>;
+/** Consecutive items of one run of a producer. */
+export interface GroupBatch {
+  readonly origin: GroupItemOrigin;
+  /** Sequence of the first item. */
+  readonly sequence: number;
+  /** The items, framed and back to back. They must not change afterwards. */
+  readonly frames: Uint8Array;
+  /** The hash of each item's key, if the stream is partitioned. */
+  readonly keys: readonly number[] | undefined;
 }
 
-/** Part of the lag limits that a group uses for new items while it reads earlier ones from history. */
-const tailPart = 0.25;
+/** Options of a {@link ConsumerGroup}. */
+export interface ConsumerGroupInit {
+  readonly context: ServiceContext;
+  /** Name of the stream. */
+  readonly stream: string;
+  readonly name: string;
+  /** Called when items may have been finished, or may have left the queue. */
+  onProgress(): void;
+  /** Called when a member has left. `returned`: the number of items that go to other members. */
+  onLeave(member: MemberStream, returned: number): void;
+}
 
 /**
- * A producer's items for the members of one consumer group. Each item goes to one member: if the stream is
- * partitioned, to the owner of its key, otherwise to the member with the fewest unacknowledged items.
+ * One consumer group at its coordinator, which is a producer or a keeper. It gives each item to a member until one has
+ * finished it.
  *
  * Invariants:
- * 1. Each item is in the queue, in the backlog of one member, unacknowledged at one member, acknowledged, or
- *    dropped.
- * 2. What a member has not acknowledged when its subscription ends goes to another one.
- *    If nodes retain the stream, items are not dropped while the group has no members: the group reads them from
- *    history later.
- * 3. A member gets items of a key only after all earlier ones were acknowledged, or taken back.
+ * 1. An item leaves the queue only when a member says that it is done, or as part of a gap that a member is told of.
+ * 2. At most one member has items of a key.
  */
-export class ConsumerGroup {
+export class ConsumerGroup implements MemberOwner {
   readonly name: string;
   readonly members = new Set<MemberStream>();
-  readonly #lag: Lag;
-  readonly #isPartitioned: boolean;
-  /** Items that belong to no member yet. */
-  readonly #queue = new GroupQueue();
-  readonly #history: GroupHistory;
-  readonly #onRefill: () => void;
-  readonly #onLost: (items: number) => void;
-  /** Items that must be read from history. The queue has earlier ones, the tail has later ones. */
-  #missing: { from: number; to: number } | undefined;
-  readonly #tail = new GroupQueue();
-  #isReading = false;
-  /** Items that were lost and not reported to a member. */
-  #gap = 0;
+  readonly queue = new WorkQueue();
+  /** True once the group assigns no more items. */
+  isStopped = false;
+  readonly #init: ConsumerGroupInit;
+  /** The timers that end the backoff of failed items. */
+  readonly #backoffs = new Set<Timer>();
+  /** By producer, the lost items that no member was told of. `isOpenEnded`: an unknown number of others too. */
+  readonly #missed = new Map<PeerId, { count: number; isOpenEnded: boolean }>();
+  /** What the status of the node shows: stuck members, and items that no member can read. */
+  readonly #problems = new Map<MemberStream | "unreadable", Disposable>();
+  #review: Timer | undefined;
   #serves = 0;
   #isSharing = false;
+  #isClosed = false;
 
-  /** `onRefill`: called when items were read from history. `onLost`: called when no member will get some items. */
-  constructor(init: {
-    readonly name: string;
-    readonly lag: Lag;
-    readonly isPartitioned: boolean;
-    readonly history: GroupHistory;
-    readonly onRefill: () => void;
-    readonly onLost: (items: number) => void;
-  }) {
+  constructor(init: ConsumerGroupInit) {
     this.name = init.name;
-    this.#history = init.history;
-    this.#onRefill = init.onRefill;
-    this.#onLost = init.onLost;
-    this.#lag = init.lag;
-    this.#isPartitioned = init.isPartitioned;
+    this.#init = init;
   }
 
-  /** Items and bytes of frames that wait for a member to take them. */
-  get waiting(): { readonly items: number; readonly bytes: number } {
-    let { items, bytes } = this.#queue;
-    if (this.#isPartitioned) {
-      for (const { backlog } of this.members) {
-        items += backlog.items;
-        bytes += backlog.bytes;
-      }
-    }
-    return { items, bytes };
-  }
-
-  /** Number of items that must be read from history, and of those after them. */
-  get behind(): number {
-    const { from, to } = this.#missing ?? { from: 0, to: 0 };
-    return to - from + this.#tail.items;
-  }
-
-  /** Number of items at the members that they have not acknowledged. */
+  /** Number of items that members have. */
   get unacknowledged(): number {
     let sum = 0;
     for (const member of this.members) sum += member.unacknowledged;
     return sum;
   }
 
-  /** Sequence of the first item that was sent to no member. `undefined` if there is none. */
-  get waitingPosition(): number | undefined {
-    return lowest([this.#queue.position, ...[...this.members].map((it) => it.backlog.position)]);
+  /** True if items were lost and no member has been told yet. */
+  get hasUnreportedGap(): boolean {
+    return this.#missed.size > 0;
   }
 
-  /** Sequence of the first item that is not acknowledged. `undefined` if there is none. */
-  get position(): number | undefined {
-    return lowest([
-      this.waitingPosition,
-      this.#missing?.from,
-      ...[...this.members].map((member) => member.position),
-    ]);
-  }
-
-  /** Adds items, whose holds on their buffers it takes over. {@link share} sends them. */
-  push(batches: readonly NumberedBatch[]): void {
-    const [first] = batches;
-    if (first === undefined) return;
-    const mustSkip = this.members.size === 0 && this.#isOver(this.waiting, 1);
-    if (mustSkip && this.#history.isRetained()) {
-      this.#missing ??= { from: first.sequence, to: first.sequence };
-    }
-    if (this.#missing === undefined) return this.#assign(batches);
-    for (const batch of batches) this.#tail.push(batch);
-    if (!this.#isOver(this.#tail, tailPart)) return;
-    for (const { sequence, items, buffer } of this.#tail.takeAll()) {
-      this.#missing.to = sequence + items;
-      buffer?.release();
+  /** Adds items. {@link share} sends them. */
+  push({ origin, sequence, frames, keys }: GroupBatch): void {
+    for (let [index, from] = [0, 0]; from < frames.byteLength; index++) {
+      const to = from + frameHeaderBytes + frameLength(frames, from);
+      const key = keys === undefined ? undefined : (keys[index] ?? 0);
+      this.queue.push({ origin, sequence: sequence + index, frames, from, to }, key);
+      from = to;
     }
   }
 
-  join(member: MemberStream): void {
-    for (const other of this.members) {
-      if (this.#isPartitioned && other.unacknowledged > 0) member.waitsFor.set(other, other.sent);
-    }
+  /** Records items that the group will not get. `count` is `undefined` if their number is unknown. */
+  lose(producer: PeerId, count: number | undefined): void {
+    const missed = this.#missed.get(producer) ?? { count: 0, isOpenEnded: false };
+    if (count === undefined) missed.isOpenEnded = true;
+    else missed.count += count;
+    this.#missed.set(producer, missed);
+  }
+
+  /** Drops the oldest waiting items until at most that many are left. Returns how many it dropped. */
+  trim({ itemsMax, bytesMax }: { readonly itemsMax: number; readonly bytesMax: number }): number {
+    const before = this.queue.waiting.items;
+    const isTooMuch = (): boolean => {
+      const { items, bytes } = this.queue.waiting;
+      return items > itemsMax || (items > 1 && bytes > bytesMax);
+    };
+    this.queue.drop(isTooMuch, ({ origin }) => this.lose(origin.producer, 1));
+    return before - this.queue.waiting.items;
+  }
+
+  /** Adds a member. {@link share} sends it the first items. */
+  join(joining: JoiningMember): MemberStream {
+    const member = new MemberStream(joining, this, this.#init.context.clock);
     this.members.add(member);
-    this.#assignAgain([]);
+    this.queue.addMember(member);
+    return member;
   }
 
-  /** Returns the number of items that go to other members, because the member did not acknowledge them. */
-  leave(member: MemberStream): number {
-    if (!this.members.delete(member)) return 0;
-    const { unacknowledged } = member;
-    this.#assignAgain([...member.takeBack(), ...member.backlog.takeAll()]);
-    return unacknowledged;
-  }
-
-  /** Sends waiting items to members with room. `runStart`: sequence at which the run began. */
-  share(runStart: number): void {
-    if (this.#isSharing) return; // a member left while it was sent items
-    if (this.#missing !== undefined) this.#refill(this.#missing);
+  /** Reports gaps, and sends waiting items to the members with room. */
+  share(): void {
+    if (this.#isSharing || this.members.size === 0) return; // a member may leave while it is sent items
     this.#isSharing = true;
-    if (this.#isPartitioned) for (const member of this.members) this.#reportGap(member);
-    if (this.#isPartitioned) for (const member of this.members) member.sendBacklog(runStart);
-    else this.#shareQueue(runStart);
+    if (this.#missed.size > 0) this.#reportGaps();
+    const candidates = new Set(this.isStopped ? [] : this.members);
+    const shareMax = Math.ceil(this.queue.waiting.items / Math.max(1, candidates.size));
+    for (let member = leastBusy(candidates); member !== undefined; member = leastBusy(candidates)) {
+      // While even the least busy member has items left, none is idle: then more at a time take fewer writes.
+      if (member.fill(Math.max(1, shareMax, member.unacknowledged))) {
+        member.servedAt = ++this.#serves;
+      } else candidates.delete(member);
+    }
     this.#isSharing = false;
+    if (this.queue.oldest !== undefined) this.#reviewLater();
   }
 
-  /** Drops the oldest waiting items until the lag limits are met. */
-  trim(): void {
-    const { itemsMax, bytesMax } = this.#lag;
-    for (let { items, bytes } = this.waiting; items > 1; { items, bytes } = this.waiting) {
-      if (!this.#isOver({ items, bytes }, 1)) return;
-      const itemsOver = items > itemsMax ? items - itemsMax : Number.POSITIVE_INFINITY;
-      const bytesOver = bytes > bytesMax ? bytes - bytesMax : Number.POSITIVE_INFINITY;
-      const dropped = this.#oldestQueue().take(itemsOver, bytesOver);
-      dropped?.buffer?.release();
-      this.#lose(dropped?.items ?? 0);
+  /** Stops all timers. The members must be closed separately. */
+  close(): void {
+    this.#isClosed = true;
+    this.isStopped = true;
+    this.#review?.cancel();
+    for (const timer of this.#backoffs) timer.cancel();
+    for (const problem of this.#problems.values()) problem[Symbol.dispose]();
+  }
+
+  onProgress(): void {
+    this.share();
+    this.#init.onProgress();
+  }
+
+  onReturned(item: GroupItem, member: MemberStream, returned: Omit<ReturnedParcel, "id">): void {
+    if (returned.reason === "unreadable") {
+      item.unreadableFor ??= new WeakSet();
+      item.unreadableFor.add(member);
+    }
+    if (returned.reason !== "failed" || this.#isClosed) return this.queue.release(item.lane);
+    item.failures++;
+    const timer = this.#init.context.clock.after(returned.delayMs ?? 0, () => {
+      this.#backoffs.delete(timer);
+      this.queue.release(item.lane);
+      this.onProgress();
+    });
+    this.#backoffs.add(timer);
+  }
+
+  onEnd(member: MemberStream, returned: number): void {
+    this.members.delete(member);
+    this.queue.removeMember(member);
+    this.#init.onLeave(member, returned);
+    this.onProgress();
+  }
+
+  #reportGaps(): void {
+    const members = [...this.members];
+    const member = members.find(({ hasRoom }) => hasRoom) ?? members[0];
+    const missed = [...this.#missed];
+    this.#missed.clear();
+    for (const [producer, { count, isOpenEnded }] of missed) {
+      if (count > 0) member?.sendMissed(producer, count);
+      if (isOpenEnded) member?.sendMissed(producer, undefined);
     }
   }
 
-  /** Drops all items that wait. */
-  clear(): void {
-    this.#onLost(this.waiting.items + this.behind);
-    for (const { buffer } of [...this.#queue.takeAll(), ...this.#tail.takeAll()]) buffer?.release();
-    this.#missing = undefined;
-  }
-
-  /** Reads the next missing items, if members will need them soon. */
-  #refill(missing: { from: number; to: number }): void {
-    if (this.#isReading || this.members.size === 0 || this.#isOver(this.waiting, 0.5)) return;
-    if (missing.from >= missing.to) {
-      this.#missing = undefined;
-      return this.#assign(this.#tail.takeAll());
-    }
-    this.#isReading = true;
-    void this.#history.read(missing.from, missing.to).then(({ batches, end }) => {
-      this.#isReading = false;
-      if (this.#missing !== missing) return; // the group was given up
-      const found = batches.reduce((sum, { items }) => sum + items, 0);
-      this.#lose(end - missing.from - found);
-      missing.from = end;
-      this.#assign(batches);
-      this.#onRefill();
+  #reviewLater(): void {
+    if (this.#isClosed) return;
+    this.#review ??= this.#init.context.clock.after(groupReviewMs, () => {
+      this.#review = undefined;
+      this.#reviewProblems();
+      if (this.queue.oldest !== undefined) this.#reviewLater();
     });
   }
 
-  /** True if items exceed a part of the lag limits. */
-  #isOver({ items, bytes }: { items: number; bytes: number }, part: number): boolean {
-    return items > this.#lag.itemsMax * part || bytes > this.#lag.bytesMax * part;
-  }
-
-  #assign(batches: readonly NumberedBatch[]): void {
-    for (const batch of batches) this.#queueOf(batch).push(batch);
-  }
-
-  #shareQueue(runStart: number): void {
-    const shareMax = Math.ceil(this.#queue.items / Math.max(1, this.members.size));
-    while (this.#queue.items > 0) {
-      const member = this.#leastBusy();
-      if (member === undefined) return;
-      const costMax = member.reserve();
-      if (costMax === undefined) continue; // it has no room now
-      this.#reportGap(member);
-      // While even the least busy one has items left, none is idle: then more at a time take fewer writes.
-      const itemsMax = Math.max(shareMax, member.unacknowledged);
-      const batch = this.#queue.take(Math.min(member.room, itemsMax), costMax);
-      if (batch === undefined) return;
-      member.servedAt = ++this.#serves;
-      member.send([batch], runStart);
-    }
-  }
-
-  /** The member with room that has the fewest unacknowledged items; of equal ones, the one that waited longest. */
-  #leastBusy(): MemberStream | undefined {
-    let best: MemberStream | undefined;
+  /** Reports what holds up the group, and withdraws the reports that are no longer true. */
+  #reviewProblems(): void {
+    const over = new Set(this.#problems.keys());
+    const stuckSinceMs = this.#init.context.clock.monotonic() - stuckMemberMs;
     for (const member of this.members) {
-      if (member.room === 0) continue;
-      const less = member.unacknowledged - (best?.unacknowledged ?? Number.POSITIVE_INFINITY);
-      if (less < 0 || (less === 0 && member.servedAt < (best?.servedAt ?? 0))) best = member;
+      const item = member.workingSince(stuckSinceMs);
+      if (item === undefined || over.delete(member)) continue;
+      const text = `a member of a consumer group has been working on one item for ${stuckMemberMs / 1_000} seconds, and later items of the same key wait for it: give the handler a time limit, or restart the member`;
+      const { origin, sequence } = item;
+      const facts = { member: member.info.peer, producer: origin.producer, sequence };
+      this.#problems.set(member, this.#report("stream.member-stuck", text, facts));
     }
-    return best;
-  }
-
-  /** Counts items that no member will get. The next item comes with their number. */
-  #lose(items: number): void {
-    this.#gap += items;
-    this.#onLost(items);
-  }
-
-  #reportGap(member: MemberStream): void {
-    if (this.#gap === 0) return;
-    member.sendGap(this.#gap);
-    this.#gap = 0;
-  }
-
-  /** Assigns the items that no member has again, because the members changed. */
-  #assignAgain(returned: readonly NumberedBatch[]): void {
-    const backlogs = [...this.members].flatMap(({ backlog }) => backlog.takeAll());
-    this.#queue.putBack([...returned, ...backlogs]);
-    if (this.#isPartitioned && this.members.size > 0) this.#assign(this.#queue.takeAll());
-  }
-
-  /** The queue that a batch belongs to: the backlog of the member with its key, if there is one. */
-  #queueOf({ key }: NumberedBatch): GroupQueue {
-    if (!this.#isPartitioned) return this.#queue;
-    let owner: MemberStream | undefined;
-    let bestScore = -1;
-    for (const member of this.members) {
-      const score = rendezvousScore(key, member.hash);
-      if (score <= bestScore) continue;
-      owner = member;
-      bestScore = score;
+    if (this.queue.unreadable > 0 && !over.delete("unreadable")) {
+      const text =
+        "items of a consumer group wait for a member that can read them, and so do later items of their keys: start a member with the producer's definition of the stream";
+      const facts = { items: this.queue.unreadable };
+      this.#problems.set("unreadable", this.#report("stream.unreadable", text, facts));
     }
-    return owner?.backlog ?? this.#queue;
+    for (const cause of over) {
+      this.#problems.get(cause)?.[Symbol.dispose]();
+      this.#problems.delete(cause);
+    }
   }
 
-  #oldestQueue(): GroupQueue {
-    const position = this.waitingPosition;
-    const backlogs = [...this.members].map(({ backlog }) => backlog);
-    return backlogs.find((backlog) => backlog.position === position) ?? this.#queue;
+  #report(name: string, text: string, facts: Record<string, string | number>): Disposable {
+    const { context, stream } = this.#init;
+    context.log.child(stream).warn(text, { group: this.name, ...facts });
+    return context.diagnostics.addProblem(name, text, { stream, group: this.name, ...facts });
   }
 }
 
-function lowest(positions: readonly (number | undefined)[]): number | undefined {
-  const known = positions.filter((position) => position !== undefined);
-  return known.length === 0 ? undefined : Math.min(...known);
+/** The member with room that has the fewest items; of equal ones, the member that has waited longest. */
+function leastBusy(members: ReadonlySet<MemberStream>): MemberStream | undefined {
+  let best: MemberStream | undefined;
+  for (const member of members) {
+    if (!member.hasRoom) continue;
+    const more = member.unacknowledged - (best?.unacknowledged ?? Number.POSITIVE_INFINITY);
+    if (more < 0 || (more === 0 && member.servedAt < (best?.servedAt ?? 0))) best = member;
+  }
+  return best;
 }

@@ -22,7 +22,6 @@ import { FirstConsumers } from "./first-consumers.ts";
 import { hasSpace, holdsUp, least, spaceLeft } from "./lag-policies.ts";
 import type { EncodedBatch, Space } from "./outgoing-queue.ts";
 import type { OutgoingStream } from "./outgoing-stream.ts";
-import type { OwnHistory } from "./own-history.ts";
 import { type ProduceOptions, type ProducerSettings, producerSettings } from "./produce-options.ts";
 import { ProducerRun } from "./producer-run.ts";
 import { describeSubscriptions, figuresOf, ProducerStats } from "./producer-stats.ts";
@@ -50,7 +49,6 @@ export class FanOut {
   onOutcome: () => void = () => {};
   readonly #environment: StreamsEnvironment;
   readonly #translation: Translation;
-  readonly #ownHistory: () => OwnHistory | undefined;
   readonly #settings: ProducerSettings;
   /** True if the items have trace contexts, see `item-trace.ts`. */
   readonly traces: boolean;
@@ -96,7 +94,7 @@ export class FanOut {
 
   /**
    * `onClose` is called when closing starts, with the promise of its end. `translation`: for consumers that
-   * read earlier versions only. `ownHistory`: for consumer groups that fell behind.
+   * read earlier versions only.
    *
    * @throws `RangeError` if an option is out of range.
    */
@@ -106,7 +104,6 @@ export class FanOut {
     options: ProduceOptions,
     onClose: (closing: Promise<void>) => void,
     translation: Translation,
-    ownHistory: () => OwnHistory | undefined,
   ) {
     const { onlineWhen = {} } = options;
     this.definition = definition;
@@ -139,7 +136,6 @@ export class FanOut {
     this.#writer = new BatchWriter(environment.buffers);
     this.#onClose = onClose;
     this.#translation = translation;
-    this.#ownHistory = ownHistory;
     this.#updateOutcome();
     this.#offer = environment.discovery.offer("stream.producer", definition.id);
   }
@@ -278,7 +274,6 @@ export class FanOut {
       definition: this.definition,
       settings: this.#settings,
       translation: this.#translation,
-      ownHistory: this.#ownHistory,
       run: this.#run,
       stats: this.#stats,
       confirmations: this.confirmations,
@@ -510,7 +505,7 @@ export class FanOut {
     if (!this.#flushes?.size) return;
     const { direct = [], groups } = this.#subscribers ?? {};
     const positions = direct.map(({ queue }) => queue.position);
-    const sent = Math.min(...positions, groups?.waitingPosition ?? Number.POSITIVE_INFINITY);
+    const sent = Math.min(...positions, groups?.position ?? Number.POSITIVE_INFINITY);
     for (const flush of this.#flushes) if (sent >= flush.call) flush.resolve();
   }
 }

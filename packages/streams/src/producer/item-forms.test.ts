@@ -2,7 +2,7 @@ import { concatBytes, silentLogger } from "@mosaik/primitives";
 import { frame, frameKinds } from "@mosaik/transport/advanced";
 import { expect, it } from "vitest";
 import { defineStream, splitFrames, translationOf } from "../define-stream.ts";
-import { itemOfTraced, traceOfTraced, withTrace } from "../item-trace.ts";
+import { withTrace } from "../item-trace.ts";
 import { ItemForms } from "./item-forms.ts";
 
 const Orders = defineStream<{ readonly id: number }>("orders", {
@@ -34,16 +34,4 @@ it("items lose their trace contexts for consumers that do not read them, and get
   const earlier = forms.translate(batch, 1);
   expect(splitFrames(earlier.frames)).toEqual([encoded({ number: 1 }), encoded({ number: 2 })]);
   expect(forms.translate(batch, 1)).toBe(earlier);
-});
-
-it("retained items get the form of sent ones, and are split by key", () => {
-  const retained = framed([1, 3, 4].map((id) => encoded({ id })));
-  const batches = forms.ofRetained({ ...retained, sequence: 10 }, 100);
-  expect(batches.map(({ sequence, items }) => [sequence, items])).toEqual([
-    [110, 2],
-    [112, 1],
-  ]);
-  const items = batches.flatMap(({ frames }) => splitFrames(frames));
-  expect(items.map(itemOfTraced)).toEqual([1, 3, 4].map((id) => encoded({ id })));
-  expect(items.map(traceOfTraced)).toEqual([undefined, undefined, undefined]);
 });

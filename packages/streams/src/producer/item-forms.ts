@@ -1,7 +1,5 @@
-import { splitFrames, type Translation, translateFrames } from "../define-stream.ts";
-import { itemOfTraced, withTrace } from "../item-trace.ts";
-import { byKey } from "./consumer-groups.ts";
-import type { NumberedBatch } from "./group-queue.ts";
+import { type Translation, translateFrames } from "../define-stream.ts";
+import { itemOfTraced } from "../item-trace.ts";
 import type { EncodedBatch } from "./outgoing-queue.ts";
 
 /** Converts a producer's batches for consumers that get its items in another form. */
@@ -34,16 +32,5 @@ export class ItemForms {
     const translated = { frames, items: batch.items };
     this.#translated.set(version, translated);
     return translated;
-  }
-
-  /** Retained items as consumer groups get them. `runStart`: sequence at which the run of the producer began. */
-  ofRetained(
-    { frames, items, sequence }: EncodedBatch & { readonly sequence: number },
-    runStart: number,
-  ): NumberedBatch[] {
-    const keys = splitFrames(frames).map(this.#translation.keyOfEncoded);
-    const translate = (item: Uint8Array): Uint8Array => withTrace(item, undefined);
-    const sent = this.#hasTraces ? translateFrames({ translate }, frames, this.#version) : frames;
-    return byKey({ frames: sent, items }, sequence + runStart, keys);
   }
 }

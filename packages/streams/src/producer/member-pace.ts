@@ -7,7 +7,7 @@ const waitingMax = 1 << 20;
 /** Change of a member's speed that counts as an effect of the limit, and not of chance. */
 const effect = 1.25;
 
-/** Items that were sent at some point, until the application has taken them. */
+/** Items that were sent at some point, until the member has settled them. */
 interface Round {
   /** Totals of the items taken: at the start, and at which the round ends. */
   readonly start: number;
@@ -16,7 +16,7 @@ interface Round {
 }
 
 /**
- * Limit of the items that may wait at a member of a consumer group: the smallest one at which the member is as
+ * Limit of the items that a member of a consumer group has beyond its concurrency: the smallest one at which the member is as
  * fast as it can be. So fast members are never idle, and a slow one does not keep items that another could
  * process.
  *
@@ -43,7 +43,7 @@ export class MemberPace {
     if (sent - this.#taken >= this.#limit) this.#wasReached = true;
   }
 
-  /** Records that the application took items. `taken`: their total. */
+  /** Records that the member finished items or gave them back. `taken`: their total. */
   onTaken(taken: number, now: number): void {
     this.#taken = taken;
     if (this.#round === undefined || taken < this.#round.end) return;

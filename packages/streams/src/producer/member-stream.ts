@@ -1,99 +1,101 @@
 import type { PeerInfo } from "@mosaik/discovery";
-import { BoundedQueue, type Clock, concatBytes } from "@mosaik/primitives";
-import type { CloseReason, LinkListener } from "@mosaik/transport";
-import { groupBatchItemsMax, itemOverheadBytes, windowBytesMax } from "../config.ts";
-import { framesCost, payloadBytes } from "../credit.ts";
-import type { StreamLink, StreamMessage } from "../wire.ts";
+import { type Clock, decodeHex, encodeId, type PeerId } from "@mosaik/primitives";
+import type { LinkListener } from "@mosaik/transport";
+import { frameHeaderBytes } from "@mosaik/transport/advanced";
+import { assignedItemsMax } from "../config.ts";
+import { itemCost, payloadBytes } from "../credit.ts";
+import type { ReturnedParcel, Settle, StreamLink, StreamMessage } from "../wire.ts";
 import type { BulkWindow } from "./bulk-window.ts";
 import { createPace, type Pace, type PaceLimits } from "./egress.ts";
-import { GroupQueue, type NumberedBatch, skipsOf, splitBatch } from "./group-queue.ts";
 import { MemberPace } from "./member-pace.ts";
-import type { EncodedBatch } from "./outgoing-queue.ts";
+import type { FramedItem, GroupItem, WorkQueue } from "./work-queue.ts";
 
 /** The group that a {@link MemberStream} belongs to. */
 export interface MemberOwner {
-  /** Called when the member can take more items, or has processed some. */
+  readonly name: string;
+  readonly queue: WorkQueue;
+  /** Called with the first item of a parcel that was taken back from the member. */
+  onReturned(item: GroupItem, member: MemberStream, returned: Omit<ReturnedParcel, "id">): void;
+  /** Called when the member can take more items, or has finished some. */
   onProgress(): void;
-  /** Called once, when the subscription has ended. */
-  onEnd(member: MemberStream, reason: CloseReason): void;
+  /** Called once, when the subscription has ended. `returned`: the number of items that the member still had. */
+  onEnd(member: MemberStream, returned: number): void;
 }
 
-/** Options of a {@link MemberStream}. */
-export interface MemberStreamInit {
+/** A new member of a consumer group. */
+export interface JoiningMember {
   readonly link: StreamLink;
   readonly info: PeerInfo;
-  /** Name of the group. */
-  readonly group: string;
-  /** Hash of the member's identity, which decides on its keys. */
-  readonly hash: number;
+  /** How many handlers the member runs at a time. */
+  readonly concurrency: number;
   readonly windowBytes: number;
   /** The part of the window that is used, if other streams of the connection come first. */
   readonly bulk: BulkWindow | undefined;
-  readonly clock: Clock;
   /** Limits of the bytes per second. */
   readonly limits: PaceLimits;
-  /** Converts a batch to the version of the stream that the member reads. */
-  readonly translate: (batch: EncodedBatch) => EncodedBatch;
-  readonly owner: MemberOwner;
+  /** The version in which the member gets the items of a version. */
+  versionFor(version: number): number;
+  /** Converts the frame of an item to the form that the member reads. Returns `undefined` if it has that form. */
+  convert(item: FramedItem): Uint8Array | undefined;
+}
+
+/** An item that a member has. */
+interface Assigned {
+  readonly item: GroupItem;
+  /** The item as it was sent. */
+  readonly cost: number;
+  /** Since when the member can be working on it, in milliseconds of the monotonic clock. */
+  sinceMs: number;
 }
 
 /**
- * The producer's end of the subscription of a consumer group's member. It remembers the items that the
- * member has not acknowledged.
- *
- * Invariants:
- * 1. The member acknowledges items in the order in which they were sent, so a number says which.
- * 2. Acknowledged ≤ taken ≤ sent.
+ * The coordinator's end of the subscription of a consumer group's member. Both ends number the items of the
+ * subscription from 0, and the member names them by these ids.
  */
 export class MemberStream implements LinkListener<StreamMessage> {
   info: PeerInfo;
   /** A group gets all items. */
   readonly selection = undefined;
   readonly lag = undefined;
-  readonly group: string;
-  readonly hash: number;
-  /** Items of this member's keys that it has not got. Only used if the stream is partitioned. */
-  readonly backlog = new GroupQueue();
-  /**
-   * Members that may still process items of this member's keys, and how many items each must have
-   * acknowledged before this one gets any: otherwise the items of a key could change their order.
-   */
-  readonly waitsFor = new Map<MemberStream, number>();
   /** Number of the last time that the group gave this member items. */
   servedAt = 0;
-  readonly #init: MemberStreamInit;
+  readonly #member: JoiningMember;
+  readonly #owner: MemberOwner;
+  readonly #clock: Clock;
   readonly #since: number;
-  readonly #pace = new MemberPace();
   readonly #egress: Pace | undefined;
+  /** The items that the member has, by id. */
+  readonly #assigned = new Map<number, Assigned>();
+  #pace = new MemberPace();
   /** True if only a limit of the producer delays the next item. */
   #isPaced = false;
-  readonly #unacknowledged = new BoundedQueue<NumberedBatch>(windowBytesMax / itemOverheadBytes);
-  /** Items of the oldest unacknowledged batch that were acknowledged. */
-  #partly = 0;
-  /** Cost of the items that wait at the member. */
+  /** True while the member wants no items. */
+  #isBusy = false;
+  #parcels = 0;
   #cost = 0;
   #sent = 0;
-  #taken = 0;
-  #acknowledged = 0;
   #bytes = 0;
-  /** The sequence that the member expects next. */
-  #next: number | undefined;
 
-  constructor(init: MemberStreamInit) {
-    this.#init = init;
-    this.info = init.info;
-    this.group = init.group;
-    this.hash = init.hash;
-    this.#since = init.clock.monotonic();
-    this.#egress = createPace(init.clock, init.limits, () => this.drained());
+  constructor(member: JoiningMember, owner: MemberOwner, clock: Clock) {
+    this.info = member.info;
+    this.#member = member;
+    this.#owner = owner;
+    this.#clock = clock;
+    this.#since = clock.monotonic();
+    this.#egress = createPace(clock, member.limits, () => this.drained());
+  }
+
+  /** Name of the group. */
+  get group(): string {
+    return this.#owner.name;
   }
 
   get rttMs(): number {
-    return this.#init.link.rttMs;
+    return this.#member.link.rttMs;
   }
 
   get uptimeMs(): number {
-    return this.#init.clock.monotonic() - this.#since;
+    return this.#clock.monotonic() - this.#since;
   }
 
   /** Figures for diagnostics, like those of a `SendQueue`. */
@@ -104,172 +106,205 @@ export class MemberStream implements LinkListener<StreamMessage> {
     readonly filtered: number;
     readonly waiting: { readonly items: number; readonly bytes: number };
   } {
-    const { items, bytes } = this.backlog;
-    const sent = { items: this.#sent, bytes: this.#bytes };
-    return { ...sent, dropped: 0, filtered: 0, waiting: { items, bytes } };
+    const waiting = { items: 0, bytes: 0 }; // items wait for the group, not for a member
+    return { items: this.#sent, bytes: this.#bytes, dropped: 0, filtered: 0, waiting };
   }
 
-  /** Number of items that were sent. */
-  get sent(): number {
-    return this.#sent;
-  }
-
-  /** Number of items that were sent and not acknowledged. */
+  /** Number of items that the member has. */
   get unacknowledged(): number {
-    return this.#sent - this.#acknowledged;
+    return this.#assigned.size;
   }
 
-  /** Sequence of the oldest item that is not acknowledged. */
-  get position(): number | undefined {
-    const oldest = this.#unacknowledged.peek();
-    return oldest === undefined ? undefined : oldest.sequence + this.#partly;
+  /** True if the member can take a parcel now. */
+  get hasRoom(): boolean {
+    const { link, concurrency, bulk, windowBytes } = this.#member;
+    if (this.#isBusy || this.#isPaced || link.full || link.closed) return false;
+    if (this.#cost >= (bulk?.bytes ?? windowBytes)) return false;
+    // Long parcels must not use up the room while handlers are idle: each parcel keeps only one of them busy.
+    return this.#parcels < concurrency || this.#assigned.size < concurrency + this.#pace.limit;
   }
 
-  get #windowBytes(): number {
-    return this.#init.bulk?.bytes ?? this.#init.windowBytes;
+  /** An item that the member has been working on since a time or longer, if there is one. */
+  workingSince(ms: number): GroupItem | undefined {
+    for (const { item, sinceMs } of this.#assigned.values()) {
+      if (sinceMs <= ms && item === item.lane.first) return item;
+    }
+    return undefined;
   }
 
-  /** Number of items that the member can take now. */
-  get room(): number {
-    const waiting = this.#sent - this.#taken;
-    const isFull = this.#cost >= this.#windowBytes && waiting > 0;
-    if (this.#isPaced || this.#init.link.full || isFull) return 0;
-    return Math.max(0, this.#pace.limit - waiting);
-  }
-
-  /**
-   * Cost of the items that the member's window and the limits have room for. A single item may exceed it.
-   * `undefined` if a limit allows none now: then the member has no {@link room} until it does.
-   */
-  reserve(): number | undefined {
+  /** Sends the member up to that many items in one message, as far as it has room. Returns false if it sent none. */
+  fill(itemsMax: number): boolean {
+    const { queue } = this.#owner;
+    const origin = queue.peek(this)?.origin;
+    if (origin === undefined) return false;
     const allowance = this.#egress?.allowance() ?? Number.POSITIVE_INFINITY;
     this.#isPaced = allowance <= 0;
-    return this.#isPaced ? undefined : Math.min(allowance, this.#windowBytes - this.#cost);
-  }
-
-  /** True if no other member may still process earlier items of this member's keys. */
-  get isReady(): boolean {
-    for (const [member, count] of this.waitsFor) {
-      if (member.#acknowledged < count) return false;
-      this.waitsFor.delete(member);
+    if (this.#isPaced) return false;
+    const { bulk, windowBytes, convert } = this.#member;
+    const costMax = Math.min(this.#cost + allowance, bulk?.bytes ?? windowBytes);
+    const sinceMs = this.#clock.monotonic();
+    const batch = new OutgoingParcels();
+    const fits = (item: GroupItem | undefined): item is GroupItem =>
+      item?.origin === origin &&
+      batch.sequences.length < Math.min(itemsMax, assignedItemsMax) &&
+      this.#cost < costMax;
+    for (let first = queue.peek(this); fits(first) && this.hasRoom; first = queue.peek(this)) {
+      let length = 0;
+      let item: GroupItem | undefined = first;
+      for (; length < this.#pace.limit && fits(item); item = item.next) {
+        const cost = itemCost(batch.add(item, convert(item)) - frameHeaderBytes);
+        queue.assign(item);
+        this.#assigned.set(this.#sent++, { item, cost, sinceMs });
+        this.#cost += cost;
+        length++;
+      }
+      batch.lengths.push(length);
+      batch.failures.push(first.failures);
+      this.#parcels++;
     }
+    if (batch.sequences.length === 0) return false;
+    this.#send(origin, batch);
     return true;
   }
 
-  /** Sends items from the backlog while there is room. */
-  sendBacklog(runStart: number): void {
-    if (this.backlog.items === 0 || !this.isReady) return;
-    for (let { room } = this; room > 0 && this.backlog.items > 0; { room } = this) {
-      const batches: NumberedBatch[] = [];
-      let itemsLeft = Math.min(room, groupBatchItemsMax);
-      let costLeft = this.reserve();
-      if (costLeft === undefined) return;
-      while (itemsLeft > 0 && (costLeft > 0 || batches.length === 0)) {
-        const batch = this.backlog.take(itemsLeft, costLeft);
-        if (batch === undefined) break;
-        batches.push(batch);
-        itemsLeft -= batch.items;
-        costLeft -= framesCost(batch.frames, batch.items);
-      }
-      this.send(batches, runStart);
-    }
+  #send(origin: GroupItem["origin"], batch: OutgoingParcels): void {
+    const { link, bulk, versionFor } = this.#member;
+    const { sequences, lengths, failures } = batch;
+    const frames = batch.join();
+    const now = this.#clock.monotonic();
+    this.#bytes += payloadBytes(frames, sequences.length);
+    this.#pace.onSent(this.#sent, now);
+    if (bulk !== undefined && this.#cost >= bulk.bytes) bulk.onFull(this.#cost, now);
+    this.#egress?.spend(frames.byteLength);
+    link.send({
+      kind: "assign",
+      producer: encodeId(origin.producer),
+      incarnation: decodeHex(origin.incarnation),
+      version: versionFor(origin.version),
+      sequences,
+      ...(lengths.length < sequences.length && { lengths }),
+      ...(failures.some((count) => count > 0) && { failures }),
+    });
+    link.sendData(frames);
   }
 
-  /** Sends items, whose holds on their buffers it takes over. `runStart`: sequence at which the run began. */
-  send(batches: readonly NumberedBatch[], runStart: number): void {
-    const [first] = batches;
-    if (first === undefined) return;
-    const { link, clock, translate, bulk } = this.#init;
-    for (const batch of batches) this.#unacknowledged.push(batch);
-    const batch = translate(batches.length === 1 ? first : joined(batches));
-    const skips = skipsOf(batches);
-    if (first.sequence !== this.#next || skips.length > 0) {
-      const sequence = first.sequence - runStart;
-      link.send({ kind: "items", sequence, ...(skips.length > 0 && { skips }) });
-    }
-    const last = batches[batches.length - 1] ?? first;
-    this.#next = last.sequence + last.items;
-    this.#sent += batch.items;
-    this.#cost += framesCost(batch.frames, batch.items);
-    this.#bytes += payloadBytes(batch.frames, batch.items);
-    this.#pace.onSent(this.#sent, clock.monotonic());
-    if (this.#cost >= this.#windowBytes) bulk?.onFull(this.#cost, clock.monotonic());
-    this.#egress?.spend(batch.frames.byteLength);
-    batch.buffer?.hold();
-    link.sendData(batch.frames, batch.buffer?.release);
+  /** Tells the member that the group will not get some items. */
+  sendMissed(producer: PeerId, count: number | undefined): void {
+    const known = count === undefined ? {} : { count };
+    this.#member.link.send({ kind: "missed", producer: encodeId(producer), ...known });
   }
 
-  /** Tells the member that items were dropped before the next one. */
-  sendGap(count: number): void {
-    this.#init.link.send({ kind: "gap", count });
-  }
-
-  /** Takes all items back that the member has not acknowledged. */
-  takeBack(): NumberedBatch[] {
-    const batches: NumberedBatch[] = [];
-    for (let batch = this.#unacknowledged.shift(); batch; batch = this.#unacknowledged.shift()) {
-      const [done, rest] =
-        this.#partly === 0 ? [] : splitBatch(batch, this.#partly, Number.POSITIVE_INFINITY);
-      done?.buffer?.release();
-      batches.push(rest ?? batch);
-      this.#partly = 0;
-    }
-    this.#acknowledged = this.#sent;
-    return batches;
-  }
-
-  /** Asks the member to end the subscription: everything was processed. */
+  /** Asks the member to end the subscription: everything is done. */
   finish(): void {
-    this.#init.link.send({ kind: "end" });
+    this.#member.link.send({ kind: "end" });
   }
 
   /** Ends the subscription now. */
   close(reason: "done" | "going-away" | "not-allowed" | "too-slow"): void {
-    this.#init.link.close(reason);
+    this.#member.link.close(reason);
   }
 
   message(message: StreamMessage): void {
-    if (message.kind !== "credit" || !this.#settle(message)) {
-      return this.#init.link.close("protocol-violation");
-    }
-    this.#init.owner.onProgress();
+    if (message.kind === "settle" && this.#settle(message)) this.#owner.onProgress();
+    else this.#member.link.close("protocol-violation");
   }
 
   drained(): void {
     this.#isPaced = false;
-    this.#init.owner.onProgress();
+    this.#owner.onProgress();
   }
 
-  closed(reason: CloseReason): void {
+  closed(): void {
     this.#egress?.close();
-    this.#init.owner.onEnd(this, reason);
+    const returned = this.#assigned.size;
+    // The latest parcel first, because each is put in front of the queue.
+    for (const [id, { item }] of [...this.#assigned].reverse()) {
+      if (item === item.lane.first) this.#takeBack({ id, reason: "not-begun" });
+    }
+    this.#owner.onEnd(this, returned);
   }
 
-  /** Counts what the member took and acknowledged. False if it cannot have done so. */
-  #settle(credit: StreamMessage & { readonly kind: "credit" }): boolean {
-    const { bytes = 0, taken = 0, acknowledged = 0 } = credit;
-    this.#cost -= bytes;
-    this.#taken += taken;
-    if (this.#cost < 0 || this.#taken > this.#sent) return false;
-    const now = this.#init.clock.monotonic();
-    this.#pace.onTaken(this.#taken, now);
-    if (bytes > 0) this.#init.bulk?.onReturned(bytes, now);
-    if (this.#acknowledged + acknowledged > this.#taken) return false;
-    this.#acknowledged += acknowledged;
-    this.#partly += acknowledged;
-    for (let oldest = this.#unacknowledged.peek(); oldest; oldest = this.#unacknowledged.peek()) {
-      if (this.#partly < oldest.items) break;
-      this.#partly -= oldest.items;
-      this.#unacknowledged.shift();
-      oldest.buffer?.release();
+  /** Applies what the member reports. Returns false if it names an item that it cannot be working on. */
+  #settle({ done = [], returned = [], isBusy = false }: Settle): boolean {
+    const now = this.#clock.monotonic();
+    const costBefore = this.#cost;
+    for (let at = 0; at < done.length; at += 2) {
+      const first = done[at] ?? 0;
+      const end = first + (done[at + 1] ?? 0);
+      for (let id = first; id < end; id++) if (!this.#finish(id, now)) return false;
+    }
+    for (const parcel of returned.toReversed()) if (!this.#takeBack(parcel)) return false;
+    if (isBusy) this.#pace = new MemberPace(); // it had more than it could begin
+    this.#isBusy = isBusy;
+    this.#pace.onTaken(this.#sent - this.#assigned.size, now);
+    if (this.#cost < costBefore) this.#member.bulk?.onReturned(costBefore - this.#cost, now);
+    return true;
+  }
+
+  #finish(id: number, now: number): boolean {
+    const item = this.#firstOfParcel(id);
+    if (item === undefined) return false;
+    this.#forget(id);
+    if (this.#owner.queue.finish(item)) this.#parcels--;
+    else {
+      const next = this.#assigned.get(id + 1);
+      if (next !== undefined) next.sinceMs = now;
     }
     return true;
   }
+
+  #takeBack({ id, ...returned }: ReturnedParcel): boolean {
+    const item = this.#firstOfParcel(id);
+    if (item === undefined) return false;
+    const count = this.#owner.queue.takeBack(item.lane);
+    for (let each = id; each < id + count; each++) this.#forget(each);
+    this.#parcels--;
+    this.#owner.onReturned(item, this, returned);
+    return true;
+  }
+
+  #firstOfParcel(id: number): GroupItem | undefined {
+    const item = this.#assigned.get(id)?.item;
+    return item === item?.lane.first ? item : undefined;
+  }
+
+  #forget(id: number): void {
+    this.#cost -= this.#assigned.get(id)?.cost ?? 0;
+    this.#assigned.delete(id);
+  }
 }
 
-function joined(batches: readonly NumberedBatch[]): EncodedBatch {
-  return {
-    frames: concatBytes(...batches.map(({ frames }) => frames)),
-    items: batches.reduce((sum, { items }) => sum + items, 0),
-  };
+/** The content of one `assign` message, and the frames that follow it. */
+class OutgoingParcels {
+  readonly sequences: number[] = [];
+  readonly lengths: number[] = [];
+  readonly failures: number[] = [];
+  /** Adjacent frames are one range, so that they are copied at once. */
+  readonly #ranges: { readonly frames: Uint8Array; readonly from: number; to: number }[] = [];
+  #bytes = 0;
+
+  /** Adds an item, or its converted frame in its place. Returns the size of the frame. */
+  add(item: FramedItem, converted: Uint8Array | undefined): number {
+    const { frames, from, to } =
+      converted === undefined ? item : { frames: converted, from: 0, to: converted.byteLength };
+    const last = this.#ranges.at(-1);
+    if (last?.frames === frames && last.to === from) last.to = to;
+    else this.#ranges.push({ frames, from, to });
+    this.sequences.push(item.sequence);
+    this.#bytes += to - from;
+    return to - from;
+  }
+
+  join(): Uint8Array {
+    const parts = this.#ranges.map(({ frames, from, to }) => frames.subarray(from, to));
+    const [only] = parts;
+    if (only !== undefined && parts.length === 1) return only;
+    const joined = new Uint8Array(this.#bytes);
+    let at = 0;
+    for (const part of parts) {
+      joined.set(part, at);
+      at += part.byteLength;
+    }
+    return joined;
+  }
 }

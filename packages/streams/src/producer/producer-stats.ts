@@ -66,6 +66,15 @@ export class ProducerStats {
     this.#context.log.child(this.#stream).warn(message, { consumers });
   }
 
+  /** Counts the items of a consumer group that the producer gives up. */
+  countUnfinished(group: string, items: number): void {
+    if (items === 0) return;
+    this.countLost(items);
+    const message =
+      "data loss: the producer closed, or a consumer group had no members for too long, before the group had finished its items: await flush() before close(), or retain the stream and use history.work()";
+    this.#context.log.child(this.#stream).warn(message, { group, items });
+  }
+
   /** Says once that the producer waits for a consumer. */
   warnOfStall(consumer: PeerId): void {
     if (this.#hasWarned) return;

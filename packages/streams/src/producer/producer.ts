@@ -133,7 +133,8 @@ export class Producer<Item, Input = Item> {
   }
 
   /**
-   * Waits until all items sent so far were passed to the network. Consumers that disconnect meanwhile
+   * Waits until the consumer groups of `streams.work()` that have members have finished all items sent so far, and until
+   * these items were passed to the network. Consumers that disconnect meanwhile
    * are not waited for. It says nothing about storage. With `confirm`, it also waits until the `send()` calls of those
    * items have resolved or rejected.
    *

@@ -7,14 +7,13 @@ import type { StreamLink, StreamMessage, StreamReason, Subscribe } from "../wire
 import { agreedVersion, ConsumerAdmission } from "./acceptor.ts";
 import { BulkWindow } from "./bulk-window.ts";
 import type { Confirmations, Keeper } from "./confirmations.ts";
-import { ConsumerGroups } from "./consumer-groups.ts";
 import { ConsumerTree } from "./consumer-tree.ts";
 import { ItemForms } from "./item-forms.ts";
+import { LiveGroups } from "./live-groups.ts";
 import type { MemberStream } from "./member-stream.ts";
 import { NewestQueue } from "./newest-queue.ts";
 import type { EncodedBatch, Lag, MemoryShare } from "./outgoing-queue.ts";
 import { OutgoingStream } from "./outgoing-stream.ts";
-import { groupHistory, type OwnHistory } from "./own-history.ts";
 import { PausedConsumers } from "./paused-consumers.ts";
 import { type ProducerSettings, policyFor } from "./produce-options.ts";
 import type { ProducerRun } from "./producer-run.ts";
@@ -33,8 +32,6 @@ export interface SubscribedProducer {
   readonly settings: ProducerSettings;
   /** For consumers that read earlier versions only. */
   readonly translation: Translation;
-  /** For consumer groups that fell behind. */
-  readonly ownHistory: () => OwnHistory | undefined;
   readonly run: ProducerRun;
   readonly stats: ProducerStats;
   readonly confirmations: Confirmations | undefined;
@@ -70,7 +67,7 @@ export class Subscribers {
   /** The consumers that pass items on, if the producer lets them. */
   readonly tree: ConsumerTree | undefined;
   paused: PausedConsumers<OutgoingStream> | undefined;
-  groups: ConsumerGroups | undefined;
+  groups: LiveGroups | undefined;
   readonly #producer: SubscribedProducer;
   readonly #admission: ConsumerAdmission;
   /** The consumers that confirm items. */
@@ -145,6 +142,9 @@ export class Subscribers {
       );
     }
     if (refusal !== undefined || info === undefined) return this.#refuse(link, refusal);
+    if (message.group && this.groups?.hasRoomFor(message.group.name) === false) {
+      return this.#refuse(link, "no-capacity");
+    }
     if (message.after && !this.#ensureLatest(message.after))
       return this.#refuse(link, "no-capacity");
     this.#producer.distribute();
@@ -161,11 +161,21 @@ export class Subscribers {
       : undefined;
     const first = unconfirmed?.sequence ?? this.#producer.sequence();
     // Earlier items of a known group went to its other members, or still wait for it.
-    const isNewcomer = group === undefined || this.groups?.has(group.name) !== true;
+    const isNewcomer = group === undefined || this.groups?.get(group.name) === undefined;
     const sequence = first - run.start;
     const ageMs = Math.floor(environment.context.clock.monotonic() - startedAtMs);
     const stream = group
-      ? this.#consumerGroups().join({ link, info, group, windowBytes, bulk, limits, translate })
+      ? this.#consumerGroups().join(group.name, {
+          link,
+          info,
+          concurrency: group.concurrency,
+          windowBytes,
+          bulk,
+          limits,
+          versionFor: () => agreed,
+          convert: ({ frames, from, to }) =>
+            isSame ? undefined : translate({ frames: frames.subarray(from, to), items: 1 }).frames,
+        })
       : this.#add(
           link,
           info,
@@ -232,6 +242,7 @@ export class Subscribers {
   /** Ends all subscriptions now. */
   close(reason: "done" | "going-away"): void {
     const { stats } = this.#producer;
+    const members = this.groups?.members ?? [];
     const mayDrop = new Set<unknown>();
     for (const stream of this.direct) {
       const { policy, waiting } = stream.queue;
@@ -242,14 +253,16 @@ export class Subscribers {
       if (wantsWaiting) stats.countLost(waiting.items);
       if (!wantsWaiting || policy === "drop-oldest") mayDrop.add(stream);
     }
+    this.groups?.close(); // it has a warning of its own
+    const unfinished = [...this.direct, ...(this.tree?.relayed ?? [])];
     stats.warnOfUnfinished(
-      this.all.filter((stream) => !mayDrop.has(stream)).map(({ info }) => info.peer),
+      unfinished.filter((stream) => !mayDrop.has(stream)).map(({ info }) => info.peer),
     );
+    for (const member of members) member.close(reason);
     for (const stream of this.all) stream.close(reason);
     this.#memory[Symbol.dispose]();
     this.#admission.close();
     this.selections.close();
-    this.groups?.close();
     this.tree?.close();
   }
 
@@ -365,29 +378,16 @@ export class Subscribers {
     return new ConsumerTree(producer, this.#lag);
   }
 
-  #consumerGroups(): ConsumerGroups {
-    const { definition, environment, ownHistory, run, stats } = this.#producer;
-    this.groups ??= new ConsumerGroups({
+  #consumerGroups(): LiveGroups {
+    const { definition, environment, run, stats } = this.#producer;
+    this.groups ??= new LiveGroups({
+      context: environment.context,
+      definition,
       run,
-      clock: environment.context.clock,
+      stats,
       lag: this.#lag,
-      isPartitioned: definition.partitionBy !== undefined,
-      history: groupHistory({
-        definition,
-        history: ownHistory,
-        run,
-        forms: this.forms,
-        bytesMax: this.#lag.bytesMax / 4,
-      }),
-      onProgress: () => {
-        this.#producer.progressed();
-        stats.measureUnacknowledged(() => this.groups?.unacknowledged ?? 0);
-      },
-      onLost: (items) => stats.countLost(items),
-      onLeave: (member, returned) => {
-        stats.countReturned(member, returned);
-        this.#producer.changed();
-      },
+      onProgress: () => this.#producer.progressed(),
+      onLeave: () => this.#producer.changed(),
     });
     return this.groups;
   }
@@ -400,9 +400,7 @@ export class Subscribers {
     const { run } = this.#producer;
     if (!run.isBefore(known)) return true;
     this.#producer.distribute();
-    const next = this.#producer.sequence();
-    const start = Math.min(next, this.groups?.position ?? next); // groups still need earlier items
-    if (!run.beginAfter(known, start)) return false;
+    if (!run.beginAfter(known, this.#producer.sequence())) return false;
     for (const stream of this.all) stream.close("going-away");
     // Keepers know the unconfirmed items by their offsets in the former run, so they cannot get them again.
     this.#producer.confirmations?.giveUp("the producer had to begin a new run");

@@ -17,39 +17,42 @@ const OrdersByCustomer = defineStream<Order>("orders by customer", {
 
 /** A record of the items that the members of a group worked on. */
 class Ledger {
-  /** How often each item was acknowledged. */
+  /** How often each item was handled to its end, or became a dead letter. */
   readonly acknowledged = new Map<string, number>();
-  /** The items of each customer in the order in which members began them. */
-  readonly #begun = new Map<string, number[]>();
+  /** What happened out of order. */
+  readonly disorder: string[] = [];
+  /** The numbers of each customer's items that are not done, in order. */
+  readonly #unfinished = new Map<string, number[]>();
+  readonly #running = new Map<string, number>();
+  overlaps = 0;
 
-  begin({ producer, number, customer }: Order): void {
+  send({ producer, number, customer }: Order): void {
     const key = `${producer}/${customer}`;
-    const numbers = this.#begun.get(key) ?? [];
-    this.#begun.set(key, numbers);
-    numbers.push(number);
+    this.#unfinished.set(key, [...(this.#unfinished.get(key) ?? []), number]);
   }
 
-  acknowledge({ producer, number }: Order): void {
-    const key = `${producer}/${number}`;
-    this.acknowledged.set(key, (this.acknowledged.get(key) ?? 0) + 1);
+  begin({ producer, number, customer }: Order): Disposable {
+    const key = `${producer}/${customer}`;
+    const [oldest = Infinity] = this.#unfinished.get(key) ?? [];
+    if (oldest < number) this.disorder.push(`${key}: ${number} began before ${oldest} was done`);
+    if (this.#running.get(key)) this.overlaps++;
+    const count = (by: number) => this.#running.set(key, (this.#running.get(key) ?? 0) + by);
+    count(1);
+    return { [Symbol.dispose]: () => void count(-1) };
   }
 
-  /** Items of a customer that came for the first time after a later one. */
-  get disorder(): string[] {
-    return [...this.#begun].flatMap(([key, numbers]) => {
-      let latest = -1;
-      const seen = new Set<number>();
-      return numbers.flatMap((number) => {
-        const isLate = number < latest && !seen.has(number);
-        seen.add(number);
-        latest = Math.max(latest, number);
-        return isLate ? `${key}: ${number} after ${latest}` : [];
-      });
-    });
+  acknowledge({ producer, number, customer }: Order): void {
+    const [key, item] = [`${producer}/${customer}`, `${producer}/${number}`];
+    const unfinished = this.#unfinished.get(key) ?? [];
+    this.#unfinished.set(
+      key,
+      unfinished.filter((each) => each !== number),
+    );
+    this.acknowledged.set(item, (this.acknowledged.get(item) ?? 0) + 1);
   }
 }
 
-/** A member that works on one item after the other, and may die meanwhile. */
+/** A member whose handler sometimes throws or hangs for a while, and that may die meanwhile. */
 class Worker {
   readonly node: Node;
   isGone = false;
@@ -57,18 +60,23 @@ class Worker {
 
   constructor(cluster: Cluster, node: Node, ledger: Ledger, stream: typeof Orders, itemMs: number) {
     this.node = node;
-    const consumer = node.streams.consume(stream, { group: "workers" });
-    this.#close = () => consumer.close();
-    void this.#work(cluster, consumer[Symbol.asyncIterator](), ledger, itemMs);
-  }
-
-  async #work(cluster: Cluster, orders: AsyncIterator<Order>, ledger: Ledger, itemMs: number) {
-    for (let next = await orders.next(); !next.done; next = await orders.next()) {
-      ledger.begin(next.value);
-      await cluster.sleep(itemMs);
-      if (this.isGone) return;
-      ledger.acknowledge(next.value); // by asking for the next one
-    }
+    const random = cluster.world.random(`worker ${node.peer}`);
+    const handle = async (order: Order): Promise<void> => {
+      if (this.isGone) return new Promise(() => {});
+      const running = ledger.begin(order);
+      await cluster.sleep(random.next() < 0.005 ? 10_000 : itemMs);
+      running[Symbol.dispose]();
+      if (this.isGone) return new Promise(() => {});
+      if (order.number % 97 === 13 || random.next() < 0.05) throw new Error("no luck");
+      ledger.acknowledge(order);
+    };
+    const worker = node.streams.work(stream, handle, {
+      group: "workers",
+      concurrency: 1 + Math.floor(random.next() * 6),
+      retry: { attempts: 3 },
+      onDeadLetter: (order) => ledger.acknowledge(order),
+    });
+    this.#close = () => worker.close();
   }
 
   /** Dies in the middle of its work. */
@@ -108,6 +116,7 @@ export async function groupStory(cluster: Cluster, seed: number): Promise<void> 
         const number = sent[index] ?? 0;
         const customer = Math.floor(random.next() * customers);
         if (producer.trySend({ producer: index, number, customer }) !== "sent") break;
+        ledger.send({ producer: index, number, customer });
         sent[index] = number + 1;
       }
       await cluster.sleep(random.next() * 200);
@@ -140,4 +149,5 @@ export async function groupStory(cluster: Cluster, seed: number): Promise<void> 
   const again = [...ledger.acknowledged.values()].filter((times) => times > 1).length;
   if (!hasFailures) expect(again).toBe(0);
   if (isPartitioned) expect(ledger.disorder).toEqual([]);
+  if (isPartitioned && !hasFailures) expect(ledger.overlaps).toBe(0);
 }

@@ -1,0 +1,143 @@
+import type { PeerRule } from "@mosaik/discovery";
+import { OncePerTurn, type PeerId, type Timer, waitAtMost } from "@mosaik/primitives";
+import type { KeptGroup, KeptGroups } from "@mosaik/streams/advanced";
+import { groupLimits } from "../config.ts";
+import type { RetainedRun } from "../history/retained-blocks.ts";
+import type { GroupPosition } from "./group-positions.ts";
+import { type FeedingKeeper, HistoryFeed } from "./history-feed.ts";
+import { PositionsFollower } from "./positions-link.ts";
+
+/**
+ * The consumer groups of one retained stream on one keeper. It feeds the groups whose members have chosen this keeper,
+ * and copies the positions of the others, so that it can take over.
+ *
+ * It also remembers the other keepers, across restarts. A keeper that is away may have the items that are missing here,
+ * so a group does not pass over missing items until that keeper has answered or is given up.
+ */
+export class GroupKeeper {
+  readonly #keeper: FeedingKeeper;
+  readonly #groups: KeptGroups;
+  readonly #feeds = new Map<string, HistoryFeed>();
+  readonly #followers = new Map<PeerId, PositionsFollower>();
+  /** The keepers that are away: the timer that gives each up, and the problem that shows it while groups may wait. */
+  readonly #absent = new Map<PeerId, { readonly timer: Timer; problem?: Disposable }>();
+  readonly #catalogListener: Disposable;
+  #isStopped = false;
+
+  constructor(keeper: FeedingKeeper, allow: PeerRule | undefined) {
+    const { environment, definition, positions } = keeper;
+    const { context, discovery, streams } = environment;
+    this.#keeper = keeper;
+    this.#groups = streams.coordinateGroups(definition, {
+      allow,
+      hasRoomFor: (name) => positions.hasRoomFor(name),
+      open: (group) => this.#open(group),
+    });
+    const nextReview = new OncePerTurn(context.clock, () => this.#review());
+    this.#catalogListener = discovery.catalog.subscribe(() => nextReview.schedule());
+    this.#review();
+  }
+
+  /** True while it coordinates a group. */
+  get hasGroups(): boolean {
+    return this.#feeds.size > 0;
+  }
+
+  /** Passes on what the history of this node has now. */
+  onRetained(runs: readonly RetainedRun[]): void {
+    for (const feed of [...this.#feeds.values()]) feed.onRetained(runs);
+  }
+
+  /** Lets members finish what they have, for a moment, then disconnects them and stores the positions. Idempotent. */
+  async close(): Promise<void> {
+    this.#isStopped = true;
+    this.#catalogListener[Symbol.dispose]();
+    for (const follower of this.#followers.values()) follower.close();
+    for (const peer of [...this.#absent.keys()]) this.#stopWaitingFor(peer);
+    await this.#groups.close();
+    await this.#keeper.positions.close();
+  }
+
+  #open(group: KeptGroup): HistoryFeed {
+    const { environment, positions } = this.#keeper;
+    const feed = new HistoryFeed(this.#keeper, group, () => this.#feeds.delete(group.name));
+    this.#feeds.set(group.name, feed);
+    positions.advance(group.name, new Map()); // reserves its place
+    this.#review();
+    // A keeper that has just started would otherwise repeat all that the group did elsewhere in the meantime.
+    const answers = Promise.all([...this.#followers.values()].map(({ answered }) => answered));
+    const waiting = waitAtMost(environment.context.clock, groupLimits.answerWaitMs, answers);
+    void waiting.then(() => feed.start());
+    return feed;
+  }
+
+  #copy(group: GroupPosition): void {
+    if (this.#isStopped || !this.#keeper.positions.merge(group)) return;
+    // The group has come further at another keeper, so the queue here has items that are done.
+    const feed = this.#feeds.get(group.name);
+    if (feed?.isStarted) feed.group.restart();
+  }
+
+  /** Follows the keepers in the catalog, and starts to wait for those that have left it. */
+  #review(): void {
+    if (this.#isStopped) return;
+    const { environment, definition, positions, servers } = this.#keeper;
+    const { discovery } = environment;
+    const present = new Set<PeerId>();
+    for (const { peer } of discovery.catalog.value.offering("stream.history", definition.id)) {
+      const info = discovery.info(peer);
+      if (info !== undefined && servers(info)) present.add(peer);
+    }
+    for (const keeper of present) {
+      this.#stopWaitingFor(keeper);
+      if (this.#followers.has(keeper)) continue;
+      const onPosition = (group: GroupPosition): void => this.#copy(group);
+      const init = { environment, definition, keeper, onPosition };
+      this.#followers.set(keeper, new PositionsFollower(init));
+      if (positions.keepers.has(keeper) || positions.keepers.size >= groupLimits.keepersMax)
+        continue;
+      positions.keepers.add(keeper);
+      positions.save();
+    }
+    for (const [keeper, follower] of this.#followers) {
+      if (present.has(keeper)) continue;
+      follower.close();
+      this.#followers.delete(keeper);
+    }
+    for (const keeper of positions.keepers) if (!present.has(keeper)) this.#waitFor(keeper);
+  }
+
+  #waitFor(keeper: PeerId): void {
+    const { environment, definition, absentKeeperMs } = this.#keeper;
+    const { clock, diagnostics } = environment.context;
+    const absent = this.#absent.get(keeper) ?? {
+      timer: clock.after(absentKeeperMs, () => this.#giveUp(keeper)),
+    };
+    this.#absent.set(keeper, absent);
+    if (!this.hasGroups) return;
+    const text =
+      "another keeper of a stream is away; consumer groups wait for it wherever items may be missing here, such as after the start of a producer: start that keeper again";
+    const facts = { stream: definition.name, keeper };
+    absent.problem ??= diagnostics.addProblem("history.keeper-away", text, facts);
+  }
+
+  #stopWaitingFor(keeper: PeerId): void {
+    const absent = this.#absent.get(keeper);
+    absent?.timer.cancel();
+    absent?.problem?.[Symbol.dispose]();
+    this.#absent.delete(keeper);
+  }
+
+  #giveUp(keeper: PeerId): void {
+    const { environment, definition, positions } = this.#keeper;
+    this.#stopWaitingFor(keeper);
+    positions.keepers.delete(keeper);
+    positions.save();
+    if (positions.all.length > 0) {
+      const text =
+        "another keeper of this stream has been away for too long; consumer groups no longer wait for it, and items that only it has become a gap";
+      environment.context.log.child(definition.name).warn(text, { keeper });
+    }
+    for (const feed of this.#feeds.values()) feed.review();
+  }
+}

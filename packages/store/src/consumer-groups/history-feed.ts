@@ -1,0 +1,120 @@
+import type { PeerPredicate } from "@mosaik/discovery";
+import type { Timer } from "@mosaik/primitives";
+import type { StreamIdentity } from "@mosaik/streams";
+import { framesCost, type GroupFeed, isDefinition, type KeptGroup } from "@mosaik/streams/advanced";
+import { groupLimits, type HistoryEnvironment } from "../config.ts";
+import type { RetainedRun } from "../history/retained-blocks.ts";
+import { ReplayReader } from "../replay/replay-reader.ts";
+import type { GroupPositions } from "./group-positions.ts";
+
+/** What the feeds of all groups of a stream share. */
+export interface FeedingKeeper {
+  readonly environment: HistoryEnvironment;
+  readonly definition: StreamIdentity;
+  readonly positions: GroupPositions;
+  /** The other nodes whose histories are trusted. */
+  readonly servers: PeerPredicate;
+  /** How long a keeper that is away or silent is waited for, in milliseconds. */
+  readonly absentKeeperMs: number;
+}
+
+/** Reads the retained items for one consumer group, from its position on, and advances that position. */
+export class HistoryFeed implements GroupFeed {
+  readonly group: KeptGroup;
+  readonly #keeper: FeedingKeeper;
+  readonly #onClose: () => void;
+  #reader: ReplayReader | undefined;
+  /** Calls that return credit to the histories. They wait while the group has enough items. */
+  #credits: (() => void)[] = [];
+  #saveTimer: Timer | undefined;
+  #isClosed = false;
+
+  constructor(keeper: FeedingKeeper, group: KeptGroup, onClose: () => void) {
+    this.#keeper = keeper;
+    this.group = group;
+    this.#onClose = onClose;
+  }
+
+  get isStarted(): boolean {
+    return this.#reader !== undefined;
+  }
+
+  /** Starts to read at the position that the group has now. */
+  start(): void {
+    if (this.#isClosed) return;
+    const { environment, definition, positions, servers, absentKeeperMs } = this.#keeper;
+    const position = positions.get(this.group.name);
+    this.#reader = new ReplayReader({
+      environment,
+      definition,
+      alsoReads: isDefinition(definition) ? [...definition.previous.keys()] : [],
+      start: (producer) => {
+        const offset = position?.get(producer);
+        return offset === undefined ? { kind: "first" } : { kind: "at", offset };
+      },
+      producers: undefined,
+      servers,
+      own: true,
+      readsOwnHistory: true,
+      historyOnly: { expectedServers: positions.keepers },
+      sinceMs: undefined,
+      gapTimeoutMs: absentKeeperMs,
+      subscribesFirst: false,
+      windowBytes: groupLimits.windowBytes,
+      listener: {
+        onItems: ({ producer, incarnation = "", sequence, acknowledge }, batch) => {
+          const { frames, items, version = definition.version } = batch;
+          this.#credits.push(() => acknowledge(framesCost(frames, items)));
+          this.group.push({ producer, incarnation, version }, sequence, frames);
+          this.onProgress();
+        },
+        onGap: (producer, { from, to }) => {
+          this.group.lose(producer, to === undefined ? undefined : to - from);
+          this.onProgress();
+        },
+        onLiveChanged: () => {},
+      },
+    });
+  }
+
+  /** Tells the feed what the history of this node has now, so that new items need no polling. */
+  onRetained(runs: readonly RetainedRun[]): void {
+    this.#reader?.reportOwn(runs);
+  }
+
+  /** Looks again at which keepers there are. */
+  review(): void {
+    this.#reader?.review();
+  }
+
+  onProgress(): void {
+    if (this.#isClosed) return;
+    if (this.#credits.length > 0 && this.group.wantsItems) {
+      for (const credit of this.#credits.splice(0)) credit();
+    }
+    const { clock } = this.#keeper.environment.context;
+    this.#saveTimer ??= clock.after(groupLimits.saveIntervalMs, () => {
+      this.#saveTimer = undefined;
+      this.#save();
+    });
+  }
+
+  onLeave(): void {
+    this.#save(); // the members may be on their way to another keeper, which needs the position now
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#saveTimer?.cancel();
+    this.#save();
+    this.#reader?.close();
+    this.#onClose();
+  }
+
+  #save(): void {
+    const unfinished = this.group.unfinished();
+    if (this.#reader === undefined || unfinished === undefined) return;
+    const position = new Map([...this.#reader.position, ...unfinished]);
+    this.#keeper.positions.advance(this.group.name, position);
+  }
+}

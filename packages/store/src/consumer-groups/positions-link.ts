@@ -1,0 +1,152 @@
+import {
+  backoffMs,
+  decodeHex,
+  decodeId,
+  encodeHex,
+  encodeId,
+  type PeerId,
+  type Timer,
+} from "@mosaik/primitives";
+import type { StreamIdentity } from "@mosaik/streams";
+import { isDefinition } from "@mosaik/streams/advanced";
+import { fetchBackoff, fetchWindowBytes, type HistoryEnvironment } from "../config.ts";
+import {
+  type HistoryLink,
+  type HistoryMessage,
+  HistoryProtocol,
+  offsetsPerMessage,
+} from "../wire.ts";
+import type { GroupPosition, GroupPositions, PositionsListener } from "./group-positions.ts";
+
+/** Sends the positions of consumer groups to another keeper: first all of them, then each that advances. */
+export class PositionsSender {
+  readonly #link: HistoryLink;
+  readonly #subscription: Disposable;
+  /** The latest position of each group that waits for room on the link. */
+  readonly #unsent = new Map<string, GroupPosition>();
+  #hasSentAll = false;
+
+  constructor(link: HistoryLink, positions: GroupPositions) {
+    this.#link = link;
+    for (const group of positions.all) this.#unsent.set(group.name, group);
+    this.#subscription = positions.subscribe((group) => {
+      this.#unsent.set(group.name, group);
+      this.send();
+    });
+  }
+
+  /** Sends as much as the link has room for. */
+  send(): void {
+    for (const [name, { position, usedAtMs }] of this.#unsent) {
+      if (this.#link.full || this.#link.closed) return;
+      this.#unsent.delete(name);
+      const all = [...position].map(([producer, { incarnation, sequence }]) => ({
+        producer: encodeId(producer),
+        incarnation: decodeHex(incarnation),
+        sequence,
+      }));
+      for (let at = 0; at < all.length; at += offsetsPerMessage) {
+        const offsets = all.slice(at, at + offsetsPerMessage);
+        this.#link.send({ kind: "group", name, usedAtMs, offsets });
+      }
+    }
+    if (this.#hasSentAll) return;
+    this.#hasSentAll = true;
+    this.#link.send({ kind: "end" });
+  }
+
+  close(): void {
+    this.#subscription[Symbol.dispose]();
+  }
+}
+
+/** Options of a {@link PositionsFollower}. */
+export interface PositionsFollowerInit {
+  readonly environment: HistoryEnvironment;
+  readonly definition: StreamIdentity;
+  readonly keeper: PeerId;
+  readonly onPosition: PositionsListener;
+}
+
+/** Receives the positions of consumer groups from another keeper, and reconnects until it is closed. */
+export class PositionsFollower {
+  /** Resolves when the keeper has sent all its positions for the first time, or the first attempt has failed. */
+  readonly answered: Promise<void>;
+  readonly #init: PositionsFollowerInit;
+  readonly #answer: () => void;
+  readonly #stop = new AbortController();
+  #link: HistoryLink | undefined;
+  #retry: Timer | undefined;
+  #failures = 0;
+
+  constructor(init: PositionsFollowerInit) {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.answered = promise;
+    this.#answer = resolve;
+    this.#init = init;
+    this.#connect();
+  }
+
+  close(): void {
+    this.#stop.abort();
+    this.#retry?.cancel();
+    this.#link?.close();
+    this.#answer();
+  }
+
+  #connect(): void {
+    const { environment, keeper } = this.#init;
+    environment.context.open(HistoryProtocol, keeper, { signal: this.#stop.signal }).then(
+      (link) => this.#follow(link),
+      () => this.#connectLater(),
+    );
+  }
+
+  #connectLater(): void {
+    this.#answer();
+    if (this.#stop.signal.aborted) return;
+    const { clock, random } = this.#init.environment.context;
+    const waitMs = backoffMs(fetchBackoff, ++this.#failures, random);
+    this.#retry = clock.after(waitMs, () => this.#connect());
+  }
+
+  #follow(link: HistoryLink): void {
+    if (this.#stop.signal.aborted) return link.close("cancelled");
+    const { definition, environment } = this.#init;
+    this.#link = link;
+    link.listen({
+      message: (message) => this.#take(message) || link.close("protocol-violation"),
+      closed: () => this.#connectLater(),
+    });
+    if (link.closed) return;
+    link.send({
+      kind: "open",
+      stream: encodeId(definition.id),
+      codec: definition.codec.id,
+      version: definition.version,
+      alsoReads: isDefinition(definition) ? [...definition.previous.keys()] : [],
+      window: fetchWindowBytes,
+      entry: environment.discovery.signedEntry,
+    });
+    link.send({ kind: "follow-groups" });
+  }
+
+  /** Handles a message. Returns false if it is not a valid answer. */
+  #take(message: HistoryMessage): boolean {
+    if (message.kind === "end") {
+      this.#failures = 0;
+      this.#answer();
+      return true;
+    }
+    if (message.kind !== "group") return false;
+    const offsets = message.offsets.map(({ producer, incarnation, sequence }) => {
+      return [
+        decodeId<PeerId>(producer),
+        { incarnation: encodeHex(incarnation), sequence },
+      ] as const;
+    });
+    const { name, usedAtMs } = message;
+    this.#init.onPosition({ name, usedAtMs, position: new Map(offsets) });
+    return true;
+  }
+}

@@ -1,0 +1,117 @@
+import { type Clock, OncePerTurn } from "@mosaik/primitives";
+import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
+import { settledMax } from "../config.ts";
+import type { Assign, ReturnedParcel, Settle } from "../wire.ts";
+import type { RawSource } from "./raw-source.ts";
+
+/** An `assign` message with its encoded items. */
+export interface Assignment extends Assign {
+  /** Id of the first item. */
+  readonly firstId: number;
+  readonly items: readonly Uint8Array[];
+}
+
+/** Collects the data frames that follow each `assign` message, which may arrive in any number of parts. */
+export class AssignmentReader {
+  #incomplete: (Assignment & { readonly items: Uint8Array[] }) | undefined;
+  #nextId = 0;
+
+  /** Begins an assignment. Returns false if the message is not valid now. */
+  begin(message: Assign): boolean {
+    const { sequences, lengths } = message;
+    const items = lengths?.reduce((sum, length) => sum + length, 0) ?? sequences.length;
+    if (this.#incomplete !== undefined || items !== sequences.length) return false;
+    if (items === 0 || lengths?.includes(0)) return false;
+    this.#incomplete = { ...message, firstId: this.#nextId, items: [] };
+    this.#nextId += items;
+    return true;
+  }
+
+  /** Adds items. Returns the assignment once it is complete. */
+  receive(frames: Uint8Array, count: number): Assignment | "incomplete" | "unexpected" {
+    const assignment = this.#incomplete;
+    if (assignment === undefined) return "unexpected";
+    const { items, sequences } = assignment;
+    if (items.length + count > sequences.length) return "unexpected";
+    for (let at = 0; at < frames.byteLength; ) {
+      const length = frameLength(frames, at);
+      at += frameHeaderBytes;
+      items.push(new Uint8Array(frames.buffer, frames.byteOffset + at, length));
+      at += length;
+    }
+    if (items.length < sequences.length) return "incomplete";
+    this.#incomplete = undefined;
+    return assignment;
+  }
+}
+
+/** The subscription of a consumer group's member to one coordinator. */
+export interface GroupSource extends RawSource {
+  /** Sends a report, and frees the part of the window that the settled items used. */
+  settle(message: Settle, cost: number): void;
+}
+
+/** Collects what a member has to tell one coordinator, and sends it once per turn of the event loop. */
+export class Settlements {
+  readonly source: GroupSource;
+  /** True once the subscription has ended: the coordinator has taken all items back. */
+  isOver = false;
+  readonly #nextReport: OncePerTurn;
+  #done: number[] = [];
+  #returned: ReturnedParcel[] = [];
+  #cost = 0;
+  #isBusy = false;
+
+  constructor(source: GroupSource, clock: Clock) {
+    this.source = source;
+    this.#nextReport = new OncePerTurn(clock, () => this.#send());
+  }
+
+  /** Acknowledges an item. */
+  finish(id: number, cost: number): void {
+    const done = this.#done;
+    const count = done[done.length - 1] ?? 0;
+    if (done.length > 0 && (done[done.length - 2] ?? 0) + count === id) {
+      done[done.length - 1] = count + 1;
+    } else done.push(id, 1);
+    this.#added(cost);
+  }
+
+  /** Gives back the rest of a parcel. */
+  giveBack(parcel: ReturnedParcel, cost: number): void {
+    this.#returned.push(parcel);
+    this.#added(cost);
+  }
+
+  /** Says whether the coordinator should send no more items for now. */
+  setBusy(isBusy: boolean): void {
+    if (isBusy === this.#isBusy) return;
+    this.#isBusy = isBusy;
+    this.#nextReport.schedule();
+  }
+
+  /** Sends what has been collected now. */
+  flush(): void {
+    this.#nextReport.flush();
+  }
+
+  #added(cost: number): void {
+    this.#cost += cost;
+    this.#nextReport.schedule();
+    if (this.#done.length / 2 + this.#returned.length >= settledMax) this.flush();
+  }
+
+  #send(): void {
+    const [done, returned, cost] = [this.#done, this.#returned, this.#cost];
+    this.#done = [];
+    this.#returned = [];
+    this.#cost = 0;
+    const message: Settle = {
+      kind: "settle",
+      ...(done.length > 0 && { done }),
+      ...(returned.length > 0 && { returned }),
+      ...(this.#isBusy && { isBusy: true }),
+    };
+    this.source.settle(message, cost);
+  }
+}

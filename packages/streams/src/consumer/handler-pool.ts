@@ -1,0 +1,362 @@
+import {
+  backoffMs,
+  decodeId,
+  detached,
+  encodeHex,
+  isPromise,
+  type Logger,
+  MosaikError,
+  microtasks,
+  OncePerTurn,
+  type PeerId,
+  type Timer,
+  type TraceContext,
+  waitAtMost,
+} from "@mosaik/primitives";
+import type { ServiceContext } from "@mosaik/transport";
+import { prefetchWaitMs, workWarningIntervalMs } from "../config.ts";
+import { itemCost } from "../credit.ts";
+import { decodeItem, type StreamDefinition, versionsRead } from "../define-stream.ts";
+import { itemOfTraced, traceOfTraced } from "../item-trace.ts";
+import type { ReturnedParcel } from "../wire.ts";
+import { type Assignment, type GroupSource, Settlements } from "./assignments.ts";
+import type { MemberListener } from "./incoming-stream.ts";
+import type { RawSource } from "./raw-source.ts";
+import type { ItemHandler, ItemRun, StreamWorkOptions, WorkSettings } from "./work-options.ts";
+
+/** Items of one key that a member handles one after the other: those `at` up to `end` (exclusive) of an assignment. */
+interface Parcel {
+  readonly settlements: Settlements;
+  readonly assignment: Assignment;
+  readonly origin: Pick<ItemRun, "producer" | "incarnation">;
+  readonly arrivedAtMs: number;
+  readonly end: number;
+  at: number;
+  /** How often handlers have thrown on the item `at`. */
+  failures: number;
+  /** The attempt that is running. */
+  run: Run | undefined;
+}
+
+/** What became of an attempt. */
+type Outcome = "done" | "failed";
+
+/**
+ * Runs the handler of a consumer group's member on the items that coordinators assign to it. The order of each key
+ * needs no care here beyond working through a parcel in order, see `work-queue.ts`.
+ *
+ * Invariant: an item is acknowledged only after the handler or `onDeadLetter` has returned for it.
+ */
+export class HandlerPool<Item> implements MemberListener {
+  readonly counts = { done: 0, failed: 0, deadLetters: 0 };
+  readonly #context: ServiceContext;
+  readonly #log: Logger;
+  readonly #definition: StreamDefinition<Item, never>;
+  readonly #versions: readonly number[];
+  readonly #handler: ItemHandler<Item>;
+  readonly #options: StreamWorkOptions<Item>;
+  readonly #settings: WorkSettings;
+  readonly #sources = new Map<RawSource, Settlements>();
+  readonly #running = new Set<Parcel>();
+  /** The parcels that were not begun are those from {@link #head} on. */
+  #waiting: Parcel[] = [];
+  #head = 0;
+  /** Handlers do not run inside the callback of a link, which they could close or write to. */
+  readonly #nextStart = new OncePerTurn(microtasks, () => this.#start());
+  #prefetchTimer: Timer | undefined;
+  #isBusy = false;
+  /** When each warning was last logged, in milliseconds of the monotonic clock. */
+  readonly #warnedAtMs = new Map<string, number>();
+  /** Set while the member is leaving: called when no handler runs any more. */
+  #onIdle: (() => void) | undefined;
+
+  constructor(init: {
+    readonly context: ServiceContext;
+    readonly definition: StreamDefinition<Item, never>;
+    readonly handler: ItemHandler<Item>;
+    readonly options: StreamWorkOptions<Item>;
+    readonly settings: WorkSettings;
+  }) {
+    this.#context = init.context;
+    this.#log = init.context.log.child(init.definition.name);
+    this.#definition = init.definition;
+    this.#versions = [init.definition.version, ...versionsRead(init.definition)];
+    this.#handler = init.handler;
+    this.#options = init.options;
+    this.#settings = init.settings;
+  }
+
+  /** Gives back the items that were not begun, and waits for the running handlers, at most `closeTimeoutMs`. */
+  async leave(): Promise<void> {
+    const idle = Promise.withResolvers<void>();
+    this.#onIdle = idle.resolve;
+    this.#giveBackWaiting();
+    if (this.#running.size > 0) {
+      await waitAtMost(this.#context.clock, this.#settings.closeTimeoutMs, idle.promise);
+    }
+    if (this.#running.size > 0) {
+      const text =
+        "a worker closed while handlers were still running, so their items go to other members: end handlers sooner, or increase tuning.closeTimeoutMs";
+      this.#warn(text, { handlers: this.#running.size });
+    }
+    for (const settlements of [...this.#sources.values()]) settlements.flush();
+  }
+
+  onSubscribed(source: RawSource): void {
+    // The subscriptions of a member are always such sources.
+    const settlements = new Settlements(source as GroupSource, this.#context.clock);
+    this.#sources.set(source, settlements);
+    settlements.setBusy(this.#isBusy);
+  }
+
+  onAssignment(source: RawSource, assignment: Assignment): void {
+    const settlements = this.#sources.get(source);
+    if (settlements === undefined) return;
+    const { items, lengths, failures: counts } = assignment;
+    const producer = decodeId<PeerId>(assignment.producer);
+    const origin = { producer, incarnation: encodeHex(assignment.incarnation) };
+    const arrivedAtMs = this.#context.clock.monotonic();
+    for (let [index, at] = [0, 0]; at < items.length; index++) {
+      const end = at + (lengths?.[index] ?? 1);
+      const failures = counts?.[index] ?? 0;
+      const run = undefined;
+      this.#waiting.push({ settlements, assignment, origin, arrivedAtMs, at, end, failures, run });
+      at = end;
+    }
+    this.#nextStart.schedule();
+  }
+
+  onBatch(): void {
+    // A member gets assignments instead.
+  }
+
+  onGap(source: RawSource, count: number | undefined): void {
+    this.onMissed(source.peer, count);
+  }
+
+  onMissed(producer: PeerId, count: number | undefined): void {
+    const { onGap } = this.#options;
+    if (onGap !== undefined) {
+      const report = async () => detached(() => onGap({ producer, count }));
+      report().catch((error: unknown) => this.#log.error("`onGap` threw an error", { error }));
+    } else if (count !== undefined) {
+      const text =
+        "data loss: a consumer group will not get some items, because their producer or keeper no longer has them";
+      this.#warn(text, { producer, count });
+    }
+  }
+
+  onUnsubscribed(source: RawSource): void {
+    const settlements = this.#sources.get(source);
+    if (settlements === undefined) return;
+    this.#sources.delete(source);
+    // Other members get these items now, and then later ones of their keys, so nothing more of them may begin here.
+    settlements.isOver = true;
+    this.#waiting = this.#takeWaiting().filter((parcel) => parcel.settlements !== settlements);
+    for (const parcel of [...this.#running]) {
+      if (parcel.settlements === settlements) parcel.run?.abort();
+    }
+  }
+
+  /** Begins waiting parcels while handlers are free. */
+  #start(): void {
+    if (this.#onIdle !== undefined) {
+      this.#giveBackWaiting();
+      if (this.#running.size === 0) this.#onIdle();
+      return;
+    }
+    while (this.#running.size < this.#settings.concurrency) {
+      this.#setBusy(false);
+      const parcel = this.#waiting[this.#head];
+      if (parcel === undefined) break;
+      this.#head++;
+      this.#running.add(parcel);
+      this.#work(parcel);
+      if (this.#onIdle !== undefined) return this.#start(); // the handler has called close()
+    }
+    if (this.#head * 2 >= this.#waiting.length) this.#waiting = this.#takeWaiting();
+    this.#watchWaiting();
+  }
+
+  /** Handles the items of a parcel until it ends, or until a handler returns a promise. */
+  #work(parcel: Parcel): void {
+    while (parcel.at < parcel.end && !parcel.settlements.isOver) {
+      if (this.#onIdle !== undefined) {
+        this.#giveBack(parcel, { reason: "not-begun" });
+        break;
+      }
+      const outcome = this.#attempt(parcel);
+      if (outcome instanceof Promise) {
+        void outcome.then((settled) => {
+          this.#settle(parcel, settled);
+          this.#work(parcel);
+          this.#start();
+        });
+        return;
+      }
+      this.#settle(parcel, outcome);
+    }
+    this.#running.delete(parcel);
+  }
+
+  /** Calls the handler with the next item of a parcel. Never throws or rejects. */
+  #attempt(parcel: Parcel): Outcome | "unreadable" | Promise<Outcome> {
+    const { assignment, settlements, origin, at } = parcel;
+    const sequence = assignment.sequences[at] ?? 0;
+    let item: Item;
+    let trace: TraceContext | undefined;
+    try {
+      const bytes = assignment.items[at] ?? new Uint8Array();
+      const { traces } = settlements.source;
+      if (traces) trace = traceOfTraced(bytes);
+      item = this.#decode(traces ? itemOfTraced(bytes) : bytes, assignment.version);
+    } catch (error) {
+      const text =
+        "this member cannot read an item, and leaves it to the others: use the same definition on all nodes";
+      this.#warn(text, { producer: origin.producer, sequence, error });
+      return "unreadable";
+    }
+    const run = new Run(origin, sequence, parcel.failures + 1, trace);
+    parcel.run = run;
+    const handler = this.#handler;
+    try {
+      const result = detached(() => handler(item, run));
+      if (!isPromise(result)) return "done";
+      return Promise.resolve(result).then(done, (error: unknown) => this.#fail(item, error, run));
+    } catch (error) {
+      return this.#fail(item, error, run);
+    }
+  }
+
+  #decode(bytes: Uint8Array, version: number): Item {
+    if (this.#versions.includes(version)) return decodeItem(this.#definition, bytes, version);
+    throw new MosaikError("INCOMPATIBLE", `the item has version ${version} of the stream`);
+  }
+
+  /** Decides what happens to an item whose handler has thrown. */
+  async #fail(item: Item, error: unknown, run: Run): Promise<Outcome> {
+    if (run.isAborted) return "failed"; // another member has the item, so it is no dead letter
+    const { onDeadLetter } = this.#options;
+    const { producer, sequence, attempt } = run;
+    this.counts.failed++;
+    if (onDeadLetter === undefined || attempt < this.#settings.attempts) {
+      const text = "a handler threw an error; its item will be tried again";
+      this.#warn(text, { producer, sequence, attempt, error });
+      return "failed";
+    }
+    try {
+      await detached(() => onDeadLetter(item, error, run));
+      this.counts.deadLetters++;
+      return "done";
+    } catch (cause) {
+      const text = "`onDeadLetter` threw an error; its item will be tried again";
+      this.#warn(text, { producer, sequence, attempt, error: cause });
+      return "failed";
+    }
+  }
+
+  #settle(parcel: Parcel, outcome: Outcome | "unreadable"): void {
+    const { assignment, settlements, at } = parcel;
+    parcel.run = undefined;
+    if (settlements.isOver) return;
+    if (outcome === "unreadable") return this.#giveBack(parcel, { reason: "unreadable" });
+    if (outcome === "failed") {
+      const { backoff } = this.#settings;
+      const delayMs = Math.ceil(backoffMs(backoff, parcel.failures + 1, this.#context.random));
+      return this.#giveBack(parcel, { reason: "failed", delayMs });
+    }
+    this.counts.done++;
+    parcel.at++;
+    parcel.failures = 0;
+    settlements.finish(assignment.firstId + at, itemCost(assignment.items[at]?.byteLength ?? 0));
+  }
+
+  #giveBack(parcel: Parcel, why: Omit<ReturnedParcel, "id">): void {
+    const { assignment, settlements, at, end } = parcel;
+    const rest = assignment.items.slice(at, end);
+    const cost = rest.reduce((sum, item) => sum + itemCost(item.byteLength), 0);
+    parcel.at = end;
+    settlements.giveBack({ id: assignment.firstId + at, ...why }, cost);
+  }
+
+  /** Gives back the waiting parcels once the oldest has waited too long: another member may be idle. */
+  #watchWaiting(): void {
+    const oldest = this.#waiting[this.#head];
+    if (oldest === undefined || this.#prefetchTimer !== undefined) return;
+    const { clock } = this.#context;
+    const leftMs = oldest.arrivedAtMs + prefetchWaitMs - clock.monotonic();
+    if (leftMs <= 0) return this.#giveBackWaiting();
+    this.#prefetchTimer = clock.after(Math.ceil(leftMs), () => {
+      this.#prefetchTimer = undefined;
+      this.#start();
+    });
+  }
+
+  #giveBackWaiting(): void {
+    this.#prefetchTimer?.cancel();
+    this.#prefetchTimer = undefined;
+    this.#setBusy(true);
+    for (const parcel of this.#takeWaiting()) this.#giveBack(parcel, { reason: "not-begun" });
+  }
+
+  #takeWaiting(): Parcel[] {
+    const parcels = this.#waiting.slice(this.#head);
+    this.#waiting = [];
+    this.#head = 0;
+    return parcels;
+  }
+
+  #setBusy(isBusy: boolean): void {
+    if (isBusy === this.#isBusy) return;
+    this.#isBusy = isBusy;
+    for (const settlements of this.#sources.values()) settlements.setBusy(isBusy);
+  }
+
+  /** Logs a warning unless the same one was logged recently: an outage of a database fails every item. */
+  #warn(text: string, facts: Record<string, unknown>): void {
+    const now = this.#context.clock.monotonic();
+    if (now < (this.#warnedAtMs.get(text) ?? -Infinity) + workWarningIntervalMs) return;
+    this.#warnedAtMs.set(text, now);
+    this.#log.warn(text, { group: this.#options.group, ...facts });
+  }
+}
+
+const done = (): Outcome => "done";
+
+class Run implements ItemRun {
+  readonly producer: PeerId;
+  readonly incarnation: string;
+  readonly sequence: number;
+  readonly attempt: number;
+  readonly trace: TraceContext | undefined;
+  /** Created on demand, because it costs more than all the rest of an item. */
+  #controller: AbortController | undefined;
+
+  constructor(
+    origin: Parcel["origin"],
+    sequence: number,
+    attempt: number,
+    trace: TraceContext | undefined,
+  ) {
+    this.producer = origin.producer;
+    this.incarnation = origin.incarnation;
+    this.sequence = sequence;
+    this.attempt = attempt;
+    this.trace = trace;
+  }
+
+  get signal(): AbortSignal {
+    this.#controller ??= new AbortController();
+    return this.#controller.signal;
+  }
+
+  get isAborted(): boolean {
+    return this.#controller?.signal.aborted === true;
+  }
+
+  abort(): void {
+    const message = "the subscription has ended, so the item goes to another member of the group";
+    this.#controller ??= new AbortController();
+    this.#controller.abort(new MosaikError("CLOSED", message));
+  }
+}

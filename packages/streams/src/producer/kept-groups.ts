@@ -1,0 +1,241 @@
+import { allRules, type PeerInfo, type PeerRule } from "@mosaik/discovery";
+import { type PeerId, waitAtMost } from "@mosaik/primitives";
+import { consumersMaxDefault, lagDefaults, type StreamsEnvironment } from "../config.ts";
+import { withRoundTrip } from "../connected-peers.ts";
+import {
+  isDefinition,
+  type StreamIdentity,
+  splitFrames,
+  type Translation,
+  translateFrames,
+  translationOf,
+} from "../define-stream.ts";
+import type { StreamLink, Subscribe } from "../wire.ts";
+import { agreedVersion, ConsumerAdmission } from "./acceptor.ts";
+import type { ConsumerGroup } from "./consumer-group.ts";
+import { ConsumerGroups } from "./consumer-groups.ts";
+import type { Subscribed } from "./subscribers.ts";
+import type { GroupItemOrigin } from "./work-queue.ts";
+
+/** A consumer group that a keeper coordinates, as the reader of the history sees it. */
+export interface KeptGroup {
+  readonly name: string;
+  /** True if the group has members, and room for more items. */
+  readonly wantsItems: boolean;
+  /** Adds consecutive items, framed and back to back. `sequence`: that of the first item. */
+  push(origin: GroupItemOrigin, sequence: number, frames: Uint8Array): void;
+  /** Reports items that the group will not get. `count` is `undefined` if their number is unknown. */
+  lose(producer: PeerId, count: number | undefined): void;
+  /** The oldest unfinished item of each producer that has one. `undefined` until a member has been told of all gaps. */
+  unfinished(): Map<PeerId, { incarnation: string; sequence: number }> | undefined;
+  /** Forgets the group and disconnects its members. When they subscribe again, it is opened again. */
+  restart(): void;
+}
+
+/** The source of the items of a {@link KeptGroup}. */
+export interface GroupFeed {
+  /** Called when the group may have finished items, or may want more. */
+  onProgress(): void;
+  /** Called when the last member has left. */
+  onLeave(): void;
+  /** Called once, when the group is forgotten. */
+  close(): void;
+}
+
+/** Options of `streams.coordinateGroups()`. */
+export interface KeptGroupsOptions {
+  /** Decides which peers may be members, in addition to `allow.consume` of the definition. */
+  readonly allow: PeerRule | undefined;
+  /** True if a group with this name can be opened. */
+  hasRoomFor(name: string): boolean;
+  /** Starts to feed a group. It must not add items before it returns. */
+  open(group: KeptGroup): GroupFeed;
+}
+
+/** The consumer groups that a keeper coordinates for one stream, see `history.work()` of `@mosaik/store`. */
+export class KeptGroups {
+  readonly #environment: StreamsEnvironment;
+  readonly #definition: StreamIdentity;
+  readonly #options: KeptGroupsOptions;
+  readonly #translation: Translation | undefined;
+  readonly #admission: ConsumerAdmission;
+  readonly #groups: ConsumerGroups;
+  readonly #feeds = new Map<ConsumerGroup, GroupFeed>();
+  readonly #onClose: () => void;
+  #onProgress: (() => void) | undefined;
+  #closing: Promise<void> | undefined;
+
+  /** `onClose` is called when closing starts. */
+  constructor(
+    environment: StreamsEnvironment,
+    definition: StreamIdentity,
+    options: KeptGroupsOptions,
+    onClose: () => void,
+  ) {
+    const { context } = environment;
+    const log = context.log.child(definition.name);
+    this.#environment = environment;
+    this.#definition = definition;
+    this.#options = options;
+    this.#onClose = onClose;
+    this.#translation = isDefinition(definition) ? translationOf(definition, () => log) : undefined;
+    const { codec, version, allow } = definition;
+    // A history can have items of all earlier versions, even of those that this node cannot write.
+    const writes = isDefinition(definition) ? [...definition.previous.keys()] : [];
+    this.#admission = new ConsumerAdmission({
+      offered: { codec: codec.id, version, writes },
+      own: context.peer,
+      rule: allRules(allow?.consume, options.allow),
+      allowsWait: false,
+      consumersMax: consumersMaxDefault,
+      clock: context.clock,
+      log,
+      review: () => this.review(),
+    });
+    this.#groups = new ConsumerGroups({
+      context,
+      stream: definition.name,
+      onProgress: (group) => {
+        this.#feeds.get(group)?.onProgress();
+        this.#onProgress?.();
+      },
+      onLeave: (member) => {
+        const group = this.#groups.get(member.group);
+        if (group?.members.size === 0) this.#feeds.get(group)?.onLeave();
+      },
+      onForget: (group) => {
+        this.#feeds.get(group)?.close();
+        this.#feeds.delete(group);
+      },
+    });
+  }
+
+  /** Accepts or refuses a member, once `allow` has decided about it. */
+  subscribe(
+    link: StreamLink,
+    request: Subscribe & { readonly group: NonNullable<Subscribe["group"]> },
+    info: PeerInfo | undefined,
+  ): Subscribed | Promise<Subscribed> {
+    if (this.#closing !== undefined) return void link.close("not-found");
+    const consumers = this.#groups.members.length;
+    const refusal = this.#admission.refusalOf(link.peer, { request, info, consumers });
+    if (refusal instanceof Promise) {
+      return refusal.then(() => (link.closed ? undefined : this.subscribe(link, request, info)));
+    }
+    if (refusal !== undefined || info === undefined)
+      return void link.close(refusal ?? "not-allowed");
+    const { name, concurrency, isPartitioned } = request.group;
+    // Without the keys, this node would break the order that the member relies on.
+    if (isPartitioned && !this.#hasKeys) return void link.close("incompatible");
+    if (!this.#groups.hasRoomFor(name) || !this.#options.hasRoomFor(name)) {
+      return void link.close("no-capacity");
+    }
+    const versionFor = (version: number): number => {
+      const isOwn = version === this.#definition.version;
+      const writes = isOwn ? (this.#translation?.versions ?? []) : [];
+      // An item in a version that the member does not know comes back as unreadable, and waits for another member.
+      return agreedVersion({ version, writes }, request) ?? version;
+    };
+    const member = this.#groups.join(name, {
+      link,
+      info,
+      concurrency,
+      windowBytes: request.window,
+      bulk: undefined,
+      limits: {},
+      versionFor,
+      convert: ({ origin, frames, from, to }) => {
+        if (origin.version === request.version) return undefined;
+        const version = versionFor(origin.version);
+        if (version === origin.version || this.#translation === undefined) return undefined;
+        return translateFrames(this.#translation, frames.subarray(from, to), version);
+      },
+    });
+    // A keeper has no runs of its own: each `assign` message names the producer and its run.
+    link.send({ kind: "accepted", incarnation: new Uint8Array(8), sequence: 0 });
+    const group = this.#groups.get(name);
+    if (group !== undefined && !this.#feeds.has(group)) {
+      this.#feeds.set(group, this.#options.open(this.#kept(group)));
+    }
+    group?.onProgress();
+    return member;
+  }
+
+  /** Evaluates `allow` again, because the catalog has changed or time has passed. */
+  review(): void {
+    const { discovery, context } = this.#environment;
+    for (const member of this.#groups.members) {
+      if (member.info.peer === context.peer) continue;
+      const info = discovery.info(member.info.peer); // not in the catalog at the moment: its last entry counts
+      if (info !== undefined) member.info = withRoundTrip(info, info.rttMs ?? member.rttMs);
+      if (!this.#admission.allows(member.info)) member.close("not-allowed");
+    }
+  }
+
+  /** Lets members finish the items that they have, for at most `closeDeadlineMs`, and closes all feeds. Idempotent. */
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  async #close(): Promise<void> {
+    const { context, closeDeadlineMs } = this.#environment;
+    this.#onClose();
+    for (const group of this.#groups.all) group.isStopped = true;
+    if (this.#groups.unacknowledged > 0) {
+      const idle = Promise.withResolvers<void>();
+      this.#onProgress = () => this.#groups.unacknowledged === 0 && idle.resolve();
+      await waitAtMost(context.clock, closeDeadlineMs, idle.promise);
+    }
+    for (const group of this.#groups.all) this.#end(group);
+    this.#admission.close();
+  }
+
+  get #hasKeys(): boolean {
+    return this.#translation !== undefined && this.#definition.partitionBy !== undefined;
+  }
+
+  #end(group: ConsumerGroup): void {
+    this.#groups.forget(group);
+    for (const member of [...group.members]) member.close("going-away");
+  }
+
+  #kept(group: ConsumerGroup): KeptGroup {
+    // Items share a message only if their origin is the same object.
+    const origins = new Map<PeerId, GroupItemOrigin>();
+    const keysOf = (frames: Uint8Array, version: number): number[] =>
+      splitFrames(frames).map((item) => this.#translation?.keyOfEncoded(item, version) ?? 0);
+    return {
+      name: group.name,
+      get wantsItems() {
+        const { items, bytes } = group.queue.waiting;
+        return (
+          group.members.size > 0 && items < lagDefaults.itemsMax && bytes < lagDefaults.bytesMax
+        );
+      },
+      push: (given, sequence, frames) => {
+        const known = origins.get(given.producer);
+        const isSame = known?.incarnation === given.incarnation && known.version === given.version;
+        const origin = isSame ? known : given;
+        origins.set(origin.producer, origin);
+        const keys = this.#hasKeys ? keysOf(frames, origin.version) : undefined;
+        group.push({ origin, sequence, frames: new Uint8Array(frames), keys });
+        group.share();
+      },
+      lose: (producer, count) => {
+        group.lose(producer, count);
+        group.share();
+      },
+      unfinished: () => {
+        if (group.hasUnreportedGap) return undefined;
+        const oldest = new Map<PeerId, { incarnation: string; sequence: number }>();
+        for (let item = group.queue.oldest; item !== undefined; item = item.after) {
+          const { producer, incarnation } = item.origin;
+          if (!oldest.has(producer)) oldest.set(producer, { incarnation, sequence: item.sequence });
+        }
+        return oldest;
+      },
+      restart: () => this.#end(group),
+    };
+  }
+}

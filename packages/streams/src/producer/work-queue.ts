@@ -1,0 +1,271 @@
+import { invariant, type PeerId } from "@mosaik/primitives";
+
+/** Where items of a consumer group come from. */
+export interface GroupItemOrigin {
+  readonly producer: PeerId;
+  /** Id of the producer's run. */
+  readonly incarnation: string;
+  /** Version of the stream in which the items are encoded. */
+  readonly version: number;
+}
+
+/** An encoded item: the bytes `from` up to `to` (exclusive) of `frames` are its frame. */
+export interface FramedItem {
+  readonly origin: GroupItemOrigin;
+  readonly sequence: number;
+  frames: Uint8Array;
+  from: number;
+  to: number;
+}
+
+/** An item that a consumer group has not finished. */
+export interface GroupItem extends FramedItem, Linked<GroupItem> {
+  readonly lane: Lane;
+  /** The next item of the same lane. */
+  next: GroupItem | undefined;
+  /** True while a member has the item. */
+  isAssigned: boolean;
+  /** How often a handler has thrown on it. */
+  failures: number;
+  /** The members that could not read it. */
+  unreadableFor: WeakSet<object> | undefined;
+}
+
+/** The unfinished items of one key, in order. An item without a key has a lane of its own. */
+export interface Lane extends Linked<Lane> {
+  readonly key: number | undefined;
+  /** `unreadable`: ready, but only for some members. `held`: taken back from a member, and not released yet. */
+  state: "ready" | "unreadable" | "assigned" | "held" | "empty";
+  first: GroupItem | undefined;
+  last: GroupItem | undefined;
+  /** The last item of the parcel that a member has. */
+  lastAssigned: GroupItem | undefined;
+}
+
+/**
+ * The unfinished items of a consumer group, and which of them may be worked on.
+ *
+ * A member gets a parcel: the first few items of one key. It finishes them in order, or gives back the rest. Until
+ * then no more items of that key are assigned, not even to the same member. So whatever fails, nothing that is still
+ * on its way can overtake the item that has to be repeated.
+ */
+export class WorkQueue {
+  /** All items, in the order in which they were added. */
+  readonly #items = new LinkedList<GroupItem>();
+  readonly #ready = new LinkedList<Lane>();
+  readonly #lanes = new Map<number, Lane>();
+  readonly #unreadable = new Set<Lane>();
+  /** For each member, the lanes in the state `unreadable` that it has not tried. */
+  readonly #untried = new Map<object, Set<Lane>>();
+  #waitingItems = 0;
+  #waitingBytes = 0;
+
+  /** The items that no member has, and the bytes of their frames. */
+  get waiting(): { readonly items: number; readonly bytes: number } {
+    return { items: this.#waitingItems, bytes: this.#waitingBytes };
+  }
+
+  /** The unfinished item that was added first. Its `after` leads to all others. */
+  get oldest(): GroupItem | undefined {
+    return this.#items.first;
+  }
+
+  /** Number of items that wait because a member could not read them. Later items of their keys are not counted. */
+  get unreadable(): number {
+    return this.#unreadable.size;
+  }
+
+  addMember(member: object): void {
+    this.#untried.set(member, new Set(this.#unreadable));
+  }
+
+  removeMember(member: object): void {
+    this.#untried.delete(member);
+  }
+
+  /** Adds an item. Its frames must not change afterwards. */
+  push({ origin, sequence, frames, from, to }: FramedItem, key: number | undefined): void {
+    const known = key === undefined ? undefined : this.#lanes.get(key);
+    const lane = known ?? newLane(key);
+    const item: GroupItem = {
+      origin,
+      sequence,
+      frames,
+      from,
+      to,
+      lane,
+      next: undefined,
+      isAssigned: false,
+      failures: 0,
+      unreadableFor: undefined,
+      before: undefined,
+      after: undefined,
+    };
+    this.#items.append(item);
+    this.#countWaiting(item, 1);
+    if (lane.last === undefined) lane.first = item;
+    else lane.last.next = item;
+    lane.last = item;
+    if (known !== undefined) return detach(item);
+    if (key !== undefined) this.#lanes.set(key, lane);
+    this.#offer(lane, "last");
+  }
+
+  /** The first item of the next parcel for a member, if there is one. */
+  peek(member: object): GroupItem | undefined {
+    if (this.#unreadable.size === 0) return this.#ready.first?.first;
+    const [untried] = this.#untried.get(member) ?? [];
+    return (untried ?? this.#ready.first)?.first;
+  }
+
+  /** Marks an item as assigned: one that {@link peek} returned, or the one after the last of its parcel. */
+  assign(item: GroupItem): void {
+    const { lane } = item;
+    invariant(item === (lane.lastAssigned?.next ?? lane.first), "a key is assigned in order");
+    this.#withdraw(lane);
+    lane.state = "assigned";
+    lane.lastAssigned = item;
+    item.isAssigned = true;
+    this.#countWaiting(item, -1);
+  }
+
+  /** Removes an item that is done. Returns true if it was the last of its parcel. */
+  finish(item: GroupItem): boolean {
+    const { lane } = item;
+    invariant(item.isAssigned && item === lane.first, "a key is finished in order");
+    this.#items.remove(item);
+    lane.first = item.next;
+    if (item !== lane.lastAssigned) return false;
+    lane.lastAssigned = undefined;
+    this.#offer(lane, "last");
+    return true;
+  }
+
+  /** Takes back the rest of a parcel, and returns the number of its items. The lane waits for {@link release}. */
+  takeBack(lane: Lane): number {
+    invariant(lane.state === "assigned", "only a parcel that a member has is taken back");
+    let count = 0;
+    for (let item = lane.first; item?.isAssigned; item = item.next) {
+      item.isAssigned = false;
+      this.#countWaiting(item, 1);
+      detach(item);
+      count++;
+    }
+    lane.lastAssigned = undefined;
+    lane.state = "held";
+    return count;
+  }
+
+  /** Lets members have a lane that was taken back, before all others. */
+  release(lane: Lane): void {
+    if (lane.state === "held") this.#offer(lane, "first"); // otherwise its items were dropped meanwhile
+  }
+
+  /** Drops the oldest items that no member has, while `isTooMuch` says so. Calls `onDrop` with each. */
+  drop(isTooMuch: () => boolean, onDrop: (item: GroupItem) => void): void {
+    for (let item = this.#items.first; item !== undefined && isTooMuch(); ) {
+      const { lane, after } = item;
+      if (!item.isAssigned) {
+        this.#items.remove(item);
+        this.#countWaiting(item, -1);
+        if (lane.lastAssigned === undefined) lane.first = item.next;
+        else lane.lastAssigned.next = item.next;
+        if (lane.last === item) lane.last = lane.lastAssigned;
+        if (lane.first === undefined || lane.state === "unreadable") {
+          this.#withdraw(lane);
+          this.#offer(lane, "first");
+        }
+        onDrop(item);
+      }
+      item = after;
+    }
+  }
+
+  #offer(lane: Lane, place: "first" | "last"): void {
+    const { first } = lane;
+    if (first === undefined) {
+      lane.state = "empty";
+      if (lane.key !== undefined) this.#lanes.delete(lane.key);
+    } else if (first.unreadableFor === undefined) {
+      lane.state = "ready";
+      if (place === "first") this.#ready.prepend(lane);
+      else this.#ready.append(lane);
+    } else {
+      lane.state = "unreadable";
+      this.#unreadable.add(lane);
+      for (const [member, lanes] of this.#untried) {
+        if (!first.unreadableFor.has(member)) lanes.add(lane);
+      }
+    }
+  }
+
+  #withdraw(lane: Lane): void {
+    if (lane.state === "ready") this.#ready.remove(lane);
+    if (lane.state !== "unreadable") return;
+    this.#unreadable.delete(lane);
+    for (const lanes of this.#untried.values()) lanes.delete(lane);
+  }
+
+  #countWaiting({ from, to }: GroupItem, sign: 1 | -1): void {
+    this.#waitingItems += sign;
+    this.#waitingBytes += sign * (to - from);
+  }
+}
+
+function newLane(key: number | undefined): Lane {
+  return {
+    key,
+    state: "empty",
+    first: undefined,
+    last: undefined,
+    lastAssigned: undefined,
+    before: undefined,
+    after: undefined,
+  };
+}
+
+/** Copies an item that may wait for long. Otherwise it would keep its whole batch in memory, which no limit counts. */
+function detach(item: FramedItem): void {
+  if (item.to - item.from === item.frames.byteLength) return;
+  item.frames = new Uint8Array(item.frames.subarray(item.from, item.to));
+  item.from = 0;
+  item.to = item.frames.byteLength;
+}
+
+interface Linked<Element> {
+  before: Element | undefined;
+  after: Element | undefined;
+}
+
+/** A doubly linked list whose elements hold the links, so that any of them is removed in constant time. */
+class LinkedList<Element extends Linked<Element>> {
+  first: Element | undefined;
+  #last: Element | undefined;
+
+  append(element: Element): void {
+    this.#insert(element, this.#last, undefined);
+  }
+
+  prepend(element: Element): void {
+    this.#insert(element, undefined, this.first);
+  }
+
+  remove(element: Element): void {
+    const { before, after } = element;
+    if (before === undefined) this.first = after;
+    else before.after = after;
+    if (after === undefined) this.#last = before;
+    else after.before = before;
+    element.before = undefined;
+    element.after = undefined;
+  }
+
+  #insert(element: Element, before: Element | undefined, after: Element | undefined): void {
+    element.before = before;
+    element.after = after;
+    if (before === undefined) this.first = element;
+    else before.after = element;
+    if (after === undefined) this.#last = element;
+    else after.before = element;
+  }
+}
