@@ -46,7 +46,7 @@ import {
   Values,
 } from "./values.ts";
 
-/** The content of a cell. The value is shared and frozen: copy it to change it. */
+/** The content of a cell. The value is frozen: copy it to change it. */
 export interface CellView<Value> {
   /** The value; `undefined` if there is none. */
   readonly value: Value | undefined;

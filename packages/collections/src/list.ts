@@ -43,7 +43,7 @@ import {
   type Values,
 } from "./values.ts";
 
-/** The content of a list. Values are shared and frozen: copy them to change them. */
+/** The content of a list. Values are frozen: copy them to change them. */
 export interface ListView<Value> extends Iterable<Value> {
   readonly size: number;
   /** The value at an index; negative indices count from the end. `undefined` if there is none. */

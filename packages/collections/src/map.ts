@@ -53,7 +53,7 @@ import {
   writtenKey,
 } from "./values.ts";
 
-/** The content of a map, sorted by key. Values are shared and frozen: copy them to change them. */
+/** The content of a map, sorted by key. Values are frozen: copy them to change them. */
 export interface MapView<Key, Value> extends Iterable<[Key, Value]> {
   readonly size: number;
   get(key: Key): Value | undefined;

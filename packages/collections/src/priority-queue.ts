@@ -33,7 +33,7 @@ import {
 } from "./values.ts";
 
 /**
- * The content of a priority queue, sorted by priority and then by key. Values are shared and frozen: copy
+ * The content of a priority queue, sorted by priority and then by key. Values are frozen: copy
  * them to change them.
  */
 export interface PriorityQueueView<Key, Value> extends Iterable<QueueEntry<Key, Value>> {

@@ -143,13 +143,16 @@ export class Values<Value> {
   }
 
   /**
-   * The value as the schema of this node reads it, frozen. It is shared with other readers.
+   * The value as the schema of this node reads it, frozen. It is shared with other readers, unless it has a
+   * part that cannot be frozen: then each reader gets a copy.
    *
    * @throws `UNREADABLE_VALUE`
    */
   read(stored: Stored<Value>, key?: CollectionKey): Value {
-    stored.value ??= freezeDeep(this.decode(stored.bytes, key));
-    return stored.value;
+    if (stored.value !== undefined) return stored.value;
+    const value = this.decode(stored.bytes, key);
+    if (freezeDeep(value)) stored.value = value;
+    return value;
   }
 
   /**
@@ -228,7 +231,8 @@ export class Values<Value> {
   #committed(bytes: Uint8Array): Value {
     const decoded = this.#decode(bytes);
     if (!decoded.ok) throw new RefusedChange("a value cannot be decoded");
-    return freezeDeep(decoded.value);
+    freezeDeep(decoded.value);
+    return decoded.value;
   }
 }
 
@@ -414,16 +418,16 @@ function runUpdate(updates: AnyUpdates, name: unknown, value: unknown, bytes: un
 }
 
 /**
- * Freezes plain objects and arrays recursively, and returns the value. Other objects such as dates, bytes and
- * maps cannot be frozen.
+ * Freezes plain objects and arrays recursively. Returns false if the value contains other objects, such as
+ * dates, bytes and maps, which cannot be frozen.
  */
-export function freezeDeep<Value>(value: Value): Value {
-  if (typeof value !== "object" || value === null) return value;
-  if (Array.isArray(value)) for (const item of value) freezeDeep(item);
-  else if (isPlain(value))
-    for (const key of Object.keys(value)) freezeDeep(Reflect.get(value, key));
-  else return value;
-  return Object.freeze(value);
+function freezeDeep(value: unknown): boolean {
+  if (typeof value !== "object" || value === null) return true;
+  if (!Array.isArray(value) && !isPlain(value)) return false;
+  let isImmutable = true;
+  for (const item of Object.values(value)) if (!freezeDeep(item)) isImmutable = false;
+  Object.freeze(value);
+  return isImmutable;
 }
 
 function isPlain(value: object): boolean {

@@ -252,3 +252,20 @@ it("a value with 200 KiB of bytes is stored, and readers cannot change what was 
     raw.value?.fill(0);
     expect((await raw.clear()).previous?.[0]).toBe(200);
   }));
+
+it("changing a date, a map or bytes in a value that was read does not affect later reads", () =>
+  withTwoNodes(async (shop) => {
+    const Things = defineMap("things", { durability, schema: z.any() });
+    const things = await shop.collections.writer(Things, { key: createGroupKey(), founders: 1 });
+    const create = () => ({ at: [new Date(1)], seen: new Map(), bytes: Uint8Array.of(1) });
+    await things.set("mutable", create());
+    const read = things.get("mutable");
+    read.at[0].setTime(9);
+    read.seen.set(1, 1);
+    read.bytes.fill(9);
+    expect(things.get("mutable")).toEqual(create());
+
+    await things.set("frozen", { tags: ["a"] });
+    expect(things.get("frozen")).toBe(things.get("frozen"));
+    expect(Object.isFrozen(things.get("frozen").tags)).toBe(true);
+  }));
