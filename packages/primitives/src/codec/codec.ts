@@ -87,11 +87,38 @@ export function tooDeep(): MosaikError<"INVALID_VALUE"> {
   );
 }
 
-/** A type guard for object literals and objects without a prototype. */
+/** A type guard for object literals and objects without a prototype, even if another realm created them. */
 export function isPlainObject(value: unknown): value is Record<string, unknown> {
   if (typeof value !== "object" || value === null) return false;
   const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype === Object.prototype || prototype === null;
+  if (prototype === Object.prototype || prototype === null) return true;
+  return Object.getPrototypeOf(prototype) === null; // the `Object.prototype` of another realm
+}
+
+/**
+ * The name of an object's built-in type, such as "Date" or "Blob", and "Object" for the application's classes.
+ * Unlike `instanceof`, this works for objects of another realm, such as `node:vm`, jest or an iframe.
+ */
+export function builtInTypeOf(value: unknown): string {
+  return Object.prototype.toString.call(value).slice(8, -1);
+}
+
+/**
+ * Checks an instance of a class that is about to be written as its fields.
+ *
+ * @throws `INVALID_VALUE` if its content is not in its fields, as with a `Blob`, a promise, a stream, or a class
+ * whose state is all private.
+ */
+export function throwIfOpaque(format: string, instance: object): void {
+  const type = builtInTypeOf(instance);
+  const isStream = Symbol.asyncIterator in instance;
+  if (type === "Object" && !isStream && Object.keys(instance).length > 0) return;
+  const name = (type === "Object" && instance.constructor?.name) || type;
+  throw new MosaikError(
+    "INVALID_VALUE",
+    `${format} cannot encode a value of type ${name}, because its content is not in public fields: convert it to plain data first`,
+    { detail: "unencodable" },
+  );
 }
 
 /**
@@ -151,8 +178,8 @@ export const rawCodec: Codec<Uint8Array> = {
 };
 
 /**
- * JSON (RFC 8259). As with `JSON.stringify`, dates become strings, and the content of maps and sets and
- * `undefined` are lost. Bigints and bytes are refused.
+ * JSON (RFC 8259). As with `JSON.stringify`, dates become strings and `undefined` is lost. Bigints, bytes,
+ * and objects whose content JSON would leave out, such as maps and sets, are refused.
  */
 export const jsonCodec: Codec = {
   id: "json/1",
@@ -165,7 +192,7 @@ export const jsonCodec: Codec = {
         });
       if (!isPlainJson(value)) {
         if (isSuspect(text)) throwIfBadShape(JSON.parse(text));
-        throwIfBinary(value);
+        throwIfContentIsLost(value);
       }
       return encodeUtf8(text);
     }),
@@ -178,15 +205,16 @@ export const jsonCodec: Codec = {
     }),
 };
 
-/** JSON would write bytes as an object with a field for each, which no reader turns back into bytes. */
-function throwIfBinary(value: unknown): void {
+/** JSON would write a map as `{}`, and bytes as an object with a field for each byte. */
+function throwIfContentIsLost(value: unknown): void {
   if (typeof value !== "object" || value === null) return;
   if (isBinary(value)) {
     const message = `JSON cannot encode a value of type ${binaryTypeOf(value)}: use the default codec, or send a base64 string`;
     throw new MosaikError("INVALID_VALUE", message, { detail: "unencodable" });
   }
   if (typeof Reflect.get(value, "toJSON") === "function") return;
-  for (const item of Object.values(value)) throwIfBinary(item);
+  if (!Array.isArray(value) && !isPlainObject(value)) throwIfOpaque("JSON", value);
+  for (const item of Object.values(value)) throwIfContentIsLost(item);
 }
 
 /** A cheap test: `false` where JSON has no forbidden key and is not too deep, `true` where it may. */

@@ -75,6 +75,12 @@ describe("json", () => {
     }
   });
 
+  it("refuses objects that would arrive empty", () => {
+    for (const value of [new Map([[1, 2]]), new Set([1]), new Blob(["a"])]) {
+      expect(() => jsonCodec.encode([{ value }])).toThrow(/^JSON cannot encode a value of type/);
+    }
+  });
+
   it("checks what toJSON makes of a value, not the value", () => {
     const bad = { toJSON: () => JSON.parse('{"__proto__":1}') };
     expect(() => jsonCodec.encode({ bad })).toThrow('key "__proto__"');

@@ -81,8 +81,20 @@ describe("the superjson encoder", () => {
     }
   });
 
-  it("refuses an invalid Date, a promise and a WeakMap, wherever they are", () => {
-    for (const value of [new Date(Number.NaN), Promise.resolve(1), new WeakMap()]) {
+  it("refuses an invalid Date and objects whose content it cannot see, wherever they are", () => {
+    class Secret {
+      readonly #content = 1;
+      get content(): number {
+        return this.#content;
+      }
+    }
+    class Lines {
+      readonly state = {};
+      async *[Symbol.asyncIterator]() {}
+    }
+    const builtIn = [Promise.resolve(1), new WeakMap(), new Blob(["a"]), new ReadableStream()];
+    const others = [new Headers({ a: "b" }), new Map().keys(), new Secret(), new Lines()];
+    for (const value of [new Date(Number.NaN), ...builtIn, ...others]) {
       for (const holder of [value, [value], { a: { value } }, new Map([[1, value]])]) {
         expect(detailOf(holder)).toBe("unencodable");
         expect(() => superjsonCodec.encode(holder)).toThrow("superjson cannot encode a");

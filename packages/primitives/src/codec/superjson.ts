@@ -4,6 +4,7 @@ import { type Binary, binaryTypeOf, createBinary, isBinary, viewBytes } from "./
 import {
   attemptDecode,
   attemptEncode,
+  builtInTypeOf,
   type Codec,
   codecDepthMax,
   forbiddenKey,
@@ -12,6 +13,7 @@ import {
   isPlainObject,
   isSuspect,
   throwIfBadShape,
+  throwIfOpaque,
   tooDeep,
 } from "./codec.ts";
 
@@ -24,7 +26,8 @@ import {
  * own. In a browser, a `Buffer` arrives as a `Uint8Array`.
  *
  * A value is a tree: an object that occurs twice arrives as two objects, a cycle is refused, and an instance
- * of a class arrives as a plain object.
+ * of a class arrives as a plain object with its public fields, or as the result of its `toJSON` method. An
+ * object whose content is not in public fields is refused: a `Blob`, a promise or a stream, for example.
  */
 export const superjsonCodec: Codec = {
   id: "superjson/1",
@@ -200,21 +203,31 @@ class Writer {
   #object(value: object, depthLeft: number): unknown {
     if (Array.isArray(value)) return this.#items(value, depthLeft);
     if (isPlainObject(value)) return this.#fields(value, depthLeft);
-    if (value instanceof Date) return this.#as("Date", dateText(value));
-    if (value instanceof Map) return this.#inner("map", this.#items([...value], depthLeft));
-    if (value instanceof Set) return this.#inner("set", this.#items([...value], depthLeft));
-    if (value instanceof Error)
-      return this.#inner("Error", this.#fields(errorFields(value), depthLeft));
     if (isBinary(value)) {
       return this.#as(["bytes", binaryTypeOf(value)], this.#sink.add(viewBytes(value)));
     }
-    if (value instanceof RegExp) return this.#as("regexp", String(value));
-    if (value instanceof URL) return this.#as("URL", value.toString());
-    const tag = Object.prototype.toString.call(value).slice(8, -1);
-    if (opaque.has(tag)) throw unencodable(`a value of type ${tag}`);
-    if (!("toJSON" in value)) return this.#fields(value as Record<string, unknown>, depthLeft);
-    this.callsToJson = true;
-    return value;
+    // A subclass of `Error`, such as `DOMException`, may have a type name of its own.
+    switch (value instanceof Error ? "Error" : builtInTypeOf(value)) {
+      case "Date":
+        return this.#as("Date", dateText(value as Date));
+      case "Map":
+        return this.#inner("map", this.#items([...(value as Map<unknown, unknown>)], depthLeft));
+      case "Set":
+        return this.#inner("set", this.#items([...(value as Set<unknown>)], depthLeft));
+      case "Error":
+      case "DOMException":
+        return this.#inner("Error", this.#fields(errorFields(value as Error), depthLeft));
+      case "RegExp":
+        return this.#as("regexp", String(value));
+      case "URL":
+        return this.#as("URL", String(value));
+    }
+    if (typeof Reflect.get(value, "toJSON") === "function") {
+      this.callsToJson = true;
+      return value;
+    }
+    throwIfOpaque("superjson", value);
+    return this.#fields(value as Record<string, unknown>, depthLeft);
   }
 
   #items(items: readonly unknown[], depthLeft: number): unknown {
@@ -294,15 +307,6 @@ function errorFields(error: Error): Record<string, unknown> {
   if (typeof name !== "string") throw unencodable("an error whose name is not a string");
   return "cause" in error ? { name, message, cause: error.cause } : { name, message };
 }
-
-/** Objects that JSON would write as `{}`, by the tag that the language gives them. */
-const opaque: ReadonlySet<string> = new Set([
-  "Promise",
-  "SharedArrayBuffer",
-  "WeakMap",
-  "WeakRef",
-  "WeakSet",
-]);
 
 function unencodable(what: string): MosaikError<"INVALID_VALUE"> {
   return new MosaikError("INVALID_VALUE", `superjson cannot encode ${what}`, {
