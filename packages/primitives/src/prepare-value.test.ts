@@ -6,6 +6,7 @@ import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import * as z from "zod";
 import { binaryValue } from "../test/values.ts";
+import { cborCodec } from "./codec/cbor.ts";
 import { type Codec, jsonCodec, rawCodec } from "./codec/codec.ts";
 import { superjsonCodec } from "./codec/superjson.ts";
 import { type Schema, validate } from "./error.ts";
@@ -48,6 +49,13 @@ class Money {
   get cents(): number {
     return this.#cents;
   }
+}
+
+const row = { price: 5, password: "secret" };
+
+class Row {
+  readonly price = row.price;
+  readonly password = row.password;
 }
 
 describe("a conversion is applied once", () => {
@@ -138,6 +146,19 @@ describe("a conversion is applied once", () => {
     expect(transmit(schema, null).read).toHaveProperty("parent.children.length", 1);
   });
 
+  it("if it only changes the order of fields", () => {
+    const reversed = z
+      .record(z.string(), z.number())
+      .transform((fields) => Object.fromEntries(Object.entries(fields).reverse()));
+    const { read } = transmit(z.array(reversed), [{ a: 1, b: 2 }]);
+    expect(JSON.stringify(read)).toBe('[{"b":2,"a":1}]');
+  });
+
+  it("with a codec that sorts fields", () => {
+    const { read } = transmit(z.record(z.string(), cents), { b: 1, a: 2 }, cborCodec);
+    expect(read).toEqual({ a: 200, b: 100 });
+  });
+
   it("with a codec that could not encode the output", () => {
     const length = z.instanceof(Uint8Array).transform((bytes) => bytes.length);
     expect(transmit(length, new Uint8Array(3), rawCodec).read).toBe(3);
@@ -171,15 +192,15 @@ describe("what a schema normalizes is sent normalized", () => {
   });
 
   it("though a field that is stripped has a cycle", () => {
-    const row: Record<string, unknown> = { price: 5 };
-    row["owner"] = { rows: [row, row] };
-    expect(transmit(z.object({ price: z.number() }), row).sent).toEqual(price);
+    const cyclic: Record<string, unknown> = { price: 5 };
+    cyclic["owner"] = { rows: [cyclic, cyclic] };
+    expect(transmit(z.object({ price: z.number() }), cyclic).sent).toEqual(price);
   });
 
   it("though the schema lets an instance pass that the codec does not restore", () => {
     const schema = z.object({ name: z.string().trim(), extra: z.unknown() });
-    const { sent } = transmit(schema, { name: " a ", extra: new Money(5) });
-    expect(sent).toStrictEqual({ name: "a", extra: {} });
+    const { sent } = transmit(schema, { name: " a ", extra: new Row() });
+    expect(sent).toStrictEqual({ name: "a", extra: row });
   });
 });
 
@@ -222,16 +243,125 @@ describe.each<[string, Schema]>([
   });
 });
 
+describe("a stripped field is not sent", () => {
+  const Price = z.object({ price: z.number() });
+  const Cents = z.object({ price: cents });
+  const prices = (rows: readonly { readonly price: number }[]) => rows.map((it) => it.price);
+  const inMap = (item: unknown) => new Map([["a", item]]);
+  const link = new URL("https://example.com/");
+  const money = z.object({ price: z.number().transform((euros) => new Money(euros)) });
+  const valibot = v.pipe(
+    v.array(v.object({ price: v.number() })),
+    v.transform((rows) => prices(rows)),
+  );
+  const effect = Effect.Struct({ price: Effect.NumberFromString });
+  it.each<[string, Schema, unknown, unknown]>([
+    ["in a map", z.map(z.string(), Cents), inMap(row), inMap(price)],
+    ["in the key of a map", z.map(Cents, z.number()), new Map([[row, 1]]), new Map([[price, 1]])],
+    ["in a set", z.set(Cents), new Set([row]), new Set([price])],
+    ["in a map, beside a new instance", z.map(z.string(), money), inMap(row), inMap(price)],
+    ["from rows that become numbers", z.array(Price).transform(prices), [row], [price]],
+    ["from rows that valibot turns into numbers", valibot, [row], [price]],
+    ["from instances that become numbers", z.array(Price).transform(prices), [new Row()], [price]],
+    [
+      "from rows that are filtered",
+      z.array(Cents).transform((it) => it.slice(1)),
+      [row, row],
+      [price, price],
+    ],
+    [
+      "beside a renamed field of effect",
+      Effect.toStandardSchemaV1(effect.pipe(Effect.encodeKeys({ price: "euros" }))),
+      { euros: "5", password: "secret" },
+      { euros: "5" },
+    ],
+    [
+      "beside a URL",
+      Cents.extend({ link: z.instanceof(URL) }),
+      { ...row, link },
+      { ...price, link },
+    ],
+    [
+      "if a transform looks only at keys",
+      z.any().transform(Object.keys),
+      row,
+      { price: null, password: null },
+    ],
+  ])("%s", (_name, schema, input, expected) => {
+    const { written, sent, read } = transmit(schema, input);
+    expect(sent).toStrictEqual(expected);
+    expect(read).toEqual(written);
+  });
+});
+
+describe("a generated default is fixed once", () => {
+  const generated = { id: expect.any(String) };
+  const valibot = v.object({
+    id: v.optional(v.string(), () => crypto.randomUUID()),
+    price: v.optional(v.pipe(v.string(), v.transform(Number)), "7"),
+  });
+  it.each<[string, Schema, unknown, unknown]>([
+    ["beside a default of a converted field", z.object({ id, p: cents.default(7) }), {}, generated],
+    ["beside a default that valibot converts to another type", valibot, {}, generated],
+    [
+      "in a map",
+      z.map(z.string(), z.object({ id, price: cents, tip: cents.default(7) })),
+      new Map([["a", price]]),
+      new Map([["a", { ...generated, ...price }]]),
+    ],
+    [
+      "in a set",
+      z.set(z.object({ id, price: cents })),
+      new Set([price]),
+      new Set([{ ...generated, ...price }]),
+    ],
+    [
+      "though it comes from a clock that has not moved",
+      z.object({ at: z.number().default(() => 1), price: cents.default(7) }),
+      {},
+      { at: 1 },
+    ],
+  ])("%s", (_name, schema, input, expected) => {
+    const { written, sent, read } = transmit(schema, input);
+    expect(sent).toEqual(expected);
+    expect(read).toEqual(written);
+  });
+});
+
+describe("a value that no reader could read is refused", () => {
+  class Prices extends Map {}
+  const named = z.object({ name: z.string().trim(), row: z.instanceof(Row) });
+  it.each<[string, Schema, unknown]>([
+    ["an instance", z.instanceof(Row), new Row()],
+    ["an instance beside a normalized field", named, { name: " a ", row: new Row() }],
+    ["a subclass of Map", z.instanceof(Prices), new Prices()],
+    ["a symbol", z.object({ tag: z.symbol() }), { tag: Symbol("tag") }],
+  ])("%s", (_name, schema, input) => {
+    expect(() => prepareValue(schema, superjsonCodec, input)).toThrow("no reader could read");
+    expect(() => encodeOutput(schema, superjsonCodec, input)).toThrow("instance of a class");
+  });
+
+  it("a file, with the codec's reason", () => {
+    const schemas: Schema[] = [z.file(), z.file().transform((file) => file.size)];
+    for (const schema of schemas) {
+      const prepare = () => prepareValue(schema, superjsonCodec, new File(["abc"], "a"));
+      expect(prepare).toThrow("cannot encode a value of type File");
+    }
+  });
+
+  it("but an instance that the codec restores is no conversion", () => {
+    const value = new URL("https://example.com/");
+    const prepared = prepareValue(z.instanceof(URL), superjsonCodec, value);
+    expect(prepared).toEqual({ value, encodedInput: undefined });
+  });
+});
+
 describe("a value that readers would see differently is refused", () => {
   let count = 0;
   it.each<[string, Schema, unknown]>([
     ["a transform that depends on state", z.number().transform((n) => n + ++count), 1],
     ["a generated default that is converted", z.object({ id: id.transform((it) => `#${it}`) }), {}],
-    [
-      "an input that the codec changes",
-      z.instanceof(Money).transform((it) => it.cents),
-      new Money(5),
-    ],
+    ["an input that the codec changes", z.instanceof(Row).transform((it) => it.price), new Row()],
   ])("%s", (_name, schema, input) => {
     expect(() => transmit(schema, input)).toThrow("would get a different result");
   });
@@ -241,7 +371,9 @@ it("readers without a schema get its output, unless the codec would lose its cla
   const bytes = encodeOutput(cents, superjsonCodec, 5);
   expect(superjsonCodec.decode(bytes)).toEqual({ ok: true, value: 500 });
   const money = z.number().transform((euros) => new Money(euros));
-  expect(() => encodeOutput(money, superjsonCodec, 5)).toThrow("instance of a class");
+  expect(() => encodeOutput(money, superjsonCodec, 5)).toThrow("a value of type Money");
+  const rows = z.number().transform(() => new Row());
+  expect(() => encodeOutput(rows, superjsonCodec, 5)).toThrow("instance of a class");
 });
 
 it("a copy is the same value, and a value with one more item is not", () => {

@@ -1,7 +1,14 @@
-import { isBinary } from "./codec/binary.ts";
-import { type Codec, codecDepthMax, isPlainObject } from "./codec/codec.ts";
+import type { Codec } from "./codec/codec.ts";
 import { MosaikError, type Schema, validate } from "./error.ts";
-import { copyValue, isPlainData, isSameValue, looksTheSame } from "./value-tree.ts";
+import { candidateInputs, outputSatisfies } from "./reduce-input.ts";
+import {
+  copyValue,
+  isPlainData,
+  isSameInOrder,
+  isSamePlainData,
+  isSameValue,
+  looksTheSame,
+} from "./value-tree.ts";
 
 /** A value that its writer has validated. Created by {@link prepareValue}. */
 export interface PreparedValue<Output> {
@@ -39,7 +46,7 @@ export function prepareValue<Output>(
 ): PreparedValue<Output> {
   if (schema === undefined) return { value: input as Output, encodedInput: undefined };
   const value = outputOf(schema, input);
-  const isUnchanged = isSameValue(value, input);
+  const isUnchanged = isSamePlainData(value, input);
   return {
     value,
     encodedInput: isUnchanged ? undefined : encodeInput(schema, codec, input, value),
@@ -55,7 +62,11 @@ export function encodeOutput(schema: Schema | undefined, codec: Codec, input: un
   if (schema === undefined) return codec.encode(input);
   const value = outputOf(schema, input);
   const bytes = codec.encode(value);
-  if (isSameValue(value, input) || isPlainData(value)) return bytes;
+  if (isPlainData(value)) return bytes;
+  if (isSameValue(value, input)) {
+    throwIfUnreadable(schema, codec, value);
+    return bytes;
+  }
   const decoded = codec.decode(bytes);
   if (decoded.ok && looksTheSame(decoded.value, value)) return bytes;
   throw new MosaikError(
@@ -72,160 +83,67 @@ function outputOf<Output>(schema: Schema<Output>, input: unknown): Output {
   return result.value;
 }
 
-/** For a value that the schema has changed: the input to send, or `undefined` to send the output. */
+/**
+ * For a value that the schema has changed or that contains instances: the input to send, or `undefined` to send
+ * the output.
+ */
 function encodeInput(
   schema: Schema,
   codec: Codec,
   input: unknown,
   output: unknown,
 ): Uint8Array | undefined {
+  const isPlain = isPlainData(output);
+  if (!isPlain && isSameInOrder(output, input)) {
+    throwIfUnreadable(schema, codec, output);
+    return undefined;
+  }
+
   // Trimming, defaults and stripping do nothing the second time. Sending their output fixes generated
   // defaults once, and keeps stripped fields in this process.
-  const isStable = yields(schema, copyValue(output), output, isSameValue);
-  const isPlain = isPlainData(output);
+  const isStable = outputSatisfies(schema, copyValue(output), (it) => isSameInOrder(it, output));
   if (isStable && isPlain) return undefined;
 
-  let failure: unknown;
-  for (const candidate of candidates(schema, input, output, isPlain)) {
+  let codecError: unknown;
+  for (const candidate of candidateInputs(schema, input, output)) {
     try {
       const bytes = codec.encode(candidate);
+      codecError = undefined;
       const decoded = codec.decode(bytes);
-      if (decoded.ok && yields(schema, decoded.value, output, looksTheSame)) return bytes;
+      // The order of fields is not compared here, because some codecs sort them.
+      if (decoded.ok && outputSatisfies(schema, decoded.value, (it) => looksTheSame(it, output))) {
+        return bytes;
+      }
     } catch (error) {
-      failure = error;
+      codecError = error;
     }
   }
-  // The instances came with the input and the schema let them pass, so it is not a conversion.
-  if (isStable) return undefined;
+  if (isStable) {
+    // The instances came with the input and the schema let them pass, so it is not a conversion.
+    throwIfUnreadable(schema, codec, output);
+    return undefined;
+  }
+  if (codecError !== undefined) throw codecError;
   throw new MosaikError(
     "INVALID_VALUE",
-    `the schema converts this value, but a reader that converts it would get a different result: a transform must not depend on time, chance or other state, and the codec ${codec.id} must preserve its input; convert the value before you write it instead`,
-    { detail: "schema", cause: failure },
+    `the schema converts this value, but a reader that converts it would get a different result. If a transform changes, renames or moves a generated default, such as a random id, give that field a value yourself. If a transform depends on time, chance or other state, or if the codec ${codec.id} does not preserve its input, convert the value before you write it`,
+    { detail: "schema" },
   );
 }
 
-/** Inputs that may produce the output again, beginning with those that reveal the least. */
-function* candidates(schema: Schema, input: unknown, output: unknown, isPlain: boolean) {
-  // Dropping a field that the schema has read is safe only if we can compare the results completely. An
-  // instance could have kept that field in private.
-  if (isPlain) yield merge(input, output, "drop", codecDepthMax);
-  const withDefaults = merge(input, output, "keep", codecDepthMax);
-  if (!mayHoldInput(output, input, codecDepthMax)) {
-    yield withoutUnreadFields(schema, withDefaults);
-    yield withoutUnreadFields(schema, input);
-  }
-  yield withDefaults;
-  yield input;
-}
-
 /**
- * True if the output has an instance that may keep an object of the input in private and read its fields
- * later. That is not so for an instance in the place of a primitive, such as a `URL` in place of a string.
+ * Checks an output with instances, which the codec may turn into plain data. That is fine if the reader's schema
+ * lets that data pass, or restores the instances from it.
  */
-function mayHoldInput(output: unknown, input: unknown, depthLeft: number): boolean {
-  if (isPlainData(output)) return false;
-  if (depthLeft === 0 || input === undefined) return true;
-  if (!Array.isArray(output) && !isPlainObject(output)) return typeof input === "object";
-  return Object.entries(output).some(([key, item]) =>
-    mayHoldInput(item, Reflect.get(Object(input), key), depthLeft - 1),
+function throwIfUnreadable(schema: Schema, codec: Codec, output: unknown): void {
+  const decoded = codec.decode(codec.encode(output));
+  if (!decoded.ok) throw decoded.error;
+  const isFaithful = (read: unknown): boolean =>
+    isSameValue(read, decoded.value) || looksTheSame(read, output);
+  if (outputSatisfies(schema, copyValue(decoded.value), isFaithful)) return;
+  throw new MosaikError(
+    "INVALID_VALUE",
+    `no reader could read this value: the schema requires an instance of a class, a function or a symbol, which the codec ${codec.id} does not restore; describe plain data in the schema, and create the instance with a transform or where the value is read`,
+    { detail: "schema" },
   );
-}
-
-/** True if the schema turns the input into the output. Avoids `validate`, whose errors are costly. */
-function yields(
-  schema: Schema,
-  input: unknown,
-  output: unknown,
-  isEqual: (one: unknown, other: unknown) => boolean,
-): boolean {
-  try {
-    const outcome = schema["~standard"].validate(input);
-    if (!("then" in outcome)) return outcome.issues === undefined && isEqual(outcome.value, output);
-    outcome.then(undefined, () => {}); // zod reports a check that threw as a rejected promise
-    return false;
-  } catch {
-    return false;
-  }
-}
-
-/**
- * Adds to an input the fields that only the output has, which may be generated defaults. `extra` says what
- * happens to the fields that only the input has: the schema may have stripped them, or renamed them.
- */
-function merge(
-  input: unknown,
-  output: unknown,
-  extra: "keep" | "drop",
-  depthLeft: number,
-): unknown {
-  if (input === undefined) return isPlainData(output) ? output : undefined;
-  if (depthLeft === 0 || input === output) return input;
-  if (Array.isArray(input) && Array.isArray(output) && input.length === output.length) {
-    return input.map((item, index) => merge(item, output[index], extra, depthLeft - 1));
-  }
-  if (!hasFields(input) || !hasFields(output)) return input;
-  const merged = Object.entries(output)
-    .map(([key, item]) => [key, merge(input[key], item, extra, depthLeft - 1)] as const)
-    .filter(([, item]) => item !== undefined);
-  return Object.fromEntries(extra === "keep" ? [...Object.entries(input), ...merged] : merged);
-}
-
-/** True for plain objects and instances of the application's classes. */
-function hasFields(value: unknown): value is Record<string, unknown> {
-  if (isPlainObject(value)) return true;
-  return !isBinary(value) && Object.prototype.toString.call(value) === "[object Object]";
-}
-
-/** A copy of the input without the fields that neither the schema nor a reader of its output looks at. */
-function withoutUnreadFields(schema: Schema, input: unknown): unknown {
-  const { probe, whatWasRead } = observe(input, codecDepthMax);
-  // The output may contain parts of the probe that the schema passed on unread. Walking it reads them.
-  yields(schema, probe, undefined, (output) => readAll(output, new Set()));
-  return whatWasRead();
-}
-
-function readAll(value: unknown, seen: Set<unknown>): boolean {
-  if (typeof value !== "object" || value === null || isBinary(value) || seen.has(value))
-    return true;
-  seen.add(value);
-  const isList = value instanceof Map || value instanceof Set;
-  return (isList ? [...value] : Object.values(value)).every((item) => readAll(item, seen));
-}
-
-/** A copy of a value whose fields note when they are read. */
-interface Observed {
-  readonly probe: unknown;
-  whatWasRead(): unknown;
-}
-
-function observe(value: unknown, depthLeft: number): Observed {
-  if (depthLeft > 0 && Array.isArray(value)) {
-    const items = value.map((item) => observe(item, depthLeft - 1));
-    return {
-      probe: items.map(({ probe }) => probe),
-      whatWasRead: () => items.map((item) => item.whatWasRead()),
-    };
-  }
-  if (depthLeft === 0 || !isPlainObject(value)) {
-    return { probe: copyValue(value), whatWasRead: () => value };
-  }
-  const read = new Map<string, Observed>();
-  const probe = {};
-  for (const key of Object.keys(value)) {
-    const settle = (item: unknown): unknown => {
-      Object.defineProperty(probe, key, { value: item, writable: true });
-      return item;
-    };
-    const get = (): unknown => {
-      const field = read.get(key) ?? observe(value[key], depthLeft - 1);
-      read.set(key, field);
-      return field.probe;
-    };
-    Object.defineProperty(probe, key, { get, set: settle, enumerable: true, configurable: true });
-  }
-  const whatWasRead = (): unknown => {
-    const keys = Object.keys(value).filter((key) => read.has(key));
-    return Object.fromEntries(keys.map((key) => [key, read.get(key)?.whatWasRead()]));
-  };
-  return { probe, whatWasRead };
 }

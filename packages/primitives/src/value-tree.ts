@@ -1,6 +1,6 @@
 import { equalBytes } from "./bytes.ts";
 import { binaryTypeOf, isBinary, viewBytes } from "./codec/binary.ts";
-import { codecDepthMax, isPlainObject } from "./codec/codec.ts";
+import { builtInTypeOf, codecDepthMax, isPlainObject } from "./codec/codec.ts";
 
 // Functions over values as trees of "plain data": primitives, plain objects, arrays, dates, maps, sets and
 // bytes. Everything else is an "instance", whose state may be private and cannot be copied or compared.
@@ -14,7 +14,7 @@ function isRecord(value: object): value is Fields {
 
 /**
  * Copies a value deeply. Bytes and instances are shared with the original. A value with a cycle is returned
- * as it is.
+ * as it is. The copy of a date, map or set of another realm belongs to this realm.
  */
 export function copyValue(value: unknown): unknown {
   if (typeof value !== "object" || value === null) return value;
@@ -38,20 +38,43 @@ function copyObject(value: object, depthLeft: number): object | undefined {
     }
     return copy;
   }
-  switch (Object.getPrototypeOf(value)) {
-    case Date.prototype:
+  switch (dataTypeOf(value)) {
+    case "Date":
       return new Date((value as Date).getTime());
-    case Set.prototype: {
+    case "Set": {
       const items = copyItems([...(value as Set<unknown>)], depthLeft);
       return items && new Set(items);
     }
-    case Map.prototype: {
+    case "Map": {
       const entries = copyItems([...(value as Map<unknown, unknown>)], depthLeft);
       return entries && new Map(entries);
     }
     default:
       return value;
   }
+}
+
+/** The type of a date, map or set of any realm. Returns `undefined` for other objects, including subclasses. */
+function dataTypeOf(value: object): "Date" | "Map" | "Set" | undefined {
+  const prototype: unknown = Object.getPrototypeOf(value);
+  if (prototype === Date.prototype) return "Date";
+  if (!isPlainObject(prototype)) return undefined;
+  const type = builtInTypeOf(value);
+  return type === "Date" || type === "Map" || type === "Set" ? type : undefined;
+}
+
+/** The items of an array or a set, or the entries of a map. Returns `undefined` for any other value. */
+export function containedItems(value: unknown): readonly unknown[] | undefined {
+  if (Array.isArray(value)) return value;
+  const type = builtInTypeOf(value);
+  return type === "Map" || type === "Set" ? [...(value as Iterable<unknown>)] : undefined;
+}
+
+/** The reverse of {@link containedItems}: an array, set or map like `original` that has these items instead. */
+export function withItems(original: unknown, items: unknown[]): unknown {
+  const type = builtInTypeOf(original);
+  if (type === "Map") return new Map(items as [unknown, unknown][]);
+  return type === "Set" ? new Set(items) : items;
 }
 
 function copyItems<Item>(items: Item[], depthLeft: number): Item[] | undefined {
@@ -67,12 +90,18 @@ function copyItems<Item>(items: Item[], depthLeft: number): Item[] | undefined {
 
 /** True if a value consists only of primitives, plain objects, arrays, dates, maps, sets and bytes. */
 export function isPlainData(value: unknown, depthLeft: number = codecDepthMax): boolean {
-  if (typeof value !== "object" || value === null) return typeof value !== "function";
+  if (typeof value === "function" || typeof value === "symbol") return false;
+  if (typeof value !== "object" || value === null) return true;
   if (depthLeft === 0) return false;
-  if (value instanceof Date || isBinary(value)) return true;
-  const isList = Array.isArray(value) || value instanceof Map || value instanceof Set;
-  if (!isList && !isPlainObject(value)) return false;
-  for (const item of isList ? value : Object.values(value)) {
+  let items: Iterable<unknown>;
+  if (Array.isArray(value)) items = value;
+  else if (isPlainObject(value)) items = Object.values(value);
+  else {
+    const type = dataTypeOf(value);
+    if (type !== "Map" && type !== "Set") return type === "Date" || isBinary(value);
+    items = value as Iterable<unknown>;
+  }
+  for (const item of items) {
     if (!isPlainData(item, depthLeft - 1)) return false;
   }
   return true;
@@ -83,26 +112,45 @@ export function isPlainData(value: unknown, depthLeft: number = codecDepthMax): 
  * fields does not matter. An instance of a class equals only itself.
  */
 export function isSameValue(one: unknown, other: unknown): boolean {
-  return isEqual(one, other, codecDepthMax, undefined);
+  return isEqual(one, other, codecDepthMax, inAnyOrder);
+}
+
+/** Like {@link isSameValue}, but the fields must also be in the same order. */
+export function isSameInOrder(one: unknown, other: unknown): boolean {
+  return isEqual(one, other, codecDepthMax, inOrder);
+}
+
+/** Answers {@link isSameInOrder} and {@link isPlainData} in a single pass. */
+export function isSamePlainData(one: unknown, other: unknown): boolean {
+  return isEqual(one, other, codecDepthMax, plainInOrder);
 }
 
 /** Like {@link isSameValue}, but two instances of a class are equal if all that they show is. */
 export function looksTheSame(one: unknown, other: unknown): boolean {
-  return isEqual(one, other, codecDepthMax, new Map());
+  return isEqual(one, other, codecDepthMax, { ...inAnyOrder, compared: new Map() });
 }
 
-/** The pairs of instances that have been compared, or `undefined` if instances are compared by identity. */
-type Compared = Map<object, object> | undefined;
+interface Rules {
+  readonly orderMatters: boolean;
+  /** If true, an instance does not even equal itself. */
+  readonly plainOnly: boolean;
+  /** The pairs of instances that have been compared, or `undefined` if instances are compared by identity. */
+  readonly compared: Map<object, object> | undefined;
+}
 
-function isEqual(one: unknown, other: unknown, depthLeft: number, compared: Compared): boolean {
-  if (Object.is(one, other)) return true;
+const inAnyOrder: Rules = { orderMatters: false, plainOnly: false, compared: undefined };
+const inOrder: Rules = { orderMatters: true, plainOnly: false, compared: undefined };
+const plainInOrder: Rules = { orderMatters: true, plainOnly: true, compared: undefined };
+
+function isEqual(one: unknown, other: unknown, depthLeft: number, rules: Rules): boolean {
+  if (Object.is(one, other)) return !rules.plainOnly || isPlainData(one);
+  const { compared } = rules;
   if (typeof one === "function") return compared !== undefined && typeof other === "function";
   if (typeof one !== "object" || typeof other !== "object") return false;
   if (one === null || other === null || depthLeft === 0) return false;
   const below = depthLeft - 1;
-  if (Array.isArray(one))
-    return Array.isArray(other) && haveEqualItems(one, other, below, compared);
-  if (isRecord(one)) return isRecord(other) && haveEqualFields(one, other, below, compared);
+  if (Array.isArray(one)) return Array.isArray(other) && haveEqualItems(one, other, below, rules);
+  if (isRecord(one)) return isRecord(other) && haveEqualFields(one, other, below, rules);
   if (isBinary(one)) {
     if (!isBinary(other)) return false;
     // Some codecs do not record whether bytes were a Buffer.
@@ -113,12 +161,12 @@ function isEqual(one: unknown, other: unknown, depthLeft: number, compared: Comp
   if (Object.getPrototypeOf(one) !== Object.getPrototypeOf(other)) return false;
   if (one instanceof Date) return Object.is(one.getTime(), (other as Date).getTime());
   if (one instanceof Map || one instanceof Set) {
-    return haveEqualItems([...one], [...(other as Iterable<unknown>)], below, compared);
+    return haveEqualItems([...one], [...(other as Iterable<unknown>)], below, rules);
   }
   if (compared === undefined) return false;
   if (compared.get(one) === other) return true; // a cycle, such as a child that refers to its parent
   compared.set(one, other);
-  return haveEqualItems(appearanceOf(one), appearanceOf(other), below, compared);
+  return haveEqualItems(appearanceOf(one), appearanceOf(other), below, rules);
 }
 
 /** What an instance shows of its state. A `URL` or a decimal number shows it only as text. */
@@ -128,30 +176,44 @@ function appearanceOf(instance: object): readonly unknown[] {
   return [{ ...instance }, json, String(instance)];
 }
 
-function haveEqualFields(one: Fields, other: Fields, depthLeft: number, compared: Compared) {
-  let unmatched = 0;
+function haveEqualFields(one: Fields, other: Fields, depthLeft: number, rules: Rules): boolean {
+  const otherKeys = Object.keys(other);
+  // Each field of `one` uses up the next defined field of `other`, so that none may be left at the end.
+  let next = 0;
   for (const key in one) {
     const item = one[key];
     if (item === undefined) continue;
     const counterpart = other[key];
     // `===` settles most fields without a call, but it takes -0 for 0.
-    const isIdentical = item === counterpart && item !== 0;
-    if (!isIdentical && !isEqual(item, counterpart, depthLeft, compared)) return false;
-    unmatched--;
+    const isScalar =
+      typeof item === "string" || typeof item === "number" || typeof item === "boolean";
+    const isIdentical = isScalar && item === counterpart && item !== 0;
+    if (!isIdentical && !isEqual(item, counterpart, depthLeft, rules)) return false;
+    if (otherKeys[next] !== key) {
+      next = skipUndefined(other, otherKeys, next);
+      if (rules.orderMatters && otherKeys[next] !== key) return false;
+    }
+    next++;
   }
-  for (const key in other) if (other[key] !== undefined) unmatched++;
-  return unmatched === 0;
+  return skipUndefined(other, otherKeys, next) === otherKeys.length;
+}
+
+/** The index of the first key from `start` on whose field is defined. */
+function skipUndefined(fields: Fields, keys: readonly string[], start: number): number {
+  let index = start;
+  while (index < keys.length && fields[keys[index] as string] === undefined) index++;
+  return index;
 }
 
 function haveEqualItems(
   one: readonly unknown[],
   other: readonly unknown[],
   depthLeft: number,
-  compared: Compared,
+  rules: Rules,
 ): boolean {
   if (one.length !== other.length) return false;
   for (let index = 0; index < one.length; index++) {
-    if (!isEqual(one[index], other[index], depthLeft, compared)) return false;
+    if (!isEqual(one[index], other[index], depthLeft, rules)) return false;
   }
   return true;
 }

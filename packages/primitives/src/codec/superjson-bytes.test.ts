@@ -2,8 +2,10 @@ import { runInNewContext } from "node:vm";
 import fc from "fast-check";
 import SuperJSON from "superjson";
 import { afterEach, describe, expect, it, vi } from "vitest";
+import * as z from "zod";
 import { binaryValue } from "../../test/values.ts";
 import { concatBytes, encodeUtf8 } from "../bytes.ts";
+import { prepareValue } from "../prepare-value.ts";
 import { superjsonCodec, superjsonText } from "./superjson.ts";
 
 function decode<Value>(bytes: Uint8Array): Value {
@@ -15,6 +17,22 @@ function decode<Value>(bytes: Uint8Array): Value {
 const roundTrip = <Value>(value: Value): Value => decode(superjsonCodec.encode(value));
 
 afterEach(() => void vi.unstubAllGlobals());
+
+describe("values of another realm, as under jest", () => {
+  it("arrive with their types", () => {
+    const source = "[{}, { at: new Date(1) }, new Map([[1, new Set([2])]]), /a/g, new Error('e')]";
+    const expected = [{}, { at: new Date(1) }, new Map([[1, new Set([2])]]), /a/g, new Error("e")];
+    expect(roundTrip(runInNewContext(source))).toStrictEqual(roundTrip(expected));
+  });
+
+  it("fit a schema, which converts and strips them", () => {
+    const row = z.object({ at: z.date().transform(Number) });
+    const input = runInNewContext("new Map([[1, { at: new Date(5), password: 'secret' }]])");
+    const { value, encodedInput } = prepareValue(z.map(z.number(), row), superjsonCodec, input);
+    expect(value).toEqual(new Map([[1, { at: 5 }]]));
+    expect(encodedInput && decode(encodedInput)).toEqual(new Map([[1, { at: new Date(5) }]]));
+  });
+});
 
 describe("bytes in the default codec", () => {
   it("add about a hundred bytes to a value, whatever their length", () => {
