@@ -35,6 +35,7 @@ export async function openOurs({ addresses }: Place): Promise<SharingSide> {
       await produced().when.subscribed({ atLeast: members });
     },
     send: (item) => (produced().trySend(item) === "sent" ? undefined : produced().send(item)),
-    flush: () => produced().flush(),
+    // Items leave at the end of the turn. The producer's flush() would wait until the members have finished them.
+    flush: async () => {},
   };
 }
