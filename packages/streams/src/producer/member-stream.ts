@@ -3,12 +3,15 @@ import { type Clock, decodeHex, encodeId, type PeerId } from "@mosaik/primitives
 import type { LinkListener } from "@mosaik/transport";
 import { frameHeaderBytes } from "@mosaik/transport/advanced";
 import { assignedItemsMax } from "../config.ts";
-import { itemCost, payloadBytes } from "../credit.ts";
+import { itemCost } from "../credit.ts";
 import type { ReturnedParcel, Settle, StreamLink, StreamMessage } from "../wire.ts";
 import type { BulkWindow } from "./bulk-window.ts";
 import { createPace, type Pace, type PaceLimits } from "./egress.ts";
 import { MemberPace } from "./member-pace.ts";
 import type { FramedItem, GroupItem, WorkQueue } from "./work-queue.ts";
+
+/** Average size of adjacent frames from which they are sent without a copy. */
+const uncopiedBytesMin = 8 * 1024;
 
 /** The group that a {@link MemberStream} belongs to. */
 export interface MemberOwner {
@@ -170,12 +173,11 @@ export class MemberStream implements LinkListener<StreamMessage> {
   #send(origin: GroupItem["origin"], batch: OutgoingParcels): void {
     const { link, bulk, versionFor } = this.#member;
     const { sequences, lengths, failures } = batch;
-    const frames = batch.join();
     const now = this.#clock.monotonic();
-    this.#bytes += payloadBytes(frames, sequences.length);
+    this.#bytes += batch.bytes - sequences.length * frameHeaderBytes;
     this.#pace.onSent(this.#sent, now);
     if (bulk !== undefined && this.#cost >= bulk.bytes) bulk.onFull(this.#cost, now);
-    this.#egress?.spend(frames.byteLength);
+    this.#egress?.spend(batch.bytes);
     link.send({
       kind: "assign",
       producer: encodeId(origin.producer),
@@ -185,7 +187,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
       ...(lengths.length < sequences.length && { lengths }),
       ...(failures.some((count) => count > 0) && { failures }),
     });
-    link.sendData(frames);
+    for (const frames of batch.parts()) link.sendData(frames);
   }
 
   /** Tells the member that the group will not get some items. */
@@ -281,7 +283,8 @@ class OutgoingParcels {
   readonly failures: number[] = [];
   /** Adjacent frames are one range, so that they are copied at once. */
   readonly #ranges: { readonly frames: Uint8Array; readonly from: number; to: number }[] = [];
-  #bytes = 0;
+  /** Size of all frames. */
+  bytes = 0;
 
   /** Adds an item, or its converted frame in its place. Returns the size of the frame. */
   add(item: FramedItem, converted: Uint8Array | undefined): number {
@@ -291,20 +294,20 @@ class OutgoingParcels {
     if (last?.frames === frames && last.to === from) last.to = to;
     else this.#ranges.push({ frames, from, to });
     this.sequences.push(item.sequence);
-    this.#bytes += to - from;
+    this.bytes += to - from;
     return to - from;
   }
 
-  join(): Uint8Array {
+  /** The frames in order. Small ranges are copied into one, which costs less than a write for each. */
+  parts(): Uint8Array[] {
     const parts = this.#ranges.map(({ frames, from, to }) => frames.subarray(from, to));
-    const [only] = parts;
-    if (only !== undefined && parts.length === 1) return only;
-    const joined = new Uint8Array(this.#bytes);
+    if (parts.length === 1 || this.bytes >= parts.length * uncopiedBytesMin) return parts;
+    const joined = new Uint8Array(this.bytes);
     let at = 0;
     for (const part of parts) {
       joined.set(part, at);
       at += part.byteLength;
     }
-    return joined;
+    return [joined];
   }
 }
