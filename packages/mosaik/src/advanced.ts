@@ -151,6 +151,8 @@ export {
 export { indexedDbBlocks, indexedDbCheckpoints } from "@mosaik/store/browser";
 export {
   type EgressOptions,
+  type ItemHandler,
+  type ItemRun,
   type LagChoice,
   type LagOptions,
   type SendOutcome,
@@ -159,9 +161,11 @@ export {
   type Streams,
   type StreamsOptions,
   type StreamsTuning,
+  type StreamWorkOptions,
   type SubscriptionCount,
   type SubscriptionInfo,
   streams,
+  type WorkerTotals,
 } from "@mosaik/streams";
 export {
   type CheckedServices,
