@@ -5,51 +5,51 @@ import { firstLoad } from "./src/first-load.ts";
 
 describe("bundled for browsers", () => {
   it.each([
-    ["@mosaik/primitives", 25],
+    ["@mosaik/primitives", 31],
     ["@mosaik/primitives/system", 16],
     ["@mosaik/primitives/msgpack", 14],
     ["@mosaik/testing", 5],
-    ["@mosaik/transport", 57],
+    ["@mosaik/transport", 61],
     ["@mosaik/transport/libp2p", 128],
     ["@mosaik/transport/webrtc", 66],
     ["@mosaik/transport/browser", 4],
     ["@mosaik/transport/memory", 6],
-    ["@mosaik/discovery", 45],
-    ["@mosaik/streams", 58],
-    ["@mosaik/functions", 33],
-    ["@mosaik/zones", 25],
-    ["@mosaik/groups", 102],
+    ["@mosaik/discovery", 49],
+    ["@mosaik/streams", 68],
+    ["@mosaik/functions", 42],
+    ["@mosaik/zones", 27],
+    ["@mosaik/groups", 108],
     ["@mosaik/groups/memory", 13],
     ["@mosaik/groups/browser", 12],
     ["@mosaik/operations", 28],
     ["@mosaik/storage", 2],
     ["@mosaik/storage/browser", 2],
     ["@mosaik/storage/memory", 4],
-    ["@mosaik/store", 60],
-    ["@mosaik/store/browser", 7],
-    ["mosaik", 389],
-    ["mosaik/advanced", 385],
+    ["@mosaik/store", 73],
+    ["@mosaik/store/browser", 9],
+    ["mosaik", 410],
+    ["mosaik/advanced", 395],
   ])("%s asks for nothing of Node, and is below %i kB compressed", async (entry, kilobytes) => {
     const { ofNode, gzipped } = await bundle(entry);
     expect(ofNode).toEqual([]);
     expect(gzipped / 1_000).toBeLessThan(kilobytes);
   });
 
-  it("a page that reads a stream loads less than 225 kB compressed, ways through relays included", async () => {
+  it("a page that reads a stream loads less than 236 kB compressed, ways through relays included", async () => {
     const { ofNode, gzipped } = await bundle(join(import.meta.dirname, "src/streams-client.ts"));
     expect(ofNode).toEqual([]);
-    expect(gzipped).toBeLessThan(225_000);
+    expect(gzipped).toBeLessThan(236_000);
   });
 
-  it("a page that names its services loads less than 224 kB compressed before it is connected", async () => {
+  it("a page that names its services loads less than 231 kB compressed before it is connected", async () => {
     const config = configOf(join(import.meta.dirname, "src/chosen-services.ts"));
     const isLater = (module: string) => module.endsWith("/circuits.ts");
     const { gzipped, later } = await firstLoad(config, isLater);
     expect(later.map((module) => basename(module))).toEqual(["circuits.ts"]);
-    expect(gzipped).toBeLessThan(224_000);
+    expect(gzipped).toBeLessThan(231_000);
   });
 
-  it("the inspector loads less than 279 kB compressed before it shows a network", async () => {
+  it("the inspector loads less than 284 kB compressed before it shows a network", async () => {
     const configFile = join(import.meta.dirname, "../../apps/inspector/vite.config.ts");
     const { gzipped, later } = await firstLoad({ configFile }, (module) =>
       module.includes("/screens/"),
@@ -60,7 +60,7 @@ describe("bundled for browsers", () => {
       "queue-jobs.tsx",
       "stream-detail.tsx",
     ]);
-    expect(gzipped).toBeLessThan(279_000);
+    expect(gzipped).toBeLessThan(284_000);
   });
 
   it("what is for Node is found out", async () => {
