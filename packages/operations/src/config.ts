@@ -6,6 +6,12 @@ export const defaultAddresses = {
   verdict: "127.0.0.1:9465",
 } as const;
 
+/**
+ * The shortest time between two readings of a node's metrics, in milliseconds. It keeps `serveMetrics` below the 50
+ * requests per second that a node allows a diagnostics client.
+ */
+export const metricsReadIntervalMs = 25;
+
 /** Timings and limits of `watchNetwork`. */
 export const networkWatchLimits = {
   /** The default time between two reports of a node, in milliseconds. */

@@ -3,7 +3,7 @@ import { discovery } from "@mosaik/discovery";
 import { WatchSource } from "@mosaik/primitives";
 import { composeNode, diagnostics } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { defaultAddresses } from "../src/config.ts";
 import {
   type HttpServer,
@@ -94,6 +94,27 @@ test("the metrics of a node and the verdict on its network are served for Promet
   expect(await answer.text()).toContain("\nmosaik_connections 0\n");
   const [, problems] = await ask(verdict, "/metrics");
   expect(problems).toContain('\nmosaik_problems{severity="error"} 0\n');
+});
+
+test.each([
+  ["serveHealth", serveHealth, "/readyz"],
+  ["serveMetrics", serveMetrics, "/metrics"],
+  ["serveVerdict", serveVerdict, "/metrics"],
+] as const)("%s answers a burst of requests, and the request after it", async (_, serve, path) => {
+  await using node = await startNode();
+  await using server = await serve(node, { listen });
+  const answers = await Promise.all(Array.from({ length: 200 }, () => ask(server, path)));
+  answers.push(await ask(server, path));
+  expect(answers.filter(([status]) => status !== 200)).toEqual([]);
+});
+
+test("metrics are served again after the server has lost its diagnostics client", async () => {
+  await using node = await startNode();
+  const inspect = vi.spyOn(node.diagnostics, "inspect");
+  await using metrics = await serveMetrics(node, { listen });
+  await inspect.mock.settledResults[0]?.value.close();
+  expect((await ask(metrics, "/metrics"))[0]).toBe(200);
+  expect(inspect).toHaveBeenCalledTimes(2);
 });
 
 test("a metrics server that is closed, or cannot start, leaves no diagnostics client open", async () => {

@@ -1,11 +1,12 @@
-import { checkOptions, type OptionNames } from "@mosaik/primitives";
+import { checkOptions, type OptionNames, sleep } from "@mosaik/primitives";
+import { systemClock } from "@mosaik/primitives/system";
 import type { NodeHandle } from "@mosaik/transport";
 import {
   type DiagnosticsClient,
   type DiagnosticsService,
   MetricsSection,
 } from "@mosaik/transport/advanced";
-import { defaultAddresses } from "../config.ts";
+import { defaultAddresses, metricsReadIntervalMs } from "../config.ts";
 import { type WatchingNode, watchNetwork } from "../network-watch.ts";
 import { checkNode } from "../node.ts";
 import { formatMetrics, formatProblems } from "../prometheus.ts";
@@ -53,13 +54,44 @@ export async function serveMetrics(
 ): Promise<HttpServer> {
   checkNode("serveMetrics()", node, ["diagnostics"]);
   checkOptions("serveMetrics()", options, metricsOptionNames);
-  // All scrapes share one client, which is opened now. A node accepts only so many diagnostics
-  // clients, and its metrics matter most when many people are looking at it.
-  const client: DiagnosticsClient = await node.diagnostics.inspect(node.peer);
-  const read = async () => formatMetrics([{ metrics: await client.read(MetricsSection) }]);
-  return serveScrapes(node, options?.listen ?? defaultAddresses.metrics, read, () =>
-    client.close(),
-  );
+  const { read, close } = await openMetrics(node);
+  return serveScrapes(node, options?.listen ?? defaultAddresses.metrics, read, close);
+}
+
+/**
+ * Opens a reader of a node's metrics. Scrapes that overlap share one reading, because a node disconnects a diagnostics
+ * client that asks too much.
+ */
+async function openMetrics({ diagnostics, peer }: MeasuredNode) {
+  // The client is opened now and kept. A node accepts only so many diagnostics clients, and its
+  // metrics matter most when many people are looking at it.
+  let client: DiagnosticsClient = await diagnostics.inspect(peer);
+  let reading: Promise<string> | undefined;
+  let dueAt = 0;
+  let isClosed = false;
+
+  const readWhenDue = async (): Promise<string> => {
+    const waitMs = dueAt - systemClock.monotonic();
+    if (waitMs > 0) await sleep(systemClock, waitMs);
+    dueAt = systemClock.monotonic() + metricsReadIntervalMs;
+    if (client.closed && !isClosed) {
+      client = await diagnostics.inspect(peer);
+      if (isClosed) client.close(); // the server closed while the client was being opened
+    }
+    return formatMetrics([{ metrics: await client.read(MetricsSection) }]);
+  };
+  return {
+    read(): Promise<string> {
+      reading ??= readWhenDue().finally(() => {
+        reading = undefined;
+      });
+      return reading;
+    },
+    close(): void {
+      isClosed = true;
+      client.close();
+    },
+  };
 }
 
 /** Options of {@link serveVerdict}. */
