@@ -101,7 +101,8 @@ export function allRules(...given: readonly (PeerRule | undefined)[]): PeerRule 
   const rules = given.filter((rule) => rule !== undefined);
   if (rules.length < 2) return rules[0];
   const rule: PeerRule = (peer, now) => {
-    const answers = rules.map((each) => each(peer, now));
+    // What one rule stores with `enterWith()` must not reach the next.
+    const answers = rules.map((each) => detached(() => each(peer, now)));
     return answers.some(isPromise) ? Promise.all(answers).then(earliest) : earliest(answers);
   };
   const warnings = rules.flatMap(({ warning }) => warning ?? []);

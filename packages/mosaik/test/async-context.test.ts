@@ -64,7 +64,9 @@ test("no callback runs in the context of a request, and each request keeps its o
     const node = await start([]);
     const other = await start([]);
     await node.connect(other.invite());
-    node.functions.serve(Local, () => note("local handler"));
+    node.functions.serve(Local, () => note("local handler"), {
+      allow: () => note("second rule about callers"),
+    });
     other.functions.serve(Remote, () => note("remote handler"));
     node.discovery.catalog.subscribe(() => note("watch listener"));
     const mails = await node.collections.writer(Mails, { key: createGroupKey(), founders: 1 });
@@ -88,10 +90,11 @@ test("no callback runs in the context of a request, and each request keeps its o
   });
 
   const prefer = (): number => Number(note("preference"));
+  const peers = (): boolean => note("second rule about handlers");
   const request = async (name: string): Promise<string | undefined> => {
     node.discovery.addTags(name);
     await node.functions.call(Local, name);
-    await node.functions.call(Remote, name, { prefer });
+    await node.functions.call(Remote, name, { prefer, peers });
     await mails.waitFor(await mails.add(name));
     await tally.execute(name);
     await tally.query("anything");
@@ -118,6 +121,8 @@ test("no callback runs in the context of a request, and each request keeps its o
     "rule about callers",
     "rule about handlers",
     "scheduled function",
+    "second rule about callers",
+    "second rule about handlers",
     "watch listener",
   ];
   expect(found).toEqual(new Map(callbacks.map((callback) => [callback, new Set([undefined])])));
