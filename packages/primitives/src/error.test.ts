@@ -1,5 +1,13 @@
 import { describe, expect, it } from "vitest";
-import { fail, InvariantError, invariant, isMosaikError, MosaikError, ok } from "./error.ts";
+import {
+  fail,
+  InvariantError,
+  inspectable,
+  invariant,
+  isMosaikError,
+  MosaikError,
+  ok,
+} from "./error.ts";
 
 describe("MosaikError", () => {
   it("carries its code, facts and cause", () => {
@@ -74,4 +82,26 @@ it("instanceof accepts the error of another copy of the class, but not for a sub
   expect(new Error("plain") instanceof MosaikError).toBe(false);
   expect(new MosaikError("CLOSED", "closed") instanceof Special).toBe(false);
   expect(new Special("CLOSED", "closed") instanceof Special).toBe(true);
+});
+
+it("a thrown value is replaced only if examining it throws", () => {
+  const { proxy, revoke } = Proxy.revocable({}, {});
+  revoke();
+  const circular = new Error("circular");
+  circular.cause = circular;
+  for (const value of [undefined, null, "text", Symbol("symbol"), { code: 1 }, circular]) {
+    expect(inspectable(value)).toBe(value);
+  }
+  const withoutStack = Object.defineProperty(new Error("no stack"), "stack", {
+    get: () => String(proxy),
+  });
+  const bare = Object.assign(Object.create(null), { code: 1 });
+  const hostile = [proxy, bare, withoutStack, new Error("outer", { cause: proxy })];
+  expect(hostile.map((value) => String(inspectable(value)))).toEqual([
+    "Error: the thrown value cannot be inspected",
+    'Error: the thrown value cannot be inspected: {"code":1}',
+    "Error: the thrown value cannot be inspected: no stack",
+    "Error: the thrown value cannot be inspected: outer",
+  ]);
+  expect(isMosaikError(proxy)).toBe(false);
 });

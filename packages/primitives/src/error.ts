@@ -80,9 +80,59 @@ export function isMosaikError<Code extends ErrorCode = ErrorCode>(
   code?: Code,
   detail?: ErrorDetail<NoInfer<Code>>,
 ): value is MosaikError<Code> {
-  if (typeof value !== "object" || value === null || !(brand in value)) return false;
+  if (typeof value !== "object" || value === null) return false;
+  try {
+    if (!(brand in value)) return false;
+  } catch {
+    return false; // a revoked proxy
+  }
   if (code !== undefined && Reflect.get(value, "code") !== code) return false;
   return detail === undefined || Reflect.get(value, "detail") === detail;
+}
+
+/** How many errors of a chain of causes {@link inspectable} tries. Chains can be circular. */
+const causesMax = 8;
+
+/**
+ * Makes a value that a user's code has thrown safe to examine. JavaScript can throw anything, and `instanceof`,
+ * `String()` or reading `stack` throw in turn for a revoked proxy, an object without a prototype or a faulty getter.
+ *
+ * @returns The value itself, or an `Error` in its place if examining it or its causes throws.
+ * @example
+ * ```ts
+ * import { inspectable } from "@mosaik/primitives";
+ *
+ * try {
+ *   throw Object.create(null);
+ * } catch (thrown) {
+ *   console.log(`The job failed: ${inspectable(thrown)}`);
+ * }
+ * ```
+ */
+export function inspectable(thrown: unknown): unknown {
+  try {
+    let value = thrown;
+    for (let depth = 0; depth < causesMax && value !== undefined; depth++) {
+      // Only whether these operations throw matters, not what they return.
+      String(value);
+      Reflect.has(Object(value), brand);
+      if (!(value instanceof Error)) break;
+      String(value.stack);
+      value = value.cause;
+    }
+    return thrown;
+  } catch {
+    return new Error(`the thrown value cannot be inspected${remainsOf(thrown)}`);
+  }
+}
+
+/** What can still be told about a value that is not inspectable, after a colon. Empty if nothing can. */
+function remainsOf(value: unknown): string {
+  try {
+    return `: ${value instanceof Error ? value.message : JSON.stringify(value)}`;
+  } catch {
+    return "";
+  }
 }
 
 /** A broken invariant: a bug in mosaik. The part that broke stops. */

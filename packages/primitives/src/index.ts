@@ -27,6 +27,7 @@ export {
   fail,
   type Infer,
   InvariantError,
+  inspectable,
   invariant,
   isMosaikError,
   MosaikError,

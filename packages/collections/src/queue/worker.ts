@@ -4,6 +4,7 @@ import {
   Deadline,
   detached,
   encodeHex,
+  inspectable,
   isMosaikError,
   MosaikError,
   sleep,
@@ -247,7 +248,8 @@ export class Worker implements JobWorker {
     }
   }
 
-  #failure({ key, attempt, failures }: StoredJob, error: unknown): Report {
+  #failure({ key, attempt, failures }: StoredJob, thrown: unknown): Report {
+    const error = inspectable(thrown);
     const { retry, access } = this.#init;
     const { clock, random, log } = access.context;
     const isFinal = failures + 1 >= retry.attempts;
@@ -257,7 +259,7 @@ export class Worker implements JobWorker {
       jitter: jobLimits.backoffJitter,
     };
     const atMs = clock.now() + (isFinal ? 0 : backoffMs(policy, failures + 1, random));
-    const text = error instanceof Error ? (error.stack ?? String(error)) : String(error);
+    const text = String(error instanceof Error ? (error.stack ?? error) : error);
     if (isFinal)
       log.warn("a job failed and is a dead letter now", { queue: access.name, key, error });
     return ["failed", key, attempt, atMs, text.slice(0, jobLimits.errorLengthMax), isFinal];

@@ -58,6 +58,17 @@ it("a handler that throws is retried with growing delays, until the job is a dea
     expect(queue.get("seven")).toMatchObject({ state: "completed", attempt: 4, failures: 0 });
   }));
 
+it("a job fails like any other if its handler throws a value that cannot be inspected", () =>
+  inCluster(async (cluster) => {
+    const Failing = defineQueue<number, string>("jobs", { ...init, retry: { attempts: 1 } });
+    const queue = await cluster.writer(Failing);
+    await cluster.online(queue);
+    queue.work(() => Promise.reject(Object.create(null)));
+    await expect(queue.waitFor(await queue.add(7))).rejects.toMatchObject({ code: "JOB_FAILED" });
+    const [dead] = queue.jobs("failed");
+    expect(dead?.error).toContain("the thrown value cannot be inspected");
+  }));
+
 it("the job of a killed process runs elsewhere within 5 s, and its late result is refused", () =>
   inCluster(async (cluster) => {
     const queues: QueueWriter<number, number>[] = [];

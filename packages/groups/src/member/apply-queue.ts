@@ -1,4 +1,4 @@
-import { backoffMs, type Clock, detached, type Logger } from "@mosaik/primitives";
+import { backoffMs, type Clock, detached, inspectable, type Logger } from "@mosaik/primitives";
 import {
   applyTurnBytes,
   applyTurnMs,
@@ -170,7 +170,8 @@ export class ApplyQueue<Result> {
         await new TimeSlicer(this.#init.clock).turn();
         this.#beginTurn();
       }
-    } catch (error) {
+    } catch (thrown) {
+      const error = inspectable(thrown);
       const failed = this.#reading ? "a snapshot cannot be read" : "an entry cannot be applied";
       const what = error instanceof UnknownVersion ? error.message : failed;
       if (!this.#closed) this.#init.listener.broken(what, error);

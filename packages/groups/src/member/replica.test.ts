@@ -16,6 +16,11 @@ const Register = defineMachine("register", {
       apply: (value, { position }) => {
         if (value === "refuse") throw new Rejection("no");
         if (value === "throw") throw new TypeError(`${position}`);
+        if (value === "revoked") {
+          const { proxy, revoke } = Proxy.revocable({}, {});
+          revoke();
+          throw proxy;
+        }
         if (value === "function") return (() => {}) as unknown as { at: number };
         values.push(value);
         return { at: values.length };
@@ -75,6 +80,11 @@ describe("a replica", () => {
       { kind: "rejected", reason: "the result cannot be encoded" },
       { kind: "result", result: { at: 1 } },
     ]);
+  });
+
+  it("rejects a command on which the machine throws a value that cannot be inspected", () => {
+    const { outcomes } = new Replica(Register, () => {}).apply(entry(1, 1, "revoked")) ?? {};
+    expect(outcomes).toEqual([{ kind: "rejected", reason: "the machine threw" }]);
   });
 
   it("skips entries that are not commands, and invalid commands", () => {

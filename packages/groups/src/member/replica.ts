@@ -1,4 +1,4 @@
-import { detached, equalBytes, invariant } from "@mosaik/primitives";
+import { detached, equalBytes, inspectable, invariant } from "@mosaik/primitives";
 import { ByteWriter, decodeTotal } from "../bytes.ts";
 import { stateHashInterval } from "../config.ts";
 import { UnknownVersion, VersionedMachine } from "../machine-versions.ts";
@@ -204,7 +204,8 @@ export class Replica<Command, Result, Query, Answer> {
       // The commands of many requests are applied in one turn.
       const result = detached(() => this.#machine.apply(decoded.value, context));
       return { kind: "result", result };
-    } catch (error) {
+    } catch (thrown) {
+      const error = inspectable(thrown);
       if (error instanceof Rejection) return rejected(error.reason);
       if (error instanceof UnknownVersion) throw error; // the member stops: the others have other rules
       this.#onThrow(error, position);

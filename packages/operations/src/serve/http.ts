@@ -1,4 +1,4 @@
-import { checkType, MosaikError } from "@mosaik/primitives";
+import { checkType, inspectable, MosaikError } from "@mosaik/primitives";
 
 /** A running HTTP server. It keeps the process alive until it is closed. */
 export interface HttpServer extends AsyncDisposable {
@@ -51,8 +51,12 @@ export async function serveHttp(
     let answered: HttpResponse;
     try {
       answered = await answer({ method, path: url.replace(/\?.*/s, ""), headers });
-    } catch (error) {
-      answered = { status: 500, body: `${error instanceof Error ? error.message : error}\n` };
+    } catch (thrown) {
+      const error = inspectable(thrown);
+      answered = {
+        status: 500,
+        body: `${error instanceof Error ? error.message : String(error)}\n`,
+      };
     }
     response.writeHead(answered.status, {
       "content-type": "text/plain; charset=utf-8",

@@ -2,6 +2,7 @@ import {
   type Clock,
   type Infer,
   InMemoryMeter,
+  inspectable,
   type LogFacts,
   type Logger,
   type Meter,
@@ -363,6 +364,7 @@ function failed(why: (typeof failures)[number], text: string): DiagnosticsRespon
   return { ok: false, why, text: text.slice(0, 512) };
 }
 
-function textOf(error: unknown): string {
+function textOf(thrown: unknown): string {
+  const error = inspectable(thrown);
   return error instanceof Error ? error.message : String(error);
 }
