@@ -14,13 +14,13 @@ export interface FunctionsTuning {
    * the outcome. Too large: one stuck handler delays the exit of the program.
    */
   readonly closeDeadlineMs?: number;
-  /** Failures in a row after which a caller avoids a handler for a while. Default: 5. */
+  /** Failures in a row after which a caller prefers other handlers for a while. Default: 5. */
   readonly circuitFailures?: number;
 }
 
 /** Options of the circuits that keep calls away from handlers that fail. */
 export interface CircuitOptions {
-  /** Failures in a row after which no call is sent to a handler. */
+  /** Failures in a row after which a handler is avoided. */
   readonly failures: number;
   /** Time until the next call is tried, milliseconds. Doubles with each one that fails. */
   readonly firstMs: number;
@@ -67,8 +67,8 @@ export const maxConcurrentDefault = 4_096;
 export const functionsPerLinkMax = 1_024;
 
 /**
- * Bytes of answers that may wait for a caller that does not read them; its further calls are refused.
- * What a link of the transport buffers as well.
+ * Bytes of answers that may wait to be sent to a caller, as many as a link of the transport buffers. Its further calls
+ * are refused, and it sends them again once it has read those answers.
  */
 export const answersBytesMax = 16 * 1024 * 1024;
 

@@ -73,7 +73,7 @@ export const functionMetrics = {
   }),
   failed: defineMetric("mosaik_function_failed_total", {
     kind: "counter",
-    help: "Calls whose handler threw an error that the function does not declare.",
+    help: "Calls whose handler threw an error that the function does not declare, or returned a value that cannot be sent.",
     unit: "calls",
     label: "function",
   }),

@@ -14,13 +14,32 @@ export const refusals = [
   "not-found",
   /** The handler's `allow` rule rejects this node. */
   "not-allowed",
-  /** As many calls run as `maxConcurrent` allows, or this node does not read its answers. */
+  /** As many calls run as `maxConcurrent` allows. */
   "no-capacity",
   /** Codec or schema differ from the handler's. */
   "incompatible",
   /** The deadline passed before the call could start. */
   "expired",
+  /** Too many answers wait to be sent to this node. The caller sends the call again. */
+  "answers-waiting",
 ] as const;
+
+/** Reasons why a call that has started ends without an answer. In the order of their numbers. */
+export const callFailures = [
+  /** The handler threw an error that the function does not declare. */
+  "threw",
+  /** Its output, an item or the data of a declared error is above the size limit. */
+  "too-large",
+  /** Such a value does not fit its schema or the codec. */
+  "invalid",
+  /** The handler's `allow` rule no longer allows the caller. */
+  "not-allowed",
+  /** The function or its node closed, and the call did not finish in time. */
+  "closed",
+] as const;
+
+/** Reason why a call that has started ends without an answer. */
+export type CallFailure = (typeof callFailures)[number];
 
 /** Reason why a handler refused a call, which then did not run. */
 export type CallRefusal = (typeof refusals)[number];
@@ -51,7 +70,7 @@ export type CallFrame =
       readonly value: Uint8Array;
     }
   /** any other error, */
-  | { readonly kind: "failed"; readonly call: number }
+  | { readonly kind: "failed"; readonly call: number; readonly reason: CallFailure }
   /** the notice that the handler was still running at the deadline and gave up, */
   | { readonly kind: "timed-out"; readonly call: number }
   /** or the reason why the call did not run. */
@@ -127,13 +146,17 @@ export function encodeCallFrame(frame: CallFrame, allocate: Allocate = allocateN
       bytes[fieldsAt] = refusals.indexOf(frame.reason);
       return bytes;
     }
+    case "failed": {
+      const bytes = write(frame, 1, none, allocate);
+      bytes[fieldsAt] = callFailures.indexOf(frame.reason);
+      return bytes;
+    }
     case "credit": {
       const bytes = write(frame, 4, none, allocate);
       writeUint32(bytes, fieldsAt, frame.bytes);
       return bytes;
     }
     case "cancel":
-    case "failed":
     case "timed-out":
     case "begin":
     case "end":
@@ -205,10 +228,13 @@ export function decodeCallFrame(
       const reason = left === 1 ? refusals[bytes[at] ?? -1] : undefined;
       return reason && { kind, call, reason };
     }
+    case "failed": {
+      const reason = left === 1 ? callFailures[bytes[at] ?? -1] : undefined;
+      return reason && { kind, call, reason };
+    }
     case "credit":
       return left === 4 ? { kind, call, bytes: readUint32(bytes, at) } : undefined;
     case "cancel":
-    case "failed":
     case "timed-out":
     case "begin":
     case "end":

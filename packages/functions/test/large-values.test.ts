@@ -53,3 +53,46 @@ it("the bytes that a caller gave to the raw codec stay its own", () =>
     await node.functions.call(Raw, bytes);
     expect(bytes.byteLength).toBe(65_536);
   }));
+
+it("calls are not refused because their large answers are faster than the connection", () =>
+  inCluster(async (cluster) => {
+    const Load = defineFunction<number, Uint8Array>("load");
+    const [caller, shop] = [await cluster.node(), await cluster.node()];
+    let ran = 0;
+    shop.functions.serve(Load, (fill) => {
+      ran++;
+      return new Uint8Array(3_000_000).fill(fill);
+    });
+    const fills = Array.from({ length: 20 }, (_, fill) => fill);
+    const load = async (fill: number) => (await caller.functions.call(Load, fill))[0];
+    expect(await Promise.all(fills.map(load))).toEqual(fills);
+    expect(ran).toBe(20);
+  }));
+
+it.each([
+  ["too-large", "x".repeat(5_000_000), "returned a value above the limit of 4194304 bytes"],
+  ["invalid", 7 as never, "returned a value that does not fit its schema or codec"],
+])("the caller is told that an answer, item or error is %s", (reason, text, message) =>
+  inCluster(async (cluster) => {
+    const errors = { Wrong: z.object({ text: z.string() }) };
+    const Read = defineFunction("read", { input: z.boolean(), output: z.string(), errors });
+    const List = defineFunction("list", { output: itemsOf(z.string()) });
+    const [{ functions }, shop] = [await cluster.node(), await cluster.node()];
+    shop.functions.serve(Read, (isWrong) => {
+      if (isWrong) throw Read.error("Wrong", { text });
+      return text;
+    });
+    shop.functions.serve(List, async function* () {
+      yield text;
+    });
+    const expected = {
+      code: "HANDLER_FAILED",
+      message: expect.stringContaining(message),
+      data: { peer: shop.peer, reason },
+    };
+    await expect(functions.call(Read, false)).rejects.toMatchObject(expected);
+    await expect(functions.call(Read, true)).rejects.toMatchObject(expected);
+    const items = (await functions.call(List))[Symbol.asyncIterator]();
+    await expect(items.next()).rejects.toMatchObject(expected);
+  }),
+);

@@ -199,7 +199,7 @@ describe("the link between a caller and a handler", () => {
       await cluster.within(3_000, bad.discovery.when.discovered({ atLeast: 2 }));
       const hostile: readonly ((link: FunctionLink) => void)[] = [
         (link) => link.sendData(Uint8Array.of(0, 0, 0, 1, 9)), // too short
-        (link) => link.sendData(encodeCallFrame({ kind: "failed", call: 1 })), // from a handler only
+        (link) => link.sendData(encodeCallFrame({ kind: "failed", call: 1, reason: "threw" })), // from a handler only
         (link) => link.send({ kind: "leaving" }),
         (link) => {
           const value = Echo.codec.encode("x"); // of a function that it did not name

@@ -1,4 +1,10 @@
-import { isMosaikError, type LogFacts, type Logger, type MosaikError } from "@mosaik/primitives";
+import {
+  createLogger,
+  isMosaikError,
+  type LogFacts,
+  type Logger,
+  type MosaikError,
+} from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { type CallContext, defineFunction } from "../src/index.ts";
 import { type Cluster, inCluster, type Node } from "./cluster.ts";
@@ -201,24 +207,64 @@ describe("a call that did not run", () => {
 });
 
 describe("a handler that fails", () => {
-  it("gets no calls for a while, then one, then all again", () =>
+  it("gets no calls for a while, then one, then its share again", () =>
     inCluster(async (cluster) => {
-      const [caller, shop] = await start(cluster, 1);
+      const [caller, shop, spare] = await start(cluster, 2);
       let [ran, isBroken] = [0, true];
-      shop?.functions.serve(Charge, (card) => {
+      shop?.functions.serve(Charge, () => {
         ran++;
         if (isBroken) throw new Error("broken");
-        return card;
+        return "shop";
       });
-      const call = () => caller.functions.call(Charge, "card");
+      const prefer = ({ peer }: { readonly peer: string }) => (peer === shop?.peer ? 0 : 1_000);
+      const call = () => caller.functions.call(Charge, "card", { prefer });
       for (let count = 0; count < 5; count++)
         expect((await errorOf(call())).code).toBe("HANDLER_FAILED");
-      const refused = await errorOf(call());
-      expect(refused.data).toEqual({ refusals: { [shop?.peer ?? ""]: "circuit-open" } });
-      expect(ran).toBe(5);
-      await cluster.sleep(1_000);
+      spare?.functions.serve(Charge, () => "spare");
+      await caller.functions.when.available(Charge, { atLeast: 2 });
+      expect([await call(), ran]).toEqual(["spare", 5]);
+      await cluster.sleep(2_000);
       isBroken = false;
-      expect(await call()).toBe("card");
-      expect(await Promise.all([call(), call()])).toEqual(["card", "card"]);
+      expect(await Promise.all([call(), call()])).toEqual(["shop", "spare"]);
+      await cluster.sleep(1_000);
+      expect(await Promise.all([call(), call()])).toEqual(["shop", "shop"]);
+    }));
+
+  it.each([
+    ["time out", never, "UNKNOWN_OUTCOME"],
+    ["make it throw", () => Promise.reject(new Error("bad card")), "HANDLER_FAILED"],
+  ])("still gets calls if it is the only one, after ten that %s", (_, misbehave, code) =>
+    inCluster(async (cluster) => {
+      const [caller, shop] = await start(cluster, 1);
+      shop?.functions.serve(Charge, (card) => (card === "bad" ? misbehave() : card));
+      await caller.functions.call(Charge, "good");
+      for (let count = 0; count < 10; count++) {
+        const error = await errorOf(caller.functions.call(Charge, "bad", { timeoutMs: 300 }));
+        expect(error.code).toBe(code);
+      }
+      expect(await caller.functions.callAll(Charge, "good")).toMatchObject([{ value: "good" }]);
+      expect(await caller.functions.call(Charge, "good")).toBe("good");
+    }),
+  );
+
+  it("with a value that cannot be inspected fails that call, and logs it", () =>
+    inCluster(async (cluster) => {
+      const logged: string[] = [];
+      const log = createLogger((level, _name, _message, { error }) => {
+        if (level === "error") logged.push(String(error));
+      });
+      const [shop, caller] = [await cluster.node({ log }), await cluster.node()];
+      const { proxy, revoke } = Proxy.revocable({}, {});
+      revoke();
+      const fail = (): never => {
+        throw proxy;
+      };
+      shop.functions.serve(Charge, (how) => (how === "throw" ? fail() : Promise.reject(proxy)));
+      for (const how of ["throw", "reject"]) {
+        expect((await errorOf(caller.functions.call(Charge, how))).code).toBe("HANDLER_FAILED");
+      }
+      shop.functions.serve(Look, () => "", { allow: fail });
+      expect((await errorOf(caller.functions.call(Look, ""))).code).toBe("UNAVAILABLE");
+      expect(logged).toEqual(Array(3).fill("Error: the thrown value cannot be inspected"));
     }));
 });

@@ -142,7 +142,10 @@ describe("streamed values", () => {
       });
       const texts = await caller.functions.call(Texts);
       await served.close();
-      await expect(collect(texts)).rejects.toMatchObject({ code: "HANDLER_FAILED" });
+      await expect(collect(texts)).rejects.toMatchObject({
+        code: "UNKNOWN_OUTCOME",
+        data: { reason: "closed" },
+      });
     }));
 
   it("close their source when one does not fit the schema", () =>

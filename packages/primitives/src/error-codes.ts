@@ -41,6 +41,7 @@ export type ErrorCode =
   /**
    * The code that handled the request threw an error: the handler of a function, the `query` of a
    * state machine, or a diagnostics action. Read `cause`, or the log of the node that ran it.
+   * A function also fails with it if its answer is too large or invalid: see `data.reason`.
    */
   | "HANDLER_FAILED"
   /**

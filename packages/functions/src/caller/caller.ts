@@ -251,7 +251,10 @@ export class Caller implements CallerContext {
   circuitOpened(call: PendingCall, handler: PeerId): void {
     const { name } = call.request.definition;
     const { diagnostics, log } = this.#environment.context;
-    log.warn("a handler fails; calls go elsewhere for a while", { function: name, handler });
+    log.warn("a handler keeps failing; other handlers are preferred for a while", {
+      function: name,
+      handler,
+    });
     diagnostics.emit("function.circuit-open", { function: name, handler });
   }
 

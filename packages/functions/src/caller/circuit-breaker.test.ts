@@ -21,7 +21,7 @@ it("a circuit opens after failures in a row, and one success between them keeps 
 it("an open circuit allows one call after a while, whose success closes it", () => {
   const circuit = opened();
   expect([circuit.allows(999), circuit.allows(1_000)]).toEqual([false, true]);
-  circuit.start();
+  circuit.start(1_000);
   expect(circuit.allows(5_000)).toBe(false);
   circuit.succeed();
   expect([circuit.isOpen, circuit.allows(1_001)]).toEqual([false, true]);
@@ -33,7 +33,7 @@ it("each attempt that fails doubles the wait up to a limit; late failures of oth
   let now = 1_000;
   for (const waitMs of [2_000, 3_000, 3_000]) {
     expect(circuit.allows(now)).toBe(true);
-    circuit.start();
+    circuit.start(now);
     circuit.fail(now);
     expect([circuit.allows(now + waitMs - 1), circuit.allows(now + waitMs)]).toEqual([false, true]);
     now += waitMs;
@@ -42,7 +42,14 @@ it("each attempt that fails doubles the wait up to a limit; late failures of oth
 
 it("an attempt that told nothing about the handler leaves room for the next", () => {
   const circuit = opened();
-  circuit.start();
+  circuit.start(1_000);
   circuit.release();
+  expect(circuit.allows(1_000)).toBe(true);
+});
+
+it("a call that is sent although the circuit is open does not lengthen the wait", () => {
+  const circuit = opened();
+  circuit.start(500);
+  circuit.fail(600);
   expect(circuit.allows(1_000)).toBe(true);
 });

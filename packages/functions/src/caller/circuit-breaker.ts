@@ -2,7 +2,8 @@ import { backoffMs } from "@mosaik/primitives";
 import type { CircuitOptions } from "../config.ts";
 
 /**
- * The circuit breaker between a caller and one handler.
+ * The circuit breaker between a caller and one handler. It only steers calls to other handlers: a call that no other
+ * handler can take is sent anyway.
  *
  * Invariants:
  * 1. After `failures` failures in a row, no call is allowed for a while: the circuit is open.
@@ -31,9 +32,9 @@ export class CircuitBreaker {
     return this.#openUntil === undefined || (!this.#isTrying && now >= this.#openUntil);
   }
 
-  /** Records that a call starts. */
-  start(): void {
-    this.#isTrying = this.#openUntil !== undefined;
+  /** Records that a call starts. One that starts without being allowed, for lack of another handler, is no trial. */
+  start(now: number): void {
+    if (this.isOpen && this.allows(now)) this.#isTrying = true;
   }
 
   /** Records that the handler answered a call. */

@@ -44,6 +44,11 @@ export class HandlerLink {
     return state.state === "opening" || (state.state === "open" && state.link.isGreeting);
   }
 
+  /** True while it is being opened, unless the last attempt failed or the link was lost. */
+  get isAboutToOpen(): boolean {
+    return this.isOpening && this.#failures === 0;
+  }
+
   /** True while there is no link. */
   get isClosed(): boolean {
     return this.#state.state === "closed";

@@ -22,13 +22,14 @@ import type { HandlerLink } from "./handler-link.ts";
 /** The kind under which the catalog has the functions that a node serves. */
 export const handlerOffer = "function.handler";
 
+/** A refusal after which the call is not sent to that handler again. */
+export type LastingRefusal = Exclude<CallRefusal, "answers-waiting">;
+
 /** Reason why a call could not be sent to a handler, or was refused by it. */
 export type HandlerRefusal =
-  | CallRefusal
+  | LastingRefusal
   /** The caller's `peers` rule rejects the handler. */
   | "not-wanted"
-  /** The handler failed several calls in a row; it is tried again soon. */
-  | "circuit-open"
   /** There is no connection to the handler yet, or it was lost. */
   | "unreachable";
 
@@ -46,7 +47,7 @@ export interface HandlerFilter {
 /** The handlers that refused a call: the reasons, and their catalog entries at that time. */
 export type Refusals = ReadonlyMap<
   PeerId,
-  { readonly reason: CallRefusal; readonly entry: PeerEntry }
+  { readonly reason: LastingRefusal; readonly entry: PeerEntry }
 >;
 
 /** One node that serves a function, as a caller knows it. */
@@ -115,37 +116,51 @@ export class KnownHandlers {
    */
   choose(filter: HandlerFilter, refused?: Refusals): KnownHandler | "waiting" | "refused" {
     this.#refresh();
-    const { random } = this.#environment.context;
+    const { clock, random } = this.#environment.context;
     if (refused === undefined && isAny(filter)) {
       const handler = chooseByLoad(random, this.#open);
       if (handler !== undefined && !handler.circuit.isOpen) return handler;
     }
     const reasons = this.refusals(filter, refused);
     const able = this.#all.filter(({ peer }) => !reasons.has(peer));
-    if (filter.key !== undefined) {
-      const owner = chooseByKey(filter.key, able.filter(isReachable));
-      if (owner?.link.isOpen) return owner;
-      owner?.link.connect();
-    } else {
-      const preferred = this.#preferredOf(able, filter.prefer);
-      const handler = chooseByLoad(random, preferred.filter(isOpen));
-      if (handler !== undefined) return handler;
-      for (const { link } of sample(random, preferred, dialsAtOnce)) link.connect();
-      const other = preferred === able ? undefined : chooseByLoad(random, able.filter(isOpen));
-      if (other !== undefined) return other;
+    const now = clock.monotonic();
+    const healthy = able.filter(({ circuit }) => circuit.allows(now));
+    let handler = this.#chooseAmong(healthy, filter);
+    // An open circuit steers calls to other handlers. If there is no other, refusing the call would only turn a
+    // failure that is possible into one that is certain.
+    const isLastResort = handler === undefined && healthy.length < able.length;
+    if (isLastResort && !healthy.some(({ link }) => link.isOpen || link.isAboutToOpen)) {
+      const avoided = able.filter(({ circuit }) => !circuit.allows(now));
+      handler = this.#chooseAmong(avoided, filter);
     }
+    if (handler !== undefined) return handler;
     if (able.some(({ link }) => link.isOpening)) return "waiting";
     if (filter.only !== undefined) return "refused";
     return [...reasons.values()].some(isFinal) ? "refused" : "waiting";
   }
 
+  /** Chooses a handler with an open link, if there is one, and dials those that should get the call. */
+  #chooseAmong(able: readonly KnownHandler[], filter: HandlerFilter): KnownHandler | undefined {
+    if (filter.key !== undefined) {
+      const owner = chooseByKey(filter.key, able.filter(isReachable));
+      if (owner?.link.isOpen) return owner;
+      owner?.link.connect();
+      return undefined;
+    }
+    const { random } = this.#environment.context;
+    const preferred = this.#preferredOf(able, filter.prefer);
+    const handler = chooseByLoad(random, preferred.filter(isOpen));
+    if (handler !== undefined) return handler;
+    for (const { link } of sample(random, preferred, dialsAtOnce)) link.connect();
+    return preferred === able ? undefined : chooseByLoad(random, able.filter(isOpen));
+  }
+
   /** The handlers that do not get a call, and the reasons. */
   refusals(filter: HandlerFilter, refused?: Refusals): ReadonlyMap<PeerId, HandlerRefusal> {
     this.#followCatalog();
-    const now = this.#environment.context.clock.monotonic();
     const reasons = new Map<PeerId, HandlerRefusal>();
     for (const handler of this.#all) {
-      const reason = this.#refusalOf(handler, filter, refused, now);
+      const reason = this.#refusalOf(handler, filter, refused);
       if (reason !== undefined) reasons.set(handler.peer, reason);
     }
     return reasons;
@@ -159,10 +174,9 @@ export class KnownHandlers {
   }
 
   #refusalOf(
-    { peer, entry, link, circuit }: KnownHandler,
+    { peer, entry, link }: KnownHandler,
     { from, only }: HandlerFilter,
     refused: Refusals | undefined,
-    now: number,
   ): HandlerRefusal | undefined {
     if (only !== undefined && peer !== only) return "not-wanted";
     const earlier = refused?.get(peer);
@@ -170,8 +184,7 @@ export class KnownHandlers {
     if (earlier !== undefined && (earlier.reason !== "not-found" || earlier.entry === entry)) {
       return earlier.reason;
     }
-    if (from?.allows(this.#info(entry, link)) === false) return "not-wanted";
-    return circuit.allows(now) ? undefined : "circuit-open";
+    return from?.allows(this.#info(entry, link)) === false ? "not-wanted" : undefined;
   }
 
   /** The handlers that a call prefers among those that can be reached; all if it has no preference. */

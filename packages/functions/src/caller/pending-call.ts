@@ -1,5 +1,6 @@
 import type { PeerEntry } from "@mosaik/discovery";
 import { isMosaikError, MosaikError, onAbort, type PeerId } from "@mosaik/primitives";
+import { valueBytesMax } from "../config.ts";
 import {
   type AnyFunction,
   decodeError,
@@ -7,13 +8,14 @@ import {
   encodeValue,
   freeValue,
 } from "../define-function.ts";
-import type { CallFrame, CallRefusal } from "../frames.ts";
+import type { CallFailure, CallFrame, CallRefusal } from "../frames.ts";
 import { ItemReceiver, ItemSender, itemSchemaOf } from "../items.ts";
 import type {
   HandlerFilter,
   HandlerRefusal,
   KnownHandler,
   KnownHandlers,
+  LastingRefusal,
 } from "./known-handlers.ts";
 import type { CallContent, OpenLink, OutgoingCall } from "./open-link.ts";
 
@@ -22,7 +24,7 @@ export interface CallerContext {
   monotonic(): number;
   /** Calls `attempt()` when a handler may have become available. */
   wait(call: PendingCall): void;
-  /** Called when a handler has failed too often and gets no calls for a while. */
+  /** Called when a handler has failed too often and is avoided for a while. */
   circuitOpened(call: PendingCall, handler: PeerId): void;
   /** Called once, when the call is settled. `outcome`: `ok`, or the code of the error. */
   settled(call: PendingCall, outcome: string): void;
@@ -66,7 +68,7 @@ export class PendingCall implements OutgoingCall {
   /** Once the output is streamed, its reader gets the error. */
   #reject: (error: unknown) => void;
   readonly #aborting: Disposable | undefined;
-  #refused: Map<PeerId, { reason: CallRefusal; entry: PeerEntry }> | undefined;
+  #refused: Map<PeerId, { reason: LastingRefusal; entry: PeerEntry }> | undefined;
   /** The attempt that the call waits for. */
   #current: Attempt | undefined;
   /** Earlier attempts of an idempotent call. Their handlers are silent, but may only be blocked and still answer. */
@@ -119,7 +121,7 @@ export class PendingCall implements OutgoingCall {
       return this.#silent?.size ? this.#context.wait(this) : this.#fail(this.#unavailable(false));
     }
     const link = choice.link.current;
-    choice.circuit.start();
+    choice.circuit.start(now);
     this.#current = { handler: choice, link, number: link.start(this, this.request, now) };
   }
 
@@ -170,8 +172,7 @@ export class PendingCall implements OutgoingCall {
         this.#fail(this.#declared(frame.code, frame.value));
         return true;
       case "failed":
-        this.#countFailure(handler);
-        this.#fail(this.#failed(handler.peer));
+        this.#onFailed(handler, frame.reason);
         return true;
       case "timed-out":
         this.#timeOut(handler);
@@ -204,9 +205,19 @@ export class PendingCall implements OutgoingCall {
     }
   }
 
+  #onFailed(handler: KnownHandler, reason: CallFailure): void {
+    // A handler that closes in the middle of a call is no different from one that is killed there.
+    if (reason === "closed" && this.#canRepeat) return this.onLost(true);
+    this.#countFailure(handler);
+    this.#fail(this.#failed(handler.peer, reason));
+  }
+
   #onRefused(handler: KnownHandler, reason: CallRefusal): void {
     handler.circuit.release();
     this.#current = undefined;
+    // This refusal has queued behind the answers that caused it. They have now been read, so there is room again, and
+    // the attempts cannot be faster than the connection.
+    if (reason === "answers-waiting") return this.attempt();
     // A call that is refused as expired before its deadline was translated with an outdated reading of the handler's
     // clock. A new reading has arrived before the refusal, so the same handler is worth one more attempt.
     const isMisjudged = reason === "expired" && this.#context.monotonic() < this.deadline;
@@ -395,10 +406,13 @@ export class PendingCall implements OutgoingCall {
     }
   }
 
-  #failed(peer: PeerId): MosaikError {
+  #failed(peer: PeerId, reason: CallFailure): MosaikError {
+    if (reason === "closed") {
+      return this.#unknownOutcome("closed", "its handler closed before it had finished");
+    }
     const { name } = this.request.definition;
-    const message = `the handler of "${name}" threw an error; see the log of node ${peer}`;
-    return new MosaikError("HANDLER_FAILED", message, { data: { peer } });
+    const message = `the handler of "${name}" ${failureTexts[reason]}; see the log of node ${peer}`;
+    return new MosaikError("HANDLER_FAILED", message, { data: { peer, reason } });
   }
 
   #unknownOutcome(reason: "timeout" | "lost" | "closed" | "not-wanted", why: string): MosaikError {
@@ -438,6 +452,13 @@ export class PendingCall implements OutgoingCall {
     return new Map(handlers.map(({ peer }) => [peer, reasons.get(peer) ?? "unreachable"]));
   }
 }
+
+const failureTexts: Readonly<Record<Exclude<CallFailure, "closed">, string>> = {
+  threw: "threw an error",
+  "too-large": `returned a value above the limit of ${valueBytesMax} bytes (stream it in parts with itemsOf())`,
+  invalid: "returned a value that does not fit its schema or codec",
+  "not-allowed": "was stopped, because its `allow` no longer allows this node",
+};
 
 /** Counts of each reason: `no-capacity: 2, unreachable: 1`. */
 function summary(refusals: ReadonlyMap<PeerId, HandlerRefusal>): string {

@@ -174,7 +174,7 @@ export class CallerLink implements LinkListener<FunctionMessage> {
     if (served === undefined) return "not-found";
     if (served.definition.codec.id !== codec) return "incompatible";
     if (this.#refreshEntry() === undefined) return "not-allowed";
-    return this.#writer.waitingBytes > answersBytesMax ? "no-capacity" : undefined;
+    return this.#writer.waitingBytes > answersBytesMax ? "answers-waiting" : undefined;
   }
 
   /** Must be called before a call runs: the caller may leave the catalog while it does. */

@@ -2,6 +2,7 @@ import { allRules, PeerDecisions, type PeerRule } from "@mosaik/discovery";
 import {
   checkInteger,
   detached,
+  inspectable,
   isMosaikError,
   isPromise,
   type LogFacts,
@@ -31,7 +32,7 @@ import {
 } from "../define-function.ts";
 import { functionMetrics, type ServedFunctionInfo } from "../diagnostics.ts";
 import { isDeclaredError } from "../errors.ts";
-import type { CallRefusal, HandlerFrame } from "../frames.ts";
+import type { CallFailure, CallRefusal, HandlerFrame } from "../frames.ts";
 import { discardItems, ItemReceiver, ItemSender, itemSchemaOf } from "../items.ts";
 import type { CallContext, RunningCall } from "./running-call.ts";
 
@@ -244,8 +245,9 @@ export class FunctionServer implements ServedFunction {
       if (this.#allow?.allows(call.caller) !== false) continue;
       const message = "ended a call, because `allow` no longer allows its caller";
       this.#report(message, { caller: call.caller.peer }, "warn");
+      // In this order: aborting a streaming call would end it as if the function had closed.
+      this.#end(call, send, { kind: "failed", reason: "not-allowed" });
       call.abort("its caller is no longer allowed to make it");
-      this.#end(call, send, { kind: "failed" });
     }
   }
 
@@ -284,20 +286,29 @@ export class FunctionServer implements ServedFunction {
       }
       const source = itemsIn(definition, definition.output, output, code);
       send({ kind: "begin" });
+      let isItemAtFault = false;
       const sendItem = (item: unknown): number => {
-        const value = encodeValue(definition, items.item, item, code);
+        let value: Uint8Array;
+        try {
+          value = encodeValue(definition, items.item, item, code);
+        } catch (error) {
+          isItemAtFault = true;
+          throw error;
+        }
         send({ kind: "item", value });
         const bytes = value.byteLength;
         freeValue(definition, value);
         return bytes;
       };
       const sender = new ItemSender(source, itemsWindowBytes, sendItem, (failure) => {
-        this.#end(call, send, failure ? this.#error(call, failure.error) : { kind: "end" });
+        if (failure === undefined) this.#end(call, send, { kind: "end" });
+        else if (isItemAtFault) this.#end(call, send, this.#failToSend(call, failure.error));
+        else this.#end(call, send, this.#error(call, failure.error));
       });
       call.output = sender;
       call.onAbort = () => this.#abandon(call, send, sender);
     } catch (error) {
-      this.#end(call, send, this.#fail(call, error));
+      this.#end(call, send, this.#failToSend(call, error));
     }
   }
 
@@ -319,27 +330,35 @@ export class FunctionServer implements ServedFunction {
     });
   }
 
-  #error(call: RunningCall, error: unknown): HandlerFrame {
+  #error(call: RunningCall, thrown: unknown): HandlerFrame {
     const { definition } = this;
     if (call.isAborted) return lastFrameOfAborted(call);
+    const error = inspectable(thrown);
     if (!isDeclaredError(error, definition.name)) {
       // A nested call inherits the deadline, and its timeout is no fault of the handler.
       const isTimeout = isMosaikError(error) && isOutOfTime(call);
-      return isTimeout ? { kind: "timed-out" } : this.#fail(call, error);
+      return isTimeout ? { kind: "timed-out" } : this.#fail(call, "threw", error);
     }
     try {
       return { kind: "error", code: error.code, value: encodeError(definition, error) };
     } catch (invalid) {
-      return this.#fail(call, invalid);
+      return this.#failToSend(call, invalid);
     }
   }
 
-  #fail({ caller, trace }: RunningCall, error: unknown): HandlerFrame {
+  /** Fails a call whose output, item or declared error could not be encoded. */
+  #failToSend(call: RunningCall, error: unknown): HandlerFrame {
+    return this.#fail(call, isMosaikError(error, "TOO_LARGE") ? "too-large" : "invalid", error);
+  }
+
+  #fail({ caller, trace }: RunningCall, reason: CallFailure, error: unknown): HandlerFrame {
     this.#figures.failed++;
     this.#metrics.failed.add();
     const facts = { caller: caller.peer, error, ...(trace && { trace: trace.traceparent }) };
-    this.#report("the handler threw an error that the function does not declare", facts);
-    return { kind: "failed" };
+    if (reason === "threw") {
+      this.#report("the handler threw an error that the function does not declare", facts);
+    } else this.#report("the handler returned a value that cannot be sent", facts);
+    return { kind: "failed", reason };
   }
 
   /** Logs a problem with a call, or only counts it if there were many: they must not fill the disk. */
@@ -371,8 +390,9 @@ function isOutOfTime(call: RunningCall): boolean {
   return call.remainingMs <= 1;
 }
 
+/** A caller that still waits for an aborted call gets this frame: the deadline has passed, or the function closed. */
 function lastFrameOfAborted(call: RunningCall): HandlerFrame {
-  return { kind: isOutOfTime(call) ? "timed-out" : "failed" };
+  return isOutOfTime(call) ? { kind: "timed-out" } : { kind: "failed", reason: "closed" };
 }
 
 function metersOf(meter: Meter, name: string) {

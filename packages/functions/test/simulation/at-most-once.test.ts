@@ -141,3 +141,48 @@ describe("no call runs twice unless it is idempotent, and each is settled by its
       ));
   }
 });
+
+describe("patient idempotent calls are all answered, whatever happens to their only handler", () => {
+  for (const seed of [1, 2, 3, 4].slice(0, inject("casesMax"))) {
+    it(`and however many impatient calls time out (seed ${seed})`, () =>
+      inCluster(
+        async (cluster) => {
+          const random = cluster.world.random("story");
+          const startHandler = async (): Promise<Node> => {
+            const node = await cluster.node({ options: { tuning: { closeDeadlineMs: 100 } } });
+            node.functions.serve(Look, async (call) => {
+              await cluster.sleep(500 + random.next() * 1_000);
+              return call;
+            });
+            return node;
+          };
+          const caller = await cluster.node();
+          const look = (call: number, timeoutMs: number) =>
+            caller.functions.call(Look, call, { timeoutMs }).catch(String);
+          let handler = await startHandler();
+          const answers: Promise<number | string>[] = [];
+          for (const fault of ["kill", "timeouts", "close", "block", "partition", "kill"]) {
+            await look(0, 60_000);
+            for (let count = 0; count < 20; count++) answers.push(look(answers.length, 60_000));
+            await cluster.sleep(100 + random.next() * 300);
+            if (fault === "timeouts") {
+              await Promise.all(Array.from({ length: 10 }, () => look(0, 30)));
+              answers.push(look(answers.length, 60_000));
+            } else if (fault === "block") {
+              await cluster.block(handler, 9_000);
+            } else if (fault === "partition") {
+              using _ = cluster.memory.partition([handler.peer]);
+              await cluster.sleep(9_000);
+            } else {
+              if (fault === "kill") cluster.kill(handler);
+              else await handler.close();
+              await cluster.sleep(random.next() * 5_000);
+              handler = await startHandler();
+            }
+          }
+          expect(await Promise.all(answers)).toEqual(answers.map((_, call) => call));
+        },
+        { seed, latencyMs: [1, 30] },
+      ));
+  }
+});
