@@ -35,6 +35,11 @@ export type Observation =
     }
   | { readonly kind: "subscribed"; readonly peers: readonly string[] }
   | { readonly kind: "position"; readonly places: Places; readonly isLive: boolean }
+  /** A step of a handler. `dead`: the item went to `onDeadLetter`. `aborted`: the handler's signal has aborted. */
+  | ({
+      readonly kind: "handler";
+      readonly step: "began" | "hangs" | "threw" | "aborted" | "done" | "dead";
+    } & Sighting)
   // Keepers.
   | { readonly kind: "durable"; readonly items: number }
   // Views.
@@ -52,9 +57,9 @@ export type Event = Observation & { readonly process: number; readonly actor: st
 
 /**
  * The commands with which a story comes to its end. `rest`: producers stop sending, and readers no longer pause.
- * `send-last` and `send-fresh`: each producer sends one more item.
+ * `release`: handlers no longer hang. `send-last` and `send-fresh`: each producer sends one more item.
  */
-export type Command = "rest" | "send-last" | "send-fresh";
+export type Command = "rest" | "release" | "send-last" | "send-fresh";
 
 /** What a new process finds on a copy of a keeper's disk. */
 export interface Found {

@@ -1,10 +1,11 @@
 import { ConsumerCheck } from "./checks/consumer.ts";
 import { DiskChecks, type Promised } from "./checks/disks.ts";
+import { GroupCheck } from "./checks/group.ts";
 import { ReplayCheck } from "./checks/replay.ts";
 import { type Check, type Run, Truth } from "./checks/truth.ts";
 import { ViewCheck } from "./checks/view.ts";
 import type { Command, Event, Found, Places } from "./events.ts";
-import type { Plan, Role } from "./plan.ts";
+import type { MemberRole, Plan, Role } from "./plan.ts";
 
 interface Actor {
   readonly process: number;
@@ -20,6 +21,7 @@ interface Actor {
 export class Model {
   readonly truth: Truth;
   readonly #disks: DiskChecks;
+  readonly #groups: Readonly<Record<MemberRole["group"], GroupCheck>>;
   /** The actors of the processes that are running. */
   readonly #actors = new Map<string, Actor>();
   readonly #hashes = new Map<string, string>();
@@ -28,11 +30,19 @@ export class Model {
   constructor(plan: Plan) {
     this.truth = new Truth(plan);
     this.#disks = new DiskChecks(this.truth);
+    this.#groups = {
+      live: new GroupCheck(this.truth, "live"),
+      durable: new GroupCheck(this.truth, "durable"),
+    };
   }
 
   /** The processes that keep the stream on a disk. */
   get keepers(): number[] {
     return this.#disks.keepers;
+  }
+
+  get durableGroup(): GroupCheck {
+    return this.#groups.durable;
   }
 
   take(event: Event, atMs: number): void {
@@ -47,6 +57,7 @@ export class Model {
       if (actor.process === process) this.#actors.delete(name);
     }
     for (const run of this.truth.openRuns) if (run.process === process) run.isOpen = false;
+    for (const group of Object.values(this.#groups)) group.ended(process);
   }
 
   /** What the disks must contain from now on. */
@@ -67,6 +78,11 @@ export class Model {
     return this.#ask(({ role, restsAfter }) =>
       role.is === "producer" && restsAfter !== command ? [`does not finish "${command}"`] : [],
     );
+  }
+
+  /** What consumer groups must still handle, although some of their handlers hang. */
+  heldBack(): string[] {
+    return this.#ask(({ role, check }) => (role.is === "member" && check?.unfinished()) || []);
   }
 
   /** What must still happen until all readers are sure to get the next items. */
@@ -150,6 +166,6 @@ export class Model {
     if (role.is === "replay") return new ReplayCheck(this.truth, role);
     if (role.is === "consumer") return new ConsumerCheck(this.truth, role);
     if (role.is === "view") return new ViewCheck(this.truth, role, this.#hashes);
-    return undefined;
+    return role.is === "member" ? this.#groups[role.group] : undefined;
   }
 }

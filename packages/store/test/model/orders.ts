@@ -55,6 +55,11 @@ export function customerOf(run: string, n: number): number {
   return Math.floor(chanceOf("customer", { run, n }) * customers);
 }
 
+/** True for the items on which every handler throws. */
+export function isPoison(item: Pick<Order, "run" | "n">): boolean {
+  return chanceOf("poison", item) < 0.02;
+}
+
 /** True for the items that `{ coupon: null }` matches in MongoDB. */
 export function lacksCoupon(n: number): boolean {
   return n % 3 !== 2;

@@ -48,8 +48,23 @@ export interface ViewRole {
   readonly snapshotWaitMs: number;
 }
 
+export interface MemberRole {
+  readonly is: "member";
+  readonly group: "live" | "durable";
+  readonly concurrency: number;
+  /** True if it cannot read some items, and if its handler sometimes hangs. */
+  readonly isFaulty: boolean;
+}
+
 /** A job of a process, which begins `afterMs` after each of its starts. */
-export type Role = (ProducerRole | KeeperRole | ReplayRole | ConsumerRole | ViewRole) & {
+export type Role = (
+  | ProducerRole
+  | KeeperRole
+  | ReplayRole
+  | ConsumerRole
+  | ViewRole
+  | MemberRole
+) & {
   readonly afterMs: number;
 };
 
@@ -68,6 +83,8 @@ export interface Plan {
   readonly faultEveryMs: number;
   /** The age at which all keepers drop items, if they do. */
   readonly ageMs: number | undefined;
+  /** True if all processes crash once more when everything is done. */
+  readonly endsInBlackout: boolean;
   readonly processes: readonly ProcessPlan[];
 }
 
@@ -100,7 +117,7 @@ export class Dice {
 export function drawPlan(dice: Dice, weather: Plan["weather"], size?: "all-roles"): Plan {
   const isFull = size === "all-roles";
   const isCalm = weather === "calm";
-  const roles: Role[][] = Array.from({ length: dice.between(3, 6) }, () => []);
+  const roles: Role[][] = Array.from({ length: dice.pick([3, 3, 3, 4, 4, 6]) }, () => []);
   const anywhere = (role: Role): number => dice.pick(roles).push(role);
   // A few stories have thousands of items, which fill blocks, windows and queues.
   const scale = isFull || dice.chance(0.03) ? 12 : 1;
@@ -123,14 +140,13 @@ export function drawPlan(dice: Dice, weather: Plan["weather"], size?: "all-roles
   const first = dice.between(0, roles.length - 1);
   for (let index = 0, count = dice.between(2, 3); index < count; index++) {
     const isVisitor = index === 2;
+    const policy = dice.pick(["disconnect", "drop-oldest", "wait"]);
     roles[(first + index) % roles.length]?.push({
       is: "producer",
-      afterMs: isVisitor ? dice.between(1_500, 5_000) : isCalm ? 1_500 : dice.between(0, 1_000),
+      afterMs: isVisitor ? dice.between(1_500, 4_000) : isCalm ? 1_500 : dice.between(0, 1_000),
       confirm: dice.chance(0.5) ? 0 : dice.between(Math.min(1, durable), durable),
-      lag: {
-        policy: dice.pick(["disconnect", "drop-oldest", "wait"]),
-        itemsMax: isCalm ? 10_000 : dice.pick([8, 30, 400]),
-      },
+      // With `wait`, a short queue loses nothing, except for the keys of a consumer with `latestBy`.
+      lag: { policy, itemsMax: isCalm && policy !== "wait" ? 10_000 : dice.pick([4, 30, 400]) },
       waits: isCalm || dice.chance(0.5),
       everyMs: index === 0 ? 200 : dice.pick([300, 1_500]),
       burstMax: (index === 0 ? 10 : 3) * scale,
@@ -140,7 +156,7 @@ export function drawPlan(dice: Dice, weather: Plan["weather"], size?: "all-roles
   }
 
   const reader = () => ({
-    afterMs: dice.chance(0.4) ? 0 : dice.between(0, 5_000),
+    afterMs: dice.chance(0.4) ? 0 : dice.between(0, 3_500),
     windowBytes: dice.pick([4_096, 20_000, 1_000_000]),
     pauses: !isCalm && dice.chance(0.5),
   });
@@ -157,7 +173,7 @@ export function drawPlan(dice: Dice, weather: Plan["weather"], size?: "all-roles
     const selects = dice.pick(["all", "all", "filter", "latest-by"]);
     anywhere({ is: "consumer", selects, ...reader() });
   }
-  if (isFull || dice.chance(0.35)) {
+  if (isFull || dice.chance(0.3)) {
     const isLarge = dice.chance(0.03);
     const reads = isLarge ? "read" : dice.pick(["read", "read-next"]);
     const folds = () => (isLarge || dice.chance(0.5) ? "fold" : "fold-saved");
@@ -175,14 +191,36 @@ export function drawPlan(dice: Dice, weather: Plan["weather"], size?: "all-roles
     }
   }
 
+  const groups = isFull
+    ? (["live", "durable"] as const)
+    : dice.pick([[], [], ["live"], ["durable"], ["durable"]]);
+  for (const group of groups) {
+    const at = dice.between(0, roles.length - 1);
+    for (let index = 0, count = dice.between(2, 3); index < count; index++) {
+      roles[(at + index) % roles.length]?.push({
+        is: "member",
+        group,
+        concurrency: dice.pick([1, 2, 8]),
+        isFaulty: index === 0 && dice.chance(0.6),
+        afterMs: dice.chance(0.6) ? 0 : dice.between(0, 3_000),
+      });
+    }
+  }
+
+  const hasDurableGroup = groups.some((group) => group === "durable");
+  const hasOnlyDisks = roles.flat().every((role) => role.is !== "keeper" || role.isDurable);
+  // A durable group waits ten minutes for a keeper that does not come back.
+  const mustReturn = (role: Role): boolean =>
+    role.is === "keeper" && (role.isDurable || hasDurableGroup);
   return {
     weather,
-    lastsMs: isCalm ? 6_000 : dice.between(6_000, 12_000),
+    lastsMs: dice.between(4_000, isCalm ? 4_000 : 8_000),
     faultEveryMs: dice.pick([600, 1_200, 2_500]),
     ageMs,
+    endsInBlackout: hasDurableGroup && hasOnlyDisks && dice.chance(0.25),
     processes: roles.map((own) => ({
       roles: own,
-      keepsId: own.some((role) => role.is === "keeper" && role.isDurable) || dice.chance(0.7),
+      keepsId: own.some(mustReturn) || dice.chance(0.7),
     })),
   };
 }

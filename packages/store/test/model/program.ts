@@ -1,14 +1,26 @@
 import type { Discovery } from "@mosaik/discovery";
-import { type Clock, isMosaikError, sleep } from "@mosaik/primitives";
+import { abortable, type Clock, isMosaikError, sleep } from "@mosaik/primitives";
 import type { BlockStorage, CheckpointStorage, History, Views } from "@mosaik/store";
-import type { Producer, Streams } from "@mosaik/streams";
+import type { ItemRun, Producer, Streams } from "@mosaik/streams";
 import type { NodeHandle } from "@mosaik/transport";
 import type { Command, Event, Observation } from "./events.ts";
-import { LargeView, NextTallies, type Order, Orders, orderOf, sight, Tallies } from "./orders.ts";
+import {
+  chanceOf,
+  isPoison,
+  LargeView,
+  NextTallies,
+  type Order,
+  Orders,
+  OutdatedOrders,
+  orderOf,
+  sight,
+  Tallies,
+} from "./orders.ts";
 import type {
   ConsumerRole,
   Dice,
   KeeperRole,
+  MemberRole,
   ProducerRole,
   ReplayRole,
   Role,
@@ -45,6 +57,7 @@ export class Program {
   readonly #looks: (() => void)[] = [];
   #isResting = false;
   #isClosing = false;
+  #onClosing: (() => void) | undefined;
 
   constructor(surroundings: Surroundings, roles: readonly Role[]) {
     this.#in = surroundings;
@@ -69,6 +82,7 @@ export class Program {
   /** Shuts down gracefully. */
   close(): Promise<void> {
     this.#isClosing = true;
+    this.#onClosing?.();
     return this.#in.node.close();
   }
 
@@ -87,6 +101,8 @@ export class Program {
         return this.#consume(role, report);
       case "view":
         return this.#view(role, report);
+      case "member":
+        return this.#work(role, report);
     }
   }
 
@@ -106,6 +122,7 @@ export class Program {
       await producer.close();
     };
     let producer = open();
+    this.#onClosing = () => report({ kind: "closed", run: producer.position.incarnation });
     for (let bursts = 1; !this.#isResting && !this.#isClosing; bursts++) {
       await this.#send(producer, role, dice.between(1, role.burstMax), report);
       if (bursts === role.bursts) break;
@@ -236,6 +253,51 @@ export class Program {
       missed: view.missed,
       hash: isLarge || !this.#isResting ? "" : view.hash(),
     }));
+  }
+
+  #work({ group, concurrency, isFaulty }: MemberRole, report: Report): void {
+    const { node, dice } = this.#in;
+    const stepsOf = (item: Order, { incarnation, sequence }: ItemRun) => {
+      const sighting = sight(item, incarnation, sequence);
+      return (step: Extract<Observation, { kind: "handler" }>["step"]) =>
+        report({ kind: "handler", step, ...sighting });
+    };
+    const handle = async (item: Order, run: ItemRun): Promise<void> => {
+      const step = stepsOf(item, run);
+      const onAbort = (): void => step("aborted");
+      step("began");
+      run.signal.addEventListener("abort", onAbort);
+      try {
+        if (isFaulty && !this.#isResting && dice.chance(0.02)) {
+          step("hangs");
+          await abortable(this.#command("release").promise, run.signal);
+        }
+        // A few take longer than a producer that closes would wait.
+        const ms = dice.chance(0.004) ? 2_500 : dice.pick([0, 0, 3, 20]);
+        if (ms > 0) await this.#sleep(ms);
+        if (isPoison(item) || (run.attempt === 1 && chanceOf("flaky", item) < 0.05)) {
+          throw new Error("the handler failed");
+        }
+        step("done");
+      } catch (error) {
+        step("threw");
+        throw error;
+      } finally {
+        run.signal.removeEventListener("abort", onAbort);
+      }
+    };
+    (group === "live" ? node.streams : node.history).work(
+      isFaulty ? OutdatedOrders : Orders,
+      handle,
+      {
+        group,
+        concurrency,
+        retry: { attempts: 3, firstMs: 20 },
+        onDeadLetter: (item, _, run) => stepsOf(item, run)("dead"),
+        onGap: ({ producer, count }) => report({ kind: "gap", peer: producer, count }),
+        tuning: { closeTimeoutMs: 3_000 },
+      },
+    );
   }
 
   async #maybePause(): Promise<void> {

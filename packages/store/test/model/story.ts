@@ -110,16 +110,39 @@ export class Story {
 
   async #end(): Promise<void> {
     const model = this.#model;
-    await this.#command("rest");
+    // Producers may be waiting for a hanging handler, so they can come to rest only after its release.
+    this.#stage.command("rest");
+    await this.#until(() => model.heldBack());
+    this.#stage.command("release");
+    await this.#until(() => model.busy("rest"));
     await this.#until(() => model.unready());
     await this.#command("send-last");
     await this.#until(() => model.unfinished());
     // Only an audit tells what the keepers have of the runs that are over. Readers are owed that too.
     await this.#audit(model.keepers);
     await this.#until(() => model.unfinished());
-    const { ageMs } = this.#plan;
-    if (ageMs === undefined || this.#hasFailed) return;
-    // The old items must leave the disks, although there are fresh ones in the same files.
+    if (this.#hasFailed) return;
+    const { ageMs, endsInBlackout } = this.#plan;
+    if (ageMs !== undefined) await this.#expire(ageMs);
+    else if (endsInBlackout) await this.#blackout();
+  }
+
+  /** A durable group must continue where it was, although all processes have crashed. */
+  async #blackout(): Promise<void> {
+    const group = this.#model.durableGroup;
+    for (let steps = -1; steps < group.steps && !this.#hasFailed; ) {
+      steps = group.steps;
+      await this.#stage.sleep(4_000); // longer than any handler, and the time to store a position
+    }
+    group.settled();
+    await Promise.all(this.#plan.processes.map((_, process) => this.#restart(process, "crash", 2)));
+    await this.#command("rest");
+    await this.#stage.sleep(2_000);
+  }
+
+  /** Old items must leave the disks, although there are fresh ones in the same files. */
+  async #expire(ageMs: number): Promise<void> {
+    const model = this.#model;
     const expiredTo = new Map([...model.truth.runs.values()].map((run) => [run, run.offered]));
     await this.#stage.sleep(ageMs - 500);
     await this.#command("send-fresh");
