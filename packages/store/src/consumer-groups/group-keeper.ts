@@ -73,9 +73,10 @@ export class GroupKeeper {
 
   #copy(group: GroupPosition): void {
     if (this.#isStopped || !this.#keeper.positions.merge(group)) return;
-    // The group has come further at another keeper, so the queue here has items that are done.
+    // If the group has come further at another keeper, the queue here has items that are done. A position can also be
+    // news only because the progress here is not saved yet, and then a restart would abort handlers for nothing.
     const feed = this.#feeds.get(group.name);
-    if (feed?.isStarted) feed.group.restart();
+    if (feed?.isBehind(group.position)) feed.group.restart();
   }
 
   /** Follows the keepers in the catalog, and starts to wait for those that have left it. */

@@ -4,6 +4,7 @@ import type { StreamIdentity } from "@mosaik/streams";
 import { framesCost, type GroupFeed, isDefinition, type KeptGroup } from "@mosaik/streams/advanced";
 import { groupLimits, type HistoryEnvironment } from "../config.ts";
 import type { RetainedRun } from "../history/retained-blocks.ts";
+import { type Position, reaches } from "../position.ts";
 import { ReplayReader } from "../replay/replay-reader.ts";
 import type { GroupPositions } from "./group-positions.ts";
 
@@ -35,8 +36,16 @@ export class HistoryFeed implements GroupFeed {
     this.#onClose = onClose;
   }
 
-  get isStarted(): boolean {
-    return this.#reader !== undefined;
+  /** True if it has started, and may have unfinished items before a position. */
+  isBehind(position: Position): boolean {
+    return this.#reader !== undefined && !reaches(this.#position ?? new Map(), position);
+  }
+
+  /** How far the group has come here; `undefined` before the start, and until a member has been told of all gaps. */
+  get #position(): Position | undefined {
+    const unfinished = this.group.unfinished();
+    if (this.#reader === undefined || unfinished === undefined) return undefined;
+    return new Map([...this.#reader.position, ...unfinished]);
   }
 
   /** Starts to read at the position that the group has now. */
@@ -112,9 +121,7 @@ export class HistoryFeed implements GroupFeed {
   }
 
   #save(): void {
-    const unfinished = this.group.unfinished();
-    if (this.#reader === undefined || unfinished === undefined) return;
-    const position = new Map([...this.#reader.position, ...unfinished]);
-    this.#keeper.positions.advance(this.group.name, position);
+    const position = this.#position;
+    if (position !== undefined) this.#keeper.positions.advance(this.group.name, position);
   }
 }
