@@ -101,6 +101,13 @@ export const retainGapTimeoutMs = 500;
  */
 export const retainPatience = { ms: 5_000, heldBytes: retainWindowBytes / 2 } as const;
 
+/**
+ * Time for which a durable consumer group waits at missing items for a keeper that answers but has not come that far.
+ * It normally takes a second. Too small: the group gets a gap for items that the keeper stores a moment later. Too large:
+ * a keeper that cannot reach the producer and does not copy from others stops the group for as long at each gap.
+ */
+export const keeperCatchUpMs = 30_000;
+
 /** Time after its start in which a reader does not conclude that no node retains the stream. */
 export const discoveryGraceMs = 1_000;
 

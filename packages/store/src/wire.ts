@@ -61,7 +61,10 @@ const RetainedRun = v.object({
 /** Largest number of producer runs in one `holdings` message. */
 export const runsPerMessage = 128;
 
-/** History to reader, in reply to `list`: the retained items of each run. `more`: another follows. */
+/**
+ * History to reader, in reply to `list`: the retained items of each run. A run that ends at 0 says that the history
+ * receives its producer and has nothing of it yet. `more`: another follows.
+ */
 const Holdings = v.object({
   kind: v.literal("holdings"),
   runs: v.pipe(v.array(RetainedRun), v.maxLength(runsPerMessage)),

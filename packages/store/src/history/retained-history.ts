@@ -272,6 +272,7 @@ export class RetainedHistory {
   }
 
   #subscribed(source: RawSource): void {
+    this.#history.expect(source.peer, source.incarnation);
     if (source.confirm === undefined) return;
     this.#confirming.set(source.peer, { source, to: 0 });
     this.#confirm(); // the confirmations of an earlier subscription no longer count

@@ -12,6 +12,7 @@ import {
 import {
   blockOpenMs,
   commitBytes,
+  producerRunsMax,
   readAttemptsMax,
   syncDelayMs,
   unwrittenBytesMax,
@@ -66,6 +67,8 @@ export class StoredHistory {
   #waiting: (() => void)[] = [];
   readonly #failedReads = new WeakMap<Block, number>();
   readonly #steps: ClockSteps;
+  /** The producers that were subscribed to and of which no item has been added since, each with its run. */
+  readonly #expected = new Map<PeerId, string>();
   #damaged = 0;
   #failure: { readonly error: unknown } | undefined;
   #closed = false;
@@ -94,7 +97,13 @@ export class StoredHistory {
     if (this.#failure !== undefined || this.#closed) return;
     this.#correctTimes();
     this.blocks.append(producer, at, batch, atMs);
+    this.#expected.delete(producer);
     this.#init.onChange();
+  }
+
+  /** Notes that items of a producer may be on their way, see {@link runs}. */
+  expect(producer: PeerId, incarnation: string): void {
+    this.#expected.set(producer, incarnation);
   }
 
   /** Syncs the new items at the end of this turn of the event loop, without waiting for more. */
@@ -108,10 +117,19 @@ export class StoredHistory {
     else call();
   }
 
-  /** The retained items of each run. With a time, also where items of that age or newer start. */
+  /**
+   * The retained items of each run. With a time, also where items of that age or newer start. A run that ends at 0
+   * only says that this history receives its producer, and has nothing of it yet.
+   */
   runs(sinceMs?: number): RetainedRun[] {
     this.#expire();
-    return this.blocks.runs(sinceMs);
+    const runs = this.blocks.runs(sinceMs);
+    for (const [producer, incarnation] of this.#expected) {
+      if (runs.some((run) => run.producer === producer)) this.#expected.delete(producer);
+      else if (runs.length < producerRunsMax)
+        runs.push({ producer, incarnation, first: 0, end: 0 });
+    }
+    return runs;
   }
 
   /**

@@ -1,5 +1,6 @@
 import type { PeerId } from "@mosaik/primitives";
 import type { RetainedRun } from "../history/retained-blocks.ts";
+import type { Offset } from "../position.ts";
 
 /** A node that retains items of a run, and which. */
 export interface Holder extends RetainedRun {
@@ -9,7 +10,7 @@ export interface Holder extends RetainedRun {
 interface HolderState {
   /** Time of the request for its latest report; `undefined` if there is no report. */
   askedAt: number | undefined;
-  /** The reported runs by producer and incarnation. */
+  /** The reported runs by producer and incarnation. A producer has none if the node only expects its items. */
   readonly runs: Map<PeerId, Map<string, RetainedRun>>;
 }
 
@@ -53,7 +54,7 @@ export class Holdings {
     holder.runs.clear();
     for (const run of reported) {
       const runs = holder.runs.get(run.producer) ?? new Map<string, RetainedRun>();
-      runs.set(run.incarnation, run);
+      if (run.end > 0) runs.set(run.incarnation, run);
       holder.runs.set(run.producer, runs);
     }
   }
@@ -72,11 +73,24 @@ export class Holdings {
     return true;
   }
 
+  /**
+   * True if a node retains a producer's items and has not come as far as this item. A history only appends, so such a
+   * node may still get the item, and the others never will.
+   */
+  isAnyBefore(producer: PeerId, { incarnation, sequence }: Offset): boolean {
+    const isPast = (run: RetainedRun): boolean =>
+      run.incarnation > incarnation || (run.incarnation === incarnation && run.end > sequence);
+    return [...this.#holders.values()].some(({ runs }) => {
+      const own = runs.get(producer);
+      return own !== undefined && ![...own.values()].some(isPast);
+    });
+  }
+
   /** The producers of retained items. */
   get producers(): Set<PeerId> {
     const producers = new Set<PeerId>();
     for (const { runs } of this.#holders.values()) {
-      for (const producer of runs.keys()) producers.add(producer);
+      for (const [producer, { size }] of runs) if (size > 0) producers.add(producer);
     }
     return producers;
   }

@@ -62,6 +62,8 @@ export interface ProducerCursorInit {
   readonly start: StartPosition;
   readonly gapTimeoutMs: number;
   readonly patience: Patience | undefined;
+  /** How long a missing item is waited for while a history has not come as far as it, in milliseconds. Default: 0. */
+  readonly catchUpMs?: number;
   /** True to subscribe before reading history, and to hold live items in the meantime. */
   readonly subscribesFirst: boolean;
   readonly now: number;
@@ -109,6 +111,7 @@ export class ProducerCursor<Source> {
   readonly #start: StartPosition;
   readonly #gapTimeoutMs: number;
   readonly #patience: Patience | undefined;
+  readonly #catchUpMs: number;
   #createdAt: number;
   /** True while the cursor waits to learn which nodes retain the stream. */
   #isWaiting = false;
@@ -137,6 +140,7 @@ export class ProducerCursor<Source> {
     this.#start = start;
     this.#gapTimeoutMs = gapTimeoutMs;
     this.#patience = patience;
+    this.#catchUpMs = init.catchUpMs ?? 0;
     this.#createdAt = now;
     this.#wantsLive = subscribesFirst || start.kind === "latest" || start.kind === "initial-state";
   }
@@ -351,6 +355,10 @@ export class ProducerCursor<Source> {
     const { since } = this.#blocked;
     const answersBy = since + this.#answerTimeoutMs;
     if (!this.#isFresh(holdings, since, now) && now < answersBy) return this.#list(now, answersBy);
+    // A keeper that has just started holds live items back while it looks for earlier ones, and reports none of them.
+    const caughtUpBy = since + this.#catchUpMs;
+    if (now < caughtUpBy && holdings.isAnyBefore(this.producer, next))
+      return this.#list(now, caughtUpBy);
     // The items are new: a history may receive them only now.
     const mayArrive = limit !== never && nextHeld === undefined && holdings.size > 0;
     const deadline = since + this.#gapTimeoutMs;

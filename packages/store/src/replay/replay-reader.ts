@@ -7,7 +7,7 @@ import {
   type RawListener,
   type RawSource,
 } from "@mosaik/streams/advanced";
-import { type HistoryEnvironment, producersPollMs } from "../config.ts";
+import { type HistoryEnvironment, keeperCatchUpMs, producersPollMs } from "../config.ts";
 import { type Frames, withoutFirst } from "../frames.ts";
 import type { RetainedRun } from "../history/retained-blocks.ts";
 import type { Offset, Position } from "../position.ts";
@@ -232,6 +232,7 @@ export class ReplayReader implements RawListener {
       start: start(producer),
       gapTimeoutMs,
       patience,
+      catchUpMs: this.#init.historyOnly ? Math.min(gapTimeoutMs, keeperCatchUpMs) : 0,
       subscribesFirst,
       now: this.#now(),
     });
