@@ -8,10 +8,8 @@ import { simulate } from "./simulation.ts";
  * mutants.ts or has a test of its own.
  */
 const regressions: readonly (readonly [seed: number, bug: string])[] = [
-  [6, "a closed node kept a history locked"],
-  [9, "a selecting consumer got wrong items from its own node"],
-  [30, "a replay that started ahead of its producer was never live"],
-  [85, "a reader kept the state of a dead server"],
+  [136, "a keeper restarted a group that had not come further anywhere else"],
+  [319, "a group passed over items that a keeper was about to store"],
 ];
 
 // More seeds: pnpm sim streams --seeds 200

@@ -69,15 +69,46 @@ export const mutants: readonly Mutant[] = [
     "[0]",
   ]),
   // Consumer groups
-  mutant("throw-acknowledges", "a handler that throws acknowledges its item", ["if (outcome === \"failed\") {", "if (false) {"]),
-  mutant("poison-blocks", "a poison item never becomes a dead letter", ["attempt < this.#settings.attempts", "true"]),
-  mutant("key-order", "concurrent handlers break the order of a key", ["keys === undefined ? undefined : (keys[index] ?? 0)", "undefined"]),
-  mutant("close-gives-away", "close() gives away an item whose handler is running", ["this.#settings.closeTimeoutMs, idle", "2_000, idle"]),
-  mutant("unreadable-is-done", "an outdated member acknowledges what it cannot read", ["return \"unreadable\";", "return \"done\";"]),
-  mutant("stuck-member", "a stuck member holds back the items of other keys", ["this.#watchWaiting();", ""]),
-  mutant("position-ahead", "the stored position passes unfinished items", ["[...this.#reader.position, ...unfinished]", "[...this.#reader.position]"]),
-  mutant("position-forgotten", "a keeper does not store the position of a group", ["if (isNews) this.save();", ""]),
-  mutant("away-is-empty", "a keeper that is away counts as having nothing", ["expectedServers: positions.keepers", "expectedServers: []"]),
+  mutant("throw-acknowledges", "a handler that throws acknowledges its item", [
+    'if (outcome === "failed") {',
+    "if (false) {",
+  ]),
+  mutant("poison-blocks", "a poison item never becomes a dead letter", [
+    "attempt < this.#settings.attempts",
+    "true",
+  ]),
+  mutant("key-order", "concurrent handlers break the order of a key", [
+    "keys === undefined ? undefined : (keys[index] ?? 0)",
+    "undefined",
+  ]),
+  mutant("close-gives-away", "close() gives away an item whose handler is running", [
+    "this.#settings.closeTimeoutMs, idle",
+    "2_000, idle",
+  ]),
+  mutant("unreadable-is-done", "an outdated member acknowledges what it cannot read", [
+    'return "unreadable";',
+    'return "done";',
+  ]),
+  mutant("stuck-member", "a stuck member holds back the items of other keys", [
+    "this.#watchWaiting();",
+    "",
+  ]),
+  mutant("position-ahead", "the stored position passes unfinished items", [
+    "[...this.#reader.position, ...unfinished]",
+    "[...this.#reader.position]",
+  ]),
+  mutant("position-forgotten", "a keeper does not store the position of a group", [
+    "if (isNews) this.save();",
+    "",
+  ]),
+  mutant("away-is-empty", "a keeper that is away counts as having nothing", [
+    "expectedServers: positions.keepers",
+    "expectedServers: []",
+  ]),
+  mutant("not-yet-is-never", "a group passes over items that a keeper is about to store", [
+    "now < caughtUpBy &&",
+    "false &&",
+  ]),
   // Views
   mutant("view-version", "a view is lost with a new version of its stream", [
     "codec.id, from.id]",

@@ -217,7 +217,7 @@ export function drawPlan(dice: Dice, weather: Plan["weather"], size?: "all-roles
     lastsMs: dice.between(4_000, isCalm ? 4_000 : 8_000),
     faultEveryMs: dice.pick([600, 1_200, 2_500]),
     ageMs,
-    endsInBlackout: hasDurableGroup && hasOnlyDisks && dice.chance(0.25),
+    endsInBlackout: hasDurableGroup && hasOnlyDisks && dice.chance(0.25) && !isCalm,
     processes: roles.map((own) => ({
       roles: own,
       keepsId: own.some(mustReturn) || dice.chance(0.7),

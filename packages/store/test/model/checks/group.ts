@@ -69,13 +69,13 @@ export class GroupCheck implements Check {
   /** The items that are owed and not done. Only the keys of handlers that hang may be held back. */
   unfinished(): string[] {
     const hanging = this.#running.filter(({ step }) => step === "hangs");
-    const stuck = new Set(hanging.map(({ run, n }) => this.#keyOf(run, n)));
+    const stuck = new Set(hanging.map(({ run, n }) => this.#laneOf(run, n)));
     const open = new Map<string, string[]>();
     for (const run of this.#truth.runs.values()) {
       const items = open.get(run.peer) ?? [];
       open.set(run.peer, items);
       for (const n of this.#owed(run)) {
-        if (this.#done.get(run)?.has(n) || stuck.has(this.#keyOf(run.id, n))) continue;
+        if (this.#done.get(run)?.has(n) || stuck.has(this.#laneOf(run.id, n))) continue;
         items.push(`${run.id}#${n}`);
       }
     }
@@ -131,6 +131,11 @@ export class GroupCheck implements Check {
   #isBeforeLatest({ run, n }: Handling): boolean {
     const latest = this.#latest.get(this.#keyOf(run, n));
     return latest !== undefined && (latest.run === run ? n < latest.n : run < latest.run);
+  }
+
+  /** The items that wait for each other. At a keeper, those of all producers with the same key do. */
+  #laneOf(run: string, n: number): string {
+    return this.#isDurable ? `${customerOf(run, n)}` : this.#keyOf(run, n);
   }
 
   /** A durable group keeps the order of a key over all runs of a producer. */
