@@ -38,7 +38,8 @@ test("a node with a folder has the same key after a restart", async () => {
   const peers = [];
   for (const name of ["first", "second"]) {
     const args = ["node", "--network", name, "--listen", "127.0.0.1:0", "--dir", "data", "--json"];
-    const { out } = await invoke(args, { cwd, until: /\n/, by: "SIGTERM" });
+    const { exitCode, out, err } = await invoke(args, { cwd, until: /\n/, by: "SIGTERM" });
+    expect(exitCode, err).toBe(0);
     peers.push(JSON.parse(out).peer);
   }
   const { out } = await invoke(["id", "peer", "data/node.key", "--json"], { cwd });

@@ -234,7 +234,10 @@ export async function fillFromSources(environment: Environment, command: Command
   const sources = openSources(environment, typeof context === "string" ? context : undefined);
   // One file serves all commands, so it may have the options of others. A misspelt `admit` must not pass.
   const known = withSubcommands(programOf(command)).flatMap(({ options }) => options);
-  sources.checkNames(known.map((option) => option.attributeName()));
+  // The commands for contexts must still work with a broken one, to show or to remove it.
+  if (command.parent?.name() !== "context") {
+    sources.checkNames(known.map((option) => option.attributeName()));
+  }
   const best = new Map<string, readonly [Option, SettingValue]>();
   for (const option of command.options) {
     const secret = secretOf(option);
