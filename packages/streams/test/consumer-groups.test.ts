@@ -225,6 +225,22 @@ describe("a handler that throws", () => {
       expect([sum("done"), sum("failed"), sum("deadLetters")]).toEqual([200, 4, 1]);
     }));
 
+  it("reaches `onDeadLetter` as it was sent, although the handler has changed it", () =>
+    inCluster(async (cluster) => {
+      const Lines = defineStream<number[]>("lines");
+      const node = await cluster.node();
+      const dead: number[][] = [];
+      const handle = (lines: number[]) => {
+        lines.shift();
+        throw new Error("poison");
+      };
+      const onDeadLetter = (lines: number[]) => dead.push(lines);
+      node.streams.work(Lines, handle, { group, retry: { attempts: 2 }, onDeadLetter });
+      await node.streams.produce(Lines).send([1, 2]);
+      await cluster.until(() => dead.length > 0);
+      expect(dead).toEqual([[1, 2]]);
+    }));
+
   it("does not slow down the other items", () =>
     inCluster(async (cluster) => {
       const [hub, node] = await Promise.all([cluster.node(), cluster.node()]);

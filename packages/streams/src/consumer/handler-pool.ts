@@ -203,13 +203,14 @@ export class HandlerPool<Item> implements MemberListener {
   #attempt(parcel: Parcel): Outcome | "unreadable" | Promise<Outcome> {
     const { assignment, settlements, origin, at } = parcel;
     const sequence = assignment.sequences[at] ?? 0;
+    const bytes = assignment.items[at] ?? new Uint8Array();
+    const { traces } = settlements.source;
+    const read = () => this.#decode(traces ? itemOfTraced(bytes) : bytes, assignment.version);
     let item: Item;
     let trace: TraceContext | undefined;
     try {
-      const bytes = assignment.items[at] ?? new Uint8Array();
-      const { traces } = settlements.source;
       if (traces) trace = traceOfTraced(bytes);
-      item = this.#decode(traces ? itemOfTraced(bytes) : bytes, assignment.version);
+      item = read();
     } catch (error) {
       const text =
         "this member cannot read an item, and leaves it to the others: use the same definition on all nodes";
@@ -222,9 +223,9 @@ export class HandlerPool<Item> implements MemberListener {
     try {
       const result = detached(() => handler(item, run));
       if (!isPromise(result)) return "done";
-      return Promise.resolve(result).then(done, (error: unknown) => this.#fail(item, error, run));
+      return Promise.resolve(result).then(done, (error: unknown) => this.#fail(read, error, run));
     } catch (error) {
-      return this.#fail(item, error, run);
+      return this.#fail(read, error, run);
     }
   }
 
@@ -233,8 +234,8 @@ export class HandlerPool<Item> implements MemberListener {
     throw new MosaikError("INCOMPATIBLE", `the item has version ${version} of the stream`);
   }
 
-  /** Decides what happens to an item whose handler has thrown. */
-  async #fail(item: Item, error: unknown, run: Run): Promise<Outcome> {
+  /** Decides what happens to an item whose handler has thrown. `read` decodes it again: the handler may have changed it. */
+  async #fail(read: () => Item, error: unknown, run: Run): Promise<Outcome> {
     if (run.isAborted) return "failed"; // another member has the item, so it is no dead letter
     const { onDeadLetter } = this.#options;
     const { producer, sequence, attempt } = run;
@@ -245,7 +246,7 @@ export class HandlerPool<Item> implements MemberListener {
       return "failed";
     }
     try {
-      await detached(() => onDeadLetter(item, error, run));
+      await detached(() => onDeadLetter(read(), error, run));
       this.counts.deadLetters++;
       return "done";
     } catch (cause) {
