@@ -38,7 +38,8 @@ export interface ViewOptions<Item, Value> {
   readonly from: StreamDefinition<Item, never>;
   /**
    * The key of the entry to which an item belongs; `undefined` to ignore the item. Default: one entry for all
-   * items, with an empty key.
+   * items, with an empty key. A key that is too long or contains half of a surrogate pair counts as an error of this
+   * function: its item changes no entry.
    */
   readonly key?: (item: Item, context: FoldContext) => string | undefined;
   /** The value of an entry before its first item. */

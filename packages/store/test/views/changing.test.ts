@@ -95,3 +95,27 @@ it("a reader takes the older state of a new server after ten seconds, although t
     expect(read.get()).toBe(1);
     await cluster.until(() => read.get() === 2);
   }));
+
+it("a key with half of a surrogate pair is reported, and readers have the same entries as the fold", () =>
+  inCluster(async (cluster) => {
+    const Text = defineStream<string>("text");
+    const Starts = defineView("starts", {
+      from: Text,
+      key: (text) => text.slice(0, 3),
+      initial: () => 0,
+      reduce: (count) => count + 1,
+    });
+    const logged: unknown[] = [];
+    const note = (_: string, data?: unknown) => logged.push(data);
+    const log: Logger = { ...silentLogger, warn: note, error: note, child: () => log };
+    const [office, screen] = [await cluster.node({ log }), await cluster.node()];
+    await office.history.retain(Text);
+    const views = [office.views.fold(Starts), screen.views.read(Starts)];
+    const texts = office.streams.produce(Text);
+    for (const text of ["hi😀", "a😀"]) await texts.send(text);
+    for (const view of views) {
+      await view.when.reaches(new Map([[office.peer, texts.position]]));
+      expect([...view.entries()]).toEqual([["a😀", 1]]);
+    }
+    expect(logged).toMatchObject([{ error: { message: expect.stringContaining("surrogate") } }]);
+  }));
