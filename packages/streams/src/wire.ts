@@ -58,6 +58,8 @@ const Subscribe = v.object({
   relays: v.optional(v.boolean()),
   /** True if the consumer is a keeper: it syncs the items to a disk, and can confirm that in `credit`. */
   keeps: v.optional(v.boolean()),
+  /** Size of the largest item that a keeper stores, in bytes. Default: any size. */
+  keptItemBytesMax: v.optional(count(0)),
   /** Filter of the items that the consumer wants, see `filter.ts`. */
   filter: v.optional(bytes(1, filterLimits.bytesMax)),
   /** The consumer's choice for when it is slow, see `lag-choice.ts`. */

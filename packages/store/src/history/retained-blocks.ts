@@ -1,4 +1,5 @@
 import { invariant, type PeerId } from "@mosaik/primitives";
+import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
 import { blockBytesMax, blockOpenMs, blocksMin, producerRunsMax } from "../config.ts";
 import { type Frames, firstOf, type VersionedFrames, withoutFirst } from "../frames.ts";
 import type { Offset } from "../position.ts";
@@ -42,6 +43,8 @@ export interface SequenceRange {
 export interface BlockEvents {
   /** Called when items of that size were added to a block. */
   readonly appended?: (block: Block, bytes: number) => void;
+  /** Called when an item is left out because it alone exceeds the limit for bytes. */
+  readonly tooLarge?: (producer: PeerId, sequence: number, bytes: number) => void;
   /** Called when a block is complete. */
   readonly sealed?: (block: Block) => void;
   /** Called when a block has left the history. */
@@ -128,6 +131,14 @@ export class RetainedBlocks {
     let rest = withoutFirst(batch, Math.min(batch.items, Math.max(0, run.end - at.sequence)));
     let sequence = at.sequence + batch.items - rest.items;
     while (rest.items > 0) {
+      const firstBytes = frameHeaderBytes + frameLength(rest.frames, 0);
+      if (firstBytes > this.#limits.bytes) {
+        // Making room for it would drop all other items, and then the item itself.
+        this.#on.tooLarge?.(producer, sequence, firstBytes);
+        run.end = ++sequence;
+        rest = withoutFirst(rest, 1);
+        continue;
+      }
       const block = this.#openBlock(run, rest, sequence, atMs);
       const part = firstOf(rest, this.#blockItemsMax - block.items, this.#blockBytesMax);
       block.append(part, atMs);

@@ -13,6 +13,7 @@ import {
 } from "@mosaik/primitives";
 import type { StreamIdentity } from "@mosaik/streams";
 import { framesCost, isDefinition, type RawSource } from "@mosaik/streams/advanced";
+import { frameHeaderBytes } from "@mosaik/transport/advanced";
 import {
   groupLimits,
   type HistoryEnvironment,
@@ -47,7 +48,10 @@ export interface RetainOptions {
   readonly peers?: "own" | PeerPredicate | PeersByRole;
   /** Largest number of items. Default: 1,000,000. */
   readonly items?: number;
-  /** Largest size in bytes, counting 4 bytes per item in addition to its content. Default: 64 MiB. */
+  /**
+   * Largest size in bytes, counting 4 bytes per item in addition to its content. A single item above it is not
+   * retained and never confirmed. Default: 64 MiB.
+   */
   readonly bytes?: number;
   /**
    * Largest age of an item since a node first retained it, in milliseconds; exact to two seconds. Expired
@@ -183,6 +187,7 @@ export class RetainedHistory {
       patience: retainPatience,
       subscribesFirst: true,
       keeps: this.#isDurable,
+      ...(this.#isDurable && { keptItemBytesMax: largestItemBytes(limits) }),
       windowBytes: retainWindowBytes,
       listener: {
         onItems: (origin, batch, _, atMs) =>
@@ -355,6 +360,11 @@ export function parseLimits(options: Partial<HistoryLimits>): HistoryLimits {
     if (!(value >= 1)) throw new RangeError(`${name} must be a number of at least 1, got ${value}`);
   }
   return { items, bytes, ageMs };
+}
+
+/** The size of the largest item that fits into a history, as an integer that a message can carry. */
+function largestItemBytes({ bytes }: HistoryLimits): number {
+  return Math.max(0, Math.min(Math.floor(bytes) - frameHeaderBytes, 2 ** 31 - 1));
 }
 
 /** Where an empty history starts to copy what other nodes retain. */

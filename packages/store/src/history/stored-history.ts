@@ -70,6 +70,7 @@ export class StoredHistory {
   /** The producers that were subscribed to and of which no item has been added since, each with its run. */
   readonly #expected = new Map<PeerId, string>();
   #damaged = 0;
+  #hasWarnedOfSize = false;
   #failure: { readonly error: unknown } | undefined;
   #closed = false;
 
@@ -79,6 +80,13 @@ export class StoredHistory {
     this.#nextCommit = new OncePerTurn(init.clock, () => this.#commitNow());
     this.blocks = new RetainedBlocks(init.limits, {
       appended: (block, bytes) => this.#appended(block, bytes),
+      tooLarge: (producer, sequence, bytes) => {
+        if (this.#hasWarnedOfSize) return;
+        this.#hasWarnedOfSize = true;
+        const text =
+          "an item is larger than the whole history, so it and others like it are not retained and readers get a gap: increase `bytes` of history.retain()";
+        init.logger.warn(text, { producer, sequence, bytes });
+      },
       dropped: ({ places }) => {
         for (const place of places) this.#dropped.push(place);
       },

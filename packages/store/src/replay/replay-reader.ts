@@ -54,6 +54,8 @@ export interface ReplayReaderInit {
   readonly subscribesFirst: boolean;
   /** True if the listener syncs the items to a disk and confirms that to producers that ask for it. */
   readonly keeps?: boolean;
+  /** With `keeps`: the size of the largest item that the listener stores, in bytes. */
+  readonly keptItemBytesMax?: number;
   readonly windowBytes: number;
   readonly listener: ReplayListener;
 }
@@ -109,6 +111,7 @@ export class ReplayReader implements RawListener {
           listener: this,
           own: init.own,
           keeps: init.keeps === true,
+          keptItemBytesMax: init.keptItemBytesMax,
           alsoReads,
           tuning: { windowBytes },
           latestRun: (producer) =>

@@ -234,6 +234,44 @@ describe("a send with confirmation", () => {
     }),
   );
 
+  it("is refused if the item is larger than the keeper's history, which keeps its other items", () =>
+    inCluster(async (cluster) => {
+      const node = await cluster.node();
+      const storage = on(new MemoryDisk());
+      const history = await node.history.retain(Bytes, { storage, bytes: 100_000 });
+      const producer = node.streams.produce(Bytes, { confirm: true });
+      const refusal = { code: "TOO_LARGE" };
+      // The first of them waits for the keeper, and the second does not.
+      await expect(producer.send(new Uint8Array(99_997))).rejects.toMatchObject(refusal);
+      await producer.send(numbered(0));
+      await expect(producer.send(new Uint8Array(99_997))).rejects.toMatchObject(refusal);
+      await producer.send(numbered(1));
+      await cluster.sleep(1);
+      expect([producer.position.sequence, history.status.value.durableItems]).toEqual([2, 2]);
+      await producer.send(new Uint8Array(99_996));
+      await cluster.sleep(1);
+      expect(history.status.value).toMatchObject({ durableItems: 1, bytes: 100_000 });
+    }));
+
+  it("is confirmed only by a keeper that has room for it, and the other keeps its items", () =>
+    inCluster(async (cluster) => {
+      const node = await cluster.node();
+      const storage = on(new MemoryDisk());
+      const small = await node.history.retain(Bytes, { storage, bytes: 100_000 });
+      const large = await keeperOn(cluster);
+      const producer = node.streams.produce(Bytes, { confirm: true });
+      await producer.when.subscribed({ atLeast: 2 });
+      await producer.send(numbered(0));
+      large.sync = "hangs";
+      const outcomes = sendAll(producer, 1, 2, 200_000);
+      await cluster.sleep(5_000);
+      expect([outcomes, small.status.value.durableItems]).toEqual([["pending"], 1]);
+      large.sync = "done";
+      await producer.send(numbered(2));
+      await cluster.sleep(1_000);
+      expect([outcomes, small.status.value.durableItems]).toEqual([["confirmed"], 2]);
+    }));
+
   it("refuses trySend and invalid options", () =>
     inCluster(async (cluster) => {
       const { streams } = await cluster.node();

@@ -127,6 +127,8 @@ export interface RawConsumeOptions extends ConsumeOptions {
    * this starts each subscription with its unconfirmed items, so the listener may get items again. Default: false.
    */
   readonly keeps?: boolean;
+  /** With `keeps`: the size of the largest item that the listener stores, in bytes. Default: any size. */
+  readonly keptItemBytesMax?: number | undefined;
   /** Earlier versions that the listener reads too. `version` of a source says which one it gets. Default: none. */
   readonly alsoReads?: readonly number[];
 }
@@ -139,6 +141,7 @@ const rawConsumeOptions: OptionNames<RawConsumeOptions> = {
   latestRun: true,
   relays: "boolean",
   keeps: "boolean",
+  keptItemBytesMax: true,
   alsoReads: true,
 };
 
@@ -247,6 +250,9 @@ export class RawConsumer {
         window: windowBytes,
         ...(options.traces && { traces: true }),
         ...(options.keeps && { keeps: true }),
+        ...(options.keptItemBytesMax !== undefined && {
+          keptItemBytesMax: options.keptItemBytesMax,
+        }),
         ...(options.relays && { relays: true }),
         ...(membership && { group: membership.group }),
         ...(options.filter && { filter: encodeFilter(options.filter) }),

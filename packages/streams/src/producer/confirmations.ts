@@ -25,6 +25,8 @@ export interface ConfirmOptions {
 /** The subscription of a keeper, and the items that it has synced: `from` up to `to` (exclusive), over all runs. */
 export interface Keeper {
   readonly peer: PeerId;
+  /** Size of the largest item that it stores. */
+  readonly itemBytesMax: number;
   from: number;
   to: number;
 }
@@ -127,8 +129,8 @@ export class Confirmations {
   }
 
   /** Adds the subscription of a keeper. It replaces an earlier one of the same node, whose end may not be known yet. */
-  join(peer: PeerId): Keeper {
-    const keeper = { peer, from: 0, to: 0 };
+  join(peer: PeerId, itemBytesMax: number): Keeper {
+    const keeper = { peer, itemBytesMax, from: 0, to: 0 };
     this.#keepers.set(peer, keeper);
     if (this.#keepers.size >= this.#needed) this.#lackingSinceMs = undefined;
     return keeper;
@@ -168,6 +170,17 @@ export class Confirmations {
     const [keepers, needed] = [this.#keepers.size, this.#needed];
     const message = `the item was not sent: ${keepers} of the ${needed} keepers that must confirm it were subscribed within ${keeperWaitMs} ms; call history.retain() for the stream on enough nodes that have a \`dir\``;
     return new MosaikError("UNAVAILABLE", message, { data: { item, keepers, needed } });
+  }
+
+  /** The error for an encoded item that too few of the keepers have room for, even in an empty history. */
+  tooLargeError({ byteLength: bytes }: Uint8Array): MosaikError | undefined {
+    let keepers = 0;
+    for (const { itemBytesMax } of this.#keepers.values()) if (bytes <= itemBytesMax) keepers++;
+    if (keepers >= this.#needed || !this.hasKeepers) return undefined;
+    const message = `the item was not sent: it has ${bytes} bytes, and ${keepers} of the ${this.#needed} keepers that must confirm it can retain that much; increase \`bytes\` of history.retain()`;
+    return new MosaikError("TOO_LARGE", message, {
+      data: { bytes, keepers, needed: this.#needed },
+    });
   }
 
   /** Resolves the oldest calls, as far as enough keepers have their items. */

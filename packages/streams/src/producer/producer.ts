@@ -86,7 +86,8 @@ export class Producer<Item, Input = Item> {
    * If the producer has the option `confirm`, it also waits for enough keepers, and resolves only when they have synced
    * the item. Keep many calls pending for throughput: one sync confirms all that have arrived.
    *
-   * @throws If the item was not sent: `CLOSED` (the item is in `data.item`), `INVALID_VALUE`, `TOO_LARGE`,
+   * @throws If the item was not sent: `CLOSED` (the item is in `data.item`), `INVALID_VALUE`, `TOO_LARGE`
+   * (with `confirm`, also if it exceeds the `bytes` of the keepers' histories),
    * `OVERLOADED` if 65,536 sends are waiting already (with `confirm`, also if they have 64 MiB), `UNAVAILABLE` if there
    * were too few keepers for ten seconds, or the reason of `signal` if it aborts.
    * @throws `UNKNOWN_OUTCOME` only with `confirm`, if the item was sent and **may or may not be stored**: keepers did not
@@ -211,9 +212,15 @@ export class Producer<Item, Input = Item> {
   #append(valid: PreparedValue<Item>, trace: TraceContext | undefined): void {
     const item = valid.value; // filters and keys see what consumers will get
     if (this.#fanOut.isPlain && trace === undefined) {
-      this.#fanOut.append(encodeValidItem(this.definition, valid, "borrowed"), item);
-    } else if (this.#fanOut.isWanted(item)) this.#fanOut.append(this.#encode(valid, trace), item);
+      this.#appendEncoded(encodeValidItem(this.definition, valid, "borrowed"), item);
+    } else if (this.#fanOut.isWanted(item)) this.#appendEncoded(this.#encode(valid, trace), item);
     else this.#fanOut.skip(item);
+  }
+
+  #appendEncoded(bytes: Uint8Array, item: Item): void {
+    const tooLarge = this.#fanOut.confirmations?.tooLargeError(bytes);
+    if (tooLarge !== undefined) throw tooLarge;
+    this.#fanOut.append(bytes, item);
   }
 
   #encode(valid: PreparedValue<Item>, trace: TraceContext | undefined): Uint8Array {
@@ -227,7 +234,9 @@ export class Producer<Item, Input = Item> {
   #settleSends(): void {
     for (const { call, resolve, reject } of this.#sends ?? []) {
       const { outcome } = this.#fanOut;
+      const tooLarge = this.#fanOut.confirmations?.tooLargeError(call.bytes);
       if (outcome === "closed") reject(closedError(call.item));
+      else if (tooLarge !== undefined) reject(tooLarge);
       else if (outcome === "sent") {
         resolve(this.#fanOut.confirmations?.add(this.#fanOut.sequence, call.item, call.signal));
         if (this.#fanOut.isWanted(call.valid)) this.#fanOut.append(call.bytes, call.valid);

@@ -198,7 +198,7 @@ export class Subscribers {
       ...(bulk && !group && { window: bulk.bytes }),
     });
     if (unconfirmed !== undefined && stream instanceof OutgoingStream) {
-      this.#addKeeper(stream, unconfirmed.batches.map(translate));
+      this.#addKeeper(stream, unconfirmed.batches.map(translate), message.keptItemBytesMax);
     }
     this.#producer.changed();
     this.groups?.share();
@@ -278,10 +278,14 @@ export class Subscribers {
   }
 
   /** Counts the confirmations of a new subscription, and sends it the unconfirmed batches. */
-  #addKeeper(stream: OutgoingStream, batches: readonly EncodedBatch[]): void {
+  #addKeeper(
+    stream: OutgoingStream,
+    batches: readonly EncodedBatch[],
+    itemBytesMax = Infinity,
+  ): void {
     const { confirmations, run } = this.#producer;
     if (confirmations === undefined || !this.active.has(stream)) return;
-    const keeper = confirmations.join(stream.info.peer);
+    const keeper = confirmations.join(stream.info.peer, itemBytesMax);
     const { start } = run;
     this.#keepers.set(stream, keeper);
     stream.onStored = (stored) => {
