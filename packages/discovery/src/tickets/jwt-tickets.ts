@@ -66,7 +66,6 @@ export function jwtTickets(options: JwtTicketsOptions): TicketRule {
   const { issuer, audience, anyPeer = false } = options;
   // Without an issuer, jose would accept the tickets of every issuer that shares the keys.
   checkType("issuer", "a string", issuer, typeof issuer === "string");
-  checkType("anyPeer", "a boolean", anyPeer, typeof anyPeer === "boolean");
   const { key, algorithms } = keysOf(options);
   const rules = {
     issuer,

@@ -43,7 +43,11 @@ const mistakes: readonly (readonly [
     { issuer: peer, clas: "admin" },
   ],
   ["issuer must be a string, got undefined", jwtTickets, { keys: secretKey }],
-  ["anyPeer must be a boolean, got a string", jwtTickets, { issuer: peer, anyPeer: "false" }],
+  [
+    'the option "anyPeer" of jwtTickets() must be true or false, got a string',
+    jwtTickets,
+    { issuer: peer, anyPeer: "false" },
+  ],
   [
     'softwareEvidence() has no option "claims"',
     softwareEvidence,
