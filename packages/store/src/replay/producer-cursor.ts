@@ -14,7 +14,7 @@ export interface LiveBatch<Source> extends Frames {
 
 /** The cause of missing items. */
 export type GapReason =
-  /** No node retains the items. */
+  /** No reachable node retains the items. A node that is away may still have them. */
   | "not-retained"
   /** The producer restarted. It is unknown whether the previous run had more items. */
   | "restart"
