@@ -19,7 +19,7 @@ describe("an item as text", () => {
       set: { set: [2] },
       bytes: { bytes: 3 },
     });
-    expect(summarizeValue([Buffer.of(1), new ArrayBuffer(2)], 100)).toBe(
+    expect(summarizeValue([Int8Array.of(1), new ArrayBuffer(2)], 100)).toBe(
       '[{"bytes":1},{"bytes":2}]',
     );
     expect(summarizeValue(undefined, 100)).toBe("undefined");
