@@ -218,6 +218,8 @@ export class ReplayReader implements RawListener {
     state.cursor.onUnsubscribed();
     this.#advance(state);
     if (this.#arrival?.producer === source.peer) this.#arrival.resolve();
+    // The consumer still lists the producer at this moment. Once it is gone, the reader may be live again.
+    this.#nextReview.schedule();
   }
 
   #checkArrival({ cursor }: CursorState): void {
