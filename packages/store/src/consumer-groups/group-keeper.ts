@@ -3,7 +3,7 @@ import { OncePerTurn, type PeerId, type Timer, waitAtMost } from "@mosaik/primit
 import type { KeptGroup, KeptGroups } from "@mosaik/streams/advanced";
 import { groupLimits } from "../config.ts";
 import type { RetainedRun } from "../history/retained-blocks.ts";
-import type { GroupPosition } from "./group-positions.ts";
+import { type GroupPosition, positionOf } from "./group-positions.ts";
 import { type FeedingKeeper, HistoryFeed } from "./history-feed.ts";
 import { PositionsFollower } from "./positions-link.ts";
 
@@ -62,7 +62,7 @@ export class GroupKeeper {
     const { environment, positions } = this.#keeper;
     const feed = new HistoryFeed(this.#keeper, group, () => this.#feeds.delete(group.name));
     this.#feeds.set(group.name, feed);
-    positions.advance(group.name, new Map()); // reserves its place
+    positions.advance(group.name, []); // reserves its place
     this.#review();
     // A keeper that has just started would otherwise repeat all that the group did elsewhere in the meantime.
     const answers = Promise.all([...this.#followers.values()].map(({ answered }) => answered));
@@ -76,7 +76,7 @@ export class GroupKeeper {
     // If the group has come further at another keeper, the queue here has items that are done. A position can also be
     // news only because the progress here is not saved yet, and then a restart would abort handlers for nothing.
     const feed = this.#feeds.get(group.name);
-    if (feed?.isBehind(group.position)) feed.group.restart();
+    if (feed?.isBehind(positionOf(group.offsets))) feed.group.restart();
   }
 
   /** Follows the keepers in the catalog, and starts to wait for those that have left it. */

@@ -5,10 +5,16 @@ import { groupLimits, producerRunsMax } from "../config.ts";
 import type { BlockLog } from "../history/block-storage.ts";
 import { compareOffsets, type Offset, type Position } from "../position.ts";
 
-/** How far a consumer group has come: it has finished all items before `position`. */
+/** How far a consumer group has come in one run: it has finished all items before this one, or was told of a gap. */
+export interface RunOffset extends Offset {
+  readonly producer: PeerId;
+}
+
+/** How far a consumer group has come. */
 export interface GroupPosition {
   readonly name: string;
-  readonly position: Position;
+  /** One for each run that the group has read, the oldest run first. */
+  readonly offsets: readonly RunOffset[];
   /** When the group last had members, in wall-clock milliseconds. */
   readonly usedAtMs: number;
 }
@@ -17,7 +23,7 @@ export interface GroupPosition {
 export type PositionsListener = (group: GroupPosition) => void;
 
 const peer = v.custom<PeerId>((id) => typeof id === "string");
-const offset = v.object({ incarnation: v.string(), sequence: v.number() });
+const offset = v.object({ producer: peer, incarnation: v.string(), sequence: v.number() });
 /** Names are chosen by peers, so they are values here and never keys. */
 const Stored = v.object({
   keepers: v.array(peer),
@@ -25,7 +31,7 @@ const Stored = v.object({
     v.object({
       name: v.string(),
       usedAtMs: v.number(),
-      position: v.array(v.tuple([peer, offset])),
+      offsets: v.array(offset),
     }),
   ),
 });
@@ -34,7 +40,8 @@ const Stored = v.object({
  * What a keeper stores for the consumer groups of a stream: their positions, and the other keepers that it has met.
  *
  * Invariant: an offset only moves forward. Any offset that a keeper ever reported is true, so two positions merge to the
- * later offset of each producer, and a position that is lost or out of date only causes repeats.
+ * later offset of each run, and a position that is lost or out of date only causes repeats. One offset for each producer
+ * would not do: a keeper that has never met the others can lead a group past a run without knowing of it.
  */
 export class GroupPositions {
   /** The other keepers, whether or not they are running. Call {@link save} after a change. */
@@ -66,9 +73,7 @@ export class GroupPositions {
       return positions;
     }
     for (const keeper of decoded.value.keepers) positions.keepers.add(keeper);
-    for (const group of decoded.value.groups) {
-      positions.#groups.set(group.name, { ...group, position: new Map(group.position) });
-    }
+    for (const group of decoded.value.groups) positions.#groups.set(group.name, group);
     return positions;
   }
 
@@ -82,8 +87,8 @@ export class GroupPositions {
     return [...this.#groups.values()];
   }
 
-  get(name: string): Position | undefined {
-    return this.#groups.get(name)?.position;
+  get(name: string): readonly RunOffset[] {
+    return this.#groups.get(name)?.offsets ?? [];
   }
 
   /** True if a group is known or can be added. Forgets a group that has not been used for long, to make room. */
@@ -95,28 +100,28 @@ export class GroupPositions {
   }
 
   /** Records the progress of a group that this keeper coordinates, and tells the other keepers. */
-  advance(name: string, position: Position): void {
-    if (!this.merge({ name, position, usedAtMs: this.#clock.now() })) return;
+  advance(name: string, offsets: readonly RunOffset[]): void {
+    if (!this.merge({ name, offsets, usedAtMs: this.#clock.now() })) return;
     const group = this.#groups.get(name);
     if (group !== undefined) for (const listener of [...this.#listeners]) listener(group);
   }
 
-  /** Takes the later offset of each producer, and stores the result. Returns true if any offset is new. */
-  merge({ name, position, usedAtMs }: GroupPosition): boolean {
+  /** Takes the later offset of each run, and stores the result. Returns true if any offset is new. */
+  merge({ name, offsets, usedAtMs }: GroupPosition): boolean {
     if (!this.hasRoomFor(name)) return false;
     const known = this.#groups.get(name);
-    const merged = new Map(known?.position);
-    const later = [...position].filter(([producer, offset]) =>
-      isAfter(offset, merged.get(producer)),
-    );
-    for (const [producer, offset] of later) merged.set(producer, offset);
-    // A history forgets the oldest runs too, so nothing is left of these producers that could be repeated.
-    const byAge = merged.size > producerRunsMax ? [...merged] : [];
-    byAge.sort(([, a], [, b]) => compareOffsets(b, a));
-    for (const [producer] of byAge.slice(producerRunsMax)) merged.delete(producer);
+    const byRun = new Map(known?.offsets.map((offset) => [runOf(offset), offset]));
+    const later = new Set<RunOffset>();
+    for (const offset of offsets) {
+      if (offset.sequence <= (byRun.get(runOf(offset))?.sequence ?? -1)) continue;
+      byRun.set(runOf(offset), offset);
+      later.add(offset);
+    }
+    // A history forgets the oldest runs too, so nothing is left of them that could be repeated.
+    const merged = [...byRun.values()].sort(compareOffsets).slice(-producerRunsMax);
     const lastUseMs = Math.max(known?.usedAtMs ?? 0, Math.min(usedAtMs, this.#clock.now()));
-    this.#groups.set(name, { name, position: merged, usedAtMs: lastUseMs });
-    const isNews = later.some(([producer]) => merged.has(producer));
+    this.#groups.set(name, { name, offsets: merged, usedAtMs: lastUseMs });
+    const isNews = merged.some((offset) => later.has(offset));
     if (isNews) this.save();
     return isNews;
   }
@@ -147,7 +152,7 @@ export class GroupPositions {
     try {
       while (this.#isChanged) {
         this.#isChanged = false;
-        const groups = this.all.map((group) => ({ ...group, position: [...group.position] }));
+        const groups = this.all;
         await storage.writeGroups(msgpackCodec.encode({ keepers: [...this.keepers], groups }));
       }
       this.#hasFailed = false;
@@ -163,6 +168,11 @@ export class GroupPositions {
   }
 }
 
-function isAfter(offset: Offset, known: Offset | undefined): boolean {
-  return known === undefined || compareOffsets(offset, known) > 0;
+/** The latest offset of each producer, of offsets with the oldest run first. */
+export function positionOf(offsets: readonly RunOffset[]): Position {
+  return new Map(offsets.map(({ producer, ...offset }) => [producer, offset]));
+}
+
+function runOf({ producer, incarnation }: RunOffset): string {
+  return `${producer}/${incarnation}`;
 }

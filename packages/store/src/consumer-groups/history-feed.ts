@@ -2,11 +2,11 @@ import type { PeerPredicate } from "@mosaik/discovery";
 import type { Timer } from "@mosaik/primitives";
 import type { StreamIdentity } from "@mosaik/streams";
 import { framesCost, type GroupFeed, isDefinition, type KeptGroup } from "@mosaik/streams/advanced";
-import { groupLimits, type HistoryEnvironment } from "../config.ts";
+import { groupLimits, type HistoryEnvironment, producerRunsMax } from "../config.ts";
 import type { RetainedRun } from "../history/retained-blocks.ts";
 import { type Position, reaches } from "../position.ts";
 import { ReplayReader } from "../replay/replay-reader.ts";
-import type { GroupPositions } from "./group-positions.ts";
+import type { GroupPositions, RunOffset } from "./group-positions.ts";
 
 /** What the feeds of all groups of a stream share. */
 export interface FeedingKeeper {
@@ -27,6 +27,8 @@ export class HistoryFeed implements GroupFeed {
   #reader: ReplayReader | undefined;
   /** Calls that return credit to the histories. They wait while the group has enough items. */
   #credits: (() => void)[] = [];
+  /** Where the reader has left runs. Each is saved once the group has finished the run's items. */
+  #left: RunOffset[] = [];
   #saveTimer: Timer | undefined;
   #isClosed = false;
 
@@ -52,14 +54,19 @@ export class HistoryFeed implements GroupFeed {
   start(): void {
     if (this.#isClosed) return;
     const { environment, definition, positions, servers, absentKeeperMs } = this.#keeper;
-    const position = positions.get(this.group.name);
+    const offsets = positions.get(this.group.name);
+    const byProducer = Map.groupBy(offsets, ({ producer }) => producer);
+    // The offsets of runs before this one have been forgotten.
+    const firstRun = offsets.length < producerRunsMax ? "" : (offsets[0]?.incarnation ?? "");
     this.#reader = new ReplayReader({
       environment,
       definition,
       alsoReads: isDefinition(definition) ? [...definition.previous.keys()] : [],
       start: (producer) => {
-        const offset = position?.get(producer);
-        return offset === undefined ? { kind: "first" } : { kind: "at", offset };
+        const left = byProducer.get(producer) ?? [];
+        const offset = left.at(-1);
+        if (offset === undefined) return { kind: "first" };
+        return { kind: "at", offset, earlier: { firstRun, left } };
       },
       producers: undefined,
       servers,
@@ -77,7 +84,10 @@ export class HistoryFeed implements GroupFeed {
           this.group.push({ producer, incarnation, version }, sequence, frames);
           this.onProgress();
         },
-        onGap: (producer, { from, to }) => {
+        onGap: (producer, { incarnation, from, to, reason }) => {
+          if (reason === "restart" || reason === "late") {
+            this.#left.push({ producer, incarnation, sequence: to ?? from });
+          }
           this.group.lose(producer, to === undefined ? undefined : to - from);
           this.onProgress();
         },
@@ -122,6 +132,12 @@ export class HistoryFeed implements GroupFeed {
 
   #save(): void {
     const position = this.#position;
-    if (position !== undefined) this.#keeper.positions.advance(this.group.name, position);
+    if (position === undefined) return;
+    const isFinished = ({ producer, incarnation }: RunOffset): boolean =>
+      incarnation < (position.get(producer)?.incarnation ?? "");
+    const current = [...position].map(([producer, offset]) => ({ ...offset, producer }));
+    const offsets = [...this.#left.filter(isFinished), ...current];
+    this.#left = this.#left.filter((offset) => !isFinished(offset));
+    this.#keeper.positions.advance(this.group.name, offsets);
   }
 }

@@ -37,10 +37,10 @@ export class PositionsSender {
 
   /** Sends as much as the link has room for. */
   send(): void {
-    for (const [name, { position, usedAtMs }] of this.#unsent) {
+    for (const [name, { offsets: runs, usedAtMs }] of this.#unsent) {
       if (this.#link.full || this.#link.closed) return;
       this.#unsent.delete(name);
-      const all = [...position].map(([producer, { incarnation, sequence }]) => ({
+      const all = runs.map(({ producer, incarnation, sequence }) => ({
         producer: encodeId(producer),
         incarnation: decodeHex(incarnation),
         sequence,
@@ -139,14 +139,13 @@ export class PositionsFollower {
       return true;
     }
     if (message.kind !== "group") return false;
-    const offsets = message.offsets.map(({ producer, incarnation, sequence }) => {
-      return [
-        decodeId<PeerId>(producer),
-        { incarnation: encodeHex(incarnation), sequence },
-      ] as const;
-    });
+    const offsets = message.offsets.map(({ producer, incarnation, sequence }) => ({
+      producer: decodeId<PeerId>(producer),
+      incarnation: encodeHex(incarnation),
+      sequence,
+    }));
     const { name, usedAtMs } = message;
-    this.#init.onPosition({ name, usedAtMs, position: new Map(offsets) });
+    this.#init.onPosition({ name, usedAtMs, offsets });
     return true;
   }
 }

@@ -458,6 +458,11 @@ export class ProducerCursor<Source> {
     }
     this.#startAt(found);
     if (start.kind === "first") this.#firstRun = "";
+    if (start.kind === "at" && start.earlier !== undefined) {
+      this.#firstRun = start.earlier.firstRun;
+      for (const { incarnation, sequence } of start.earlier.left)
+        this.#left.set(incarnation, sequence);
+    }
     return undefined;
   }
 

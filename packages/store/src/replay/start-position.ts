@@ -12,8 +12,15 @@ export type StartPosition =
   /** The item after the last one that is known to be older. Nodes are asked with the time. */
   | { readonly kind: "since"; readonly sinceMs: number }
   | { readonly kind: "last"; readonly items: number }
-  /** The offset at which an earlier reader stopped. */
-  | { readonly kind: "at"; readonly offset: Offset };
+  /**
+   * The offset at which an earlier reader stopped. `earlier`: where that reader left the runs from `firstRun` on. Any
+   * further items of those runs are then reported as late.
+   */
+  | {
+      readonly kind: "at";
+      readonly offset: Offset;
+      readonly earlier?: { readonly firstRun: string; readonly left: readonly Offset[] };
+    };
 
 /** The offset at which to start in history; `undefined` if history does not contain the producer. */
 export function startInHistory(
