@@ -8,8 +8,10 @@ import { simulate } from "./simulation.ts";
  * mutants.ts or has a test of its own.
  */
 const regressions: readonly (readonly [seed: number, bug: string])[] = [
+  [35, "a replay was no longer live after a producer had closed"],
   [136, "a keeper restarted a group that had not come further anywhere else"],
   [319, "a group passed over items that a keeper was about to store"],
+  [803, "a group passed over a run of a producer without a gap"],
 ];
 
 // More seeds: pnpm sim streams --seeds 200

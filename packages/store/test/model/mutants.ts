@@ -109,6 +109,11 @@ export const mutants: readonly Mutant[] = [
     "now < caughtUpBy &&",
     "false &&",
   ]),
+  mutant(
+    "run-passed-in-silence",
+    "a group passes over a run that its keeper did not know, without a gap",
+    ["this.#firstRun = start.earlier.firstRun;", ""],
+  ),
   // Views
   mutant("view-version", "a view is lost with a new version of its stream", [
     "codec.id, from.id]",

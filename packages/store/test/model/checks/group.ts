@@ -79,8 +79,8 @@ export class GroupCheck implements Check {
         items.push(`${run.id}#${n}`);
       }
     }
-    // A durable group may lose a stored item only to the limits of the keepers, and must then be told.
-    const mayLose = !this.#isDurable || this.#truth.hasLimits;
+    // A durable group may lose a stored item only to limits or to keepers that have not met, and must then be told.
+    const mayLose = !this.#isDurable || this.#truth.hasLimits || this.#truth.hasStrangers;
     return [...open].flatMap(([peer, items]) => {
       const gaps = mayLose ? (this.#gaps.get(peer) ?? 0) : 0;
       if (items.length <= gaps) return [];

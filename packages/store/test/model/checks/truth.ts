@@ -30,6 +30,8 @@ export class Truth {
   readonly counts: Record<string, number> = {};
   /** The number of the current event. */
   now = 0;
+  /** True if a fault came before the nodes had time to find each other. */
+  wasHarmedAtOnce = false;
 
   constructor(plan: Plan) {
     this.plan = plan;
@@ -44,6 +46,17 @@ export class Truth {
     return this.plan.processes.some(({ roles }) =>
       roles.some((role) => role.is === "keeper" && Object.keys(role.limits).length > 0),
     );
+  }
+
+  /**
+   * True if a keeper may lead a group without knowing of another keeper: a history in memory forgets the others when it
+   * restarts, and the first fault may come before they have met.
+   */
+  get hasStrangers(): boolean {
+    const roles = this.plan.processes.flatMap((process) => process.roles);
+    const keepers = roles.filter((role) => role.is === "keeper");
+    const mayForget = !this.isCalm && keepers.some(({ isDurable }) => !isDurable);
+    return keepers.length > 1 && (mayForget || this.wasHarmedAtOnce);
   }
 
   get openRuns(): Run[] {
