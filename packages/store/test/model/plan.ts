@@ -144,7 +144,9 @@ export function drawPlan(dice: Dice, weather: Plan["weather"], size?: "all-roles
     roles[(first + index) % roles.length]?.push({
       is: "producer",
       afterMs: isVisitor ? dice.between(1_500, 4_000) : isCalm ? 1_500 : dice.between(0, 1_000),
-      confirm: dice.chance(0.5) ? 0 : dice.between(Math.min(1, durable), durable),
+      confirm: (isFull ? index === 1 : dice.chance(0.5))
+        ? 0
+        : dice.between(Math.min(1, durable), durable),
       // With `wait`, a short queue loses nothing, except for the keys of a consumer with `latestBy`.
       lag: { policy, itemsMax: isCalm && policy !== "wait" ? 10_000 : dice.pick([4, 30, 400]) },
       waits: isCalm || dice.chance(0.5),
