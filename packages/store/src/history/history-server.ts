@@ -56,6 +56,12 @@ interface ServedStream {
   readonly links: Map<HistoryLink, PeerInfo | undefined>;
 }
 
+/** Something that is announced and served until it is disposed of. */
+export interface Serving extends Disposable {
+  /** Removes it from the catalog. Nodes that ask for it anyway are still served. */
+  stopAnnouncing(): void;
+}
+
 /** The server for readers of this node's histories and initial states. */
 export class HistoryServer {
   readonly #environment: HistoryEnvironment;
@@ -89,7 +95,7 @@ export class HistoryServer {
     history: StoredHistory,
     positions: GroupPositions,
     given: PeerRule | undefined,
-  ): Disposable {
+  ): Serving {
     const accept = allRules(definition.allow?.consume, given);
     const stream = this.#stream(definition);
     const { clock, log } = this.#environment.context;
@@ -154,14 +160,19 @@ export class HistoryServer {
     return stream;
   }
 
-  #offer(kind: string, { id }: StreamIdentity, withdraw: () => void): Disposable {
-    const offer = this.#environment.discovery.offer(kind, id);
+  #offer(kind: string, { id }: StreamIdentity, withdraw: () => void): Serving {
+    let offer: Disposable | undefined = this.#environment.discovery.offer(kind, id);
     let isOver = false;
+    const stopAnnouncing = (): void => {
+      offer?.[Symbol.dispose]();
+      offer = undefined;
+    };
     return {
+      stopAnnouncing,
       [Symbol.dispose]: () => {
         if (isOver) return;
         isOver = true;
-        offer[Symbol.dispose]();
+        stopAnnouncing();
         withdraw();
         const stream = this.#streams.get(id);
         if (stream === undefined) return;

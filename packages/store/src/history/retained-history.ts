@@ -34,7 +34,7 @@ import type { ItemOrigin } from "../replay/replay-inbox.ts";
 import { ReplayReader } from "../replay/replay-reader.ts";
 import type { StartPosition } from "../replay/start-position.ts";
 import type { BlockLog, BlockStorage } from "./block-storage.ts";
-import type { HistoryServer } from "./history-server.ts";
+import type { HistoryServer, Serving } from "./history-server.ts";
 import type { HistoryLimits, RetainedRun } from "./retained-blocks.ts";
 import { StoredHistory } from "./stored-history.ts";
 
@@ -114,7 +114,7 @@ export class RetainedHistory {
   readonly #history: StoredHistory;
   readonly #reader: ReplayReader;
   readonly #groups: GroupKeeper;
-  readonly #offer: Disposable;
+  readonly #offer: Serving;
   readonly #status: WatchSource<HistoryStatus>;
   readonly #position = new WatchSource<Position>(new Map());
   readonly #onClose: () => void;
@@ -161,6 +161,7 @@ export class RetainedHistory {
       onChange: () => this.#nextUpdate.schedule(),
       onSynced: () => this.#confirm(),
       onFailure: (error) => this.#fail(error),
+      onUnreadable: () => this.#offer[Symbol.dispose](),
     });
     this.#status = new WatchSource<HistoryStatus>({
       ...this.#figures(),
@@ -318,7 +319,8 @@ export class RetainedHistory {
     for (const { source } of this.#confirming.values()) source.confirm?.("failed");
     this.#reader.close();
     void this.#groups.close();
-    this.#offer[Symbol.dispose]();
+    // It still answers the other keepers, which remember it. Otherwise their consumer groups would have to wait.
+    this.#offer.stopAnnouncing();
   }
 
   /** A node closes its histories before its producers, whose last items may still be on their way here. */

@@ -40,6 +40,8 @@ export interface StoredHistoryInit {
   readonly onSynced: () => void;
   /** Called when the storage failed. The history accepts no more items then. */
   readonly onFailure: (error: unknown) => void;
+  /** Called when a storage that has failed cannot be read either. */
+  readonly onUnreadable?: () => void;
 }
 
 /**
@@ -320,6 +322,11 @@ export class StoredHistory {
       this.#failedReads.delete(block);
       return records;
     } catch (error) {
+      if (this.#failure !== undefined) {
+        // The block may be intact once the disk is repaired, so readers must not be told that it is lost.
+        this.#init.onUnreadable?.();
+        throw error;
+      }
       const failed = (this.#failedReads.get(block) ?? 0) + 1;
       this.#failedReads.set(block, failed);
       if (failed < readAttemptsMax) throw error;

@@ -221,6 +221,26 @@ describe("a durable consumer group with two keepers", () => {
       expect([ledger.sorted, ledger.gaps]).toEqual([numbers(0, 250), []]);
     }));
 
+  it("goes on after a restart of the producer although the disk of one keeper is full", () =>
+    inNetwork(async (cluster, ledger) => {
+      let isFull = false;
+      const disk = new MemoryDisk({
+        onCall: ({ kind }) => (isFull && kind === "write" ? "full" : "done"),
+      });
+      const history = await (await cluster.node()).history.retain(Orders, { storage: on(disk) });
+      await new Keeper(cluster, 2).start();
+      ledger.join(await cluster.node());
+      await cluster.sleep(3_000);
+      await send(cluster, numbers(0, 10));
+      isFull = true;
+      await send(cluster, numbers(10, 20));
+      await cluster.until(() => history.status.value.state === "failed");
+      await send(cluster, numbers(20, 30), keyOf(10));
+      await send(cluster, numbers(30, 40));
+      await cluster.until(() => new Set(ledger.done).size === 40, 90_000);
+      expect(ledger.gaps).toEqual([]);
+    }));
+
   it.each(["returns", "is given up"])(
     "waits for items that only an absent keeper has, until it %s",
     (end) =>
