@@ -91,7 +91,13 @@ export const fetchesMax = 64;
  */
 export const gapTimeoutMsDefault = 2_000;
 
-/** The same for a node that retains the stream: it must not make its producers wait. */
+/**
+ * Time that a reader waits for a keeper while none is running, if it lacks items of a producer that has them confirmed.
+ * Too small: a keeper that restarts is not waited for. Too large: a reader that may use no keeper stops for as long.
+ */
+export const keeperReturnMsDefault = 30_000;
+
+/** Like {@link gapTimeoutMsDefault}, for a node that retains the stream: it must not make its producers wait. */
 export const retainGapTimeoutMs = 500;
 
 /**

@@ -105,6 +105,8 @@ const Accepted = v.object({
    * which an earlier subscription may have had already.
    */
   confirms: v.optional(v.boolean()),
+  /** True if the producer sends only while keepers store its items, so that missing ones are probably on a disk. */
+  kept: v.optional(v.boolean()),
   /** True if the producer applies the filter of `subscribe`. Otherwise the consumer does. */
   filters: v.optional(v.boolean()),
   /** The consumer's selection, if it has one: its number at the producer, and the items so far that it selected. */

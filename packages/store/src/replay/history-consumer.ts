@@ -11,7 +11,12 @@ import {
 } from "@mosaik/primitives";
 import type { StreamDefinition } from "@mosaik/streams";
 import { decodeItem, emptyInbox, InboxReader, versionsRead } from "@mosaik/streams/advanced";
-import { fetchWindowBytes, gapTimeoutMsDefault, type HistoryEnvironment } from "../config.ts";
+import {
+  fetchWindowBytes,
+  gapTimeoutMsDefault,
+  type HistoryEnvironment,
+  keeperReturnMsDefault,
+} from "../config.ts";
 import { type PeersByRole, peersByRole } from "../peers.ts";
 import type { Position } from "../position.ts";
 import { type HistoryDelivery, ReplayInbox } from "./replay-inbox.ts";
@@ -57,7 +62,7 @@ export interface HistoryConsumeOptions {
   readonly tuning?: {
     /**
      * Time in milliseconds to wait for nodes that do not answer or do not have a missing item yet, before it
-     * is reported as a gap. Default: 2,000.
+     * is reported as a gap. Default: 2,000; but 30,000 while no node retains the stream of a producer with `confirm`.
      */
     readonly gapTimeoutMs?: number;
     /** Bytes in flight from each producer and each history. Default: 4 MiB. */
@@ -128,6 +133,7 @@ export class HistoryConsumer<Item> implements AsyncIterable<Item> {
       readsOwnHistory: true,
       sinceMs: typeof start === "object" && "sinceMs" in start ? start.sinceMs : undefined,
       gapTimeoutMs,
+      keeperReturnMs: options.tuning?.gapTimeoutMs ?? keeperReturnMsDefault,
       subscribesFirst: false,
       windowBytes,
       listener: {

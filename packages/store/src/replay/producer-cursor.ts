@@ -64,6 +64,8 @@ export interface ProducerCursorInit {
   readonly patience: Patience | undefined;
   /** How long a missing item is waited for while a history has not come as far as it, in milliseconds. Default: 0. */
   readonly catchUpMs?: number;
+  /** How long to wait while no history is known and confirmed items are missing, in milliseconds. Default: 0. */
+  readonly keeperReturnMs?: number;
   /** True to subscribe before reading history, and to hold live items in the meantime. */
   readonly subscribesFirst: boolean;
   readonly now: number;
@@ -112,11 +114,14 @@ export class ProducerCursor<Source> {
   readonly #gapTimeoutMs: number;
   readonly #patience: Patience | undefined;
   readonly #catchUpMs: number;
+  readonly #keeperReturnMs: number;
+  /** Since when it has lacked confirmed items while no history was known. */
+  #lacksKeeperSince: number | undefined;
   #createdAt: number;
   /** True while the cursor waits to learn which nodes retain the stream. */
   #isWaiting = false;
   #next: Offset | undefined;
-  #live: { readonly incarnation: string; end: number } | undefined;
+  #live: { readonly incarnation: string; end: number; readonly isKept: boolean } | undefined;
   /** The offset at which the first live subscription started. */
   #firstLive: Offset | undefined;
   #held: LiveBatch<Source>[] = [];
@@ -141,6 +146,7 @@ export class ProducerCursor<Source> {
     this.#gapTimeoutMs = gapTimeoutMs;
     this.#patience = patience;
     this.#catchUpMs = init.catchUpMs ?? 0;
+    this.#keeperReturnMs = init.keeperReturnMs ?? 0;
     this.#createdAt = now;
     this.#wantsLive = subscribesFirst || start.kind === "latest" || start.kind === "initial-state";
   }
@@ -218,9 +224,9 @@ export class ProducerCursor<Source> {
     return this.#held.splice(0);
   }
 
-  /** A live subscription started. */
-  onSubscribed(incarnation: string, sequence: number): void {
-    this.#live = { incarnation, end: sequence };
+  /** A live subscription started. `isKept`: the producer has its items confirmed by keepers. */
+  onSubscribed(incarnation: string, sequence: number, isKept = false): void {
+    this.#live = { incarnation, end: sequence, isKept };
     this.#firstLive ??= { incarnation, sequence };
     this.#blocked = undefined;
   }
@@ -284,6 +290,12 @@ export class ProducerCursor<Source> {
     const readsHistory = this.#start.kind !== "latest" && this.#start.kind !== "initial-state";
     this.#isWaiting = readsHistory && holdings.isAsking;
     if (this.#isWaiting) return idle(never);
+    const keeperDueAt = this.#keeperDueAt(now, holdings, readsHistory);
+    if (now < keeperDueAt) {
+      this.#isWaiting = true;
+      this.#blocked = undefined; // a keeper that returns gets the full time to answer
+      return idle(keeperDueAt);
+    }
     if (this.#next === undefined) {
       const action = this.#findStart(now, holdings);
       if (action !== undefined) return action;
@@ -306,6 +318,19 @@ export class ProducerCursor<Source> {
     return (
       this.#fetchFrom(next, limit, holdings) ?? this.#resolveMissing(next, limit, now, holdings)
     );
+  }
+
+  /** Until when to wait for a keeper. If confirmed items are missing and no history is known, one may be restarting. */
+  #keeperDueAt(now: number, holdings: Holdings, readsHistory: boolean): number {
+    const next = this.#next;
+    const lacksItems =
+      next === undefined ? readsHistory : next.sequence < this.#firstLiveItem(next);
+    if (!lacksItems || holdings.size > 0 || !this.#live?.isKept) {
+      this.#lacksKeeperSince = undefined;
+      return now;
+    }
+    this.#lacksKeeperSince ??= now;
+    return this.#lacksKeeperSince + this.#keeperReturnMs;
   }
 
   /** The first item of the current run that the live subscription provides. */

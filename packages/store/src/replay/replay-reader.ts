@@ -50,6 +50,8 @@ export interface ReplayReaderInit {
   readonly historyOnly?: { readonly expectedServers: Iterable<PeerId> };
   readonly sinceMs: number | undefined;
   readonly gapTimeoutMs: number;
+  /** How long to wait while no history is known and confirmed items are missing, in milliseconds. Default: 0. */
+  readonly keeperReturnMs?: number;
   readonly patience?: Patience;
   readonly subscribesFirst: boolean;
   /** True if the listener syncs the items to a disk and confirms that to producers that ask for it. */
@@ -195,7 +197,7 @@ export class ReplayReader implements RawListener {
   onSubscribed(source: RawSource, sequence: number): void {
     const state = this.#cursorOf(source.peer);
     this.#init.listener.onSubscribed?.(source);
-    state.cursor.onSubscribed(source.incarnation, sequence);
+    state.cursor.onSubscribed(source.incarnation, sequence, source.isKept);
     this.#advance(state);
     this.#checkArrival(state);
   }
@@ -237,6 +239,7 @@ export class ReplayReader implements RawListener {
       start: start(producer),
       gapTimeoutMs,
       patience,
+      keeperReturnMs: this.#init.keeperReturnMs ?? 0,
       catchUpMs: this.#init.historyOnly ? Math.min(gapTimeoutMs, keeperCatchUpMs) : 0,
       subscribesFirst,
       now: this.#now(),

@@ -272,6 +272,28 @@ describe("a send with confirmation", () => {
       expect([outcomes, small.status.value.durableItems]).toEqual([["confirmed"], 2]);
     }));
 
+  it.each([
+    [10_000, "items 0 to 10", 0],
+    [40_000, "items 10 to 10", 10],
+  ])("is waited for by a replay while the only keeper is away for %i ms", (awayMs, last, gaps) =>
+    inCluster(async (cluster) => {
+      const source = await cluster.node();
+      const storage = on(new MemoryDisk());
+      const keeper = await cluster.node();
+      const history = await keeper.history.retain(Bytes, { storage });
+      const producer = source.streams.produce(Bytes, { confirm: true });
+      for (let n = 0; n < 10; n++) await producer.send(numbered(n));
+      await history.close();
+      const reader = (await cluster.node()).history.consume(Bytes);
+      const account = new Account(reader);
+      await cluster.sleep(awayMs);
+      await keeper.history.retain(Bytes, { storage });
+      await producer.send(numbered(10));
+      await cluster.until(() => account.next(source.peer) === 11);
+      expect([account.story.at(-1), reader.stats.gaps, account.faults]).toEqual([last, gaps, []]);
+    }),
+  );
+
   it("refuses trySend and invalid options", () =>
     inCluster(async (cluster) => {
       const { streams } = await cluster.node();

@@ -198,6 +198,7 @@ export class IncomingStream
   implements GroupSource, RunListener, TreeSubscription, LinkListener<StreamMessage>
 {
   readonly peer: PeerId;
+  isKept = false;
   confirm: ((report: StoredReport) => void) | undefined;
   readonly #consumer: ConsumerContext;
   readonly #tracker: SequenceTracker;
@@ -485,6 +486,7 @@ export class IncomingStream
 
   #start({ sequence, selection, ...accepted }: StreamMessage & { kind: "accepted" }): void {
     const incarnation = encodeHex(accepted.incarnation);
+    this.isKept = accepted.kept === true;
     if (accepted.confirms && this.#request.keeps) {
       this.confirm = (stored) => this.send({ kind: "credit", stored });
       this.#tracker.rewind(incarnation, sequence);

@@ -6,6 +6,8 @@ export interface RawSource {
   readonly peer: PeerId;
   /** Id of the run of the producer. Each run has another id, and later runs have greater ones. */
   readonly incarnation: string;
+  /** True if the producer has its items confirmed by keepers. */
+  readonly isKept?: boolean;
   /** Version of the items. */
   readonly version: number;
   /** True if the items have trace contexts, see `item-trace.ts`. Only if the consumer reads them. */

@@ -195,6 +195,7 @@ export class Subscribers {
       ...(stream.selection?.filter !== undefined && { filters: true }),
       ...(traces && { traces: true }),
       ...(unconfirmed && { confirms: true }),
+      ...(this.#producer.confirmations && { kept: true }),
       ...(bulk && !group && { window: bulk.bytes }),
     });
     if (unconfirmed !== undefined && stream instanceof OutgoingStream) {
