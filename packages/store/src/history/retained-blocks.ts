@@ -1,7 +1,6 @@
 import { invariant, type PeerId } from "@mosaik/primitives";
-import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
 import { blockBytesMax, blockOpenMs, blocksMin, producerRunsMax } from "../config.ts";
-import { type Frames, firstOf, type VersionedFrames, withoutFirst } from "../frames.ts";
+import { type Frames, firstOf, offsetOf, type VersionedFrames, withoutFirst } from "../frames.ts";
 import type { Offset } from "../position.ts";
 import type { DroppedRun, PlacedRecord, RecordHeader, StoredRecord } from "./block-storage.ts";
 
@@ -131,7 +130,7 @@ export class RetainedBlocks {
     let rest = withoutFirst(batch, Math.min(batch.items, Math.max(0, run.end - at.sequence)));
     let sequence = at.sequence + batch.items - rest.items;
     while (rest.items > 0) {
-      const firstBytes = frameHeaderBytes + frameLength(rest.frames, 0);
+      const firstBytes = offsetOf(rest.frames, 1);
       if (firstBytes > this.#limits.bytes) {
         // Making room for it would drop all other items, and then the item itself.
         this.#on.tooLarge?.(producer, sequence, firstBytes);
