@@ -13,14 +13,17 @@ import { Count, sums } from "../views/sums.ts";
  */
 
 let saves = 0;
-/** Writes the next checkpoint. The test decides when its delay is over. */
-let writeCheckpoint = (): void => {};
+/**
+ * The timers that are as long as the delay of a checkpoint. The test decides when they are over. Some
+ * time limits have the same length, so the timer of the checkpoint need not be the latest.
+ */
+const held = new Set<() => void>();
 const clock: typeof systemClock = {
   ...systemClock,
   after: (ms, run) => {
     if (ms !== checkpointDelayMs) return systemClock.after(ms, run);
-    writeCheckpoint = run;
-    return { cancel: () => {} };
+    held.add(run);
+    return { cancel: () => void held.delete(run) };
   },
 };
 
@@ -92,7 +95,7 @@ export async function send([from, to]: [number, number]): Promise<void> {
 /** Writes a checkpoint. */
 export async function save(): Promise<void> {
   const before = saves;
-  writeCheckpoint();
+  for (const run of [...held]) if (held.delete(run)) run();
   while (saves === before) await new Promise((resolve) => setTimeout(resolve, 1));
 }
 
