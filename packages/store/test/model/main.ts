@@ -38,7 +38,7 @@ if (values.planted !== undefined && planted === undefined) {
 }
 const checkPlanted = plant(planted?.patches ?? [], plantable);
 // Modules that are loaded from here on contain the bug.
-const { simulate } = await import("./simulation.ts");
+const { planOf, simulate } = await import("./simulation.ts");
 checkPlanted();
 
 /** Rejections that nobody handles. They would end a real process. */
@@ -55,14 +55,15 @@ interface Campaign {
   readonly failed: readonly { readonly seed: number; readonly violation: string }[];
 }
 
-/** Runs seeds. With a planted bug, it stops at the first violation. */
+/** Runs seeds. With a planted bug, it runs only those in which the bug can show, and stops at the first violation. */
 async function runMany(from: number, seedsMax: number): Promise<boolean> {
   const failed: Campaign["failed"][number][] = [];
   const totals: Record<string, number> = {};
   const before = process.cpuUsage();
   let seeds = 0;
-  while (seeds < seedsMax && !(planted && failed.length > 0)) {
-    const seed = from + seeds++;
+  for (let seed = from; seeds < seedsMax && !(planted && failed.length > 0); seed++) {
+    if (planted?.needs?.(planOf(seed)) === false) continue;
+    seeds++;
     const { violations, counts } = await run(seed);
     for (const [name, count] of Object.entries(counts)) totals[name] = (totals[name] ?? 0) + count;
     const [violation] = violations;
@@ -79,9 +80,9 @@ async function runMany(from: number, seedsMax: number): Promise<boolean> {
 }
 
 /** Plants a bug in another process. It is caught if a seed has a violation that it does not have without the bug. */
-async function hunt({ name, bug }: Mutant, seedsMax: number): Promise<boolean> {
+async function hunt({ name, bug, seed }: Mutant, seedsMax: number): Promise<boolean> {
   const program = fileURLToPath(import.meta.url);
-  const options = ["--planted", name, "--seeds", `${seedsMax}`, "--from", values.from];
+  const options = ["--planted", name, "--seeds", `${seedsMax}`, "--from", `${seed ?? values.from}`];
   const { stdout } = await promisify(execFile)(
     process.execPath,
     ["--conditions=mosaik-source", program, ...options],

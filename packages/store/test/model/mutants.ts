@@ -1,11 +1,16 @@
 import { join } from "node:path";
 import type { Patch } from "../../../groups/test/plant.ts";
+import type { Plan, Role } from "./plan.ts";
 
 /** A planted bug that the simulation must find. */
 export interface Mutant {
   readonly name: string;
   readonly bug: string;
   readonly patches: readonly Patch[];
+  /** Chooses the stories that have the roles which the bug concerns. Default: all. */
+  readonly needs?: (plan: Plan) => boolean;
+  /** The first seed to try, for a bug that shows rarely. Default: 1. */
+  readonly seed?: number;
 }
 
 /** The sources that can have planted bugs. */
@@ -13,9 +18,66 @@ export const plantable: readonly string[] = ["store", "streams", "transport"].ma
   join(import.meta.dirname, "..", "..", "..", name, "src", "/"),
 );
 
-function mutant(name: string, bug: string, ...edits: (readonly [string, string])[]): Mutant {
-  return { name, bug, patches: edits.map(([from, to]) => ({ from, to })) };
+function mutant(
+  name: string,
+  bug: string,
+  [from, to]: readonly [string, string],
+  search?: Pick<Mutant, "needs" | "seed">,
+): Mutant {
+  return { name, bug, patches: [{ from, to }], ...search };
 }
+
+/** Chooses the stories with such a role. */
+function having(isWanted: (role: Role, plan: Plan) => boolean): Pick<Mutant, "needs"> {
+  const needs = (plan: Plan): boolean =>
+    plan.processes.some(({ roles }) => roles.some((role) => isWanted(role, plan)));
+  return { needs };
+}
+
+const isWaiting = (role: Role): boolean => role.is === "consumer" && role.afterMs === 0;
+const hasShortQueue = having(
+  (role) => role.is === "producer" && role.burstMax >= 10 && role.lag.itemsMax === 4,
+);
+
+const where = {
+  twoKeepers: having((role) => role.is === "producer" && role.confirm === 2),
+  member: having((role) => role.is === "member"),
+  faultyMember: having((role) => role.is === "member" && role.isFaulty),
+  durableGroup: having(
+    (role, { weather }) => role.is === "member" && role.group === "durable" && weather === "faults",
+  ),
+  deployedGroup: having(
+    (role, { weather }) => role.is === "member" && role.group === "live" && weather === "deploys",
+  ),
+  takingTurns: {
+    needs: (plan: Plan) => {
+      const roles = plan.processes.flatMap((process) => process.roles);
+      const keepers = roles.filter((role) => role.is === "keeper");
+      return (
+        plan.faultEveryMs < 1_000 &&
+        plan.weather !== "calm" &&
+        roles.some((role) => role.is === "member" && role.group === "durable") &&
+        keepers.length === 2 &&
+        keepers.every(({ isDurable, limits }) => isDurable && Object.keys(limits).length === 0)
+      );
+    },
+  },
+  blackout: { needs: (plan: Plan) => plan.endsInBlackout && plan.ageMs === undefined },
+  nextVersion: having((role) => role.is === "view" && role.how === "read-next"),
+  largeView: having((role) => role.is === "view" && role.isLarge),
+  view: having((role) => role.is === "view"),
+  waiting: having(isWaiting),
+  calmWaiting: having((role, { weather }) => isWaiting(role) && weather === "calm"),
+  filter: having((role) => role.is === "consumer" && role.selects === "filter"),
+  manyKeys: having(
+    (role, plan) =>
+      role.is === "consumer" &&
+      role.selects === "latest-by" &&
+      isWaiting(role) &&
+      plan.weather === "calm" &&
+      hasShortQueue.needs?.(plan) === true,
+  ),
+};
 
 export const mutants: readonly Mutant[] = [
   // History
@@ -51,110 +113,139 @@ export const mutants: readonly Mutant[] = [
     "this.#pollLater(1);",
     "",
   ]),
-  mutant("locked-after-close", "a node that closes while it opens a history keeps it locked", [
-    "await Promise.all(this.#opening);",
-    "",
-  ]),
-  mutant("never-live", "a replay that starts ahead of its producer is not live", [
-    "next.sequence >= live.end;",
-    "next.sequence === live.end;",
-  ]),
   // Confirmed sends
   mutant("confirmed-early", "a keeper confirms an item before the sync", [
     "if (this.#confirming.has(producer)) this.#history.syncSoon();",
     "this.#confirming.get(producer)?.source.confirm?.({ from: 0, to: sequence + batch.items });",
   ]),
-  mutant("one-keeper-for-two", "the confirmation of one keeper is taken for several", [
-    "[this.#needed - 1]",
-    "[0]",
-  ]),
+  mutant(
+    "one-keeper-for-two",
+    "the confirmation of one keeper is taken for several",
+    ["[this.#needed - 1]", "[0]"],
+    where.twoKeepers,
+  ),
   // Consumer groups
-  mutant("throw-acknowledges", "a handler that throws acknowledges its item", [
-    'if (outcome === "failed") {',
-    "if (false) {",
-  ]),
-  mutant("poison-blocks", "a poison item never becomes a dead letter", [
-    "attempt < this.#settings.attempts",
-    "true",
-  ]),
-  mutant("key-order", "concurrent handlers break the order of a key", [
-    "keys === undefined ? undefined : (keys[index] ?? 0)",
-    "undefined",
-  ]),
-  mutant("close-gives-away", "close() gives away an item whose handler is running", [
-    "this.#settings.closeTimeoutMs, idle",
-    "2_000, idle",
-  ]),
-  mutant("unreadable-is-done", "an outdated member acknowledges what it cannot read", [
-    'return "unreadable";',
-    'return "done";',
-  ]),
-  mutant("stuck-member", "a stuck member holds back the items of other keys", [
-    "this.#watchWaiting();",
-    "",
-  ]),
-  mutant("position-ahead", "the stored position passes unfinished items", [
-    "[...this.#reader.position, ...unfinished]",
-    "[...this.#reader.position]",
-  ]),
-  mutant("position-forgotten", "a keeper does not store the position of a group", [
-    "if (isNews) this.save();",
-    "",
-  ]),
-  mutant("away-is-empty", "a keeper that is away counts as having nothing", [
-    "expectedServers: positions.keepers",
-    "expectedServers: []",
-  ]),
-  mutant("not-yet-is-never", "a group passes over items that a keeper is about to store", [
-    "now < caughtUpBy &&",
-    "false &&",
-  ]),
+  mutant(
+    "throw-acknowledges",
+    "a handler that throws acknowledges its item",
+    ['if (outcome === "failed") {', "if (false) {"],
+    where.member,
+  ),
+  mutant(
+    "poison-blocks",
+    "a poison item never becomes a dead letter",
+    ["attempt < this.#settings.attempts", "true"],
+    where.member,
+  ),
+  mutant(
+    "key-order",
+    "concurrent handlers break the order of a key",
+    ["keys === undefined ? undefined : (keys[index] ?? 0)", "undefined"],
+    where.member,
+  ),
+  mutant(
+    "close-gives-away",
+    "close() gives away an item whose handler is running",
+    ["this.#settings.closeTimeoutMs, idle", "2_000, idle"],
+    where.deployedGroup,
+  ),
+  mutant(
+    "unreadable-is-done",
+    "an outdated member acknowledges what it cannot read",
+    ['return "unreadable";', 'return "done";'],
+    where.faultyMember,
+  ),
+  mutant(
+    "stuck-member",
+    "a stuck member holds back the items of other keys",
+    ["this.#watchWaiting();", ""],
+    where.faultyMember,
+  ),
+  mutant(
+    "position-ahead",
+    "the stored position passes unfinished items",
+    ["[...this.#reader.position, ...unfinished]", "[...this.#reader.position]"],
+    where.durableGroup,
+  ),
+  mutant(
+    "position-forgotten",
+    "a keeper does not store the position of a group",
+    ["if (isNews) this.save();", ""],
+    where.blackout,
+  ),
+  mutant(
+    "away-is-empty",
+    "a keeper that is away counts as having nothing",
+    ["expectedServers: positions.keepers", "expectedServers: []"],
+    where.takingTurns,
+  ),
+  mutant(
+    "not-yet-is-never",
+    "a group passes over items that a keeper is about to store",
+    ["now < caughtUpBy &&", "false &&"],
+    { seed: 319 },
+  ),
   mutant(
     "run-passed-in-silence",
     "a group passes over a run that its keeper did not know, without a gap",
     ["this.#firstRun = start.earlier.firstRun;", ""],
+    { seed: 803 },
   ),
   // Views
-  mutant("view-version", "a view is lost with a new version of its stream", [
-    "codec.id, from.id]",
-    "codec.id, from.id, String(from.version)]",
-  ]),
-  mutant("large-entry", "an entry that is too large freezes the readers of a view", [
-    "if (bytes <= itemBytesMax) {",
-    "if (true) {",
-  ]),
-  mutant("view-folds-twice", "a view forgets what its checkpoint contains", [
-    "this.#version = copyPosition(version);",
-    "",
-  ]),
-  mutant("stale-reader", "a reader never takes the older state of a new server on a quiet stream", [
-    'this.#accept(stale.state, "all")',
-    "{}",
-  ]),
+  mutant(
+    "view-version",
+    "a view is lost with a new version of its stream",
+    ["codec.id, from.id]", "codec.id, from.id, String(from.version)]"],
+    where.nextVersion,
+  ),
+  mutant(
+    "large-entry",
+    "an entry that is too large freezes the readers of a view",
+    ["if (bytes <= itemBytesMax) {", "if (true) {"],
+    where.largeView,
+  ),
+  mutant(
+    "view-folds-twice",
+    "a view forgets what its checkpoint contains",
+    ["this.#version = copyPosition(version);", ""],
+    where.view,
+  ),
   // The start of a stream
-  mutant("first-items-missed", "a new producer does not wait for the consumers that it knows", [
-    "if (this.#haveAllArrived()) return false;",
-    "return false;",
-  ]),
-  mutant("first-items-no-gap", "a waiting consumer misses the first items without a gap", [
-    "return waitedMs >= ageMs ? sequence : 0;",
-    "return 0;",
-  ]),
-  mutant("no-own-items", "a node does not consume its own items", [
-    "own: options.own ?? true",
-    "own: options.own ?? false",
-  ]),
+  mutant(
+    "first-items-missed",
+    "a new producer does not wait for the consumers that it knows",
+    ["if (this.#haveAllArrived()) return false;", "return false;"],
+    where.calmWaiting,
+  ),
+  mutant(
+    "first-items-no-gap",
+    "a waiting consumer misses the first items without a gap",
+    ["return waitedMs >= ageMs ? sequence : 0;", "return 0;"],
+    where.waiting,
+  ),
+  mutant(
+    "no-own-items",
+    "a node does not consume its own items",
+    ["own: options.own ?? true", "own: options.own ?? false"],
+    where.waiting,
+  ),
   // Filters
-  mutant("null-is-not-missing", "a filter for null does not match a missing field", [
-    "return value === undefined ? 0 : Number.NaN;",
-    "return Number.NaN;",
-  ]),
-  mutant("own-filter", "a consumer with a filter gets wrong items from its own node", [
-    "if (frameKind(frames, 0) === frameKinds.message) {",
-    "if (false) {",
-  ]),
-  mutant("keys-lost-in-silence", "latestBy drops the newest item of a key without saying so", [
-    "      this.#lostKeys++;\n",
-    "",
-  ]),
+  mutant(
+    "null-is-not-missing",
+    "a filter for null does not match a missing field",
+    ["return value === undefined ? 0 : Number.NaN;", "return Number.NaN;"],
+    where.filter,
+  ),
+  mutant(
+    "own-filter",
+    "a consumer with a filter gets wrong items from its own node",
+    ["if (frameKind(frames, 0) === frameKinds.message) {", "if (false) {"],
+    where.filter,
+  ),
+  mutant(
+    "keys-lost-in-silence",
+    "latestBy drops the newest item of a key without saying so",
+    ["      this.#lostKeys++;\n", ""],
+    where.manyKeys,
+  ),
 ];

@@ -24,11 +24,16 @@ export interface Outcome {
   readonly hash: number;
 }
 
+/** The processes and roles in the story of a seed. */
+export function planOf(seed: number): Plan {
+  const weather = seed % 8 === 0 ? "calm" : seed % 8 === 4 ? "deploys" : "faults";
+  return drawPlan(new Dice(new World({ seed }).random("plan")), weather);
+}
+
 /** Plays the story of a seed under virtual time. `trace` gets a line for each event, fault and warning. */
 export async function simulate(seed: number, trace?: (line: string) => void): Promise<Outcome> {
   const world = new World({ seed });
-  const weather = seed % 8 === 0 ? "calm" : seed % 8 === 4 ? "deploys" : "faults";
-  const plan = drawPlan(new Dice(world.random("plan")), weather);
+  const plan = planOf(seed);
   trace?.(JSON.stringify(plan));
   const model = new Model(plan);
   const stage = new SimulatedStage(world, model, trace);
