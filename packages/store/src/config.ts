@@ -97,6 +97,12 @@ export const gapTimeoutMsDefault = 2_000;
  */
 export const keeperReturnMsDefault = 30_000;
 
+/**
+ * A reader waits as long for a history that is in the catalog and does not answer, but only while it holds back fewer
+ * bytes of live items than this: the producer may still be sending, and must not be slowed down.
+ */
+export const keeperWaitBytesMax = 2 * 1024 * 1024;
+
 /** Like {@link gapTimeoutMsDefault}, for a node that retains the stream: it must not make its producers wait. */
 export const retainGapTimeoutMs = 500;
 

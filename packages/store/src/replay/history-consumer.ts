@@ -62,7 +62,8 @@ export interface HistoryConsumeOptions {
   readonly tuning?: {
     /**
      * Time in milliseconds to wait for nodes that do not answer or do not have a missing item yet, before it
-     * is reported as a gap. Default: 2,000; but 30,000 while no node retains the stream of a producer with `confirm`.
+     * is reported as a gap. Default: 2,000; but 30,000 for the items of a producer with `confirm`, while no node
+     * retains the stream or one does not answer.
      */
     readonly gapTimeoutMs?: number;
     /** Bytes in flight from each producer and each history. Default: 4 MiB. */

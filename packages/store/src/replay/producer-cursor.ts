@@ -1,5 +1,5 @@
 import { backoffMs, type PeerId } from "@mosaik/primitives";
-import { discoveryGraceMs, liveGapItemsMax, pollMs } from "../config.ts";
+import { discoveryGraceMs, keeperWaitBytesMax, liveGapItemsMax, pollMs } from "../config.ts";
 import type { Frames } from "../frames.ts";
 import type { Offset } from "../position.ts";
 import { type Holder, type Holdings, MissingRanges } from "./holdings.ts";
@@ -378,7 +378,10 @@ export class ProducerCursor<Source> {
     if (this.#blocked?.isEnd !== isEnd) this.#blocked = blockedAt(now, isEnd, now);
     if (isEnd) return this.#waitAtEnd(now, holdings);
     const { since } = this.#blocked;
-    const answersBy = since + this.#answerTimeoutMs;
+    // A keeper that this node cannot reach may stay in the catalog, and still has the confirmed items.
+    const waitsForKeeper = this.#live?.isKept === true && this.#heldBytes < keeperWaitBytesMax;
+    const keeperMs = waitsForKeeper && holdings.size > 0 ? this.#keeperReturnMs : 0;
+    const answersBy = since + Math.max(this.#answerTimeoutMs, keeperMs);
     if (!this.#isFresh(holdings, since, now) && now < answersBy) return this.#list(now, answersBy);
     // A keeper that has just started holds live items back while it looks for earlier ones, and reports none of them.
     const caughtUpBy = since + this.#catchUpMs;
