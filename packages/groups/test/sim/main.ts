@@ -9,7 +9,7 @@ import type { SimPlan } from "./simulation.ts";
  *   pnpm sim groups --seeds 2000 [--from 1] [--json]    many seeds
  *   pnpm sim groups --seed 7 [--trace] [--shrink]       repeats one seed
  *   pnpm sim groups --plan '{"seed":7,"injections":["3"]}' one seed, reduced
- *   pnpm sim groups --mutants [--seeds 200] [--only X,Y] planted bugs, up to N seeds each
+ *   pnpm sim groups --mutants [--seeds 1000] [--only X,Y] planted bugs, up to N seeds each
  *   pnpm sim groups --planted X --seed 7 [--trace]      one seed with a planted bug
  *
  * Fails if there was a violation, if 2,000 seeds or more did not reach every goal, or if a planted
@@ -115,7 +115,7 @@ async function main(): Promise<boolean> {
     const found = await search(planted, Number(values.seeds ?? 200), Number(values.from));
     return say(JSON.stringify(found));
   }
-  if (values.mutants) return huntAll(Number(values.seeds ?? 200));
+  if (values.mutants) return huntAll(Number(values.seeds ?? 1_000));
   return runMany(Number(values.from), Number(values.seeds ?? 200));
 }
 
