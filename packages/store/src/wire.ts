@@ -158,6 +158,8 @@ const Version = v.object({
   kind: v.literal("version"),
   offsets,
   more: v.boolean(),
+  /** True if the offsets are where earlier runs were left. All of them come before a version if any has changed. */
+  isLeft: v.optional(v.literal(true)),
   /** Number of items that are known to be missing in the view. */
   missed: count(0),
 });

@@ -3,12 +3,7 @@ import { msgpackCodec } from "@mosaik/primitives/msgpack";
 import * as v from "valibot";
 import { groupLimits, producerRunsMax } from "../config.ts";
 import type { BlockLog } from "../history/block-storage.ts";
-import { compareOffsets, type Offset, type Position } from "../position.ts";
-
-/** How far a consumer group has come in one run: it has finished all items before this one, or was told of a gap. */
-export interface RunOffset extends Offset {
-  readonly producer: PeerId;
-}
+import { compareOffsets, type Position, type RunOffset } from "../position.ts";
 
 /** How far a consumer group has come. */
 export interface GroupPosition {

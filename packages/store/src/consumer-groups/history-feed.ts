@@ -2,11 +2,11 @@ import type { PeerPredicate } from "@mosaik/discovery";
 import type { Timer } from "@mosaik/primitives";
 import type { StreamIdentity } from "@mosaik/streams";
 import { framesCost, type GroupFeed, isDefinition, type KeptGroup } from "@mosaik/streams/advanced";
-import { groupLimits, type HistoryEnvironment, producerRunsMax } from "../config.ts";
+import { groupLimits, type HistoryEnvironment } from "../config.ts";
 import type { RetainedRun } from "../history/retained-blocks.ts";
-import { type Position, reaches } from "../position.ts";
+import { firstRunOf, type Position, type RunOffset, reaches } from "../position.ts";
 import { ReplayReader } from "../replay/replay-reader.ts";
-import type { GroupPositions, RunOffset } from "./group-positions.ts";
+import type { GroupPositions } from "./group-positions.ts";
 
 /** What the feeds of all groups of a stream share. */
 export interface FeedingKeeper {
@@ -56,8 +56,7 @@ export class HistoryFeed implements GroupFeed {
     const { environment, definition, positions, servers, absentKeeperMs } = this.#keeper;
     const offsets = positions.get(this.group.name);
     const byProducer = Map.groupBy(offsets, ({ producer }) => producer);
-    // The offsets of runs before this one have been forgotten.
-    const firstRun = offsets.length < producerRunsMax ? "" : (offsets[0]?.incarnation ?? "");
+    const firstRun = firstRunOf(offsets);
     this.#reader = new ReplayReader({
       environment,
       definition,

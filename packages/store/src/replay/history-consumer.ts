@@ -18,7 +18,7 @@ import {
   keeperReturnMsDefault,
 } from "../config.ts";
 import { type PeersByRole, peersByRole } from "../peers.ts";
-import type { Position } from "../position.ts";
+import { firstRunOf, type Position, PositionWithRuns } from "../position.ts";
 import { type HistoryDelivery, ReplayInbox } from "./replay-inbox.ts";
 import { ReplayReader } from "./replay-reader.ts";
 import type { StartPosition } from "./start-position.ts";
@@ -250,8 +250,12 @@ function startOf(start: HistoryStart): (producer: PeerId) => StartPosition {
   checkOptions("start", start, { offset: true, sinceMs: true, last: true, position: true });
   if ("position" in start) {
     return (producer) => {
-      const offset = start.position.get(producer);
-      return offset === undefined ? { kind: "first" } : { kind: "at", offset };
+      const { position } = start;
+      const offset = position.get(producer);
+      if (offset === undefined) return { kind: "first" };
+      if (!(position instanceof PositionWithRuns)) return { kind: "at", offset };
+      const left = position.left.filter((run) => run.producer === producer);
+      return { kind: "at", offset, earlier: { firstRun: firstRunOf(position.left), left } };
     };
   }
   const [[name, value] = ["start", Number.NaN]] = Object.entries(start);

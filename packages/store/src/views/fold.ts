@@ -1,6 +1,6 @@
 import { detached, encodeUtf8, type PeerId } from "@mosaik/primitives";
-import { viewKeyBytesMax } from "../config.ts";
-import type { Position } from "../position.ts";
+import { producerRunsMax, viewKeyBytesMax } from "../config.ts";
+import { compareOffsets, firstRunOf, type Position, type RunOffset } from "../position.ts";
 import type { HistoryDelivery } from "../replay/replay-inbox.ts";
 import type { FoldContext, ViewDefinition } from "./define-view.ts";
 import { copyPosition, newEntries, type ViewState } from "./view-state.ts";
@@ -17,6 +17,8 @@ export class Fold<Item, Value> {
   readonly #onError: (error: unknown) => void;
   #entries = newEntries<Value>();
   #version = copyPosition(new Map());
+  /** Where earlier runs were left, the oldest first. It is replaced, never changed. */
+  #left: readonly RunOffset[] = [];
   #missed = 0;
   #changed = new Set<string>();
 
@@ -26,10 +28,36 @@ export class Fold<Item, Value> {
   }
 
   /** Continues from a state. */
-  restore({ entries, version, missed }: ViewState<Value>): void {
+  restore(state: ViewState<Value>): void {
+    const { entries, version, left = [] } = state;
+    const missed = this.missedIn(state);
+    const unknown = this.#unknownTo(state);
+    this.#left = left;
+    for (const { run } of unknown) this.#leave(run);
     this.#entries = entries.clone();
     this.#version = copyPosition(version);
     this.#missed = missed;
+  }
+
+  /** The items that a state lacks: those that it counts, and those of earlier runs that only this fold knows of. */
+  missedIn(state: ViewState<Value>): number {
+    return this.#unknownTo(state).reduce((sum, { items }) => sum + items, state.missed);
+  }
+
+  /** The runs that a state has left earlier than this fold, or has passed without knowing them. */
+  #unknownTo({ version, left = [] }: ViewState<Value>): { run: RunOffset; items: number }[] {
+    const ends = new Map(left.map((run) => [run.producer + run.incarnation, run.sequence]));
+    return this.#left.flatMap((run) => {
+      const { producer, incarnation, sequence } = run;
+      const isPassed = incarnation < (version.get(producer)?.incarnation ?? "");
+      const items = sequence - (ends.get(producer + incarnation) ?? 0);
+      return isPassed && incarnation >= firstRunOf(left) && items > 0 ? { run, items } : [];
+    });
+  }
+
+  #leave(run: RunOffset): void {
+    const others = this.#left.filter((each) => !isSameRun(each, run));
+    this.#left = [...others, run].sort(compareOffsets).slice(-producerRunsMax);
   }
 
   /** Number of items that are known to be missing. */
@@ -45,7 +73,12 @@ export class Fold<Item, Value> {
   /** An immutable copy of the current state. */
   snapshot(): ViewState<Value> {
     const entries = this.#entries.clone();
-    return { entries, version: copyPosition(this.#version), missed: this.#missed };
+    return {
+      entries,
+      version: copyPosition(this.#version),
+      left: this.#left,
+      missed: this.#missed,
+    };
   }
 
   /** The keys that changed since the previous call. */
@@ -60,8 +93,12 @@ export class Fold<Item, Value> {
     if (delivery.kind === "initial-state") return;
     const { producer, incarnation } = delivery;
     if (delivery.kind === "gap" && delivery.reason === "late") {
-      this.#missed += (delivery.to ?? delivery.from) - delivery.from;
-      return;
+      // A state that was taken over may already have these items, or count them.
+      const run = { producer, incarnation, sequence: delivery.to ?? delivery.from };
+      const known = this.#left.find((each) => isSameRun(each, run))?.sequence ?? 0;
+      if (run.sequence <= known) return;
+      this.#missed += run.sequence - Math.max(known, delivery.from);
+      return this.#leave(run);
     }
     const first = this.#firstNew(producer, incarnation);
     if (delivery.kind === "gap") {
@@ -111,8 +148,13 @@ export class Fold<Item, Value> {
     const offset = this.#version.get(producer);
     if (offset === undefined) this.#version.set(producer, { incarnation, sequence });
     else {
+      if (offset.incarnation !== incarnation) this.#leave({ producer, ...offset });
       offset.incarnation = incarnation;
       offset.sequence = sequence;
     }
   }
+}
+
+function isSameRun(a: RunOffset, b: RunOffset): boolean {
+  return a.producer === b.producer && a.incarnation === b.incarnation;
 }

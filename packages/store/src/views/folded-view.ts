@@ -11,7 +11,7 @@ import { frameHeaderBytes } from "@mosaik/transport/advanced";
 import { type NodeEnvironment, repairGapTimeoutMs, snapshotWaitMs } from "../config.ts";
 import type { History } from "../history.ts";
 import type { PeersByRole } from "../peers.ts";
-import { reaches } from "../position.ts";
+import { PositionWithRuns, reaches } from "../position.ts";
 import type { HistoryConsumer } from "../replay/history-consumer.ts";
 import type { CheckpointStorage } from "./checkpoint-storage.ts";
 import type { ViewDefinition } from "./define-view.ts";
@@ -181,8 +181,9 @@ export class FoldedView<Item, Value> extends View<Value> {
   /** Folds the stream from the current version on. */
   #run(): void {
     const { peers, allow = () => true } = this.#options;
+    const { version, left = [] } = this.#fold.snapshot();
     const replay = this.#environment.history.consume(this.#definition.from, {
-      start: { position: this.#fold.snapshot().version },
+      start: { position: new PositionWithRuns(version, left) },
       own: true,
       peers: { ...peers, serve: this.#trustedServers },
     });
@@ -228,6 +229,9 @@ export class FoldedView<Item, Value> extends View<Value> {
       },
       get version() {
         return state().version;
+      },
+      get left() {
+        return state().left ?? [];
       },
       get missed() {
         return state().missed;
@@ -291,7 +295,7 @@ export class FoldedView<Item, Value> extends View<Value> {
    * contains already are skipped afterwards.
    */
   #considerState(state: ViewState<Value>): void {
-    if (this.#closed || state.missed >= this.#fold.missed) return;
+    if (this.#closed || this.#fold.missedIn(state) >= this.#fold.missed) return;
     this.#pause ??= this.#startPause();
     if (!reaches(state.version, this.#fold.version)) return;
     const before = [...this.state.entries.keys()];

@@ -14,6 +14,7 @@ import { framesCost, itemBytesMax, ReceiveCredit } from "@mosaik/streams/advance
 import type { LinkListener } from "@mosaik/transport";
 import {
   type NodeEnvironment,
+  producerRunsMax,
   serverBackoff,
   serverStallMs,
   serverTimeoutFactorMax,
@@ -23,7 +24,7 @@ import {
   viewWindowBytes,
   watchedKeysMax,
 } from "../config.ts";
-import { type Offset, reaches } from "../position.ts";
+import { type Offset, type RunOffset, reaches } from "../position.ts";
 import { type ViewLink, type ViewMessage, ViewProtocol } from "../wire.ts";
 import type { ViewDefinition } from "./define-view.ts";
 import { View } from "./view.ts";
@@ -205,6 +206,9 @@ class ServerConnection<Value> implements LinkListener<ViewMessage> {
   readonly #omitted = new Set<string>();
   #changed: Set<string> | "all" = "all";
   #version = new Map<PeerId, Offset>();
+  /** Where earlier runs were left, and the list that replaces it with the next version. */
+  #left: readonly RunOffset[] = [];
+  #nextLeft: RunOffset[] | undefined;
   #hasDelivered = false;
   #wasSlow = false;
   #isOver = false;
@@ -271,14 +275,22 @@ class ServerConnection<Value> implements LinkListener<ViewMessage> {
     if (message.kind !== "version" || this.#version.size > producersMax) {
       return this.#link?.close("protocol-violation");
     }
+    if (message.isLeft) this.#nextLeft ??= [];
+    if ((this.#nextLeft?.length ?? 0) > producerRunsMax)
+      return this.#link?.close("protocol-violation");
     for (const { producer, incarnation, sequence } of message.offsets) {
       const offset = { incarnation: encodeHex(incarnation), sequence };
-      this.#version.set(decodeId<PeerId>(producer), offset);
+      const peer = decodeId<PeerId>(producer);
+      if (message.isLeft) this.#nextLeft?.push({ producer: peer, ...offset });
+      else this.#version.set(peer, offset);
     }
     if (message.more) return;
     this.#timer?.cancel();
     this.#owedSince = undefined;
+    this.#left = this.#nextLeft ?? this.#left;
+    this.#nextLeft = undefined;
     const state = {
+      left: this.#left,
       entries: this.#entries.clone(),
       version: this.#version,
       missed: message.missed,

@@ -11,7 +11,7 @@ import {
 import { framesCost, SendCredit } from "@mosaik/streams/advanced";
 import type { LinkListener } from "@mosaik/transport";
 import { type NodeEnvironment, viewChunkBytes, viewWindowBytes } from "../config.ts";
-import type { Position } from "../position.ts";
+import type { Position, RunOffset } from "../position.ts";
 import { ReaderAcceptor } from "../reader-acceptor.ts";
 import {
   type OpenView,
@@ -25,6 +25,7 @@ import {
 export interface ServedView {
   readonly keys: Iterable<string>;
   readonly version: Position;
+  readonly left: readonly RunOffset[];
   readonly missed: number;
   /** The data frame of an entry with its current value, or of the news that it cannot be sent. Never throws. */
   frameOf(key: string): Uint8Array;
@@ -147,6 +148,7 @@ class ViewConnection implements LinkListener<ViewMessage> {
   readonly #credit = new SendCredit(viewWindowBytes);
   readonly #waiting: Set<string>;
   #isVersionDue = true;
+  #sentLeft: readonly RunOffset[] = [];
 
   constructor(link: ViewLink, view: ServedView, onClosed: () => void) {
     this.#link = link;
@@ -218,16 +220,27 @@ class ViewConnection implements LinkListener<ViewMessage> {
   }
 
   #sendVersion(): void {
-    const { version, missed } = this.#view;
-    const all = [...version].map(([producer, { incarnation, sequence }]) => ({
+    const { version, left } = this.#view;
+    if (left !== this.#sentLeft && left.length + this.#sentLeft.length > 0)
+      this.#sendOffsets(left, true);
+    this.#sentLeft = left;
+    this.#sendOffsets(
+      [...version].map(([producer, offset]) => ({ producer, ...offset })),
+      false,
+    );
+  }
+
+  #sendOffsets(runs: readonly RunOffset[], isLeft: boolean): void {
+    const { missed } = this.#view;
+    const all = runs.map(({ producer, incarnation, sequence }) => ({
       producer: encodeId(producer),
       incarnation: decodeHex(incarnation),
       sequence,
     }));
     for (let at = 0; at === 0 || at < all.length; at += offsetsPerMessage) {
       const offsets = all.slice(at, at + offsetsPerMessage);
-      const more = at + offsetsPerMessage < all.length;
-      this.#link.send({ kind: "version", offsets, more, missed });
+      const more = isLeft || at + offsetsPerMessage < all.length;
+      this.#link.send({ kind: "version", offsets, more, missed, ...(isLeft && { isLeft }) });
     }
   }
 }

@@ -10,7 +10,7 @@ import { msgpackCodec } from "@mosaik/primitives/msgpack";
 import { SortedTree } from "@mosaik/primitives/sorted-tree";
 import { frame, frameHeaderBytes, frameKinds, frameLength } from "@mosaik/transport/advanced";
 import { viewChunkBytes, viewKeyBytesMax } from "../config.ts";
-import type { Offset, Position } from "../position.ts";
+import type { Offset, Position, RunOffset } from "../position.ts";
 
 /** The entries of a view at a version. Immutable. */
 export interface ViewState<Value> {
@@ -18,6 +18,8 @@ export interface ViewState<Value> {
   readonly version: Position;
   /** Number of items that are known to be missing. */
   readonly missed: number;
+  /** Where the runs before those of the version were left, the oldest first. Default: there are none. */
+  readonly left?: readonly RunOffset[];
   /** The keys of entries that the view has but its server could not send. Default: none. */
   readonly omitted?: ReadonlySet<string>;
 }
@@ -137,11 +139,11 @@ export function* encodeCheckpoint<Value>(
 }
 
 function* framesOf<Value>(
-  { entries, version, missed }: ViewState<Value>,
+  { entries, version, missed, left = [] }: ViewState<Value>,
   codec: Codec<Value>,
 ): Generator<Uint8Array> {
   const offsets = [...version].map(([producer, at]) => [producer, at.incarnation, at.sequence]);
-  const head = msgpackCodec.encode([checkpointFormat, entries.size, missed, offsets]);
+  const head = msgpackCodec.encode([checkpointFormat, entries.size, missed, offsets, left]);
   yield frame(frameKinds.data, head);
   for (const [key, value] of entries.entries()) yield encodeEntry({ key, value }, codec);
 }
@@ -173,13 +175,13 @@ export function* decodeCheckpoint<Value>(
     yield undefined;
   }
   if (at !== bytes.byteLength || entries.size !== head.size) return undefined;
-  return { entries, version: head.version, missed: head.missed };
+  return { entries, version: head.version, missed: head.missed, left: head.left };
 }
 
 function decodeHead(bytes: Uint8Array) {
   const decoded = msgpackCodec.decode(bytes);
   if (!decoded.ok || !Array.isArray(decoded.value)) return undefined;
-  const [format, size, missed, offsets] = decoded.value;
+  const [format, size, missed, offsets, left = []] = decoded.value;
   if (format !== checkpointFormat) {
     throw new RangeError(
       `the checkpoint has format ${format}, and this release reads format ${checkpointFormat}`,
@@ -190,5 +192,5 @@ function decodeHead(bytes: Uint8Array) {
   const version = new Map<PeerId, Offset>(
     offsets.map(([producer, incarnation, sequence]) => [producer, { incarnation, sequence }]),
   );
-  return { size: Number(size), missed: Number(missed), version };
+  return { size: Number(size), missed: Number(missed), version, left: left as RunOffset[] };
 }

@@ -12,6 +12,7 @@ const regressions: readonly (readonly [seed: number, bug: string])[] = [
   [136, "a keeper restarted a group that had not come further anywhere else"],
   [319, "a group passed over items that a keeper was about to store"],
   [803, "a group passed over a run of a producer without a gap"],
+  [1163, "a view that started from another one did not count a run that turned up later"],
 ];
 
 // More seeds: pnpm sim streams --seeds 200
