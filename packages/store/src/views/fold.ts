@@ -44,18 +44,19 @@ export class Fold<Item, Value> {
     return this.#unknownTo(state).reduce((sum, { items }) => sum + items, state.missed);
   }
 
-  /** The runs that a state has left earlier than this fold, or has passed without knowing them. */
+  /** The runs that this fold has left and a state knows less of. The replay will not mention their items again. */
   #unknownTo({ version, left = [] }: ViewState<Value>): { run: RunOffset; items: number }[] {
     const ends = new Map(left.map((run) => [run.producer + run.incarnation, run.sequence]));
+    for (const [producer, at] of version) ends.set(producer + at.incarnation, at.sequence);
     return this.#left.flatMap((run) => {
       const { producer, incarnation, sequence } = run;
-      const isPassed = incarnation < (version.get(producer)?.incarnation ?? "");
       const items = sequence - (ends.get(producer + incarnation) ?? 0);
-      return isPassed && incarnation >= firstRunOf(left) && items > 0 ? { run, items } : [];
+      return incarnation >= firstRunOf(left) && items > 0 ? { run, items } : [];
     });
   }
 
   #leave(run: RunOffset): void {
+    if (this.#left.some((each) => isSameRun(each, run) && each.sequence >= run.sequence)) return;
     const others = this.#left.filter((each) => !isSameRun(each, run));
     this.#left = [...others, run].sort(compareOffsets).slice(-producerRunsMax);
   }

@@ -13,6 +13,7 @@ const regressions: readonly (readonly [seed: number, bug: string])[] = [
   [319, "a group passed over items that a keeper was about to store"],
   [803, "a group passed over a run of a producer without a gap"],
   [1163, "a view that started from another one did not count a run that turned up later"],
+  [2018, "a view forgot a late gap when it took over another state"],
 ];
 
 // More seeds: pnpm sim streams --seeds 200
