@@ -113,11 +113,11 @@ export function inspectable(thrown: unknown): unknown {
   try {
     let value = thrown;
     for (let depth = 0; depth < causesMax && value !== undefined; depth++) {
-      // Only whether these operations throw matters, not what they return.
-      String(value);
-      Reflect.has(Object(value), brand);
+      // Only whether these operations throw matters. Bundlers remove a plain call whose result is unused.
+      Reflect.apply(String, undefined, [value]);
+      Reflect.apply(isMosaikError, undefined, [value]);
       if (!(value instanceof Error)) break;
-      String(value.stack);
+      Reflect.apply(String, undefined, [value.stack]);
       value = value.cause;
     }
     return thrown;
