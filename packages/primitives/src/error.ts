@@ -105,7 +105,7 @@ const causesMax = 8;
  * try {
  *   throw Object.create(null);
  * } catch (thrown) {
- *   console.log(`The job failed: ${inspectable(thrown)}`);
+ *   console.log(String(inspectable(thrown))); // Error: the thrown value cannot be inspected: {}
  * }
  * ```
  */
