@@ -1,13 +1,16 @@
 import { MosaikError } from "@mosaik/primitives";
 
-/** Wait for a lock, ms: a tab that was closed or reloaded releases it a moment later. */
-const lockTimeoutMs = 1_000;
+/**
+ * How long to wait for a lock, in milliseconds. A tab that was closed or reloaded releases its lock a
+ * moment later, which can take more than a second on a busy machine.
+ */
+const lockTimeoutMs = 3_000;
 
 /**
  * Takes a lock that one tab or worker of the origin can hold, by its name. The browser frees it when
  * the tab or worker is gone. Resolves with a function that releases it.
  *
- * @throws `STORAGE_LOCKED` if another tab holds it for longer than a second.
+ * @throws `STORAGE_LOCKED` if another tab holds it for longer than three seconds.
  * @example
  * ```ts
  * // not run: needs a browser
