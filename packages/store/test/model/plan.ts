@@ -68,7 +68,7 @@ export type Role = (
   readonly afterMs: number;
 };
 
-export interface ProcessPlan {
+interface ProcessPlan {
   readonly roles: readonly Role[];
   /** False if it has a new peer id after each restart. */
   readonly keepsId: boolean;

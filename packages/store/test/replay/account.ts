@@ -13,7 +13,7 @@ export function numbered(number: number, bytes = 100): Uint8Array {
 }
 
 /** The number in an item. */
-export function numberOf(item: Uint8Array): number {
+function numberOf(item: Uint8Array): number {
   return new DataView(item.buffer, item.byteOffset).getUint32(0);
 }
 
