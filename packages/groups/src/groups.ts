@@ -60,7 +60,8 @@ export interface JoinOptions<Command, Result, Query, Answer, Input = Command> {
    * - A number `n`: any `n` members that meet. **At most `2 * n - 1` nodes may take part: with
    * more, two halves that cannot see each other may create two groups (split brain).**
    * - Names, each a peer id or a tag of one node: exactly these nodes, however many others there
-   * are. With one name that node bootstraps the group alone.
+   * are. With one name that node bootstraps the group alone, and without `bootstrapDelayMs`: it
+   * waits for its seeds and for the members that they know, but not for nodes that mDNS may find.
    *
    * Required with durable storage. Default in memory: 1. Groups in memory that were bootstrapped
    * apart merge when they meet.

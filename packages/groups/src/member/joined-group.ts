@@ -11,7 +11,7 @@ import { closeWaitMs, reopenBackoff, settleWaitMs } from "../config.ts";
 import type { GroupMember, GroupStatus, Preference } from "../groups.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
 import { type InstanceId, isMemoryInstance, noInstance } from "../raft/membership.ts";
-import { closingVotersMin } from "../raft/membership-changes.ts";
+import { closingVotersMin, staysAlone } from "../raft/membership-changes.ts";
 import type { StoredState } from "../raft/node.ts";
 import type { GroupLog, LogStorage } from "../storage/port.ts";
 import type { Predecessor } from "./departure.ts";
@@ -266,7 +266,8 @@ export class JoinedGroup {
     if (canLeave())
       await member.departure.leave(durable ? "retired" : "removed", withinMs, isPossible);
     const leads = member.status.value.leader === member.id;
-    if (leads && member.departure.staying.length > 0) await member.departure.handOver(electionMs);
+    const hasSuccessor = member.departure.staying.some(({ voting }) => voting);
+    if (leads && hasSuccessor) await member.departure.handOver(electionMs);
   }
 
   async #leave(member: AnyMember): Promise<void> {
@@ -411,5 +412,7 @@ function canBeSpared(member: AnyMember, durable: boolean, leaderlessMsMax: numbe
   const isSpare = (one: GroupMember): boolean =>
     one.kind === "data" && !one.voting && (one.durable || isMemoryInstance(instance));
   const voters = members.filter(({ voting }) => voting);
-  return own.voting && (voters.length > closingVotersMin || staying.some(isSpare));
+  const spares = staying.filter(isSpare).length;
+  if (staysAlone(voters.length, spares, member.limits.minVoters)) return false;
+  return own.voting && (voters.length > closingVotersMin || spares > 0);
 }

@@ -13,6 +13,7 @@ import { alarmsMax, conflictHeartbeats, conflictsMax, currentHeartbeats } from "
 import type { GroupAlarm, GroupMember, GroupStatus } from "../groups.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
 import { findMember, isMemoryInstance, type MemberId, peerOf } from "../raft/membership.ts";
+import { staysAlone } from "../raft/membership-changes.ts";
 import type { RaftStatus } from "../raft/node.ts";
 import type { GroupProblems } from "./group-problems.ts";
 
@@ -224,7 +225,10 @@ export class GroupStatusSource {
     const voters = members.filter(({ voting }) => voting);
     const isSpare = ({ kind, voting, bonded, durable }: GroupMember): boolean =>
       kind === "data" && !voting && bonded && (durable || isMemoryInstance(raft.instance));
-    const isWaiting = voters.length < raft.limits.votersMax && members.some(isSpare);
+    const { minVoters, votersMax } = raft.limits;
+    const spares = members.filter(isSpare).length;
+    const isWaiting =
+      voters.length < votersMax && spares > 0 && !staysAlone(voters.length, spares, minVoters);
     return !isWaiting && !raft.isChanging && voters.every(({ id, bonded }) => id === me || bonded);
   }
 

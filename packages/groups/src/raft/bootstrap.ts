@@ -88,6 +88,17 @@ export class GroupBootstrap {
     this.#sightings.set(from, { hello, seenMs: core.now });
   }
 
+  /**
+   * Skips the bootstrap delay if this node is the only named founder, because no other node can
+   * propose a group meanwhile. Every node in sight must first have said whether the group exists.
+   */
+  startIfOnlyFounder(core: Core): void {
+    if (core.namedFounders?.place !== 1 || core.limits.founders !== 1) return;
+    if (core.acceptor !== undefined) return; // further attempts keep their pauses
+    if (![...core.bonds.keys()].every((id) => this.#sightings.has(id))) return;
+    if (obstacleFor(core, this.#inSight(core)) === undefined) this.#deadlineMs = core.now;
+  }
+
   /** Proposes a genesis record if the delay is over and there is no obstacle. */
   tick(core: Core): void {
     if (core.now >= this.#repeatAtMs) this.#ask(core);

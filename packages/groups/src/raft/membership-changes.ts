@@ -23,7 +23,7 @@ import type { Core, Leader } from "./state.ts";
  * 2. A spare becomes a voter if there are too few, or if a voter is about to leave. At most one
  *    witness votes: entries that only two witnesses have could not be distinguished from committed
  *    ones (R12). In-memory members vote only in a group that such members bootstrapped. A node that
- *    runs twice has one vote.
+ *    runs twice has one vote. With `minVoters: 1`, a lone voter waits for two spares.
  * 3. A member that asks to leave is removed or demoted.
  * 4. A silent voter becomes a learner, as long as `minVoters` remain; one in memory that cannot be
  *    reached does so at once if another member wants to leave.
@@ -129,10 +129,19 @@ const promoted: Plan = function* (core, leader, current) {
   const staying = voters.filter((voter) => !isGoing(core, leader, current, voter));
   const { minVoters, votersMax } = core.limits;
   if (staying.length >= votersMax) return;
-  for (const spare of sparesFor(core, leader, current, staying)) {
-    yield [withMember(current, { ...spare, voting: true }), minVoters];
-  }
+  const spares = sparesFor(core, leader, current, staying);
+  const needsSuccessor = core.leaving.get(core.id) === "removed";
+  if (staysAlone(voters.length, spares.length, minVoters) && !needsSuccessor) return;
+  for (const spare of spares) yield [withMember(current, { ...spare, voting: true }), minVoters];
 };
+
+/**
+ * True if a lone voter keeps the only vote although it has a spare. Two voters stop when either of
+ * them stops, so a group that allows a single voter grows only when it can grow to three.
+ */
+export function staysAlone(voters: number, spares: number, minVoters: number): boolean {
+  return minVoters === 1 && voters === 1 && spares < 2;
+}
 
 /** The members that can get a vote beside those that stay, first those in zones with few voters. */
 function sparesFor(

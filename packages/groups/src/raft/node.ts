@@ -78,7 +78,8 @@ export class RaftNode {
     if (nowMs > core.now) core.now = nowMs;
     if (core.role.state === "leader") checkQuorum(core, core.role);
     this.#handle(input);
-    if (core.bootstrap === undefined || !core.isFounded) return;
+    if (core.bootstrap === undefined) return;
+    if (!core.isFounded) return core.bootstrap.startIfOnlyFounder(core);
     core.bootstrap.finish(core);
     core.bootstrap = undefined;
   }

@@ -69,7 +69,7 @@ export class Core {
   readonly unmetMembers = new Set<MemberId>();
   unmetDeadlineMs = 0;
   /** The ends of the other members' logs, as they say while there is no leader. */
-  readonly logEnds = new Map<MemberId, Pick<Hello, "lastIndex" | "lastTerm" | "voting">>();
+  readonly logEnds = new Map<MemberId, Hello>();
   /** Members that announced that they leave: for good, or giving up only their vote. */
   readonly leaving = new Map<MemberId, "removed" | "retired">();
   /** True if the storage forgets everything when the process stops. */
@@ -153,6 +153,14 @@ export class Core {
     const joinsOnly = this.joinsOnly && !init.stored;
     if (joinsOnly || this.term > storedTerm) this.durability.hardChanged();
     this.resetElectionTimer();
+    // Nobody else can lead, so there is no leader to wait for. A restored copy does wait: it may
+    // have forgotten other voters, and needs the time to meet them (R19).
+    if (this.#isOnlyVoter && !this.isCopy) this.electionDeadlineMs = this.now;
+  }
+
+  get #isOnlyVoter(): boolean {
+    const voters = this.commitQuorums.flat();
+    return this.isPromotable && voters.every((id) => id === this.id);
   }
 
   /**
