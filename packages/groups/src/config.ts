@@ -224,8 +224,8 @@ export const reopenBackoff = { firstMs: 1_000, longestMs: 30_000 } as const;
  */
 export const settleWaitMs = 10_000;
 /**
- * Election timeouts that a learner waits for a leader once all voters of an in-memory group are
- * gone from the catalog. Then it bootstraps the group again with the members that remain.
+ * Election timeouts without a leader after which an in-memory group starts again with the members
+ * that remain, if enough of them do (R22).
  */
 export const orphanElections = 8;
 /** Alarms kept in the status: the latest ones. */

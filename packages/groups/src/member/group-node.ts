@@ -286,7 +286,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.#leaderClient.transfer(to);
   }
 
-  /** True if an in-memory group has had no leader for long, and will never have one again. */
+  /** True if an in-memory group has had no leader for long, and may start again (R22). */
   get #isOrphaned(): boolean {
     const status = this.#statusSource.watch.value;
     const { instance, leader } = status;
@@ -294,11 +294,13 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     if (leader !== undefined || !isMemoryInstance(instance) || !mayBegin) return false;
     const timeoutMs = orphanElections * this.limits.electionMaxMs;
     if (this.staleMs <= timeoutMs) return false;
-    return this.#departed.leaveOrphan({
+    return this.#departed.mayStartAgain({
       id: this.id,
       status,
       isBonded: (member) => this.bonds.has(member),
       isLeaving: (member) => this.#driver.isLeaving(member),
+      company: this.#driver.company,
+      founders: this.limits.founders,
     });
   }
 

@@ -1,6 +1,7 @@
 import type { Discovery, DuplicateNode } from "@mosaik/discovery";
 import { type Clock, condition, MosaikError, type PeerId } from "@mosaik/primitives";
 import type { GroupMember, GroupStatus } from "../groups.ts";
+import type { Company } from "../raft/bootstrap.ts";
 import { isMemoryInstance, isSuccessor, type MemberId } from "../raft/membership.ts";
 import type { RaftEvent } from "../raft/node.ts";
 
@@ -53,6 +54,9 @@ interface Orphan extends Pick<Mover, "id" | "status"> {
   readonly isBonded: (member: MemberId) => boolean;
   /** True if a member has said that it stops. */
   readonly isLeaving: (member: MemberId) => boolean;
+  readonly company: Company;
+  /** The number of nodes that must agree to bootstrap the group. */
+  readonly founders: number;
 }
 
 /** The nodes that have left the network: their members in memory have ended. */
@@ -66,24 +70,31 @@ export class DepartedNodes {
   }
 
   /**
-   * True if a group in memory will never have a leader again: so many voters were stopped or
-   * restarted that the others are not a majority; or this member is a learner, and all voters are
-   * gone according to the catalog.
+   * True if a group in memory that has had no leader for long may start again from this member (R22).
    */
-  leaveOrphan({ id: me, status, isBonded, isLeaving }: Orphan): boolean {
+  mayStartAgain({ id: me, status, isBonded, isLeaving, company, founders }: Orphan): boolean {
     const voters = status.members.filter(({ voting }) => voting);
     if (voters.length === 0) return false; // it has just joined and has no log yet
-    const absent = voters.filter(({ id }) => id !== me && !isBonded(id));
+    if (company.hasLeader || company.nodes < founders) return false;
+    const isAbsent = ({ id }: GroupMember): boolean => id !== me && !isBonded(id);
     // It said that it stops, or its node has left the network, or is back with a new incarnation.
-    const ended = absent.filter(
-      ({ id, peer, bonded }) => bonded || isLeaving(id) || this.#peers.has(peer),
-    );
+    const hasEnded = ({ id, peer, bonded }: GroupMember): boolean =>
+      bonded || isLeaving(id) || this.#peers.has(peer);
+    const absent = voters.filter(isAbsent);
+    const ended = absent.filter(hasEnded);
     if ((voters.length - ended.length) * 2 <= voters.length) return true;
     // Half of the voters are here, and the others can never be a majority.
     if (ended.length > 0 && (voters.length - absent.length) * 2 >= voters.length) return true;
+
+    // From here on there is only silence, which a partition causes just as well as a crash.
     const { peers } = this.#discovery.catalog.value;
     const isGone = ({ peer, bonded }: GroupMember): boolean => bonded || !peers.has(peer);
-    return absent.length === voters.length && absent.every(isGone);
+    if (absent.length < voters.length || !absent.every(isGone)) return false;
+    if (!company.hasNamedFounders) return false;
+    // The silent voters could all be running in a deployment of the size that `founders` protects.
+    if (company.nodes + absent.length - ended.length < 2 * founders) return false;
+    const silent = status.members.filter((member) => isAbsent(member) && !hasEnded(member));
+    return company.nodes > 1 && company.nodes >= silent.length;
   }
 
   async #follow(signal: AbortSignal): Promise<void> {

@@ -2,6 +2,7 @@ import { type Clock, encodeHex, type Logger, type Timer } from "@mosaik/primitiv
 import type { ServiceContext } from "@mosaik/transport";
 import { loopDelayMinMs } from "../config.ts";
 import { encodeFrame, encodeSharedFrame } from "../peers/frames.ts";
+import type { Company } from "../raft/bootstrap.ts";
 import type { RaftLimits } from "../raft/limits.ts";
 import type { Entry, SnapshotMeta } from "../raft/log.ts";
 import {
@@ -120,6 +121,11 @@ export class RaftDriver {
   /** True if no member in sight has more of the log, as far as they have said. */
   get hasLongestLog(): boolean {
     return this.#init.node.hasLongestLog;
+  }
+
+  /** The nodes that this member could start its group again with. */
+  get company(): Company {
+    return this.#init.node.company;
   }
 
   /** True if a member has said that it is about to stop. */

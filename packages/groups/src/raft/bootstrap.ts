@@ -442,6 +442,31 @@ export function adoptAccepted(core: Core, instance: InstanceId): boolean {
   return true;
 }
 
+/** The nodes that a member without a leader could start its group again with. */
+export interface Company {
+  /** The number of nodes in sight that can vote, including this one. */
+  readonly nodes: number;
+  /** True if every named founder is among them, or the founders have no names. */
+  readonly hasNamedFounders: boolean;
+  /** True if one of them follows a leader of this instance. */
+  readonly hasLeader: boolean;
+}
+
+/** The company of a member, as the bonds and the latest hellos show it. */
+export function companyOf(core: Core): Company {
+  const { bonds, logEnds, namedFounders: named, limits } = core;
+  const others = [...bonds].filter(([id, kind]) => kind !== "observer" && !core.leaving.has(id));
+  const hellos = [...logEnds.values()].filter(({ memberKind }) => memberKind !== "observer");
+  const agreeing = hellos.filter(({ founderNames }) => founderNames === named?.key);
+  const places = new Set([named?.place ?? 0, ...agreeing.map(({ founder }) => founder)]);
+  places.delete(0);
+  return {
+    nodes: new Set([core.id, ...others.map(([id]) => id)].map(peerOf)).size,
+    hasNamedFounders: named === undefined || places.size >= limits.founders,
+    hasLeader: hellos.some(({ isLed }) => isLed),
+  };
+}
+
 /**
  * Continues the group as a new instance with this member alone, and with its whole log or a staged
  * snapshot: most voters are gone for good, or an operator restores a state. The others join it like

@@ -1,6 +1,8 @@
 import { invariant } from "@mosaik/primitives";
 import {
   adoptAccepted,
+  type Company,
+  companyOf,
   continueAlone,
   GroupBootstrap,
   greetUnmetMembers,
@@ -161,6 +163,11 @@ export class RaftNode {
   /** True if no member in sight has more of the log, as far as they have said. */
   get hasLongestLog(): boolean {
     return hasLongestLog(this.#core);
+  }
+
+  /** The nodes that this member could start its group again with. */
+  get company(): Company {
+    return companyOf(this.#core);
   }
 
   /** True if a member has said that it is about to stop. */
