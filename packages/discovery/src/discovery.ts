@@ -111,6 +111,11 @@ export interface DuplicateNode {
   readonly addresses: readonly string[];
   /** Those of the other one. */
   readonly otherAddresses: readonly string[];
+  /**
+   * Everything that the other node was seen to offer, even if it has withdrawn it since: ids by the
+   * kind of offer, or `"many"` if there were too many to list.
+   */
+  readonly otherOffers: ReadonlyMap<string, ReadonlySet<Digest> | "many">;
 }
 
 /** The discovery service of a node. */

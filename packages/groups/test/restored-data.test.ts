@@ -141,7 +141,8 @@ describe("a member whose folder was restored to an older state", () => {
       const { online, reason } = at(members.handles, 1).status.value;
       expect({ online, reason }).toEqual({
         online: false,
-        reason: "its data was copied or restored: waiting for a leader or for all voters",
+        reason:
+          "its data was copied or restored, or its key was used twice: waiting for a leader or for all voters",
       });
       await members.start(0);
       await members.settled();
@@ -344,4 +345,44 @@ describe("a cloned machine", () => {
         { seed },
       ),
   );
+});
+
+describe("another node with the key of a member, while a third member is away", () => {
+  /** Runs the other node until the member has noticed it. */
+  async function meet(members: Members, joins: boolean): Promise<void> {
+    const { cluster } = members;
+    members.kill(2);
+    const node = await cluster.node({ secretKey: at(members.keys, 1) });
+    if (joins) await cluster.join(node, { storage: memoryStorage(), founders: 3 });
+    const { duplicate } = at(members.nodes, 1).discovery;
+    await cluster.until(() => duplicate.value !== undefined, 30_000);
+    await cluster.sleep(1_000);
+    await node.close();
+  }
+
+  it("does not stop the group if it has never joined it", () =>
+    inCluster(async (cluster) => {
+      const members = new Members(cluster, { minVoters: 3 });
+      await members.begin();
+      await meet(members, false);
+      expect(await at(members.handles, 1).execute({ add: 1 })).toBe(1);
+    }));
+
+  it("makes the member wait for all voters if it has joined, even after a restart", () =>
+    inCluster(async (cluster) => {
+      const members = new Members(cluster, { minVoters: 3 });
+      await members.begin();
+      await members.write(3);
+      await meet(members, true);
+      members.kill(1);
+      await members.start(1);
+      await cluster.sleep(10_000);
+      expect(at(members.handles, 1).status.value).toMatchObject({
+        online: false,
+        reason: expect.stringContaining("its key was used twice"),
+      });
+      await members.start(2);
+      await members.settled();
+      expect(await members.totals()).toEqual([3, 3, 3]);
+    }));
 });

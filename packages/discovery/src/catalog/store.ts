@@ -20,6 +20,7 @@ import { discoveryMetrics } from "../diagnostics.ts";
 import type { Catalog, DiscoveryEvent, DuplicateNode, PeerEntry } from "../discovery.ts";
 import type { OfferAnswer } from "../offer-queries.ts";
 import { CatalogState, type MergeOutcome, type Moment } from "./catalog.ts";
+import { DuplicateOffers } from "./duplicate-offers.ts";
 import {
   claimedSigner,
   type EntryId,
@@ -120,6 +121,7 @@ export class CatalogStore implements ReplicatedCatalog {
   sourceRepeatMs = 0;
   #duplicateProblem: Disposable | undefined;
   #duplicateAtMs = 0;
+  readonly #duplicateOffers = new DuplicateOffers();
   #clockSetAtMs = Number.NEGATIVE_INFINITY;
   #signed: SignedEntry | undefined;
   /** Time from which on a new coordinate is worth an announcement, monotonic ms. */
@@ -434,6 +436,7 @@ export class CatalogStore implements ReplicatedCatalog {
     if (this.#own.meet(entry, clock.now())) {
       const message = "replacing an entry of this node that it did not sign in this run";
       log.info(message, { version: entry.version });
+      this.#duplicateOffers.add(entry);
       if (this.#own.hasDuplicate) this.#setDuplicate(gone ? undefined : entry.addresses);
       this.#setOwnEntry();
       this.#listener.superseded();
@@ -445,11 +448,15 @@ export class CatalogStore implements ReplicatedCatalog {
     const { clock, log } = this.#context;
     const known = this.duplicate.value;
     this.#duplicateAtMs = clock.monotonic();
-    if (otherAddresses?.join() === known?.otherAddresses.join()) return;
+    const otherOffers = this.#duplicateOffers.all;
+    if (otherAddresses?.join() === known?.otherAddresses.join()) {
+      if (known && known.otherOffers !== otherOffers) this.duplicate.set({ ...known, otherOffers });
+      return;
+    }
     this.#duplicateProblem?.[Symbol.dispose]();
     if (otherAddresses === undefined) return this.duplicate.set(undefined);
     const { addresses } = this.#own.entry;
-    this.duplicate.set({ addresses, otherAddresses });
+    this.duplicate.set({ addresses, otherAddresses, otherOffers });
     const message =
       "another node runs with the secret key of this one, and groups can lose data: stop the copy, and " +
       "start it with an empty folder and a new key";

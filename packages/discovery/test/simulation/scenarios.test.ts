@@ -440,7 +440,7 @@ test("two nodes that run with one key both know the addresses of the other, unti
   await world.run(10_000);
   const duplicates = [first, second].map(({ discovery }) => discovery.duplicate);
   const [address, other] = [[first.address], [second.address]];
-  expect(duplicates.map(({ value }) => value)).toEqual([
+  expect(duplicates.map(({ value }) => value)).toMatchObject([
     { addresses: address, otherAddresses: other },
     { addresses: other, otherAddresses: address },
   ]);

@@ -37,7 +37,7 @@ import type { GroupPolicy, MachineDefinition } from "../state-machine.ts";
 import { ApplyQueue } from "./apply-queue.ts";
 import { ConsistencyCheck } from "./consistency-check.ts";
 import { Departure, type Predecessor } from "./departure.ts";
-import { type Conflict, DepartedNodes, DuplicateWatch } from "./instances.ts";
+import { type Conflict, DepartedNodes, DuplicateWatch, mayBeMember } from "./instances.ts";
 import { MemberZones } from "./member-zones.ts";
 import { OperatorActions } from "./operator-actions.ts";
 import { createRaftNode, RaftDriver, type RaftNodeInit } from "./raft-driver.ts";
@@ -233,11 +233,22 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.#duplicates = new DuplicateWatch({
       duplicate: init.discovery.duplicate,
       clock,
+      // A script that only borrows the key has confirmed nothing in this member's name. Observers
+      // do not announce their groups, so an observer cannot tell.
+      isRival: (other) => kind === "observer" || mayBeMember(other, identity.announced),
       wasMet: predecessor?.hadDuplicate === true,
       met: () => {
         if (!init.isVolatile && kind !== "observer") post({ kind: "duplicate-met" });
       },
-      mustStop: (error, mayContinue) => this.#suspend(error, mayContinue),
+      mustStop: (error, mayContinue) => {
+        // The other node may not have seen yet that this one was a member, so the offer remains.
+        const offer =
+          kind === "observer"
+            ? undefined
+            : init.discovery.offer("group.member", identity.announced);
+        void mayContinue.then(() => offer?.[Symbol.dispose]());
+        this.#suspend(error, mayContinue);
+      },
     });
     this.#watching.push(this.#duplicates, this.#consistency);
   }

@@ -1,5 +1,5 @@
 import type { Discovery, DuplicateNode } from "@mosaik/discovery";
-import { type Clock, condition, MosaikError, type PeerId } from "@mosaik/primitives";
+import { type Clock, condition, type Digest, MosaikError, type PeerId } from "@mosaik/primitives";
 import type { GroupMember, GroupStatus } from "../groups.ts";
 import type { Company } from "../raft/bootstrap.ts";
 import { isMemoryInstance, isSuccessor, type MemberId } from "../raft/membership.ts";
@@ -109,12 +109,20 @@ export class DepartedNodes {
 export interface DuplicateWatchInit {
   readonly duplicate: Discovery["duplicate"];
   readonly clock: Clock;
+  /** True if the other node concerns this member. */
+  readonly isRival: (other: DuplicateNode) => boolean;
   /** True if the member that this one replaces had met the other node. */
   readonly wasMet: boolean;
-  /** Called when another node was met, and this one goes on. */
+  /** Called when another node was met. */
   readonly met: () => void;
   /** Called when this node must stop until the other one is gone. */
   readonly mustStop: (error: MosaikError, mayContinue: Promise<void>) => void;
+}
+
+/** True if a node with the identity of this one may have acted as a member of a group. */
+export function mayBeMember({ otherOffers }: DuplicateNode, announced: Digest): boolean {
+  const groups = otherOffers.get("group.member");
+  return groups === "many" || groups?.has(announced) === true;
 }
 
 /** A watch for another node with the identity of this one, as after a machine was cloned. */
@@ -138,16 +146,18 @@ export class DuplicateWatch implements Disposable {
   }
 
   #look(): void {
-    const { duplicate, met, mustStop } = this.#init;
+    const { duplicate, isRival, met, mustStop } = this.#init;
     if (this.#isClosed) return;
-    const other = duplicate.value;
+    const rivalOf = (node: DuplicateNode | undefined) => (node && isRival(node) ? node : undefined);
+    const other = rivalOf(duplicate.value);
     const isNew = other !== undefined && !this.isMet;
     this.isMet = other !== undefined;
-    if (!givesWay(other)) return isNew ? met() : undefined;
+    if (isNew) met();
+    if (!givesWay(other)) return;
     const reason =
       `another node with the secret key of this one runs at ${other?.otherAddresses.join(" ")}; stop ` +
       "one of them, and start it with a key and a folder of its own";
-    const isAlone = condition(duplicate, (value) => !givesWay(value));
+    const isAlone = condition(duplicate, (value) => !givesWay(rivalOf(value)));
     mustStop(
       new MosaikError("HALTED", reason, { data: { reason } }),
       Promise.resolve(isAlone).catch(() => {}),

@@ -157,6 +157,8 @@ export interface HardState {
   readonly acceptor?: Acceptor;
   /** True until it has joined: its former data was set aside, so it never bootstraps the group. */
   readonly joinsOnly?: boolean;
+  /** True while the log may lack entries that were confirmed in this member's name (R19). */
+  readonly mayHaveLostData?: boolean;
 }
 
 /** The number of a proposal: a later one replaces an earlier one. */

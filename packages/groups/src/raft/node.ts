@@ -407,7 +407,9 @@ function acceptsFrom(core: Core, from: MemberId, { kind, term }: Message): boole
 /** The reason why there is no group here yet. */
 function obstacleOf(core: Core): string | undefined {
   const { bootstrap, observer, instance, obstacle, joins } = core;
-  if (core.isCopy) return "its data was copied or restored: waiting for a leader or for all voters";
+  if (core.isCopy) {
+    return "its data was copied or restored, or its key was used twice: waiting for a leader or for all voters";
+  }
   if (joins !== undefined && !core.isFounded) return `waiting for a leader of instance ${joins}`;
   if (core.joinsOnly && !core.isFounded) {
     return "its former data was set aside: waiting for a member that has the data";

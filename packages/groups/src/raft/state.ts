@@ -138,7 +138,8 @@ export class Core {
     this.rangeDigests = new RangeDigests(this.hash);
     this.freshInstance = init.freshInstance;
     this.isVolatile = init.isVolatile ?? false;
-    this.isCopy = init.isCopy === true && init.stored !== undefined;
+    const wasSuspect = init.stored?.hard.mayHaveLostData === true;
+    this.isCopy = wasSuspect || (init.isCopy === true && init.stored !== undefined);
     this.namedFounders = init.named;
     this.term = init.term ?? 0;
     this.obstacle = init.obstacle;
@@ -151,7 +152,8 @@ export class Core {
     this.durability = new DurabilityTracker(this.log);
     const storedTerm = init.stored?.hard.term ?? this.term;
     const joinsOnly = this.joinsOnly && !init.stored;
-    if (joinsOnly || this.term > storedTerm) this.durability.hardChanged();
+    if (joinsOnly || this.term > storedTerm || this.isCopy !== wasSuspect)
+      this.durability.hardChanged();
     this.resetElectionTimer();
     // Nobody else can lead, so there is no leader to wait for. A restored copy does wait: it may
     // have forgotten other voters, and needs the time to meet them (R19).
@@ -234,7 +236,8 @@ export class Core {
     const { instance, acceptor, term, vote, commit } = this;
     const joinsOnly = this.joinsOnly && !this.isFounded;
     const rest = { ...(acceptor && { acceptor }), ...(joinsOnly && { joinsOnly }) };
-    return { instance, term, vote, commit, ...rest };
+    const suspicion = this.isCopy && this.isFounded && { mayHaveLostData: true };
+    return { instance, term, vote, commit, ...rest, ...suspicion };
   }
 
   /** Chooses another election timeout, and starts it. */
@@ -341,6 +344,7 @@ export class Core {
 
   /** Takes the stored state for an older one: this member has confirmed more than it has. */
   suspectState(): void {
+    if (!this.isCopy) this.durability.hardChanged(); // a restart must not end the suspicion
     this.isCopy = true;
     this.comparedTerm = undefined;
     this.setLeader(undefined);
@@ -356,6 +360,7 @@ export class Core {
   acceptCopy(): void {
     if (!this.isCopy) return;
     this.isCopy = false;
+    this.durability.hardChanged();
     this.events.push({ kind: "copy-accepted" });
   }
 

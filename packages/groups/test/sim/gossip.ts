@@ -269,7 +269,8 @@ export class View {
     if (view === this || !view.process.isAlive) return;
     this.#twin = view;
     const [addresses, otherAddresses] = [this, view].map(({ process }) => [process.address]);
-    if (addresses && otherAddresses) this.duplicate.set({ addresses, otherAddresses });
+    const otherOffers = new Map([["group.member", "many" as const]]); // every twin joins the group
+    if (addresses && otherAddresses) this.duplicate.set({ addresses, otherAddresses, otherOffers });
   }
 
   #announce(): void {
