@@ -1,8 +1,6 @@
 import { isMosaikError, type Random, randomInteger } from "@mosaik/primitives";
-import type { RegisterInput } from "@mosaik/testing";
 import type { Group } from "../../src/index.ts";
 import type { Command, Reading } from "./history.ts";
-import type { Operation } from "./ledger.ts";
 import type { Process } from "./process.ts";
 import type { Simulation } from "./simulation.ts";
 
@@ -81,17 +79,13 @@ export class Application {
   async #execute(key: number, kind: Command["kind"]): Promise<boolean> {
     const { ledger } = this.#sim;
     const command = this.#nextCommand(key, kind);
-    const { expected, value } = command;
-    const operation = this.#begin(
-      key,
-      kind === "write" ? { kind, value } : { kind, expected, value },
-    );
+    const operation = ledger.begin(key, command);
     try {
       const output = await this.#group.execute(command);
       const { instance, commit } = this.#group.status.value;
       ledger.acknowledge(command, { instance, index: commit });
-      Object.assign(operation, { output, returnedAt: this.#sim.nowMs });
-      if (output === 1) this.#lastValue = value;
+      ledger.finish(operation, { output });
+      if (output === 1) this.#lastValue = command.value;
       return true;
     } catch (error) {
       if (this.#isRefused(error)) ledger.refuse(operation, command.id);
@@ -102,7 +96,7 @@ export class Application {
   /** Sends a command without waiting for its result. */
   async #propose(key: number): Promise<void> {
     const command = this.#nextCommand(key, "write");
-    const operation = this.#begin(key, { kind: "write", value: command.value });
+    const operation = this.#sim.ledger.begin(key, command);
     try {
       await this.#group.feed(command);
     } catch (error) {
@@ -111,7 +105,7 @@ export class Application {
   }
 
   async #read(key: number, isStrong: boolean): Promise<void> {
-    const operation = isStrong ? this.#begin(key, { kind: "read" }) : undefined;
+    const operation = isStrong ? this.#sim.ledger.begin(key) : undefined;
     try {
       const consistency = isStrong ? "strong" : "weak";
       const { value, position } = await this.#group.query(key, { consistency });
@@ -123,15 +117,11 @@ export class Application {
       this.#position = position;
       this.#lastValue = value.value;
       const { value: output, version } = value;
-      if (operation) Object.assign(operation, { output, version, returnedAt: this.#sim.nowMs });
+      if (operation) this.#sim.ledger.finish(operation, { output, version });
     } catch (error) {
       this.#isRefused(error);
       if (operation) this.#sim.ledger.refuse(operation); // a failed query has no effect
     }
-  }
-
-  #begin(key: number, input: RegisterInput): Operation {
-    return this.#sim.ledger.begin(this.#number, key, input, this.#sim.nowMs);
   }
 
   /** True if the operation has certainly not taken effect. */

@@ -21,8 +21,6 @@ export interface CampaignResult {
   readonly acknowledged: number;
   /** The longest time from the end of the faults until a group had converged, ms. */
   readonly healedMaxMs: number;
-  /** Number of histories that were too long for the linearizability search. */
-  readonly undecided: number;
   /** Number of seeds that were run twice, with equal events. */
   readonly repeated: number;
   /** Number of runs that reached each goal. */
@@ -48,14 +46,13 @@ export async function runCampaign(options: {
   const findings: Finding[] = [];
   const goals: Record<string, number> = {};
   for (const goal of goalsExpected) goals[goal] = 0;
-  const sums = { events: 0, simulatedMs: 0, acknowledged: 0, undecided: 0, repeated: 0 };
+  const sums = { events: 0, simulatedMs: 0, acknowledged: 0, repeated: 0 };
   let healedMaxMs = 0;
   for (let seed = from; seed < from + seeds; seed++) {
     const result = await new Simulation({ seed }).run();
     sums.events += result.events;
     sums.simulatedMs += result.simulatedMs;
     sums.acknowledged += result.acknowledged;
-    sums.undecided += result.undecided;
     healedMaxMs = Math.max(healedMaxMs, result.healedMs);
     for (const goal of result.goals) goals[goal] = (goals[goal] ?? 0) + 1;
     let violation = result.violation;

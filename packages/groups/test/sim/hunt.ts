@@ -33,6 +33,15 @@ export async function search({ swarm }: Mutant, seedsMax: number, from = 1): Pro
   return { seed: from + seedsMax - 1, violation: undefined };
 }
 
+/** Counts the seeds that find the bug that is planted in this process. */
+export async function tally(mutant: Mutant, seeds: number, from = 1) {
+  let found = 0;
+  for (let seed = from; seed < from + seeds; seed++) {
+    if ((await search(mutant, 1, seed)).violation !== undefined) found++;
+  }
+  return { name: mutant.name, seeds, found };
+}
+
 /**
  * Searches for a bug that is planted in a separate process. It is found if a run has a violation
  * that the same run without the bug does not have.

@@ -27,6 +27,8 @@ const leaderlessTermsMax = 20;
  * and one converged group at the end.
  */
 export class InvariantChecker {
+  /** True once the faults may have taken the data of most voters: safety is still required. */
+  mayStop = false;
   readonly #sim: Simulation;
   /** The leader of each term, by instance and term. */
   readonly #leaders = new Map<string, string>();
@@ -275,33 +277,48 @@ export class InvariantChecker {
   }
 
   /**
-   * Checks states, histories and answers once the group has converged. Returns the number of
-   * histories that were too long for the search.
+   * True if the group has no leader because a disk was lost while another member had to distrust its
+   * own: only an operator can decide which data to go on with.
    */
-  async checkFinalState(): Promise<number> {
-    const { history, ledger, nodes, swarm } = this.#sim;
+  get hasRightlyStopped(): boolean {
+    const isSuspicious = ({ group }: SimNode): boolean =>
+      group?.status.value.reason?.includes("its key was used twice") === true;
+    return this.mayStop && !this.leader && this.#sim.nodes.some(isSuspicious);
+  }
+
+  /** Checks the answers of a group that has stopped, against the latest state that a member had. */
+  checkStoppedState(): void {
+    const { versions } = this.#sim.history;
+    this.#checkHistory(versions.reduce((a, b) => (b.position > a.position ? b : a)));
+  }
+
+  /** Checks states, histories and answers once the group has converged. */
+  async checkFinalState(): Promise<void> {
+    const { history, nodes } = this.#sim;
     const groups = nodes.flatMap(({ group, plan }) =>
       group && plan.preference !== "witness" ? [group] : [],
     );
     const answers = await Promise.all(groups.map((group) => group.query(0)));
     const versions = new Set(answers.map(({ value }) => value.version));
-    if (versions.size !== 1) {
-      this.#sim.fail("members of one group have different states");
-      return 0;
-    }
+    if (versions.size !== 1) return this.#sim.fail("members of one group have different states");
     const [last = 0] = versions;
-    const violation = ledger.violationIn(history.pathTo(history.at(last)));
-    if (violation) this.#sim.fail(violation);
+    this.#checkHistory(history.at(last));
     const terms = Math.max(...groups.map((group) => group.status.value.term));
     const leaderless = terms - this.#leaders.size;
     if (!this.#mayFork && leaderless > leaderlessTermsMax) {
       this.#sim.fail(`${leaderless} of ${terms} terms had no leader`);
     }
     if (this.#leaders.size >= 3) this.#sim.goals.add("three leaders");
-    if (this.#instances.size > 1 || !this.#isOrderKnown) return 0;
-    const { violation: order, undecided } = ledger.linearizability(history, swarm.keys);
-    if (order) this.#sim.fail(order);
-    return undecided;
+  }
+
+  #checkHistory(last: Version): void {
+    const { history, ledger } = this.#sim;
+    const path = history.pathTo(last);
+    const violation = ledger.violationIn(path);
+    if (violation) return this.#sim.fail(violation);
+    if (this.#instances.size > 1 || !this.#isOrderKnown) return;
+    const disorder = ledger.orderViolationIn(history.root, path);
+    if (disorder) this.#sim.fail(disorder);
   }
 
   /**

@@ -1,14 +1,15 @@
-import {
-  type ClientOperation,
-  checkLinearizable,
-  type RegisterInput,
-  registerModel,
-} from "@mosaik/testing";
-import type { Command, History, Version } from "./history.ts";
+import type { Command, Version } from "./history.ts";
 
-/** An operation as its application saw it. Without `returnedAt` its outcome is unknown. */
-export interface Operation extends ClientOperation<RegisterInput, number | undefined> {
+/**
+ * An operation as its application saw it. Its times count the calls and returns of all operations, so
+ * that two of them are ordered even within one instant of virtual time.
+ */
+export interface Operation {
   readonly key: number;
+  /** Absent for a strong query. */
+  readonly command: Command | undefined;
+  readonly calledAt: number;
+  /** Absent while the outcome is unknown. */
   returnedAt?: number;
   output?: number;
   /** The version of the state that answered a query. */
@@ -21,8 +22,6 @@ export interface Acknowledgement {
   readonly index: number;
 }
 
-const searchStepsMax = 20_000;
-
 /** The operations of all applications with their outcomes, to be checked against the members' history. */
 export class Ledger {
   readonly operations = new Set<Operation>();
@@ -32,6 +31,7 @@ export class Ledger {
   readonly acknowledged = new Map<number, Acknowledgement>();
   /** The application that sent a command, by the command's id. */
   readonly #clients = [0];
+  #time = 0;
 
   /** Number of acknowledged commands, including those that were lost later. */
   count = 0;
@@ -42,10 +42,15 @@ export class Ledger {
   }
 
   /** Records the start of an operation. */
-  begin(client: number, key: number, input: RegisterInput, calledAt: number): Operation {
-    const operation: Operation = { client, key, input, calledAt };
+  begin(key: number, command?: Command): Operation {
+    const operation: Operation = { key, command, calledAt: ++this.#time };
     this.operations.add(operation);
     return operation;
+  }
+
+  /** Records the answer to an operation. */
+  finish(operation: Operation, answer: { output: number; version?: number }): void {
+    Object.assign(operation, answer, { returnedAt: ++this.#time });
   }
 
   /** Records that a command was acknowledged. */
@@ -96,23 +101,43 @@ export class Ledger {
   }
 
   /**
-   * Checks that some order of the operations explains all answers. `undecided` is the number of
-   * registers whose search was given up.
+   * The first violation of linearizability. The final log gives every operation its place: a command
+   * where it was applied, and a query right after the version that answered it. So no order has to
+   * be searched for. Each answer must fit its place, and no operation may have been called after an
+   * operation in a later place had returned.
    */
-  linearizability(history: History, keys: number): { violation?: string; undecided: number } {
-    let undecided = 0;
-    for (const { version, key, output } of this.operations) {
-      if (version !== undefined && history.at(version).registers[key] !== output) {
-        return { violation: "a query returned a value that its version does not have", undecided };
+  orderViolationIn(root: Version, path: readonly Version[]): string | undefined {
+    const all = [...this.operations];
+    const commands = new Map(all.map((one) => [one.command?.id, one]));
+    const queries = Map.groupBy(all, ({ version }) => version);
+    const places: Operation[][] = [];
+    for (const { number, command, result, registers } of [root, ...path]) {
+      const applied = command && commands.get(command.id);
+      if (applied?.output !== undefined && applied.output !== result) {
+        return `${nameOf(applied)} returned ${applied.output}, but its result is ${result}`;
       }
+      const answered = queries.get(number) ?? [];
+      queries.delete(number);
+      const wrong = answered.find(({ key, output }) => registers[key] !== output);
+      if (wrong) return `${nameOf(wrong)} returned a value that this version does not have`;
+      places.push(applied ? [applied] : [], answered);
     }
-    for (let key = 0; key < keys; key++) {
-      const operations = [...this.operations].filter((operation) => operation.key === key);
-      const verdict = checkLinearizable(registerModel(0), operations, searchStepsMax);
-      if (verdict.state === "undecided") undecided++;
-      if (verdict.state !== "violated") continue;
-      return { violation: `not linearizable: ${JSON.stringify(verdict.stuckAt)}`, undecided };
+    queries.delete(undefined);
+    const [astray] = [...queries.values()].flat();
+    if (astray) return `${nameOf(astray)} saw a state that is not in the final history`;
+
+    let calledLast: Operation | undefined;
+    for (const place of places) {
+      for (const one of place) {
+        if (!calledLast || (one.returnedAt ?? Infinity) > calledLast.calledAt) continue;
+        return `not linearizable: ${nameOf(calledLast)} comes before ${nameOf(one)}, which had returned when it was called`;
+      }
+      for (const one of place) if (one.calledAt > (calledLast?.calledAt ?? 0)) calledLast = one;
     }
-    return { undecided };
+    return undefined;
   }
+}
+
+function nameOf({ command, version }: Operation): string {
+  return command ? `command ${command.id}` : `a query of version ${version}`;
 }

@@ -11,6 +11,7 @@ import type { SimPlan } from "./simulation.ts";
  *   pnpm sim groups --plan '{"seed":7,"injections":["3"]}' one seed, reduced
  *   pnpm sim groups --mutants [--seeds 1000] [--only X,Y] planted bugs, up to N seeds each
  *   pnpm sim groups --planted X --seed 7 [--trace]      one seed with a planted bug
+ *   pnpm sim groups --planted X --seeds 50 --tally      the number of seeds that find it
  *
  * Fails if there was a violation, if 2,000 seeds or more did not reach every goal, or if a planted
  * bug was not found. Progress goes to stderr; the last line of stdout is the result.
@@ -26,6 +27,7 @@ const { values } = parseArgs({
     only: { type: "string" },
     planted: { type: "string" },
     mutants: { type: "boolean", default: false },
+    tally: { type: "boolean", default: false },
     trace: { type: "boolean", default: false },
     shrink: { type: "boolean", default: false },
     json: { type: "boolean", default: false },
@@ -45,7 +47,7 @@ if (values.planted !== undefined && planted === undefined) {
 const checkPlanted = plant(planted?.patches ?? []);
 // Modules that are loaded from here on contain the bug.
 const { Simulation } = await import("./simulation.ts");
-const { hunt, search } = await import("./hunt.ts");
+const { hunt, search, tally } = await import("./hunt.ts");
 const { runCampaign } = await import("./campaign.ts");
 const { seedsForGoals } = await import("./goals.ts");
 const { shrink } = await import("./shrink.ts");
@@ -112,7 +114,8 @@ async function main(): Promise<boolean> {
   if (values.plan !== undefined) return replay(JSON.parse(values.plan));
   if (values.seed !== undefined) return replay({ seed: Number(values.seed) });
   if (planted) {
-    const found = await search(planted, Number(values.seeds ?? 200), Number(values.from));
+    const look = values.tally ? tally : search;
+    const found = await look(planted, Number(values.seeds ?? 200), Number(values.from));
     return say(JSON.stringify(found));
   }
   if (values.mutants) return huntAll(Number(values.seeds ?? 1_000));

@@ -346,12 +346,12 @@ export class Nemesis {
     if (!node.plan.durable || !node.group || !checker.canLose(node)) return;
     // Its disk may be open in a second process.
     if (this.#sim.twinsOf(node).some((twin) => twin !== node && twin.isUp)) return;
-    // A member that runs twice distrusts its own data (R19): with this disk, two of three would be lost.
-    const runsTwice = (one: SimNode): boolean =>
-      this.#sim.twinsOf(one).filter(({ isUp }) => isUp).length > 1;
-    if (this.#sim.nodes.some(runsTwice)) return;
     // A node without its disk has forgotten the genesis record: all others must know it.
     if (!checker.isOnline() || this.#sim.swarm.founders === 1) return;
+    // A member that runs twice distrusts its own data (R19): with this disk, two of three may be lost.
+    const runsTwice = (one: SimNode): boolean =>
+      this.#sim.twinsOf(one).filter(({ isUp }) => isUp).length > 1;
+    if (this.#sim.nodes.some(runsTwice)) checker.mayStop = true;
     if (isDamage) checker.damaged(node);
     node.crash("dropped");
     if (isDamage) node.isDamaged = node.corrupt();

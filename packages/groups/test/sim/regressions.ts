@@ -54,6 +54,6 @@ export const regressions: readonly SimPlan[] = [
   { seed: 32_014_696 },
   // The only record of a member that got its log late was damaged, which the simulation took for a fault of its storage.
   { seed: 32_019_998 },
-  // The simulation damaged one of three disks while another member ran twice, and expected the group to go on.
+  // One of three disks was damaged while another member ran twice: the group may stop, but must stay safe.
   { seed: 34_002_523 },
 ];

@@ -62,8 +62,6 @@ export interface SimResult {
   readonly acknowledged: number;
   /** Time from the end of the faults until the group had converged, ms. */
   readonly healedMs: number;
-  /** Number of histories that were too long for the linearizability search. */
-  readonly undecided: number;
 }
 
 /**
@@ -140,7 +138,6 @@ export class Simulation {
   /** Runs the whole simulation. */
   async run(): Promise<SimResult> {
     let healedMs = 0;
-    let undecided = 0;
     try {
       for (const plan of this.swarm.nodes) this.addNode(plan);
       for (const node of this.nodes) this.later(this.startMs(), () => node.start());
@@ -150,7 +147,9 @@ export class Simulation {
       this.isHealing = true;
       this.#nemesis.heal();
       healedMs = await this.#heal();
-      undecided = this.#violation === undefined ? await this.#checkFinalState() : 0;
+      if (this.goals.has("rightly stopped")) this.checker.checkStoppedState();
+      else if (this.#violation === undefined)
+        await this.world.settle(this.checker.checkFinalState());
     } catch (error) {
       this.fail(error instanceof Error ? (error.stack ?? error.message) : String(error));
     }
@@ -168,7 +167,6 @@ export class Simulation {
       nodes: swarm.nodes.length,
       acknowledged: this.ledger.count,
       healedMs,
-      undecided,
     };
   }
 
@@ -331,14 +329,10 @@ export class Simulation {
       this.#nemesis.resolveConflicts();
       void this.#nemesis.recoverGroup();
     });
-    if (!(await this.#runUntil(withinMs, hasConverged))) {
-      this.fail(`not healed: ${this.checker.missing()}`);
-    } else this.goals.add("healed");
+    if (await this.#runUntil(withinMs, hasConverged)) this.goals.add("healed");
+    else if (this.checker.hasRightlyStopped) this.goals.add("rightly stopped");
+    else this.fail(`not healed: ${this.checker.missing()}`);
     return this.nowMs - beganMs;
-  }
-
-  async #checkFinalState(): Promise<number> {
-    return await this.world.settle(this.checker.checkFinalState());
   }
 }
 
