@@ -1,5 +1,6 @@
 import type { Discovery } from "@mosaik/discovery";
 import type { Streams } from "@mosaik/streams";
+import { keeperMemoryMs } from "@mosaik/streams/advanced";
 import type { ServiceContext } from "@mosaik/transport";
 
 /** The node on which a service runs, and its catalog. */
@@ -92,7 +93,7 @@ export const fetchesMax = 64;
 export const gapTimeoutMsDefault = 2_000;
 
 /**
- * Time that a reader waits for a keeper while none is running, if it lacks items of a producer that has them confirmed.
+ * Time that a reader waits for a keeper that is away or silent, if it lacks items that the keeper may have.
  * Too small: a keeper that restarts is not waited for. Too large: a reader that may use no keeper stops for as long.
  */
 export const keeperReturnMsDefault = 30_000;
@@ -219,6 +220,8 @@ export const groupLimits = {
   saveIntervalMs: 1_000,
   /** Groups of one stream whose positions are stored. Further groups are refused. */
   positionsMax: 1_024,
+  /** How many of those one peer may have started, so that it cannot take the room of all others. */
+  positionsPerPeerMax: 128,
   /** Time without members after which the position of a group may make room for another one. */
   unusedMs: 7 * 86_400_000,
   /** Other keepers of one stream that are remembered. */
@@ -226,7 +229,7 @@ export const groupLimits = {
   /** Time for which a group that is opened waits for the positions of other keepers. Too small: items are repeated. */
   answerWaitMs: 2_000,
   /** Default of `tuning.absentKeeperMs`. */
-  absentKeeperMs: 600_000,
+  absentKeeperMs: keeperMemoryMs,
   /** Bytes that a group reads from each history beyond what its queue has room for. */
   windowBytes: 1024 * 1024,
 } as const;

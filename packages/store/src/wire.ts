@@ -1,5 +1,5 @@
 import { defineMessage } from "@mosaik/primitives";
-import { itemBytesMax, versionsMax } from "@mosaik/streams/advanced";
+import { itemBytesMax, NamedKeepers, versionsMax } from "@mosaik/streams/advanced";
 import { defineProtocol, type Link } from "@mosaik/transport";
 import * as v from "valibot";
 
@@ -63,11 +63,13 @@ export const runsPerMessage = 128;
 
 /**
  * History to reader, in reply to `list`: the retained items of each run. A run that ends at 0 says that the history
- * receives its producer and has nothing of it yet. `more`: another follows.
+ * receives its producer and has nothing of it yet. `more`: another follows. `keepers`: the keepers that the history
+ * knows, itself included if it is one.
  */
 const Holdings = v.object({
   kind: v.literal("holdings"),
   runs: v.pipe(v.array(RetainedRun), v.maxLength(runsPerMessage)),
+  keepers: v.optional(NamedKeepers),
   more: v.boolean(),
 });
 

@@ -1,5 +1,5 @@
 // For services that build on streams: encoded items, flow control, and reading from an own inbox.
-export { itemBytesMax, versionsMax } from "./config.ts";
+export { itemBytesMax, keeperMemoryMs, namedKeepersMax, versionsMax } from "./config.ts";
 export { emptyInbox } from "./consumer/empty-inbox.ts";
 export { InboxReader, type ReadableInbox } from "./consumer/inbox.ts";
 export type { RawListener } from "./consumer/incoming-stream.ts";
@@ -15,6 +15,7 @@ export {
   translationOf,
   versionsRead,
 } from "./define-stream.ts";
+export { KnownKeepers, type NamedKeeper } from "./known-keepers.ts";
 export { agreedVersion } from "./producer/acceptor.ts";
 export type {
   GroupFeed,
@@ -23,3 +24,4 @@ export type {
   KeptGroupsOptions,
 } from "./producer/kept-groups.ts";
 export type { GroupItemOrigin } from "./producer/work-queue.ts";
+export { NamedKeepers } from "./wire.ts";

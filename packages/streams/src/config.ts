@@ -198,11 +198,20 @@ export const confirmTimeoutMs = 30_000;
  */
 export const idleGroupMs = 600_000;
 
-/** Consumer groups of a stream without members that a producer or a keeper holds in memory. */
-export const idleGroupsMax = 16;
+/** Consumer groups of a stream without members that a keeper holds in memory. The others continue from their positions. */
+export const idleKeptGroupsMax = 16;
 
 /** Consumer groups of a stream that a producer or a keeper coordinates at a time. Each has a queue of its own. */
-export const groupsMax = 64;
+export const groupsMax = 128;
+
+/** How many of those one peer may have started, so that it cannot take the room of all others. */
+export const groupsPerPeerMax = 32;
+
+/** Largest number of keepers of a stream that a node remembers and names to readers. */
+export const namedKeepersMax = 64;
+
+/** Time after which a keeper that has not been heard of is forgotten, and no longer named to readers. */
+export const keeperMemoryMs = 600_000;
 
 /** Items in one `assign` message. With more, the message could exceed its size limit. */
 export const assignedItemsMax = 2_048;

@@ -6,6 +6,7 @@ import {
   concurrencyMax,
   filterLimits,
   itemBytesMax,
+  namedKeepersMax,
   sampleIntervalMaxMs,
   settledMax,
   versionsMax,
@@ -82,6 +83,12 @@ const Credit = v.object({
   bytes: v.optional(count(1)),
 });
 
+/** The keepers of a stream that the sender knows, see `KnownKeepers`. */
+export const NamedKeepers = v.pipe(
+  v.array(v.object({ peer: bytes(32, 32), awayMs: count(0) })),
+  v.maxLength(namedKeepersMax),
+);
+
 /** Answer from producer to consumer: subscribed. */
 const Accepted = v.object({
   kind: v.literal("accepted"),
@@ -107,6 +114,8 @@ const Accepted = v.object({
   confirms: v.optional(v.boolean()),
   /** True if the producer sends only while keepers store its items, so that missing ones are probably on a disk. */
   kept: v.optional(v.boolean()),
+  /** The keepers that have subscribed to the producer, and so may have its earlier items. */
+  keepers: v.optional(NamedKeepers),
   /** True if the producer applies the filter of `subscribe`. Otherwise the consumer does. */
   filters: v.optional(v.boolean()),
   /** The consumer's selection, if it has one: its number at the producer, and the items so far that it selected. */
@@ -163,6 +172,9 @@ const Missed = v.object({
   producer: bytes(32, 32),
   count: v.optional(count(1)),
 });
+
+/** The member's answer to `missed`, with the same fields. Until then, the coordinator would tell another member. */
+const Noted = v.object({ ...Missed.entries, kind: v.literal("noted") });
 
 /** Number of items that the producer dropped between the item before and the item after. */
 const Gap = v.object({ kind: v.literal("gap"), count: count(1) });
@@ -244,6 +256,7 @@ const StreamMessage = v.variant("kind", [
   Assign,
   Settle,
   Missed,
+  Noted,
   Gap,
   LostKeys,
   Runs,

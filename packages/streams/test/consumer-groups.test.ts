@@ -483,19 +483,59 @@ describe("a producer", () => {
       }
     }));
 
-  it("keeps a group without members, however many groups another peer leaves behind", () =>
+  it("gives a group no gap when it restarts after the group has finished everything", () =>
+    inCluster(async (cluster) => {
+      const [hub, node] = [await cluster.node(), await cluster.node()];
+      const events: unknown[] = [];
+      node.streams.work(Count, (item) => events.push(item), {
+        group,
+        onGap: (gap) => events.push(gap),
+      });
+      for (const item of [0, 1]) {
+        const producer = hub.streams.produce(Count);
+        await producer.send(item);
+        await producer.close();
+        await cluster.sleep(100);
+      }
+      expect(events).toEqual([0, 1]);
+    }));
+
+  it("tells another member of a gap that was lost with its connection", () =>
+    inCluster(async (cluster) => {
+      const [hub, first, second] = [
+        await cluster.node(),
+        await cluster.node(),
+        await cluster.node(),
+      ];
+      const producer = hub.streams.produce(Count, { lag: { policy: "drop-oldest", itemsMax: 4 } });
+      first.streams.work(Count, () => {}, { group });
+      await producer.when.subscribed();
+      cluster.memory.stall(hub.peer, first.peer);
+      for (const number of numbers(10)) await producer.send(number);
+      await producer.when.unsubscribed();
+      const worker = second.streams.work(Count, () => {}, { group, onGap: () => {} });
+      await cluster.sleep(2_000);
+      expect(worker.stats.done + worker.stats.gaps).toBe(10);
+    }));
+
+  it("keeps all groups without members, and refuses a peer that has started 32", () =>
     inCluster(async (cluster) => {
       const [hub, node, other] = [await cluster.node(), await cluster.node(), await cluster.node()];
       const producer = hub.streams.produce(Count, { onlineWhen: { atLeast: 0 } });
       const visit = async ({ streams }: Node, group: string) => {
         const worker = streams.work(Count, () => {}, { group });
-        await worker.when.subscribed();
+        await cluster.until(() => worker.producers.length + worker.refusals.size > 0);
+        const refusal = worker.refusals.get(hub.peer);
         await worker.close();
         await producer.when.unsubscribed();
+        return refusal;
       };
-      await visit(node, group);
+      for (const number of numbers(32)) await visit(other, `group ${number}`);
+      expect(await visit(other, "one too many")).toBe("no-capacity");
+      expect(await visit(node, group)).toBeUndefined();
       await producer.send(7);
-      for (const number of numbers(70)) await visit(other, `group ${number}`);
+      // Joining and leaving a group does not make it one's own.
+      for (const number of numbers(32)) await visit(node, `group ${number}`);
       const done: number[] = [];
       node.streams.work(Count, (item) => done.push(item), { group });
       await cluster.sleep(1_000);

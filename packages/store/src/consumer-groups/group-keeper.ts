@@ -22,15 +22,19 @@ export class GroupKeeper {
   /** The keepers that are away: the timer that gives each up, and the problem that shows it while groups may wait. */
   readonly #absent = new Map<PeerId, { readonly timer: Timer; problem?: Disposable }>();
   readonly #catalogListener: Disposable;
+  readonly #onChange: () => void;
   #isStopped = false;
 
-  constructor(keeper: FeedingKeeper, allow: PeerRule | undefined) {
+  /** `onChange` is called when {@link groups} or the known keepers have changed. */
+  constructor(keeper: FeedingKeeper, allow: PeerRule | undefined, onChange: () => void) {
     const { environment, definition, positions } = keeper;
     const { context, discovery, streams } = environment;
     this.#keeper = keeper;
+    this.#onChange = onChange;
+    positions.addOwner(context.peer);
     this.#groups = streams.coordinateGroups(definition, {
       allow,
-      hasRoomFor: (name) => positions.hasRoomFor(name),
+      hasRoomFor: (name, peer) => positions.hasRoomFor(name, peer),
       open: (group) => this.#open(group),
     });
     const nextReview = new OncePerTurn(context.clock, () => this.#review());
@@ -38,9 +42,33 @@ export class GroupKeeper {
     this.#review();
   }
 
+  /** The names of the groups that it coordinates. */
+  get groups(): string[] {
+    return [...this.#feeds.keys()];
+  }
+
   /** True while it coordinates a group. */
   get hasGroups(): boolean {
     return this.#feeds.size > 0;
+  }
+
+  /** Remembers keepers with a disk, also those that it has only been told of. Each has the time of its last answer. */
+  learn(keepers: ReadonlyMap<PeerId, number>): void {
+    if (this.#isStopped) return;
+    const { environment, positions, absentKeeperMs } = this.#keeper;
+    for (const [keeper, seenAt] of keepers) {
+      const isGivenUp = environment.context.clock.monotonic() - seenAt >= absentKeeperMs;
+      if (isGivenUp || positions.durableKeepers.has(keeper) || positions.wasOwnedBy(keeper))
+        continue;
+      if (!positions.keepers.has(keeper) && positions.keepers.size >= groupLimits.keepersMax)
+        continue;
+      positions.keepers.add(keeper);
+      positions.durableKeepers.add(keeper);
+      positions.save();
+      this.#onChange();
+      this.#review();
+      for (const feed of this.#feeds.values()) feed.review();
+    }
   }
 
   /** Passes on what the history of this node has now. */
@@ -60,9 +88,13 @@ export class GroupKeeper {
 
   #open(group: KeptGroup): HistoryFeed {
     const { environment, positions } = this.#keeper;
-    const feed = new HistoryFeed(this.#keeper, group, () => this.#feeds.delete(group.name));
+    const feed = new HistoryFeed(this.#keeper, group, () => {
+      this.#feeds.delete(group.name);
+      this.#onChange();
+    });
     this.#feeds.set(group.name, feed);
-    positions.advance(group.name, []); // reserves its place
+    this.#onChange();
+    positions.reserve(group.name, group.openedBy);
     this.#review();
     // A keeper that has just started would otherwise repeat all that the group did elsewhere in the meantime.
     const answers = Promise.all([...this.#followers.values()].map(({ answered }) => answered));
@@ -87,7 +119,7 @@ export class GroupKeeper {
     const present = new Set<PeerId>();
     for (const { peer } of discovery.catalog.value.offering("stream.history", definition.id)) {
       const info = discovery.info(peer);
-      if (info !== undefined && servers(info)) present.add(peer);
+      if (info !== undefined && (servers?.(info) ?? true)) present.add(peer);
     }
     for (const keeper of present) {
       this.#stopWaitingFor(keeper);
@@ -132,8 +164,8 @@ export class GroupKeeper {
   #giveUp(keeper: PeerId): void {
     const { environment, definition, positions } = this.#keeper;
     this.#stopWaitingFor(keeper);
-    positions.keepers.delete(keeper);
-    positions.save();
+    positions.giveUp(keeper);
+    this.#onChange();
     if (positions.all.length > 0) {
       const text =
         "another keeper of this stream has been away for too long; consumer groups no longer wait for it, and items that only it has become a gap";

@@ -12,6 +12,8 @@ export interface GroupPosition {
   readonly offsets: readonly RunOffset[];
   /** When the group last had members, in wall-clock milliseconds. */
   readonly usedAtMs: number;
+  /** The peer that has started the group, if that was at this keeper. */
+  readonly founder?: PeerId | undefined;
 }
 
 /** Follows the positions of a keeper, for another keeper. */
@@ -22,17 +24,22 @@ const offset = v.object({ producer: peer, incarnation: v.string(), sequence: v.n
 /** Names are chosen by peers, so they are values here and never keys. */
 const Stored = v.object({
   keepers: v.array(peer),
+  durableKeepers: v.array(peer),
+  owners: v.array(peer),
+  ends: v.array(offset),
   groups: v.array(
     v.object({
       name: v.string(),
       usedAtMs: v.number(),
+      founder: v.optional(peer),
       offsets: v.array(offset),
     }),
   ),
 });
 
 /**
- * What a keeper stores for the consumer groups of a stream: their positions, and the other keepers that it has met.
+ * What a keeper stores for the consumer groups of a stream: their positions, the other keepers that it knows of, and
+ * the runs that have ended cleanly.
  *
  * Invariant: an offset only moves forward. Any offset that a keeper ever reported is true, so two positions merge to the
  * later offset of each run, and a position that is lost or out of date only causes repeats. One offset for each producer
@@ -41,6 +48,12 @@ const Stored = v.object({
 export class GroupPositions {
   /** The other keepers, whether or not they are running. Call {@link save} after a change. */
   readonly keepers = new Set<PeerId>();
+  /** Those of them that are known to have a disk. Call {@link save} after a change. */
+  readonly durableKeepers = new Set<PeerId>();
+  /** The peer ids under which this storage was used. A node without a stored key has a new one after each start. */
+  #owners: readonly PeerId[] = [];
+  /** The ends of the runs whose producers have closed cleanly, the oldest first. */
+  readonly #ends = new Map<string, RunOffset>();
   readonly #groups = new Map<string, GroupPosition>();
   readonly #listeners = new Set<PositionsListener>();
   readonly #storage: BlockLog | undefined;
@@ -68,6 +81,9 @@ export class GroupPositions {
       return positions;
     }
     for (const keeper of decoded.value.keepers) positions.keepers.add(keeper);
+    for (const keeper of decoded.value.durableKeepers) positions.durableKeepers.add(keeper);
+    positions.#owners = decoded.value.owners;
+    for (const end of decoded.value.ends) positions.#ends.set(runOf(end), end);
     for (const group of decoded.value.groups) positions.#groups.set(group.name, group);
     return positions;
   }
@@ -86,12 +102,55 @@ export class GroupPositions {
     return this.#groups.get(name)?.offsets ?? [];
   }
 
-  /** True if a group is known or can be added. Forgets a group that has not been used for long, to make room. */
-  hasRoomFor(name: string): boolean {
-    if (this.#groups.has(name) || this.#groups.size < groupLimits.positionsMax) return true;
+  /**
+   * True if a group is known or can be added, by a `founder` or as a copy from another keeper. Forgets a group that has
+   * not been used for long, to make room.
+   */
+  hasRoomFor(name: string, founder?: PeerId): boolean {
+    if (this.#groups.has(name)) return true;
+    const own = founder === undefined ? [] : this.all.filter((group) => group.founder === founder);
+    const hasTooMany = own.length >= groupLimits.positionsPerPeerMax;
+    if (!hasTooMany && this.#groups.size < groupLimits.positionsMax) return true;
     const unusedSinceMs = this.#clock.now() - groupLimits.unusedMs;
-    const unused = this.all.find(({ usedAtMs }) => usedAtMs < unusedSinceMs);
+    const unused = (hasTooMany ? own : this.all).find(({ usedAtMs }) => usedAtMs < unusedSinceMs);
     return unused !== undefined && this.#groups.delete(unused.name);
+  }
+
+  /** Records the peer id of the node that uses this storage now. */
+  addOwner(owner: PeerId): void {
+    if (this.wasOwnedBy(owner)) return;
+    this.#owners = [...this.#owners, owner].slice(-groupLimits.keepersMax);
+    this.save();
+  }
+
+  /** True if a keeper is this storage itself, which is never away. */
+  wasOwnedBy(keeper: PeerId): boolean {
+    return this.#owners.includes(keeper);
+  }
+
+  /** Reserves the place of a group that a peer opens. */
+  reserve(name: string, founder: PeerId): void {
+    this.merge({ name, offsets: [], usedAtMs: this.#clock.now(), founder });
+  }
+
+  /** Records that a run has no items from this offset on, because its producer has closed cleanly. */
+  addEnd(end: RunOffset): void {
+    this.#ends.set(runOf(end), end);
+    const [oldest = ""] = this.#ends.keys();
+    if (this.#ends.size > producerRunsMax) this.#ends.delete(oldest);
+    this.save();
+  }
+
+  /** True if a run is known to have no items from this offset on. */
+  isEnd(offset: RunOffset): boolean {
+    return offset.sequence >= (this.#ends.get(runOf(offset))?.sequence ?? Infinity);
+  }
+
+  /** Forgets a keeper for good. It may have had whole runs between the known ones, so no restart is safe any more. */
+  giveUp(keeper: PeerId): void {
+    this.keepers.delete(keeper);
+    if (this.durableKeepers.delete(keeper)) this.#ends.clear();
+    this.save();
   }
 
   /** Records the progress of a group that this keeper coordinates, and tells the other keepers. */
@@ -102,7 +161,7 @@ export class GroupPositions {
   }
 
   /** Takes the later offset of each run, and stores the result. Returns true if any offset is new. */
-  merge({ name, offsets, usedAtMs }: GroupPosition): boolean {
+  merge({ name, offsets, usedAtMs, founder }: GroupPosition): boolean {
     if (!this.hasRoomFor(name)) return false;
     const known = this.#groups.get(name);
     const byRun = new Map(known?.offsets.map((offset) => [runOf(offset), offset]));
@@ -115,7 +174,12 @@ export class GroupPositions {
     // A history forgets the oldest runs too, so nothing is left of them that could be repeated.
     const merged = [...byRun.values()].sort(compareOffsets).slice(-producerRunsMax);
     const lastUseMs = Math.max(known?.usedAtMs ?? 0, Math.min(usedAtMs, this.#clock.now()));
-    this.#groups.set(name, { name, offsets: merged, usedAtMs: lastUseMs });
+    this.#groups.set(name, {
+      ...(known ?? (founder && { founder })),
+      name,
+      offsets: merged,
+      usedAtMs: lastUseMs,
+    });
     const isNews = merged.some((offset) => later.has(offset));
     if (isNews) this.save();
     return isNews;
@@ -147,8 +211,14 @@ export class GroupPositions {
     try {
       while (this.#isChanged) {
         this.#isChanged = false;
-        const groups = this.all;
-        await storage.writeGroups(msgpackCodec.encode({ keepers: [...this.keepers], groups }));
+        const stored = {
+          keepers: [...this.keepers],
+          durableKeepers: [...this.durableKeepers],
+          owners: this.#owners,
+          ends: [...this.#ends.values()],
+          groups: this.all,
+        };
+        await storage.writeGroups(msgpackCodec.encode(stored));
       }
       this.#hasFailed = false;
     } catch (error) {

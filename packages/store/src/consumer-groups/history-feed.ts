@@ -13,8 +13,8 @@ export interface FeedingKeeper {
   readonly environment: HistoryEnvironment;
   readonly definition: StreamIdentity;
   readonly positions: GroupPositions;
-  /** The other nodes whose histories are trusted. */
-  readonly servers: PeerPredicate;
+  /** The other nodes whose histories are trusted; `undefined` for all. */
+  readonly servers: PeerPredicate | undefined;
   /** How long a keeper that is away or silent is waited for, in milliseconds. */
   readonly absentKeeperMs: number;
 }
@@ -83,11 +83,17 @@ export class HistoryFeed implements GroupFeed {
           this.group.push({ producer, incarnation, version }, sequence, frames);
           this.onProgress();
         },
-        onGap: (producer, { incarnation, from, to, reason }) => {
+        onGap: (producer, { incarnation, from, to, reason }, haveAllAnswered) => {
           if (reason === "restart" || reason === "late") {
             this.#left.push({ producer, incarnation, sequence: to ?? from });
           }
-          this.group.lose(producer, to === undefined ? undefined : to - from);
+          if (to !== undefined) this.group.lose(producer, to - from);
+          else if (
+            !haveAllAnswered ||
+            !positions.isEnd({ producer, incarnation, sequence: from })
+          ) {
+            this.group.lose(producer, undefined);
+          }
           this.onProgress();
         },
         onLiveChanged: () => {},

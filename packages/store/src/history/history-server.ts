@@ -13,6 +13,7 @@ import type { StreamIdentity } from "@mosaik/streams";
 import {
   agreedVersion,
   isDefinition,
+  type NamedKeeper,
   SendCredit,
   type Translation,
   translateFrames,
@@ -50,6 +51,8 @@ interface ServedStream {
   readonly translation: Translation | undefined;
   history: StoredHistory | undefined;
   positions: GroupPositions | undefined;
+  /** Returns the keepers of which the history knows. */
+  keepers: (() => NamedKeeper[]) | undefined;
   accept: PeerDecisions | undefined;
   initialState: EncodedInitialState | undefined;
   /** The readers, each with its last known catalog entry. */
@@ -94,6 +97,7 @@ export class HistoryServer {
     definition: StreamIdentity,
     history: StoredHistory,
     positions: GroupPositions,
+    keepers: () => NamedKeeper[],
     given: PeerRule | undefined,
   ): Serving {
     const accept = allRules(definition.allow?.consume, given);
@@ -101,11 +105,13 @@ export class HistoryServer {
     const { clock, log } = this.#environment.context;
     stream.history = history;
     stream.positions = positions;
+    stream.keepers = keepers;
     const review = (): void => this.#nextReview.schedule();
     stream.accept = accept && new PeerDecisions(accept, { clock, log, review });
     return this.#offer("stream.history", definition, () => {
       stream.history = undefined;
       stream.positions = undefined;
+      stream.keepers = undefined;
       stream.accept?.close();
       stream.accept = undefined;
     });
@@ -152,6 +158,7 @@ export class HistoryServer {
       translation: isWhole ? translationOf(definition, () => log) : undefined,
       history: undefined,
       positions: undefined,
+      keepers: undefined,
       accept: undefined,
       initialState: undefined,
       links: new Map<HistoryLink, PeerInfo | undefined>(),
@@ -331,7 +338,9 @@ class ServedReader implements LinkListener<HistoryMessage> {
         producer: encodeId(run.producer),
         incarnation: decodeHex(run.incarnation),
       }));
-      this.#link.send({ kind: "holdings", runs, more: at + runsPerMessage < all.length });
+      const more = at + runsPerMessage < all.length;
+      const keepers = more ? [] : (this.#stream.keepers?.() ?? []);
+      this.#link.send({ kind: "holdings", runs, more, ...(keepers.length > 0 && { keepers }) });
     }
   }
 

@@ -3,6 +3,7 @@ import {
   type Condition,
   checkOptions,
   condition,
+  encodeId,
   OncePerTurn,
   type OptionNames,
   type PeerId,
@@ -12,12 +13,19 @@ import {
   waitOptions,
 } from "@mosaik/primitives";
 import type { StreamIdentity } from "@mosaik/streams";
-import { framesCost, isDefinition, type RawSource } from "@mosaik/streams/advanced";
+import {
+  framesCost,
+  isDefinition,
+  type NamedKeeper,
+  namedKeepersMax,
+  type RawSource,
+} from "@mosaik/streams/advanced";
 import { frameHeaderBytes } from "@mosaik/transport/advanced";
 import {
   groupLimits,
   type HistoryEnvironment,
   ownItemsWaitMs,
+  producerRunsMax,
   reportedProducersMax,
   retainDefaults,
   retainGapTimeoutMs,
@@ -29,7 +37,7 @@ import type { GroupPositions } from "../consumer-groups/group-positions.ts";
 import { historyMetrics, type RetainedStream } from "../diagnostics.ts";
 import type { VersionedFrames } from "../frames.ts";
 import type { PeersByRole } from "../peers.ts";
-import { type Position, reaches } from "../position.ts";
+import { type Position, type RunOffset, reaches } from "../position.ts";
 import type { ItemOrigin } from "../replay/replay-inbox.ts";
 import { ReplayReader } from "../replay/replay-reader.ts";
 import type { StartPosition } from "../replay/start-position.ts";
@@ -100,6 +108,13 @@ export interface HistoryStatus {
   readonly durability: "memory" | "fsync";
   /** Number of blocks that were found damaged on disk. They are never sent to readers. */
   readonly damagedBlocks: number;
+  /**
+   * The other nodes that are known to keep the stream on a disk, whether or not they are running. Consumer groups and
+   * replays wait only for keepers that are known.
+   */
+  readonly otherKeepers: readonly PeerId[];
+  /** The durable consumer groups whose items this node gives out, or has given out in the last ten minutes. */
+  readonly groups: readonly string[];
   /** The error if the state is `failed`. */
   readonly error: unknown;
 }
@@ -114,6 +129,7 @@ export class RetainedHistory {
   readonly #history: StoredHistory;
   readonly #reader: ReplayReader;
   readonly #groups: GroupKeeper;
+  readonly #positions: GroupPositions;
   readonly #offer: Serving;
   readonly #status: WatchSource<HistoryStatus>;
   readonly #position = new WatchSource<Position>(new Map());
@@ -121,6 +137,8 @@ export class RetainedHistory {
   readonly #isDurable: boolean;
   /** The subscriptions to producers that wait for confirmations, and the end of the items that each was told of. */
   readonly #confirming = new Map<PeerId, { readonly source: RawSource; to: number }>();
+  /** The ends of runs without `confirm`, until their producers start again. See {@link #unsubscribed}. */
+  readonly #lastEnds = new Map<PeerId, RunOffset>();
   /** The number of damaged blocks that were counted. */
   #damagedCounted = 0;
   #problem: Disposable | undefined;
@@ -143,7 +161,11 @@ export class RetainedHistory {
   ) {
     this.#nextUpdate = new OncePerTurn(environment.context.clock, () => {
       this.#countDamaged();
-      this.#status.set({ ...this.#status.value, ...this.#figures() });
+      const others = {
+        otherKeepers: [...this.#positions.durableKeepers],
+        groups: this.#groups.groups,
+      };
+      this.#status.set({ ...this.#status.value, ...this.#figures(), ...others });
       this.#position.set(this.position);
       if (this.#groups.hasGroups) this.#groups.onRetained(this.#history.runs());
     });
@@ -152,6 +174,7 @@ export class RetainedHistory {
     this.stream = stream;
     this.#environment = environment;
     this.#onClose = onClose;
+    this.#positions = options.positions;
     this.#isDurable = options.storage?.durable === true;
     this.#history = new StoredHistory({
       limits,
@@ -167,6 +190,8 @@ export class RetainedHistory {
       ...this.#figures(),
       state: "retaining",
       durability: this.#isDurable ? "fsync" : "memory",
+      otherKeepers: [...options.positions.durableKeepers],
+      groups: [],
       error: undefined,
     });
     const retained = this.#history.blocks.ends;
@@ -181,7 +206,7 @@ export class RetainedHistory {
       },
       producers: options.peers.produce,
       own: true,
-      servers: options.peers.serve ?? (() => true),
+      servers: options.peers.serve,
       readsOwnHistory: false,
       sinceMs: first.kind === "since" ? first.sinceMs : undefined,
       gapTimeoutMs: retainGapTimeoutMs,
@@ -196,15 +221,19 @@ export class RetainedHistory {
         onGap: () => this.#nextUpdate.schedule(),
         onLiveChanged: () => {},
         onSubscribed: (source) => this.#subscribed(source),
-        onUnsubscribed: ({ peer }) => this.#confirming.delete(peer),
+        onUnsubscribed: (source) => this.#unsubscribed(source),
+        onKeepers: () => this.#groups.learn(this.#reader.keepers.at(context.clock.monotonic())),
       },
     });
     const { positions, allow, peers, tuning } = options;
-    const servers = peers.serve ?? (() => true);
+    for (const peer of positions.durableKeepers)
+      this.#reader.keepers.see(peer, context.clock.monotonic());
+    const servers = peers.serve;
     const absentKeeperMs = tuning?.absentKeeperMs ?? groupLimits.absentKeeperMs;
     const keeper = { environment, definition: stream, positions, servers, absentKeeperMs };
-    this.#groups = new GroupKeeper(keeper, allow);
-    this.#offer = server.serveHistory(stream, this.#history, positions, allow);
+    this.#groups = new GroupKeeper(keeper, allow, () => this.#nextUpdate.schedule());
+    const keepers = (): NamedKeeper[] => this.#namedKeepers();
+    this.#offer = server.serveHistory(stream, this.#history, positions, keepers, allow);
     this.#countDamaged();
   }
 
@@ -277,7 +306,29 @@ export class RetainedHistory {
     this.#history.whenWritten(() => origin.acknowledge(cost));
   }
 
+  /** The keepers that readers are told of. */
+  #namedKeepers(): NamedKeeper[] {
+    const { clock, peer } = this.#environment.context;
+    const own = this.#isDurable ? [{ peer: encodeId(peer), awayMs: 0 }] : [];
+    return [...own, ...this.#reader.keepers.named(clock.monotonic())].slice(0, namedKeepersMax);
+  }
+
+  /** Records the clean end of a run, so that consumer groups get no gap when the producer starts again. */
+  #unsubscribed({ peer: producer, incarnation, endedAt, isKept }: RawSource): void {
+    this.#confirming.delete(producer);
+    if (endedAt === undefined || this.#closing !== undefined) return; // the positions may be closed
+    const end = { producer, incarnation, sequence: endedAt };
+    if (isKept) return this.#positions.addEnd(end);
+    // Without `confirm`, a whole run can come and go while this node is down. So the end counts only if this history
+    // is still running when the next run begins.
+    this.#lastEnds.set(producer, end);
+    const [oldest = producer] = this.#lastEnds.keys();
+    if (this.#lastEnds.size > producerRunsMax) this.#lastEnds.delete(oldest);
+  }
+
   #subscribed(source: RawSource): void {
+    const lastEnd = this.#lastEnds.get(source.peer);
+    if (this.#lastEnds.delete(source.peer) && lastEnd) this.#positions.addEnd(lastEnd);
     this.#history.expect(source.peer, source.incarnation);
     if (source.confirm === undefined) return;
     this.#confirming.set(source.peer, { source, to: 0 });
@@ -332,7 +383,19 @@ export class RetainedHistory {
     await waitAtMost(context.clock, ownItemsWaitMs, arrived);
   }
 
+  /**
+   * A node closes its histories before its producers, so a history never sees the end of its own node's run. With
+   * `confirm` it need not: a later item is either stored by another keeper, or its `send()` rejects.
+   */
+  #endOwnRun(): void {
+    const { context, streams } = this.#environment;
+    const position = streams.producerOf(this.stream)?.position;
+    if (position === undefined || !this.#confirming.has(context.peer)) return;
+    this.#positions.addEnd({ producer: context.peer, ...position });
+  }
+
   async #close(): Promise<void> {
+    if (this.#status.value.state === "retaining") this.#endOwnRun();
     const closingGroups = this.#groups.close();
     // Other keepers get the last positions over the links that end with the offer.
     if (this.#groups.hasGroups) await closingGroups;

@@ -9,7 +9,12 @@ import {
   type Timer,
 } from "@mosaik/primitives";
 import type { StreamIdentity } from "@mosaik/streams";
-import { framesCost, itemBytesMax, ReceiveCredit } from "@mosaik/streams/advanced";
+import {
+  framesCost,
+  itemBytesMax,
+  type NamedKeeper,
+  ReceiveCredit,
+} from "@mosaik/streams/advanced";
 import type { LinkListener } from "@mosaik/transport";
 import {
   fetchBackoff,
@@ -33,7 +38,7 @@ export type HistoryRequest =
       readonly since: number | undefined;
       readonly askedAt: number;
       readonly runs: RetainedRun[];
-      onReport(runs: readonly RetainedRun[]): void;
+      onReport(runs: readonly RetainedRun[], keepers: readonly NamedKeeper[]): void;
     }
   | {
       readonly kind: "fetch";
@@ -61,8 +66,8 @@ export interface HistoryClientsInit {
   readonly environment: HistoryEnvironment;
   readonly definition: StreamIdentity;
   readonly alsoReads: readonly number[];
-  /** Nodes whose history is used. */
-  readonly servers: PeerPredicate;
+  /** Nodes whose history is used; `undefined` for all. */
+  readonly servers: PeerPredicate | undefined;
   /** True to use this node's own history too. */
   readonly own: boolean;
   /** Nodes that count as retaining the stream even while they are not in the catalog. */
@@ -97,7 +102,9 @@ export class HistoryClients {
     if (own && catalog.me.offers.get("stream.history")?.has(definition.id)) peers.add(context.peer);
     for (const { peer } of catalog.offering("stream.history", definition.id)) {
       const info = discovery.info(peer);
-      if (info !== undefined && servers(info)) peers.add(peer);
+      if (info === undefined) continue;
+      if (servers?.(info) ?? true) peers.add(peer);
+      else this.holdings.keepers.forget(peer);
     }
     for (const peer of this.#init.expected) peers.add(peer);
     this.holdings.isAsking &&= discovery.isAsking("stream.history", definition.id);
@@ -119,12 +126,28 @@ export class HistoryClients {
         since: this.#init.sinceMs,
         askedAt: now,
         runs: [],
-        onReport: (runs) => {
+        onReport: (runs, keepers) => {
           this.holdings.report(peer, now, runs);
+          const isKeeper = keepers.some((keeper) => decodeId(keeper.peer) === peer);
+          if (isKeeper) this.holdings.keepers.see(peer, now);
+          else this.holdings.keepers.forget(peer);
+          this.learnKeepers(keepers, "history");
           this.#init.onChange();
         },
       });
     }
+  }
+
+  /** Takes the keepers that a history or a producer has named, unless their histories would not be used. */
+  learnKeepers(named: readonly NamedKeeper[], from: "history" | "producer"): void {
+    const { environment, servers, own } = this.#init;
+    this.holdings.keepers.learn(named, this.#now(), (peer) => {
+      if (peer === environment.context.peer) return own;
+      if (servers === undefined) return true;
+      // A keeper that is away has no entry to judge it by, so only a trusted history can vouch for it.
+      const info = environment.discovery.info(peer);
+      return info === undefined ? from === "history" : servers(info) === true;
+    });
   }
 
   /** Sends a request to a peer. Returns false if the peer failed and must not be asked yet. */
@@ -319,7 +342,7 @@ class HistoryClient implements LinkListener<HistoryMessage> {
   }
 
   /** Handles the response to a `list` request, which arrives before those to earlier requests. */
-  #takeHoldings({ runs, more }: HistoryMessage & { kind: "holdings" }): boolean {
+  #takeHoldings({ runs, more, keepers = [] }: HistoryMessage & { kind: "holdings" }): boolean {
     const request = this.#requests.find(({ kind }) => kind === "list");
     if (request?.kind !== "list") return false;
     for (const { producer, incarnation, first, end, since, older } of runs) {
@@ -336,7 +359,7 @@ class HistoryClient implements LinkListener<HistoryMessage> {
     if (more) return true;
     if (this.#requests[0] === request) this.#extendDeadline(fetchStallMs);
     this.#requests.splice(this.#requests.indexOf(request), 1);
-    request.onReport(request.runs);
+    request.onReport(request.runs, keepers);
     return true;
   }
 

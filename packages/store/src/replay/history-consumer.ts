@@ -62,8 +62,7 @@ export interface HistoryConsumeOptions {
   readonly tuning?: {
     /**
      * Time in milliseconds to wait for nodes that do not answer or do not have a missing item yet, before it
-     * is reported as a gap. Default: 2,000; but 30,000 for the items of a producer with `confirm`, while no node
-     * retains the stream or one does not answer.
+     * is reported as a gap. Default: 2,000; but 30,000 for a keeper that is away or silent.
      */
     readonly gapTimeoutMs?: number;
     /** Bytes in flight from each producer and each history. Default: 4 MiB. */
@@ -112,7 +111,7 @@ export class HistoryConsumer<Item> implements AsyncIterable<Item> {
       );
     }
     const log = environment.context.log.child(definition.name);
-    const { produce, serve = () => true } = peersByRole(options.peers, log);
+    const { produce, serve } = peersByRole(options.peers, log);
     this.definition = definition;
     this.#onClose = onClose;
     this.#inbox = new ReplayInbox(

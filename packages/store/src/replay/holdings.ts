@@ -1,4 +1,5 @@
 import type { PeerId } from "@mosaik/primitives";
+import { KnownKeepers } from "@mosaik/streams/advanced";
 import type { RetainedRun } from "../history/retained-blocks.ts";
 import type { Offset } from "../position.ts";
 
@@ -21,6 +22,9 @@ interface HolderState {
  */
 export class Holdings {
   readonly #holders = new Map<PeerId, HolderState>();
+
+  /** The nodes that keep the stream on a disk, including those that have left the catalog. */
+  readonly keepers = new KnownKeepers();
 
   /** True until peers have first said which nodes retain the stream, where they must be asked. */
   isAsking = false;
@@ -71,6 +75,24 @@ export class Holdings {
       if (askedAt === undefined || askedAt < since) return false;
     }
     return true;
+  }
+
+  /**
+   * What the known keepers have said since a time. `silentSeenAt`: when the last of those that have not answered was
+   * heard from; `undefined` if all have answered.
+   */
+  answersOfKeepers(
+    since: number,
+    now: number,
+  ): { hasAny: boolean; silentSeenAt: number | undefined } {
+    let hasAny = false;
+    let silentSeenAt: number | undefined;
+    for (const [peer, seenAt] of this.keepers.at(now)) {
+      const askedAt = this.#holders.get(peer)?.askedAt;
+      if (askedAt !== undefined && askedAt >= since) hasAny = true;
+      else silentSeenAt = Math.max(silentSeenAt ?? seenAt, seenAt);
+    }
+    return { hasAny, silentSeenAt };
   }
 
   /**

@@ -14,8 +14,10 @@ export interface LiveBatch<Source> extends Frames {
 
 /** The cause of missing items. */
 export type GapReason =
-  /** No reachable node retains the items. A node that is away may still have them. */
+  /** Every known history has answered, and none retains the items. */
   | "not-retained"
+  /** A history that may have the items is away or has not answered in time. A later reader may get them. */
+  | "unreachable"
   /** The producer restarted. It is unknown whether the previous run had more items. */
   | "restart"
   /** The items of an earlier run became known after later ones. Another reader may get them. */
@@ -37,7 +39,8 @@ export interface Gap {
 export type NextAction<Source> =
   /** Deliver live items, except the first `skip`, which came from history. That may be all of them. */
   | { readonly do: "deliver"; readonly batch: LiveBatch<Source>; readonly skip: number }
-  | ({ readonly do: "gap" } & Gap)
+  /** `haveAllAnswered`: no known history has stayed silent. */
+  | ({ readonly do: "gap"; readonly haveAllAnswered: boolean } & Gap)
   /** Request items from a history, up to `to` (exclusive). */
   | {
       readonly do: "fetch";
@@ -64,7 +67,7 @@ export interface ProducerCursorInit {
   readonly patience: Patience | undefined;
   /** How long a missing item is waited for while a history has not come as far as it, in milliseconds. Default: 0. */
   readonly catchUpMs?: number;
-  /** How long to wait while no history is known and confirmed items are missing, in milliseconds. Default: 0. */
+  /** How long a keeper that is away or silent is waited for, in milliseconds. Default: 0. */
   readonly keeperReturnMs?: number;
   /** True to subscribe before reading history, and to hold live items in the meantime. */
   readonly subscribesFirst: boolean;
@@ -104,7 +107,7 @@ const initialStateAttempts = 3;
  *    items; and one run after the other. Only items of an earlier run that become known late are
  *    reported missing after later ones.
  * 2. A gap is reported only after every history was asked since the reader reached it, or has not answered
- *    within the timeout.
+ *    within the timeout. Items are called not retained only if all have answered, known keepers that are away included.
  * 3. Live items wait until everything before them is delivered or reported missing.
  * 4. There is at most one request to a history at a time.
  */
@@ -383,6 +386,9 @@ export class ProducerCursor<Source> {
     const keeperMs = waitsForKeeper && holdings.size > 0 ? this.#keeperReturnMs : 0;
     const answersBy = since + Math.max(this.#answerTimeoutMs, keeperMs);
     if (!this.#isFresh(holdings, since, now) && now < answersBy) return this.#list(now, answersBy);
+    const to = Math.min(limit, nextHeld ?? (end > sequence ? end : never));
+    const returnsBy = this.#keepersReturnBy(since, now, holdings, to !== never);
+    if (now < returnsBy) return this.#list(now, returnsBy);
     // A keeper that has just started holds live items back while it looks for earlier ones, and reports none of them.
     const caughtUpBy = since + this.#catchUpMs;
     if (now < caughtUpBy && holdings.isAnyBefore(this.producer, next))
@@ -394,15 +400,30 @@ export class ProducerCursor<Source> {
       return this.#list(now, deadline);
     }
     this.#blocked = undefined;
-    const to = Math.min(limit, nextHeld ?? (end > sequence ? end : never));
+    const { hasAny, silentSeenAt } = holdings.answersOfKeepers(since, now);
+    // A producer with `confirm` has a keeper, even if nobody has named one.
+    const lacksKeeper = silentSeenAt !== undefined || (!hasAny && this.#live?.isKept === true);
+    const haveAllAnswered = holdings.isFresh(since) && !lacksKeeper;
+    const gap = { do: "gap", incarnation, from: sequence, haveAllAnswered } as const;
     if (to !== never) {
       this.#advance(to - sequence);
-      return { do: "gap", incarnation, from: sequence, to, reason: "not-retained" };
+      return { ...gap, to, reason: haveAllAnswered ? "not-retained" : "unreachable" };
     }
     this.#left.set(incarnation, sequence);
     this.#next = { incarnation: nextRun ?? incarnation, sequence: 0 };
     this.#missing.removeBefore(never);
-    return { do: "gap", incarnation, from: sequence, to: undefined, reason: "restart" };
+    return { ...gap, to: undefined, reason: "restart" };
+  }
+
+  /**
+   * Until when to wait for the known keepers that have not answered since a time. If no particular item is known to be
+   * missing, the answer of one keeper is enough: otherwise the failure of either of two keepers would stop every new
+   * reader. Whatever else the absent keeper has is reported as late when it returns.
+   */
+  #keepersReturnBy(since: number, now: number, holdings: Holdings, lacksItems: boolean): number {
+    const { hasAny, silentSeenAt } = holdings.answersOfKeepers(since, now);
+    if (silentSeenAt === undefined || (hasAny && !lacksItems)) return now;
+    return this.#heldBytes < keeperWaitBytesMax ? silentSeenAt + this.#keeperReturnMs : now;
   }
 
   /** All of history was read: subscribes, and asks from time to time whether there is more. */
@@ -477,9 +498,21 @@ export class ProducerCursor<Source> {
       const foundBy = holdings.size === 0 ? this.#createdAt + discoveryGraceMs : answersBy;
       return this.#list(now, Math.min(foundBy, answersBy));
     }
-    this.#blocked = undefined;
+    const returnsBy = this.#keepersReturnBy(this.#createdAt, now, holdings, false);
+    if (start.kind !== "at" && now < returnsBy) return this.#list(now, returnsBy);
     const found =
       startInHistory(holdings, this.producer, start) ?? (live && startInLive(start, live));
+    // A keeper that has nothing of the producer yet may be about to store an earlier run than the others have.
+    const caughtUpBy = this.#createdAt + this.#catchUpMs;
+    if (
+      start.kind !== "at" &&
+      found &&
+      now < caughtUpBy &&
+      holdings.isAnyBefore(this.producer, found)
+    ) {
+      return this.#list(now, caughtUpBy);
+    }
+    this.#blocked = undefined;
     if (found === undefined) {
       this.#wantsLive = true;
       return idle(never);

@@ -3,6 +3,7 @@ import { backoffMs, OncePerTurn, type PeerId, type Timer } from "@mosaik/primiti
 import type { StreamIdentity } from "@mosaik/streams";
 import {
   framesCost,
+  type KnownKeepers,
   type RawConsumer,
   type RawListener,
   type RawSource,
@@ -20,12 +21,15 @@ import type { StartPosition } from "./start-position.ts";
 interface ReplayListener {
   /** `atMs`: when the items were first retained; the current time for live ones. */
   onItems(origin: ItemOrigin, batch: Frames, from: "live" | "history", atMs: number): void;
-  onGap(producer: PeerId, gap: Gap): void;
+  /** `haveAllAnswered`: no known history has stayed silent about the gap. */
+  onGap(producer: PeerId, gap: Gap, haveAllAnswered: boolean): void;
   /** {@link ReplayReader.isLive} may have changed. */
   onLiveChanged(): void;
   /** Called when a live subscription has started or ended. */
   onSubscribed?(source: RawSource): void;
   onUnsubscribed?(source: RawSource): void;
+  /** Called when {@link ReplayReader.keepers} may have changed. */
+  onKeepers?(): void;
 }
 
 /** Settings of a {@link ReplayReader}. */
@@ -37,8 +41,8 @@ export interface ReplayReaderInit {
   readonly start: (producer: PeerId) => StartPosition;
   /** Producers to read; `undefined` for all, including those that left the catalog. */
   readonly producers: PeerPredicate | undefined;
-  /** Nodes whose history is used. */
-  readonly servers: PeerPredicate;
+  /** Nodes whose history is used; `undefined` for all. */
+  readonly servers: PeerPredicate | undefined;
   /** True to read this node's own items. */
   readonly own: boolean;
   /** True to use this node's own history. */
@@ -50,7 +54,7 @@ export interface ReplayReaderInit {
   readonly historyOnly?: { readonly expectedServers: Iterable<PeerId> };
   readonly sinceMs: number | undefined;
   readonly gapTimeoutMs: number;
-  /** How long to wait while no history is known and confirmed items are missing, in milliseconds. Default: 0. */
+  /** How long a keeper that is away or silent is waited for, in milliseconds. Default: 0. */
   readonly keeperReturnMs?: number;
   readonly patience?: Patience;
   readonly subscribesFirst: boolean;
@@ -102,7 +106,10 @@ export class ReplayReader implements RawListener {
       expected: init.historyOnly?.expectedServers ?? [],
       windowBytes,
       sinceMs,
-      onChange: () => this.#holdingsChanged(),
+      onChange: () => {
+        init.listener.onKeepers?.();
+        this.#holdingsChanged();
+      },
     });
     if (this.#histories.review()) this.#histories.list();
     // A producer with thousands of offers is asked about this one before it matters.
@@ -136,6 +143,11 @@ export class ReplayReader implements RawListener {
       if (cursor.next !== undefined) position.set(producer, cursor.next);
     }
     return position;
+  }
+
+  /** The keepers that have answered, or that producers and histories have named. */
+  get keepers(): KnownKeepers {
+    return this.#histories.holdings.keepers;
   }
 
   /** Number of items that are known to have been sent and were not delivered. */
@@ -181,6 +193,8 @@ export class ReplayReader implements RawListener {
 
   /** Looks again at which nodes retain the stream. This happens by itself when the catalog changes. */
   review(): void {
+    // A keeper that is expected from now on must count before the next gap is reported.
+    if (!this.#closed && this.#histories.review()) this.#histories.list();
     this.#nextReview.schedule();
   }
 
@@ -196,6 +210,8 @@ export class ReplayReader implements RawListener {
 
   onSubscribed(source: RawSource, sequence: number): void {
     const state = this.#cursorOf(source.peer);
+    this.#histories.learnKeepers(source.keepers ?? [], "producer");
+    this.#init.listener.onKeepers?.();
     this.#init.listener.onSubscribed?.(source);
     state.cursor.onSubscribed(source.incarnation, sequence, source.isKept);
     this.#advance(state);
@@ -285,7 +301,7 @@ export class ReplayReader implements RawListener {
     }
     for (const { cursor } of this.#cursors.values()) {
       for (const gap of cursor.lateItems(this.#histories.holdings)) {
-        this.#init.listener.onGap(cursor.producer, gap);
+        this.#init.listener.onGap(cursor.producer, gap, true);
       }
     }
     this.#advanceAll();
@@ -332,9 +348,13 @@ export class ReplayReader implements RawListener {
       case "deliver":
         return this.#deliver(action);
       case "gap": {
-        const { incarnation, from, to, reason } = action;
+        const { incarnation, from, to, reason, haveAllAnswered } = action;
         const { producer } = state.cursor;
-        return this.#init.listener.onGap(producer, { incarnation, from, to, reason });
+        return this.#init.listener.onGap(
+          producer,
+          { incarnation, from, to, reason },
+          haveAllAnswered,
+        );
       }
       case "fetch":
         return this.#fetch(state, action);

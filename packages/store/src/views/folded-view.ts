@@ -185,7 +185,7 @@ export class FoldedView<Item, Value> extends View<Value> {
     const replay = this.#environment.history.consume(this.#definition.from, {
       start: { position: new PositionWithRuns(version, left) },
       own: true,
-      peers: { ...peers, serve: this.#trustedServers },
+      ...((peers.produce ?? peers.serve) && { peers }),
     });
     this.#replay = replay;
     void this.#read(replay);

@@ -32,6 +32,15 @@ function record(number: number): StoredRecord {
   return { header, frames: new Uint8Array(10).fill(number) };
 }
 
+function start() {
+  const memory = createMemoryNetwork({ clock: systemClock, random: systemRandom });
+  return composeNode({
+    network: "test",
+    transport: memory.transport({ address: "/memory/1" }),
+    services: { discovery: discovery(), streams: streams(), history: history() },
+  });
+}
+
 describe("the history of a stream in IndexedDB", () => {
   it("has its records in the order of writing after it is opened again, without dropped ones", async () => {
     const log = await storage.open(Count.id);
@@ -66,6 +75,35 @@ describe("the history of a stream in IndexedDB", () => {
     await again.close();
   });
 
+  it("detects changed positions of consumer groups", async () => {
+    const log = await storage.open(Count.id);
+    expect(await log.readGroups()).toBeUndefined();
+    await log.writeGroups(Uint8Array.of(1, 2, 3));
+    expect(await log.readGroups()).toEqual(Uint8Array.of(1, 2, 3));
+    await log.close();
+    const raw = await openDB(database);
+    const value: Uint8Array = await raw.get("groups", "positions");
+    await raw.put("groups", value.with(33, 99), "positions");
+    raw.close();
+    const again = await storage.open(Count.id);
+    expect(await again.readGroups()).toBe("damaged");
+    await again.close();
+  });
+
+  it("lets a consumer group continue where it was after a reload of the page", async () => {
+    const done: number[] = [];
+    for (const first of [0, 10]) {
+      const node = await start();
+      await node.history.retain(Count, { storage });
+      const producer = node.streams.produce(Count, { confirm: true });
+      await Promise.all(Array.from({ length: 10 }, (_, n) => producer.send(first + n)));
+      node.history.work(Count, (n) => done.push(n), { group: "counting" });
+      await waitFor(() => done.includes(first + 9), { clock: systemClock, withinMs: 20_000 });
+      await node.close();
+    }
+    expect(done).toEqual(Array.from({ length: 20 }, (_, n) => n));
+  });
+
   it("can be open only once at a time", async () => {
     const log = await storage.open(Count.id);
     await expect(storage.open(Count.id)).rejects.toMatchObject({ code: "STORAGE_LOCKED" });
@@ -74,14 +112,6 @@ describe("the history of a stream in IndexedDB", () => {
   });
 
   it("is restored after a reload of the page", async () => {
-    const start = () => {
-      const memory = createMemoryNetwork({ clock: systemClock, random: systemRandom });
-      return composeNode({
-        network: "test",
-        transport: memory.transport({ address: "/memory/1" }),
-        services: { discovery: discovery(), streams: streams(), history: history() },
-      });
-    };
     const first = await start();
     const store = await first.history.retain(Count, { storage });
     const producer = first.streams.produce(Count);

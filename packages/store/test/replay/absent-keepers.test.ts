@@ -1,7 +1,7 @@
 import { MemoryDisk } from "@mosaik/storage/memory";
 import { describe, expect, it } from "vitest";
 import { Account, Bytes, numbered } from "./account.ts";
-import { type Cluster, inCluster } from "./cluster.ts";
+import { type Cluster, inCluster, type Node } from "./cluster.ts";
 import { on } from "./on-disk.ts";
 
 /** Returns a function that starts a keeper, each time with the same key and disk. */
@@ -72,9 +72,89 @@ describe("a replay of confirmed items that begins while their only keeper is awa
       await cluster.sleep(waitMs);
       expect(account.story).toEqual([]);
       await cluster.sleep(3_000);
-      expect(account.story).toEqual(["gap 0 to 10 (not-retained)"]);
+      expect(account.story).toEqual(["gap 0 to 10 (unreachable)"]);
     }),
   );
+});
+
+describe("a replay of items that only an absent keeper has", () => {
+  const produce = (node: Node) => node.streams.produce(Bytes, { onlineWhen: { atLeast: 0 } });
+
+  /** Each stores the items 0 to 9 at a keeper, stops it, and returns the function that starts it again. */
+  const situations = {
+    async "its producer has no `confirm`"(cluster: Cluster, source: Node) {
+      const start = keeperOf(cluster, 1);
+      const keeper = await start();
+      const producer = produce(source);
+      await producer.when.subscribed();
+      for (let n = 0; n < 10; n++) await producer.send(numbered(n));
+      await cluster.sleep(2_000);
+      await keeper.node.close();
+      void producer.when.subscribed().then(() => producer.send(numbered(10)));
+      return start;
+    },
+    async "the producer is gone and another keeper answers"(cluster: Cluster, source: Node) {
+      const [start, startOther] = [keeperOf(cluster, 1), keeperOf(cluster, 2)];
+      const [keeper, other] = [await start(), await startOther()];
+      await cluster.sleep(2_000);
+      await other.node.close();
+      const producer = source.streams.produce(Bytes, { confirm: true });
+      for (let n = 0; n < 10; n++) await producer.send(numbered(n));
+      await keeper.node.close();
+      await startOther();
+      await producer.send(numbered(10));
+      await producer.close();
+      return start;
+    },
+    async "the producer is gone and a history in memory answers"(cluster: Cluster, source: Node) {
+      const start = keeperOf(cluster, 1);
+      const keeper = await start();
+      const producer = produce(source);
+      await producer.when.subscribed();
+      for (let n = 0; n < 10; n++) await producer.send(numbered(n));
+      await cluster.sleep(2_000);
+      await keeper.node.close();
+      await (await cluster.node()).history.retain(Bytes);
+      await producer.when.subscribed();
+      await producer.send(numbered(10));
+      await producer.close();
+      return start;
+    },
+  };
+
+  describe.each(Object.entries(situations))("if %s,", (_, prepare) => {
+    it.each([
+      ["gets them when the keeper returns", true, ["items 0 to 10"]],
+      [
+        "reports them as unreachable if it stays away",
+        false,
+        ["gap 0 to 10 (unreachable)", "items 10 to 10"],
+      ],
+    ])("%s", (_, returns, story) =>
+      inCluster(async (cluster) => {
+        const start = await prepare(cluster, await cluster.node());
+        const account = new Account((await cluster.node()).history.consume(Bytes));
+        await cluster.sleep(15_000);
+        if (returns) await start();
+        await cluster.until(() => account.items + account.missed === 11, 30_000);
+        expect(account.story).toEqual(story);
+      }),
+    );
+  });
+});
+
+describe("a replay", () => {
+  it("does not wait for an absent keeper while another one has all the items", () =>
+    inCluster(async (cluster) => {
+      const { reader, keeper, producer } = await tenConfirmed(cluster);
+      const { history } = await keeperOf(cluster, 2)();
+      await cluster.until(() => history.status.value.durableItems === 10);
+      expect(history.status.value.otherKeepers).toEqual([keeper.node.peer]);
+      await keeper.node.close();
+      await producer.send(numbered(10));
+      const account = new Account(reader.history.consume(Bytes));
+      await cluster.until(() => account.items === 11, 1_000);
+    }));
 });
 
 describe("a new keeper", () => {

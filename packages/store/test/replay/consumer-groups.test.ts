@@ -196,7 +196,87 @@ describe("a durable consumer group", () => {
     }));
 });
 
+describe("a durable consumer group whose producer restarts", () => {
+  it.each([
+    { how: "close", confirm: true, keeper: "stays", gaps: [] },
+    { how: "close", confirm: false, keeper: "stays", gaps: [] },
+    { how: "close", confirm: true, keeper: "restarts", gaps: [] },
+    { how: "close", confirm: true, keeper: "is its node", gaps: [] },
+    { how: "close", confirm: false, keeper: "restarts", gaps: [undefined] },
+    { how: "crash", confirm: true, keeper: "stays", gaps: [undefined] },
+  ])("after a $how, with confirm: $confirm, gets the gaps $gaps if the keeper $keeper", (story) =>
+    inNetwork(async (cluster) => {
+      const keeper = new Keeper(cluster, 2);
+      const [done, gaps]: [number[], unknown[]] = [[], []];
+      (await cluster.node()).history.work(Orders, (item) => done.push(item), {
+        group,
+        onGap: ({ count }) => gaps.push(count),
+      });
+      for (const item of [0, 1]) {
+        const own = keeper.node ?? (await keeper.start());
+        const node =
+          story.keeper === "is its node" ? own : await cluster.node({ secretKey: keyOf(1) });
+        await node.streams.produce(Orders, story.confirm ? { confirm: true } : {}).send(item);
+        await cluster.until(() => done.includes(item), 30_000);
+        if (story.how === "crash") cluster.kill(node);
+        else await node.close();
+        if (story.keeper !== "stays") await keeper.stop();
+      }
+      expect([done, gaps]).toEqual([[0, 1], story.gaps]);
+    }),
+  );
+});
+
+describe("a keeper", () => {
+  it("has room for the group of another node, however many groups one node has named", () =>
+    inNetwork(async (cluster, ledger) => {
+      await new Keeper(cluster, 2).start();
+      await send(cluster, [0]);
+      const { history } = await cluster.node();
+      const refused: number[] = [];
+      for (const number of numbers(0, 130)) {
+        const worker = history.work(Orders, () => {}, { group: `group ${number}` });
+        await cluster.until(() => worker.producers.length + worker.refusals.size > 0);
+        if (worker.refusals.size > 0) refused.push(number);
+        await worker.close();
+      }
+      expect(refused).toEqual([128, 129]);
+      ledger.join(await cluster.node());
+      await cluster.until(() => ledger.done.length === 1);
+    }));
+
+  it("does not wait for the peer id that it had before a restart", () =>
+    inNetwork(async (cluster, ledger) => {
+      const storage = on(new MemoryDisk());
+      const producer = (await cluster.node()).streams.produce(Orders, { confirm: true });
+      const first = await cluster.node();
+      await first.history.retain(Orders, { storage });
+      await producer.send(0);
+      await first.close();
+      await (await cluster.node()).history.retain(Orders, { storage });
+      await producer.send(1);
+      ledger.join(await cluster.node());
+      await cluster.until(() => ledger.done.length === 2);
+    }));
+});
+
 describe("a durable consumer group with two keepers", () => {
+  it("waits for a keeper that only the producer has met", () =>
+    inNetwork(async (cluster, ledger) => {
+      const [first, second] = [new Keeper(cluster, 2), new Keeper(cluster, 3)];
+      const producer = (await cluster.node()).streams.produce(Orders, { confirm: true });
+      await first.start();
+      await Promise.all(numbers(0, 50).map((item) => producer.send(item)));
+      await first.stop();
+      await second.start();
+      await Promise.all(numbers(50, 100).map((item) => producer.send(item)));
+      ledger.join(await cluster.node());
+      await cluster.sleep(60_000);
+      await first.start();
+      await cluster.until(() => new Set(ledger.done).size === 100, 60_000);
+      expect([ledger.early, ledger.gaps]).toEqual([[], []]);
+    }));
+
   it("repeats nothing when the keepers crash and return in turn while it is idle", () =>
     inNetwork(async (cluster, ledger) => {
       const keepers = [new Keeper(cluster, 2), new Keeper(cluster, 3)];

@@ -176,8 +176,10 @@ describe("a history on a disk", () => {
 describe("a history in files, over sockets", () => {
   it("is complete after a restart, and detects bytes that were changed in the meantime", async () => {
     const folder = await mkdtemp(join(tmpdir(), "mosaik-history-"));
-    const start = (seeds: string[]) =>
+    const keeperKey = { secretKey: new Uint8Array(32).fill(1) };
+    const start = (seeds: string[], key = {}) =>
       composeNode({
+        ...key,
         network: "history",
         seeds,
         transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),
@@ -186,7 +188,7 @@ describe("a history in files, over sockets", () => {
     const wait = (holds: () => boolean) => waitFor(holds, { clock: systemClock, withinMs: 20_000 });
     const source = await start([]);
     const invite = source.invite();
-    let storeNode = await start([invite]);
+    let storeNode = await start([invite], keeperKey);
     let store = await storeNode.history.retain(Bytes, { storage: blockFiles(folder) });
     const producer = source.streams.produce(Bytes);
     await send(producer, 5_000);
@@ -198,7 +200,7 @@ describe("a history in files, over sockets", () => {
       code: "STORAGE_LOCKED",
     });
     await storeNode.close();
-    storeNode = await start([invite]);
+    storeNode = await start([invite], keeperKey);
     store = await storeNode.history.retain(Bytes, { storage: blockFiles(folder) });
     expect(store.status.value).toMatchObject({ items: 5_000, damagedBlocks: 0 });
     await wait(() => producer.online);
@@ -212,7 +214,7 @@ describe("a history in files, over sockets", () => {
     const content = await readFile(join(folder, stream, first));
     content[10_000] = (content[10_000] ?? 0) ^ 1;
     await writeFile(join(folder, stream, first), content);
-    storeNode = await start([invite]);
+    storeNode = await start([invite], keeperKey);
     store = await storeNode.history.retain(Bytes, {
       storage: blockFiles(folder),
       peers: { serve: () => false },

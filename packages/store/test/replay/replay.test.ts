@@ -222,7 +222,7 @@ describe("a late reader", () => {
       stall[Symbol.dispose]();
       await cluster.until(() => account.missed === 60);
       expect(account.story).toEqual([
-        "gap 0 to 30 (not-retained)",
+        "gap 0 to 30 (unreachable)",
         "gap 0 to 10 (late)",
         "gap 0 to 20 (late)",
       ]);

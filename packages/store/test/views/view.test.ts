@@ -246,7 +246,7 @@ describe("a view in which items are missing", () => {
       await store.close();
       await cluster.sleep(500);
       const late = (await cluster.node()).views.fold(Turnover, { tuning: { snapshotWaitMs: 0 } });
-      await cluster.until(() => late.partial);
+      await cluster.until(() => late.partial, 35_000); // it waits 30 seconds for the keeper
       await storeNode.history.retain(Sale, { storage });
       await cluster.until(() => late.when.complete().met, 60_000);
       await sell(producer, 10);

@@ -15,6 +15,7 @@ import { frame, frameKinds } from "@mosaik/transport/advanced";
 import { type StreamsEnvironment, subscribeTimeoutMs } from "../config.ts";
 import { framesCost, payloadBytes, ReceiveCredit } from "../credit.ts";
 import { streamsMetrics } from "../diagnostics.ts";
+import type { NamedKeeper } from "../known-keepers.ts";
 import { isConflating } from "../lag-choice.ts";
 import type { Sampler } from "../sampler.ts";
 import {
@@ -101,6 +102,7 @@ export class ConsumerStats {
 export class SequenceTracker {
   #incarnation: string | undefined;
   #position = 0;
+  #isRunFinished = false;
   /** The consumer's selection at the producer, and the selected items that were received or lost. */
   #selection: SelectionState | undefined;
 
@@ -114,6 +116,15 @@ export class SequenceTracker {
     return this.#position;
   }
 
+  /** True if nothing of the latest run is missing, although it is over. */
+  get isRunFinished(): boolean {
+    return this.#isRunFinished;
+  }
+
+  finishRun(): void {
+    this.#isRunFinished = true;
+  }
+
   /**
    * Continues at the start of a new subscription. Returns how many items were missed since the last
    * one; `unknown` if the producer restarted in between; `impossible` if the producer claims a position
@@ -125,6 +136,7 @@ export class SequenceTracker {
     if (before === incarnation && missed < 0) return "impossible";
     this.#incarnation = incarnation;
     this.#position = sequence;
+    this.#isRunFinished = false;
     if (before === undefined) return 0;
     return before === incarnation ? missed : "unknown";
   }
@@ -199,6 +211,8 @@ export class IncomingStream
 {
   readonly peer: PeerId;
   isKept = false;
+  keepers: readonly NamedKeeper[] = [];
+  endedAt: number | undefined;
   confirm: ((report: StoredReport) => void) | undefined;
   readonly #consumer: ConsumerContext;
   readonly #tracker: SequenceTracker;
@@ -400,8 +414,13 @@ export class IncomingStream
     else if (message.kind === "missed" && this.subscribed && this.#consumer.member) {
       this.#consumer.stats.countLost(message.count ?? 0);
       this.#consumer.member.onMissed(decodeId<PeerId>(message.producer), message.count);
-    } else if (message.kind === "end" && this.subscribed) this.close("not-found");
-    else if (this.subscribed && this.#consumer.request.relays && isTreeMessage(message)) {
+      this.send({ ...message, kind: "noted" });
+    } else if (message.kind === "end" && this.subscribed) {
+      this.endedAt = this.#tracker.position;
+      // A member gets `end` only when its group has finished every item, so the next run is no reason for a gap.
+      if (this.#assignments !== undefined) this.#tracker.finishRun();
+      this.close("not-found");
+    } else if (this.subscribed && this.#consumer.request.relays && isTreeMessage(message)) {
       this.#tree ??= new TreeMember(this.#consumer.environment, this);
       this.#tree.message(message);
     } else this.#closeAsViolation();
@@ -487,6 +506,7 @@ export class IncomingStream
   #start({ sequence, selection, ...accepted }: StreamMessage & { kind: "accepted" }): void {
     const incarnation = encodeHex(accepted.incarnation);
     this.isKept = accepted.kept === true;
+    this.keepers = accepted.keepers ?? [];
     if (accepted.confirms && this.#request.keeps) {
       this.confirm = (stored) => this.send({ kind: "credit", stored });
       this.#tracker.rewind(incarnation, sequence);
@@ -511,7 +531,10 @@ export class IncomingStream
     ageMs: number | undefined,
   ): number | "unknown" | "impossible" {
     const isFirst = this.#tracker.incarnation === undefined;
+    const { isRunFinished } = this.#tracker;
     const missed = this.#tracker.resume(incarnation, sequence);
+    // The group lacks only what the new run has sent before it knew of the group.
+    if (isRunFinished && missed === "unknown") return ageMs === undefined ? 0 : sequence;
     if (isFirst && ageMs !== undefined) {
       // Durations are compared, because the clocks of two machines may differ. The answer took some time to get here,
       // so in doubt the consumer counts as the older of the two, and reports the gap.

@@ -200,6 +200,7 @@ export class RawConsumer {
   #isSlotNeeded = false;
   #isClosed = false;
   #wasTooSlow = false;
+  #wasGroupRefused = false;
   /** Timer of the next measurement of the producers' load. */
   #measuring: Timer | undefined;
 
@@ -454,6 +455,11 @@ export class RawConsumer {
       const text =
         "the consumer was too slow, and items are lost: read faster, or use another lag policy";
       log.warn(text, { producer: peer });
+    } else if (refusal === "no-capacity" && this.#consumer.member && !this.#wasGroupRefused) {
+      this.#wasGroupRefused = true; // one warning: the member tries again and again
+      const text =
+        "a producer or keeper has no room for this member or its consumer group, so the member gets no items from it yet: use fewer groups or consumers for the stream";
+      log.warn(text, { producer: peer, group: this.#consumer.request.group?.name });
     } else log.debug("not subscribed", { producer: peer, reason: refusal });
     const reason = refusal === undefined ? {} : { reason: refusal };
     this.#emit("stream.disconnected", { producer: peer, ...reason });

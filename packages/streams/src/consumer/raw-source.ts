@@ -1,4 +1,5 @@
 import type { PeerId } from "@mosaik/primitives";
+import type { NamedKeeper } from "../known-keepers.ts";
 import type { StoredReport } from "../wire.ts";
 
 /** The origin of encoded items: one subscription to one producer. */
@@ -8,6 +9,10 @@ export interface RawSource {
   readonly incarnation: string;
   /** True if the producer has its items confirmed by keepers. */
   readonly isKept?: boolean;
+  /** The keepers that had subscribed to the producer before this subscription began. */
+  readonly keepers?: readonly NamedKeeper[];
+  /** Set once the producer has closed cleanly: the sequence after the last item of its run. */
+  readonly endedAt?: number | undefined;
   /** Version of the items. */
   readonly version: number;
   /** True if the items have trace contexts, see `item-trace.ts`. Only if the consumer reads them. */

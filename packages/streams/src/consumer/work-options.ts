@@ -56,8 +56,10 @@ export interface StreamWorkOptions<Item = unknown> extends Pick<ConsumeOptions, 
    */
   readonly onDeadLetter?: (item: Item, error: unknown, run: ItemRun) => unknown;
   /**
-   * Called if the group will never get some items of a producer. `count` is `undefined` if the producer has restarted,
-   * and nobody knows whether its last items are missing. Default: a warning in the log if `count` is known.
+   * Called if the group will never get some items of a producer. `count` is `undefined` if the producer has restarted
+   * and nobody knows whether its last items are missing, as after a crash. Like an item, a gap is reported again if
+   * a member loses its connection before it has acknowledged the gap.
+   * Default: a warning in the log if `count` is known.
    */
   readonly onGap?: (gap: { readonly producer: PeerId; readonly count: number | undefined }) => void;
   /** Settings for experts. */

@@ -34,7 +34,8 @@ export interface ConsumerGroupInit {
  * finished it.
  *
  * Invariants:
- * 1. An item leaves the queue only when a member says that it is done, or as part of a gap that a member is told of.
+ * 1. An item leaves the queue only when a member says that it is done, or as part of a gap, which members are told of
+ *    until one has acknowledged it.
  * 2. At most one member has items of a key.
  */
 export class ConsumerGroup implements MemberOwner {
@@ -67,9 +68,9 @@ export class ConsumerGroup implements MemberOwner {
     return sum;
   }
 
-  /** True if items were lost and no member has been told yet. */
+  /** True if items were lost and no member has acknowledged that yet. */
   get hasUnreportedGap(): boolean {
-    return this.#missed.size > 0;
+    return this.#missed.size > 0 || [...this.members].some((member) => member.hasUnnotedGap);
   }
 
   /** Adds items. {@link share} sends them. */

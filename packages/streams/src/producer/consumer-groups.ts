@@ -1,6 +1,6 @@
 import type { PeerId, Timer } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
-import { groupsMax, idleGroupMs, idleGroupsMax } from "../config.ts";
+import { groupsMax, groupsPerPeerMax, idleGroupMs } from "../config.ts";
 import type { ProducedStream } from "../diagnostics.ts";
 import { ConsumerGroup } from "./consumer-group.ts";
 import type { JoiningMember, MemberStream } from "./member-stream.ts";
@@ -10,6 +10,8 @@ export interface ConsumerGroupsInit {
   readonly context: ServiceContext;
   /** Name of the stream. */
   readonly stream: string;
+  /** How many groups without members are kept, if forgetting one loses nothing. Default: all. */
+  readonly idleMax?: number;
   /** Called when items of a group may have been finished, or may have left its queue. */
   onProgress(group: ConsumerGroup): void;
   /** Called when a member has left. `returned`: the number of items that go to other members. */
@@ -22,8 +24,10 @@ export interface ConsumerGroupsInit {
 export class ConsumerGroups {
   readonly #init: ConsumerGroupsInit;
   readonly #groups = new Map<string, ConsumerGroup>();
-  /** The groups without members, the oldest first, each with its last member and the timer that ends it. */
-  readonly #idle = new Map<ConsumerGroup, { readonly peer: PeerId; readonly timer: Timer }>();
+  /** The peer whose member has started each group. */
+  readonly #founders = new Map<ConsumerGroup, PeerId>();
+  /** The groups without members, the oldest first, each with the timer that ends it. */
+  readonly #idle = new Map<ConsumerGroup, Timer>();
 
   constructor(init: ConsumerGroupsInit) {
     this.#init = init;
@@ -51,9 +55,11 @@ export class ConsumerGroups {
     return this.#groups.get(name);
   }
 
-  /** True if a group exists or can be created. */
-  hasRoomFor(name: string): boolean {
-    return this.#groups.has(name) || this.#groups.size < groupsMax;
+  /** True if a group exists or a peer may start it. A group never has to make room for another one. */
+  hasRoomFor(name: string, peer: PeerId): boolean {
+    if (this.#groups.has(name)) return true;
+    const founded = [...this.#founders.values()].filter((founder) => founder === peer);
+    return this.#groups.size < groupsMax && founded.length < groupsPerPeerMax;
   }
 
   /** The groups for diagnostics. */
@@ -73,8 +79,8 @@ export class ConsumerGroups {
 
   /** Adds a member to a group, which is created if necessary. {@link share} sends it the first items. */
   join(name: string, member: JoiningMember): MemberStream {
-    const group = this.#groups.get(name) ?? this.#create(name);
-    this.#idle.get(group)?.timer.cancel();
+    const group = this.#groups.get(name) ?? this.#create(name, member.info.peer);
+    this.#idle.get(group)?.cancel();
     this.#idle.delete(group);
     return group.join(member);
   }
@@ -87,14 +93,15 @@ export class ConsumerGroups {
   /** Gives up a group. Its members must be closed separately. */
   forget(group: ConsumerGroup): void {
     if (this.#groups.get(group.name) !== group) return;
-    this.#idle.get(group)?.timer.cancel();
+    this.#idle.get(group)?.cancel();
+    this.#founders.delete(group);
     this.#idle.delete(group);
     this.#groups.delete(group.name);
     group.close();
     this.#init.onForget(group);
   }
 
-  #create(name: string): ConsumerGroup {
+  #create(name: string, founder: PeerId): ConsumerGroup {
     const { context, stream, onProgress, onLeave } = this.#init;
     const group: ConsumerGroup = new ConsumerGroup({
       context,
@@ -103,21 +110,19 @@ export class ConsumerGroups {
       onProgress: () => onProgress(group),
       onLeave: (member, returned) => {
         const isKnown = this.#groups.get(name) === group;
-        if (isKnown && group.members.size === 0) this.#keep(group, member.info.peer);
+        if (isKnown && group.members.size === 0) this.#keep(group);
         onLeave(member, returned);
       },
     });
     this.#groups.set(name, group);
+    this.#founders.set(group, founder);
     return group;
   }
 
-  #keep(group: ConsumerGroup, peer: PeerId): void {
+  #keep(group: ConsumerGroup): void {
     const timer = this.#init.context.clock.after(idleGroupMs, () => this.forget(group));
-    this.#idle.set(group, { peer, timer });
-    if (this.#idle.size <= idleGroupsMax) return;
-    // The peer that left the most groups behind loses its oldest, so that it cannot push out the groups of others.
-    const byPeer = Map.groupBy(this.#idle, ([, idle]) => idle.peer);
-    const [most] = [...byPeer.values()].sort((a, b) => b.length - a.length);
-    this.forget(most?.[0]?.[0] ?? group);
+    this.#idle.set(group, timer);
+    const [oldest = group] = this.#idle.keys();
+    if (this.#idle.size > (this.#init.idleMax ?? Infinity)) this.forget(oldest);
   }
 }

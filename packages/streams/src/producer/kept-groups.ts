@@ -1,6 +1,11 @@
 import { allRules, type PeerInfo, type PeerRule } from "@mosaik/discovery";
 import { type PeerId, waitAtMost } from "@mosaik/primitives";
-import { consumersMaxDefault, lagDefaults, type StreamsEnvironment } from "../config.ts";
+import {
+  consumersMaxDefault,
+  idleKeptGroupsMax,
+  lagDefaults,
+  type StreamsEnvironment,
+} from "../config.ts";
 import { withRoundTrip } from "../connected-peers.ts";
 import {
   isDefinition,
@@ -20,6 +25,8 @@ import type { GroupItemOrigin } from "./work-queue.ts";
 /** A consumer group that a keeper coordinates, as the reader of the history sees it. */
 export interface KeptGroup {
   readonly name: string;
+  /** The peer whose member has opened the group. */
+  readonly openedBy: PeerId;
   /** True if the group has members, and room for more items. */
   readonly wantsItems: boolean;
   /** Adds consecutive items, framed and back to back. `sequence`: that of the first item. */
@@ -46,8 +53,8 @@ export interface GroupFeed {
 export interface KeptGroupsOptions {
   /** Decides which peers may be members, in addition to `allow.consume` of the definition. */
   readonly allow: PeerRule | undefined;
-  /** True if a group with this name can be opened. */
-  hasRoomFor(name: string): boolean;
+  /** True if a peer can open a group with this name. */
+  hasRoomFor(name: string, peer: PeerId): boolean;
   /** Starts to feed a group. It must not add items before it returns. */
   open(group: KeptGroup): GroupFeed;
 }
@@ -95,6 +102,7 @@ export class KeptGroups {
     this.#groups = new ConsumerGroups({
       context,
       stream: definition.name,
+      idleMax: idleKeptGroupsMax,
       onProgress: (group) => {
         this.#feeds.get(group)?.onProgress();
         this.#onProgress?.();
@@ -127,7 +135,7 @@ export class KeptGroups {
     const { name, concurrency, isPartitioned } = request.group;
     // Without the keys, this node would break the order that the member relies on.
     if (isPartitioned && !this.#hasKeys) return void link.close("incompatible");
-    if (!this.#groups.hasRoomFor(name) || !this.#options.hasRoomFor(name)) {
+    if (!this.#groups.hasRoomFor(name, link.peer) || !this.#options.hasRoomFor(name, link.peer)) {
       return void link.close("no-capacity");
     }
     const versionFor = (version: number): number => {
@@ -155,7 +163,7 @@ export class KeptGroups {
     link.send({ kind: "accepted", incarnation: new Uint8Array(8), sequence: 0 });
     const group = this.#groups.get(name);
     if (group !== undefined && !this.#feeds.has(group)) {
-      this.#feeds.set(group, this.#options.open(this.#kept(group)));
+      this.#feeds.set(group, this.#options.open(this.#kept(group, link.peer)));
     }
     group?.onProgress();
     return member;
@@ -200,13 +208,14 @@ export class KeptGroups {
     for (const member of [...group.members]) member.close("going-away");
   }
 
-  #kept(group: ConsumerGroup): KeptGroup {
+  #kept(group: ConsumerGroup, openedBy: PeerId): KeptGroup {
     // Items share a message only if their origin is the same object.
     const origins = new Map<PeerId, GroupItemOrigin>();
     const keysOf = (frames: Uint8Array, version: number): number[] =>
       splitFrames(frames).map((item) => this.#translation?.keyOfEncoded(item, version) ?? 0);
     return {
       name: group.name,
+      openedBy,
       get wantsItems() {
         const { items, bytes } = group.queue.waiting;
         return (

@@ -109,7 +109,8 @@ export class LiveGroups extends ConsumerGroups {
   }
 
   #progress(group: ConsumerGroup): void {
-    if (this.#isFinishing && !group.isStopped && group.queue.oldest === undefined) {
+    const isDue = this.#isFinishing && !group.isStopped && group.queue.oldest === undefined;
+    if (isDue && !group.hasUnreportedGap) {
       group.isStopped = true;
       for (const member of [...group.members]) member.finish();
     }

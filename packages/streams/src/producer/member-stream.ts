@@ -1,5 +1,5 @@
 import type { PeerInfo } from "@mosaik/discovery";
-import { type Clock, decodeHex, encodeId, type PeerId } from "@mosaik/primitives";
+import { type Clock, decodeHex, decodeId, encodeId, type PeerId } from "@mosaik/primitives";
 import type { LinkListener } from "@mosaik/transport";
 import { frameHeaderBytes } from "@mosaik/transport/advanced";
 import { assignedItemsMax } from "../config.ts";
@@ -19,6 +19,8 @@ export interface MemberOwner {
   readonly queue: WorkQueue;
   /** Called with the first item of a parcel that was taken back from the member. */
   onReturned(item: GroupItem, member: MemberStream, returned: Omit<ReturnedParcel, "id">): void;
+  /** Records items that the group will not get. `count` is `undefined` if their number is unknown. */
+  lose(producer: PeerId, count: number | undefined): void;
   /** Called when the member can take more items, or has finished some. */
   onProgress(): void;
   /** Called once, when the subscription has ended. `returned`: the number of items that the member still had. */
@@ -69,6 +71,8 @@ export class MemberStream implements LinkListener<StreamMessage> {
   readonly #egress: Pace | undefined;
   /** The items that the member has, by id. */
   readonly #assigned = new Map<number, Assigned>();
+  /** By producer, the gaps that were sent and not acknowledged: their items, and how many had an unknown size. */
+  readonly #unnoted = new Map<PeerId, { items: number; openEnded: number }>();
   #pace = new MemberPace();
   /** True if only a limit of the producer delays the next item. */
   #isPaced = false;
@@ -116,6 +120,11 @@ export class MemberStream implements LinkListener<StreamMessage> {
   /** Number of items that the member has. */
   get unacknowledged(): number {
     return this.#assigned.size;
+  }
+
+  /** True if it was sent a gap that it has not acknowledged. */
+  get hasUnnotedGap(): boolean {
+    return this.#unnoted.size > 0;
   }
 
   /** True if the member can take a parcel now. */
@@ -193,6 +202,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
   /** Tells the member that the group will not get some items. */
   sendMissed(producer: PeerId, count: number | undefined): void {
     const known = count === undefined ? {} : { count };
+    this.#countUnnoted(producer, count, 1);
     this.#member.link.send({ kind: "missed", producer: encodeId(producer), ...known });
   }
 
@@ -207,7 +217,11 @@ export class MemberStream implements LinkListener<StreamMessage> {
   }
 
   message(message: StreamMessage): void {
-    if (message.kind === "settle" && this.#settle(message)) this.#owner.onProgress();
+    const isValid =
+      message.kind === "noted"
+        ? this.#countUnnoted(decodeId<PeerId>(message.producer), message.count, -1)
+        : message.kind === "settle" && this.#settle(message);
+    if (isValid) this.#owner.onProgress();
     else this.#member.link.close("protocol-violation");
   }
 
@@ -223,7 +237,23 @@ export class MemberStream implements LinkListener<StreamMessage> {
     for (const [id, { item }] of [...this.#assigned].reverse()) {
       if (item === item.lane.first) this.#takeBack({ id, reason: "not-begun" });
     }
+    // These gaps may have been lost with the connection, so the next member is told.
+    for (const [producer, { items, openEnded }] of this.#unnoted) {
+      if (items > 0) this.#owner.lose(producer, items);
+      if (openEnded > 0) this.#owner.lose(producer, undefined);
+    }
     this.#owner.onEnd(this, returned);
+  }
+
+  /** Counts a gap as sent (1) or as acknowledged (-1). Returns false if the member acknowledges more than it was sent. */
+  #countUnnoted(producer: PeerId, count: number | undefined, sign: 1 | -1): boolean {
+    let { items, openEnded } = this.#unnoted.get(producer) ?? { items: 0, openEnded: 0 };
+    if (count === undefined) openEnded += sign;
+    else items += sign * count;
+    if (items < 0 || openEnded < 0) return false;
+    if (items + openEnded === 0) this.#unnoted.delete(producer);
+    else this.#unnoted.set(producer, { items, openEnded });
+    return true;
   }
 
   /** Applies what the member reports. Returns false if it names an item that it cannot be working on. */

@@ -3,6 +3,7 @@ import type { LinkListener } from "@mosaik/transport";
 import type { StreamsEnvironment } from "../config.ts";
 import { withRoundTrip } from "../connected-peers.ts";
 import type { StreamIdentity, Translation } from "../define-stream.ts";
+import { KnownKeepers, type NamedKeeper } from "../known-keepers.ts";
 import type { StreamLink, StreamMessage, StreamReason, Subscribe } from "../wire.ts";
 import { agreedVersion, ConsumerAdmission } from "./acceptor.ts";
 import { BulkWindow } from "./bulk-window.ts";
@@ -72,6 +73,9 @@ export class Subscribers {
   readonly #admission: ConsumerAdmission;
   /** The consumers that confirm items. */
   readonly #keepers = new Map<OutgoingStream, Keeper>();
+  /** The consumers that store the items on a disk, whether or not they are asked to confirm them. */
+  readonly #storing = new Set<OutgoingStream>();
+  readonly #knownKeepers = new KnownKeepers();
   readonly #memory: MemoryShare;
   /** The limits of the settings, as far as memory is free. */
   readonly #lag: Lag;
@@ -142,7 +146,7 @@ export class Subscribers {
       );
     }
     if (refusal !== undefined || info === undefined) return this.#refuse(link, refusal);
-    if (message.group && this.groups?.hasRoomFor(message.group.name) === false) {
+    if (message.group && this.groups?.hasRoomFor(message.group.name, link.peer) === false) {
       return this.#refuse(link, "no-capacity");
     }
     if (message.after && !this.#ensureLatest(message.after))
@@ -185,6 +189,9 @@ export class Subscribers {
           first,
         );
     stats.accept(link.peer);
+    const keepers = group ? [] : this.#namedKeepers();
+    const isTrusted = this.#producer.confirmations?.matches(info) ?? true;
+    if (message.keeps && isTrusted && stream instanceof OutgoingStream) this.#storing.add(stream);
     link.send({
       kind: "accepted",
       incarnation: run.incarnation,
@@ -196,6 +203,7 @@ export class Subscribers {
       ...(traces && { traces: true }),
       ...(unconfirmed && { confirms: true }),
       ...(this.#producer.confirmations && { kept: true }),
+      ...(keepers.length > 0 && { keepers }),
       ...(bulk && !group && { window: bulk.bytes }),
     });
     if (unconfirmed !== undefined && stream instanceof OutgoingStream) {
@@ -270,6 +278,13 @@ export class Subscribers {
   #refuse(link: StreamLink, reason: StreamReason = "not-allowed"): undefined {
     link.close(reason);
     this.#producer.stats.refuse(link.peer, reason);
+  }
+
+  /** The keepers that are subscribed or have been. */
+  #namedKeepers(): NamedKeeper[] {
+    const now = this.#producer.environment.context.clock.monotonic();
+    for (const { info } of this.#storing) this.#knownKeepers.see(info.peer, now);
+    return this.#knownKeepers.named(now);
   }
 
   /** True if a consumer can confirm items: it stores them, gets all of them from this node, and is trusted to. */
@@ -349,6 +364,12 @@ export class Subscribers {
   }
 
   #remove(stream: OutgoingStream, isLost: boolean): void {
+    if (this.#storing.delete(stream)) {
+      this.#knownKeepers.see(
+        stream.info.peer,
+        this.#producer.environment.context.clock.monotonic(),
+      );
+    }
     const keeper = this.#keepers.get(stream);
     this.#keepers.delete(stream);
     if (keeper !== undefined) this.#producer.confirmations?.leave(keeper);
