@@ -42,6 +42,13 @@ export type Observation =
     } & Sighting)
   // Keepers.
   | { readonly kind: "durable"; readonly items: number }
+  /** The other keepers that a history knows, and whether it gives out the items of a group. */
+  | {
+      readonly kind: "keeping";
+      readonly peer: string;
+      readonly knows: readonly string[];
+      readonly leads: boolean;
+    }
   // Views.
   | {
       readonly kind: "view";

@@ -58,6 +58,7 @@ export class Model {
     }
     for (const run of this.truth.openRuns) if (run.process === process) run.isOpen = false;
     for (const group of Object.values(this.#groups)) group.ended(process);
+    this.truth.strangers.ended(process);
   }
 
   /** What the disks must contain from now on. */
@@ -134,6 +135,8 @@ export class Model {
         return undefined;
       case "durable":
         return void this.#durable.set(process, event.items);
+      case "keeping":
+        return void truth.strangers.take(event);
       case "position":
         actor.places = event.places;
         break;
@@ -157,7 +160,7 @@ export class Model {
       sent: 0,
       offered: 0,
       confirmed: [],
-      stored: new Set(),
+      stored: new Map(),
       storedTo: 0,
     });
   }

@@ -21,10 +21,11 @@ export const plantable: readonly string[] = ["store", "streams", "transport"].ma
 function mutant(
   name: string,
   bug: string,
-  [from, to]: readonly [string, string],
+  [from, to, alsoFrom, alsoTo = ""]: readonly [string, string, string?, string?],
   search?: Pick<Mutant, "needs" | "seed">,
 ): Mutant {
-  return { name, bug, patches: [{ from, to }], ...search };
+  const also = alsoFrom === undefined ? [] : [{ from: alsoFrom, to: alsoTo }];
+  return { name, bug, patches: [{ from, to }, ...also], ...search };
 }
 
 /** Chooses the stories with such a role. */
@@ -41,6 +42,7 @@ const hasShortQueue = having(
 
 const where = {
   twoKeepers: having((role) => role.is === "producer" && role.confirm === 2),
+  memoryKeeper: having((role) => role.is === "keeper" && !role.isDurable && !role.isOwn),
   member: having((role) => role.is === "member"),
   faultyMember: having((role) => role.is === "member" && role.isFaulty),
   durableGroup: having(
@@ -124,7 +126,41 @@ export const mutants: readonly Mutant[] = [
     ["[this.#needed - 1]", "[0]"],
     where.twoKeepers,
   ),
+  mutant(
+    "memory-confirms",
+    "a history in memory confirms items",
+    [
+      "this.#history.syncSoon();",
+      "this.#history.syncSoon();\nif (!this.#isDurable) this.#confirming.get(producer)?.source.confirm?.({ from: 0, to: sequence + batch.items });",
+      "keeps: this.#isDurable,",
+      "keeps: true,",
+    ],
+    where.memoryKeeper,
+  ),
+  mutant("confirmed-on-send", "a send with `confirm` resolves when its item is handed over", [
+    "return confirmations?.add(sequence, item, signal) ?? sent;",
+    "return sent;",
+  ]),
+  mutant("status-says-durable", "the status counts items as durable before they are synced", [
+    "this.#isDurable ? blocks.storedItems : 0",
+    "this.#isDurable ? blocks.items : 0",
+  ]),
+  mutant("away-is-not-retained", "a replay takes the items of an absent keeper for lost", [
+    "const haveAllAnswered = holdings.isFresh(since) && !lacksKeeper;",
+    "const haveAllAnswered = true;",
+    "keeperReturnMs: options.tuning?.gapTimeoutMs ?? keeperReturnMsDefault,",
+    "",
+  ]),
   // Consumer groups
+  mutant(
+    "restart-loses-items",
+    "a durable group misses what a restarted producer sent before the group read it",
+    [
+      "this.#next = { incarnation: nextRun ?? incarnation, sequence: 0 };",
+      "this.#next = { incarnation: nextRun ?? incarnation, sequence: this.#catchUpMs > 0 ? endOf(holdings.holders(this.producer, nextRun ?? incarnation)) : 0 };",
+    ],
+    where.durableGroup,
+  ),
   mutant(
     "throw-acknowledges",
     "a handler that throws acknowledges its item",
@@ -234,6 +270,30 @@ export const mutants: readonly Mutant[] = [
     "null-is-not-missing",
     "a filter for null does not match a missing field",
     ["return value === undefined ? 0 : Number.NaN;", "return Number.NaN;"],
+    where.filter,
+  ),
+  mutant(
+    "bigint-never-matches",
+    "a filter cannot select a bigint",
+    ['typeof value !== "number" && typeof value !== "bigint"', 'typeof value !== "number"'],
+    where.filter,
+  ),
+  mutant(
+    "null-fails-send",
+    "a filter that looks inside null fails the send",
+    [
+      "search(readField(value, name), at + 1, seen);",
+      "search(value === null ? value[name] : readField(value, name), at + 1, seen);",
+    ],
+    where.filter,
+  ),
+  mutant(
+    "inherited-fails-send",
+    "a path to an inherited field fails the send",
+    [
+      "export function readField(value: unknown, name: string): unknown {",
+      "export function readField(value: unknown, name: string): unknown {\nreturn value?.[name];",
+    ],
     where.filter,
   ),
   mutant(

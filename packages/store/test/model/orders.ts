@@ -1,6 +1,6 @@
 import { hashText } from "@mosaik/primitives";
 import { defineView } from "@mosaik/store";
-import { defineStream } from "@mosaik/streams";
+import { defineStream, type StreamFilter } from "@mosaik/streams";
 import { z } from "zod";
 
 /**
@@ -13,8 +13,8 @@ export interface Order {
   /** The sequence in that run. */
   readonly n: number;
   readonly customer: number;
-  /** Missing, null or a number, because filters treat these three differently. */
-  readonly coupon?: number | null;
+  /** Missing, null, a number or a bigint, because filters treat these differently. */
+  readonly coupon?: number | bigint | null;
   /** Starts with a mark that can be found in the bytes of a disk. */
   readonly text: string;
 }
@@ -60,15 +60,26 @@ export function isPoison(item: Pick<Order, "run" | "n">): boolean {
   return chanceOf("poison", item) < 0.02;
 }
 
-/** True for the items that `{ coupon: null }` matches in MongoDB. */
-export function lacksCoupon(n: number): boolean {
-  return n % 3 !== 2;
+const coupons = [undefined, null, 7, undefined, null, 5n, 7n];
+
+/** A filter that also names fields which cannot be read: one is inherited and throws, the other is inside `null`. */
+export const couponFilter: StreamFilter = {
+  $and: [
+    { $or: [{ coupon: null }, { coupon: 5 }] },
+    { "toString.caller": { $exists: false }, "coupon.code": { $exists: false } },
+  ],
+};
+
+/** True for the items that {@link couponFilter} matches in MongoDB. */
+export function matchesFilter(n: number): boolean {
+  return n % 7 !== 2 && n % 7 !== 6;
 }
 
 export function orderOf(run: string, n: number): Order {
   const text = `<${run}#${n}>`.padEnd(chanceOf("size", { run, n }) ** 4 * 3_000, `${n} `);
   const order = { run, n, customer: customerOf(run, n), text };
-  return n % 3 === 0 ? order : { ...order, coupon: lacksCoupon(n) ? null : n };
+  const coupon = coupons[n % coupons.length];
+  return coupon === undefined ? order : { ...order, coupon };
 }
 
 /** Compares an item with the item that was sent at the position where it arrived. */

@@ -1,11 +1,12 @@
 import type { Discovery } from "@mosaik/discovery";
 import { abortable, type Clock, isMosaikError, sleep } from "@mosaik/primitives";
-import type { BlockStorage, CheckpointStorage, History, Views } from "@mosaik/store";
+import type { BlockStorage, CheckpointStorage, History, HistoryStatus, Views } from "@mosaik/store";
 import type { ItemRun, Producer, Streams } from "@mosaik/streams";
 import type { NodeHandle } from "@mosaik/transport";
 import type { Command, Event, Observation } from "./events.ts";
 import {
   chanceOf,
+  couponFilter,
   isPoison,
   LargeView,
   NextTallies,
@@ -48,6 +49,16 @@ export interface Surroundings {
 }
 
 type Report = (observation: Observation) => void;
+
+/** Reports only the observations that differ from the one before. */
+function whenChanged(report: Report): Report {
+  let reported = "";
+  return (observation) => {
+    const text = JSON.stringify(observation);
+    if (text !== reported) report(observation);
+    reported = text;
+  };
+}
 
 /** The application of one process. It plays its roles through the public API, and reports all that it sees. */
 export class Program {
@@ -180,9 +191,19 @@ export class Program {
       storage,
       ...(isOwn && { peers: "own" }),
     });
-    history.status.subscribe(({ durableItems }) =>
-      report({ kind: "durable", items: durableItems }),
-    );
+    const reportDurable = whenChanged(report);
+    const reportKeeping = whenChanged(report);
+    const reportStatus = ({ durableItems, otherKeepers, groups }: HistoryStatus): void => {
+      reportDurable({ kind: "durable", items: durableItems });
+      reportKeeping({
+        kind: "keeping",
+        peer: node.peer,
+        knows: otherKeepers,
+        leads: groups.length > 0,
+      });
+    };
+    reportStatus(history.status.value);
+    history.status.subscribe(reportStatus);
     this.#look(report, () => ({
       kind: "position",
       places: Object.fromEntries(history.position),
@@ -217,7 +238,7 @@ export class Program {
 
   async #consume({ selects, windowBytes, pauses }: ConsumerRole, report: Report): Promise<void> {
     const consumer = this.#in.node.streams.consume(Orders, {
-      ...(selects === "filter" && { filter: { coupon: null } }),
+      ...(selects === "filter" && { filter: couponFilter }),
       ...(selects === "latest-by" && { lag: { latestBy: "customer" } }),
       tuning: { windowBytes },
     });
@@ -306,13 +327,8 @@ export class Program {
   }
 
   #look(report: Report, observe: () => Observation): void {
-    let reported = "";
-    this.#looks.push(() => {
-      const observation = observe();
-      const text = JSON.stringify(observation);
-      if (text !== reported) report(observation);
-      reported = text;
-    });
+    const reportChange = whenChanged(report);
+    this.#looks.push(() => reportChange(observe()));
   }
 
   async #keepLooking(): Promise<void> {

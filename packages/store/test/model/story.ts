@@ -28,9 +28,6 @@ export interface Stage {
 /** The time that each step of the end may take. It is reached only if something hangs. */
 const stepMs = 120_000;
 
-/** The time in which nodes that start together meet. */
-const meetingMs = 500;
-
 /**
  * Starts the processes of a plan and harms them for a while. Then it ends all faults, and waits until every reader has
  * everything that it is owed. It stops at the first violation.
@@ -70,7 +67,6 @@ export class Story {
     while (this.#stage.now() < endsAt && !this.#hasFailed) {
       await this.#stage.sleep(this.#dice.between(0, 2 * faultEveryMs));
       if (weather === "calm") continue;
-      this.#model.truth.wasHarmedAtOnce ||= this.#stage.now() < endsAt - lastsMs + meetingMs;
       faults.push(
         this.#fault().catch((error) => void this.#model.truth.violations.push(`${error}`)),
       );

@@ -1,5 +1,5 @@
 import type { Event } from "../events.ts";
-import { customerOf, lacksCoupon } from "../orders.ts";
+import { customerOf, matchesFilter } from "../orders.ts";
 import type { ConsumerRole, Role } from "../plan.ts";
 import type { Check, Run, Truth } from "./truth.ts";
 
@@ -89,7 +89,7 @@ export class ConsumerCheck implements Check {
   }
 
   #wants(n: number): boolean {
-    return this.#role.selects !== "filter" || lacksCoupon(n);
+    return this.#role.selects !== "filter" || matchesFilter(n);
   }
 
   #wanted(from: number, to: number): number {

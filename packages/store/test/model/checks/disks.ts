@@ -56,7 +56,7 @@ export class DiskChecks {
     for (const [process, disk] of this.#disks) {
       const own = found.get(process);
       if (own === undefined) continue;
-      const faults = this.#checkDisk(disk, own, promised, promised.durable.get(process) ?? 0);
+      const faults = this.#checkDisk(process, disk, own, promised);
       for (const fault of faults) violations.push(`the disk of ${process} ${fault}`);
     }
     for (const [run, count] of promised.confirmed) {
@@ -74,7 +74,8 @@ export class DiskChecks {
     return violations;
   }
 
-  #checkDisk(disk: Disk, found: Found, promised: Promised, durable: number): string[] {
+  #checkDisk(process: number, disk: Disk, found: Found, promised: Promised): string[] {
+    const durable = promised.durable.get(process) ?? 0;
     const faults = [...found.faults];
     const before = disk.held;
     disk.held = new Map();
@@ -85,7 +86,7 @@ export class DiskChecks {
       disk.held.set(run, held);
       for (const [from, to] of ranges) for (let n = from; n < to; n++) held.add(n);
       for (const n of held) {
-        run.stored.add(n);
+        run.stored.set(n, (run.stored.get(n) ?? new Set<number>()).add(process));
         run.storedTo = Math.max(run.storedTo, n + 1);
         if (disk.dropped.get(run)?.has(n)) faults.push(`has ${id}#${n} again after dropping it`);
       }

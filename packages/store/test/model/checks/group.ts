@@ -22,6 +22,8 @@ export class GroupCheck implements Check {
   readonly #latest = new Map<string, { readonly run: string; readonly n: number }>();
   /** The handlers that are running and whose signals have not aborted. */
   #running: Handling[] = [];
+  /** The handlers that still run although their signals have aborted. */
+  #aborted: Handling[] = [];
   /** The number of items in the gaps of each producer. */
   readonly #gaps = new Map<string, number>();
   /** The items that the stored position of the group has passed. */
@@ -44,6 +46,11 @@ export class GroupCheck implements Check {
       actor !== event.actor || run !== event.run || n !== event.n;
     const ended = this.#running.find((handling) => !isOther(handling));
     this.#running = this.#running.filter(isOther);
+    const wasAborted = !this.#aborted.every(isOther);
+    this.#aborted = this.#aborted.filter(isOther);
+    if (event.step === "aborted") this.#aborted.push(event);
+    // A handler that ignores its signal may overlap with later items of its key. That does not make its item done.
+    if (wasAborted && ended === undefined && this.#isBeforeLatest(event)) return undefined;
     const isGraceful = !this.#isDurable && this.#truth.plan.weather !== "faults";
     if (event.step === "aborted" && ended?.step === "began" && isGraceful) {
       if (this.#truth.run(event.run).isOpen) return `lost ${event.run}#${event.n} in its handler`;
@@ -71,25 +78,28 @@ export class GroupCheck implements Check {
     const hanging = this.#running.filter(({ step }) => step === "hangs");
     const stuck = new Set(hanging.map(({ run, n }) => this.#laneOf(run, n)));
     const open = new Map<string, string[]>();
+    const mayLoseAny = !this.#isDurable || this.#truth.hasLimits;
     for (const run of this.#truth.runs.values()) {
       const items = open.get(run.peer) ?? [];
       open.set(run.peer, items);
       for (const n of this.#owed(run)) {
         if (this.#done.get(run)?.has(n) || stuck.has(this.#laneOf(run.id, n))) continue;
+        // A durable group may lose a stored item only to limits or to a keeper that is unknown, and must then be told.
+        if (!mayLoseAny && !this.#truth.strangers.mayMisleadGroup(run, n)) {
+          return [`is in a group that lacks the retained item ${run.id}#${n}`];
+        }
         items.push(`${run.id}#${n}`);
       }
     }
-    // A durable group may lose a stored item only to limits or to keepers that have not met, and must then be told.
-    const mayLose = !this.#isDurable || this.#truth.hasLimits || this.#truth.hasStrangers;
     return [...open].flatMap(([peer, items]) => {
-      const gaps = mayLose ? (this.#gaps.get(peer) ?? 0) : 0;
+      const gaps = this.#gaps.get(peer) ?? 0;
       if (items.length <= gaps) return [];
       return `is in a group that lacks ${items.length} items, with gaps of ${gaps}: ${items.slice(0, 5)}`;
     });
   }
 
   #owed(run: Run): Iterable<number> {
-    if (this.#isDurable) return new Set([...run.stored, ...run.confirmed]);
+    if (this.#isDurable) return new Set([...run.stored.keys(), ...run.confirmed]);
     // A live group dies with its producer.
     const first = run.isOpen ? (this.#first.get(run) ?? run.sent) : run.sent;
     return Array.from({ length: Math.max(0, run.sent - first) }, (_, index) => first + index);

@@ -1,6 +1,6 @@
 import type { Event } from "../events.ts";
 import type { ReplayRole } from "../plan.ts";
-import type { Check, Truth } from "./truth.ts";
+import type { Check, Run, Truth } from "./truth.ts";
 
 /** A replay delivers each item of a run once and in order, or inside a gap, and one run after the other. */
 export class ReplayCheck implements Check {
@@ -12,11 +12,14 @@ export class ReplayCheck implements Check {
   readonly #next = new Map<string, number>();
   /** The runs whose end a gap of unknown size has reported. */
   readonly #left = new Set<string>();
+  /** The number of items of each run that were confirmed before the replay began. */
+  readonly #confirmed: ReadonlyMap<Run, number>;
   #position: Extract<Event, { kind: "position" }> | undefined;
 
   constructor(truth: Truth, role: ReplayRole) {
     this.#truth = truth;
     this.#role = role;
+    this.#confirmed = new Map([...truth.runs.values()].map((run) => [run, run.confirmed.length]));
   }
 
   take(event: Event): string | undefined {
@@ -31,6 +34,9 @@ export class ReplayCheck implements Check {
     if (this.#truth.isCalm) return `got a gap in ${run} from ${from} to ${to} without any failure`;
     if (reason === "unreadable") return `cannot read ${run}#${from}`;
     if (to !== undefined && to <= from) return `got a gap from ${from} to ${to}`;
+    const retained = reason === "not-retained" ? this.#retained(run, from, to ?? from) : undefined;
+    if (retained !== undefined)
+      return `was told that the confirmed ${run}#${retained} is not retained`;
     if (reason === "late") return this.#cover(run, from, to ?? from, 0);
     const fault = this.#advance(peer, run, from, to ?? from);
     if (to === undefined) this.#left.add(run);
@@ -53,6 +59,15 @@ export class ReplayCheck implements Check {
       const end = isOpen ? sent : start === "first" ? storedTo : 0;
       return next < end ? `has neither item nor gap for ${id}#${next}` : [];
     });
+  }
+
+  /** An item of a range that is certainly on the disk of a keeper that all histories know. */
+  #retained(id: string, from: number, to: number): number | undefined {
+    if (this.#truth.hasLimits) return undefined;
+    const run = this.#truth.run(id);
+    return run.confirmed
+      .slice(0, this.#confirmed.get(run) ?? 0)
+      .find((n) => from <= n && n < to && !this.#truth.strangers.mayMisleadReplay(run, n));
   }
 
   #advance(peer: string, run: string, from: number, to: number): string | undefined {

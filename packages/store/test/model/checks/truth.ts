@@ -1,5 +1,6 @@
 import type { Event, Places } from "../events.ts";
 import type { Plan } from "../plan.ts";
+import { Strangers } from "./strangers.ts";
 
 /** What is known about one run of a producer. */
 export interface Run {
@@ -16,8 +17,8 @@ export interface Run {
   offered: number;
   /** The confirmed items, in the order of their confirmation. */
   readonly confirmed: number[];
-  /** The items that were found on the disk of a keeper. */
-  readonly stored: Set<number>;
+  /** The items that were found on the disk of a keeper, each with the processes of those keepers. */
+  readonly stored: Map<number, Set<number>>;
   /** The sequence after the last of them. */
   storedTo: number;
 }
@@ -28,13 +29,16 @@ export class Truth {
   readonly runs = new Map<string, Run>();
   readonly violations: string[] = [];
   readonly counts: Record<string, number> = {};
+  readonly strangers: Strangers;
   /** The number of the current event. */
   now = 0;
-  /** True if a fault came before the nodes had time to find each other. */
-  wasHarmedAtOnce = false;
 
   constructor(plan: Plan) {
     this.plan = plan;
+    const keepers = [...plan.processes.entries()].flatMap(([process, { roles }]) =>
+      roles.some((role) => role.is === "keeper" && role.isDurable) ? process : [],
+    );
+    this.strangers = new Strangers(keepers, this.runs);
   }
 
   get isCalm(): boolean {
@@ -46,17 +50,6 @@ export class Truth {
     return this.plan.processes.some(({ roles }) =>
       roles.some((role) => role.is === "keeper" && Object.keys(role.limits).length > 0),
     );
-  }
-
-  /**
-   * True if a keeper may lead a group without knowing of another keeper: a history in memory forgets the others when it
-   * restarts, and the first fault may come before they have met.
-   */
-  get hasStrangers(): boolean {
-    const roles = this.plan.processes.flatMap((process) => process.roles);
-    const keepers = roles.filter((role) => role.is === "keeper");
-    const mayForget = !this.isCalm && keepers.some(({ isDurable }) => !isDurable);
-    return keepers.length > 1 && (mayForget || this.wasHarmedAtOnce);
   }
 
   get openRuns(): Run[] {
