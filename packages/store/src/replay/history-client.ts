@@ -12,6 +12,7 @@ import type { StreamIdentity } from "@mosaik/streams";
 import {
   framesCost,
   itemBytesMax,
+  KnownKeepers,
   type NamedKeeper,
   ReceiveCredit,
 } from "@mosaik/streams/advanced";
@@ -81,7 +82,7 @@ export interface HistoryClientsInit {
 
 /** The nodes that retain a stream: what they have, and a connection to each one in use. */
 export class HistoryClients {
-  readonly holdings = new Holdings();
+  readonly holdings = new Holdings(new KnownKeepers());
   readonly #init: HistoryClientsInit;
   readonly #clients = new Map<PeerId, HistoryClient>();
   readonly #failures = new Map<PeerId, { count: number; retryAt: number }>();

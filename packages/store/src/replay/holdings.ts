@@ -1,5 +1,5 @@
 import type { PeerId } from "@mosaik/primitives";
-import { KnownKeepers } from "@mosaik/streams/advanced";
+import type { KnownKeepers } from "@mosaik/streams/advanced";
 import type { RetainedRun } from "../history/retained-blocks.ts";
 import type { Offset } from "../position.ts";
 
@@ -24,10 +24,14 @@ export class Holdings {
   readonly #holders = new Map<PeerId, HolderState>();
 
   /** The nodes that keep the stream on a disk, including those that have left the catalog. */
-  readonly keepers = new KnownKeepers();
+  readonly keepers: KnownKeepers;
 
   /** True until peers have first said which nodes retain the stream, where they must be asked. */
   isAsking = false;
+
+  constructor(keepers: KnownKeepers) {
+    this.keepers = keepers;
+  }
 
   /** Number of nodes that retain the stream. */
   get size(): number {

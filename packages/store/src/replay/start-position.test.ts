@@ -1,4 +1,5 @@
 import type { PeerId } from "@mosaik/primitives";
+import { KnownKeepers } from "@mosaik/streams/advanced";
 import { describe, expect, it } from "vitest";
 import type { RetainedRun } from "../history/retained-blocks.ts";
 import { Holdings } from "./holdings.ts";
@@ -11,7 +12,7 @@ type Run = Omit<RetainedRun, "producer" | "incarnation"> & { readonly incarnatio
 
 /** The reports of several nodes about the producer. */
 function holdingsOf(...reports: readonly (readonly Run[])[]): Holdings {
-  const holdings = new Holdings();
+  const holdings = new Holdings(new KnownKeepers());
   holdings.setPeers(new Set(reports.map((_, n) => `node ${n}` as PeerId)));
   for (const [n, runs] of reports.entries()) {
     const all = runs.map((run) => ({ producer, incarnation: "1", ...run }));

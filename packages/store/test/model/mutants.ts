@@ -42,6 +42,12 @@ const hasShortQueue = having(
 
 const where = {
   twoKeepers: having((role) => role.is === "producer" && role.confirm === 2),
+  twoHistories: having(
+    (role, { processes }) =>
+      role.is === "member" &&
+      role.group === "durable" &&
+      processes.flatMap(({ roles }) => roles).filter(({ is }) => is === "keeper").length > 1,
+  ),
   memoryKeeper: having((role) => role.is === "keeper" && !role.isDurable && !role.isOwn),
   member: having((role) => role.is === "member"),
   faultyMember: having((role) => role.is === "member" && role.isFaulty),
@@ -218,8 +224,14 @@ export const mutants: readonly Mutant[] = [
   mutant(
     "not-yet-is-never",
     "a group passes over items that a keeper is about to store",
-    ["now < caughtUpBy &&", "false &&"],
-    { seed: 319 },
+    ["if (now < caughtUpBy && holdings", "if (false && holdings"],
+    where.twoHistories,
+  ),
+  mutant(
+    "first-run-passed",
+    "a new group starts after a run that a keeper is about to store",
+    ["holdings.isAnyBefore(this.producer, found)", "false"],
+    where.twoHistories,
   ),
   mutant(
     "run-passed-in-silence",
