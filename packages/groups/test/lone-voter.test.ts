@@ -91,3 +91,19 @@ it("a founder that is given by a number still looks for an existing group first"
     await cluster.sleep(groupTimings.bootstrapDelayMs - 1);
     expect(group.status.value.instance).toBe("");
   }));
+
+it("a lone voter gives its spares a vote although it commits faster than they can confirm", () =>
+  inCluster(
+    async (cluster) => {
+      const first = await processOf(cluster, "disk");
+      let isBusy = true;
+      const load = (async () => {
+        for (; isBusy; await cluster.sleep(30)) await first.group.execute({ add: 1 });
+      })();
+      for (let count = 0; count < 2; count++) await processOf(cluster, "disk", first.node);
+      await cluster.until(() => votersOf(first.group) === 3, 10_000);
+      isBusy = false;
+      await load;
+    },
+    { latencyMs: [40, 40] },
+  ));

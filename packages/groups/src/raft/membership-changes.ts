@@ -309,11 +309,18 @@ function isSilent(core: Core, progress: Progress): boolean {
   return stuck || core.now - progress.lastContactMs >= demoteAfterMs;
 }
 
+/** True if a learner has answered for long enough, and keeps up with the log. */
 function isReady(core: Core, progress: Progress): boolean {
   const { electionMinMs, promoteAfterMs } = core.limits;
+  const steadyMs = core.now - progress.steadySinceMs;
+  if (core.now - progress.lastContactMs >= electionMinMs || steadyMs < promoteAfterMs) return false;
+  if (progress.match >= core.commit) return true;
+  // Under constant load, faster voters have always committed something that the learner has not
+  // confirmed yet. After a while it is enough that it confirms entries, and the rest is on its way.
   return (
-    progress.match >= core.commit &&
-    core.now - progress.lastContactMs < electionMinMs &&
-    core.now - progress.steadySinceMs >= promoteAfterMs
+    steadyMs >= promoteAfterMs + electionMinMs &&
+    progress.state === "replicate" &&
+    progress.next > core.commit &&
+    core.now - progress.confirmedMs < electionMinMs / 2
   );
 }
