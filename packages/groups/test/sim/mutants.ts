@@ -373,7 +373,7 @@ export const mutants: readonly Mutant[] = [
     bug: "a member whose data was restored to an older state votes",
     patches: [
       {
-        from: "this.isCopy = init.isCopy === true && init.stored !== undefined;",
+        from: "this.isCopy = wasSuspect || (init.isCopy === true && init.stored !== undefined);",
         to: "this.isCopy = false;",
       },
       {
@@ -389,8 +389,8 @@ export const mutants: readonly Mutant[] = [
     patches: [
       { from: "return own >= other;", to: 'return own === "" && other === "";' },
       {
-        from: "return isNew ? met() : undefined;",
-        to: "return void [isNew, met];",
+        from: "if (isNew) met();",
+        to: "void [isNew, met];",
       },
       {
         from: 'isCopy: storage.isCopy || (kind !== "observer" && predecessor?.hadDuplicate === true),',
