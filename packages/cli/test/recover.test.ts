@@ -1,4 +1,4 @@
-import { mkdirSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileStorage } from "@mosaik/groups/node";
 import { createGroupKey, createNode, lanTimings } from "mosaik";
@@ -73,11 +73,31 @@ test("a group continues after most disks were lost, and from a snapshot", async 
   expect(await group.execute({ add: 10 })).toBe(16);
 
   const restore = ["groups", "restore", "counter"];
+  const cut = join(folder, "cut.state");
+  writeFileSync(cut, readFileSync(snapshot).subarray(0, -1));
+  const refused = await invoke([...restore, cut, ...acting, ...site.join], { env });
+  expect(refused.err).toContain("cut.state cannot be restored: the file is incomplete");
+  expect(existsSync(`${cut}.before`)).toBe(false);
+
+  // This node has no write key, so it can only follow by itself.
+  await using screen = await createNode({
+    network: "depot",
+    listen: ["127.0.0.1:0"],
+    seeds: [seed],
+  });
+  const observer = await screen.groups.join({ key, machine: Counter, preference: "observer" });
+  await observer.when.online();
+
+  // The command runs twice, as text and as JSON, and the file of the first run must not block the second.
+  const showRestore = (out: string): string =>
+    out.replace(/^\d+ B/, "SIZE").replace(/"instance":"[^"]+"/, '"instance":"NEW"');
   await golden(
     site,
     "groups-restore",
-    { args: [...restore, snapshot, ...acting], env, show: (out) => out.replace(/^\d+ B/, "SIZE") },
+    { args: [...restore, snapshot, ...acting], env, show: showRestore },
     { args: [...restore, "none.state", ...acting], env },
   );
   expect(await group.execute({ add: 0 })).toBe(5);
+  expect(observer.status.value.instance).toBe(group.status.value.instance);
+  expect(await observer.execute({ add: 0 })).toBe(5);
 });

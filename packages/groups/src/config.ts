@@ -186,6 +186,11 @@ export const pinnedSnapshotIdleMs = 30_000;
  */
 export const capturesMax = 2;
 export const captureIdleMs = 60_000;
+/**
+ * A restored state gets a position that is a multiple of this, and at least this far ahead of the log.
+ * So positions keep rising, although commands are committed while the state is uploaded.
+ */
+export const restorePositionStep = 1_000_000_000;
 /** Conflicting clusters remembered in the status. */
 export const conflictsMax = 16;
 /** Heartbeats without contact after which a conflicting cluster counts as gone. */

@@ -181,7 +181,8 @@ export const RecoverAction = defineAction("groups.recover", {
 
 /**
  * Replaces the state of a group by that of a snapshot file, sent chunk by chunk to one member, which
- * then continues the group alone in a new instance. A first chunk aborts an earlier upload.
+ * then continues the group in a new instance. The other members follow it by themselves. A first chunk
+ * aborts an earlier upload. If the action fails, the group is unchanged.
  */
 export const RestoreAction = defineAction("groups.restore", {
   version: 1,
@@ -195,10 +196,8 @@ export const RestoreAction = defineAction("groups.restore", {
     /** Absent after the last chunk: then `hash` covers all chunks. */
     bytes: v.optional(v.custom<Uint8Array>((it) => it instanceof Uint8Array)),
     hash: v.optional(text),
-    /** The last committed position of the present state that may be given up. */
-    discards: count,
   }),
-  /** The new instance, after the last chunk. */
+  /** The new instance, after the last chunk, unless the member stopped while it restored the state. */
   output: v.object({ instance: v.optional(text) }),
 });
 
@@ -256,19 +255,21 @@ export function describeGroups(
   let upload: SnapshotImport | undefined; // one at a time: it is an operator's last resort
   diagnostics.addAction(RestoreAction, async (part) => {
     const member = memberOf(part.group);
+    let current: SnapshotImport | undefined;
     try {
       if (part.chunk === 0) {
         await upload?.discard();
         upload = new SnapshotImport(member, hash, part);
       }
       if (upload?.member !== member) throw new RangeError("start again with the first chunk");
-      const instance = await upload.add(part);
-      if (instance === undefined) return {};
-      upload = undefined;
-      return { instance };
+      current = upload;
+      // After its last part nothing may discard the upload any more, not even the start of another one.
+      if (part.bytes === undefined) upload = undefined;
+      const instance = await current.add(part);
+      return instance === undefined ? {} : { instance };
     } catch (error) {
-      await upload?.discard();
-      upload = undefined;
+      if (upload === current) upload = undefined;
+      await current?.discard();
       throw error;
     }
   });

@@ -149,7 +149,10 @@ export interface GroupStatus {
    */
   readonly term: number;
   readonly leader: MemberId | undefined;
-  /** The id of this instance of the group, made at its bootstrap; empty before. */
+  /**
+   * The id of this instance of the group; empty before its bootstrap. The group gets a new one when an
+   * operator restores or recovers it, and when it starts again in memory. Elections and restarts keep it.
+   */
   readonly instance: string;
   /**
    * Other instances of the same group (**split brain**): an operator must choose one. At most 16.

@@ -59,8 +59,8 @@ export {
   downloadSnapshot,
   type ReadSnapshot,
   readSnapshot,
-  type UploadOptions,
   uploadSnapshot,
+  verifySnapshot,
 } from "./snapshot.ts";
 export type { SnapshotHead } from "./snapshots/snapshot-file.ts";
 export type { GroupPolicy } from "./state-machine.ts";

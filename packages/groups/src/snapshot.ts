@@ -3,8 +3,8 @@ import {
   encodeHex,
   equalBytes,
   type GroupId,
+  isMosaikError,
   MosaikError,
-  type OptionNames,
   waitOptions,
 } from "@mosaik/primitives";
 import { systemSha256 } from "@mosaik/primitives/system";
@@ -61,52 +61,105 @@ export async function* downloadSnapshot(
   }
 }
 
-/** Options of {@link uploadSnapshot}. */
-export interface UploadOptions {
-  /** The last committed position of the present state that may be given up. Default: none. */
-  readonly discards?: number;
-  readonly signal?: AbortSignal;
-}
-
-const uploadNames: OptionNames<UploadOptions> = { discards: true, signal: true };
+/** The bytes of a snapshot file, in parts of any size, such as those of `createReadStream`. */
+type SnapshotFile = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 /**
- * Replaces the state of a group by that of a file written by {@link downloadSnapshot}: an inspected
- * member continues the group alone with it, in a new instance, whose id is returned. Other members
- * join that one with {@link JoinInstanceAction}; new ones do so by themselves.
+ * Replaces the state of a group by the state in a file that {@link downloadSnapshot} wrote. **All
+ * commands since that snapshot are lost.** Programs may keep writing meanwhile: commands that are
+ * pending at the moment of the restore fail with `UNKNOWN_OUTCOME` or `NO_QUORUM`.
  *
- * @param file - its bytes, in parts of any size.
- * @throws `CORRUPT_DATA` where the file is not a snapshot, or damaged;
- * `HANDLER_FAILED` where the member refuses it: another machine, or more was
- * committed than `discards`.
+ * The inspected member checks the whole file, and then continues the group as a new instance. All other
+ * members and observers follow by themselves as soon as they meet it. Terms and positions keep rising.
+ *
+ * @param inspection - a connection with the grant to write, to a member that keeps the state.
+ * @param options - `signal` ends the upload, but is ignored once the last part has been sent.
+ * @returns The id of the new instance, once the inspected member has stored the state and uses it.
+ * @throws `UNKNOWN_OUTCOME` if the member or the connection ended at the last moment: `status.instance`
+ * changes if the state was replaced. After any other error the group is unchanged: `CORRUPT_DATA` if the
+ * file is incomplete or damaged, `HANDLER_FAILED` if the member refuses it, for example because it is of
+ * another machine, and `NOT_ALLOWED` without the grant to write.
+ * @example
+ * ```ts
+ * // not run: needs a group and a snapshot file
+ * import { createReadStream } from "node:fs";
+ * import { uploadSnapshot } from "@mosaik/groups";
+ *
+ * await using inspection = await node.diagnostics.inspect(peer, { grant: "write", key: writeKey });
+ * await uploadSnapshot(inspection, group.id, createReadStream("monday.state"));
+ * ```
  */
 export async function uploadSnapshot(
   inspection: DiagnosticsClient,
   group: GroupId,
-  file: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-  options: UploadOptions = {},
+  file: SnapshotFile,
+  options: { readonly signal?: AbortSignal } = {},
 ): Promise<string> {
-  checkOptions("uploadSnapshot()", options, uploadNames);
-  const { discards = 0, signal } = options;
-  let head: SnapshotHead | undefined;
-  let last: Uint8Array | undefined;
+  checkOptions("uploadSnapshot()", options, waitOptions);
   let chunk = 0;
-  const send = async (rest: { bytes: Uint8Array } | { hash: string }) => {
-    const { machine, signature, position, term } = head ?? incomplete();
-    const part = { group, machine, signature, position, term, chunk: chunk++, discards, ...rest };
-    return inspection.act(RestoreAction, part, signal === undefined ? {} : { signal });
+  const partOf = ({ machine, signature, position, term }: SnapshotHead) => {
+    return { group, machine, signature, position, term, chunk: chunk++ };
   };
+  const { head, hash } = await readChunks(file, async (head, bytes) => {
+    try {
+      await inspection.act(RestoreAction, { ...partOf(head), bytes }, options);
+    } catch (cause) {
+      // It does not matter whether this chunk has arrived: only the last part changes the group.
+      if (!isMosaikError(cause, "UNKNOWN_OUTCOME")) throw cause;
+      const message = "the connection ended during the upload, and the group is unchanged";
+      throw new MosaikError("UNAVAILABLE", message, { cause });
+    }
+  });
+  options.signal?.throwIfAborted();
+  const { instance } = await inspection.act(RestoreAction, { ...partOf(head), hash });
+  if (instance !== undefined) return instance;
+  const message = "the member stopped while it restored the state: check the group once it is back";
+  throw new MosaikError("UNKNOWN_OUTCOME", message);
+}
+
+/**
+ * Checks that a file which {@link downloadSnapshot} wrote is complete and undamaged. It needs neither
+ * a node nor the machine.
+ *
+ * @returns The header of the file, with the name of the machine and the position of the state.
+ * @throws `CORRUPT_DATA` if the file is not a snapshot, incomplete or damaged; `INCOMPATIBLE` if a
+ * release with another file format wrote it.
+ * @example
+ * ```ts
+ * // not run: needs a snapshot file
+ * import { createReadStream } from "node:fs";
+ * import { verifySnapshot } from "@mosaik/groups";
+ *
+ * const { machine, position } = await verifySnapshot(createReadStream("monday.state"));
+ * ```
+ */
+export async function verifySnapshot(file: SnapshotFile): Promise<SnapshotHead> {
+  return (await readChunks(file, () => {})).head;
+}
+
+/** Passes each chunk of a file to `take`, and compares their hash with the one at its end. */
+async function readChunks(
+  file: SnapshotFile,
+  take: (head: SnapshotHead, chunk: Uint8Array) => Promise<void> | void,
+): Promise<{ readonly head: SnapshotHead; readonly hash: string }> {
+  let head: SnapshotHead | undefined;
+  let chain = emptyChain;
+  let last: Uint8Array | undefined;
   for await (const frame of framesOf(file)) {
     if (head === undefined) {
       head = decodeHead(frame);
       if (head === undefined) throw bad("the file is not a snapshot of a group");
       continue;
     }
-    if (last !== undefined) await send({ bytes: last });
+    if (last !== undefined) {
+      chain = extendChain(systemSha256, chain, last);
+      await take(head, last);
+    }
     last = frame;
   }
-  const { instance } = await send({ hash: encodeHex(last ?? incomplete()) });
-  return instance ?? incomplete();
+  if (head === undefined || last === undefined) throw bad("the file is incomplete");
+  if (!equalBytes(last, chain)) throw bad("the file is incomplete or damaged");
+  return { head, hash: encodeHex(chain) };
 }
 
 /** A state that was read from a file. */
@@ -126,41 +179,27 @@ export interface ReadSnapshot<Machine> {
  */
 export async function readSnapshot<Command, Result, Query, Answer>(
   definition: MachineDefinition<Command, Result, Query, Answer>,
-  file: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  file: SnapshotFile,
 ): Promise<ReadSnapshot<StateMachine<Command, Result, Query, Answer>>> {
   const machine = definition.create();
   const state = new SnapshotRestore(machine, () => {});
-  let head: SnapshotHead | undefined;
-  let chain = emptyChain;
-  let last: Uint8Array | undefined;
-  for await (const frame of framesOf(file)) {
-    if (head === undefined) head = headOf(frame, definition);
-    else {
-      if (last !== undefined) {
-        chain = extendChain(systemSha256, chain, last);
-        for (const isOurs of state.take(last)) if (!isOurs) throw bad("the file is damaged");
-      }
-      last = frame;
-    }
-  }
-  if (head === undefined || last === undefined) throw bad("the file is incomplete");
-  if (!equalBytes(last, chain) || !state.finish()) throw bad("the file is incomplete or damaged");
+  const { head } = await readChunks(file, (head, chunk) => {
+    checkMachine(head, definition);
+    for (const isOurs of state.take(chunk)) if (!isOurs) throw bad("the file is damaged");
+  });
+  if (!state.finish()) throw bad("the file is incomplete or damaged");
   return { head, machine };
 }
 
-function headOf(frame: Uint8Array, { name, signature }: Signed): SnapshotHead {
-  const head = decodeHead(frame);
-  if (head === undefined) throw bad("the file is not a snapshot of a group");
-  if (head.signature === signature) return head;
+function checkMachine(head: SnapshotHead, { name, signature }: Signed): void {
+  if (head.signature === signature) return;
   const other = head.machine === name ? `another version of '${name}'` : `'${head.machine}'`;
   throw bad(`the snapshot is of ${other}`);
 }
 
 type Signed = Pick<MachineDefinition, "name" | "signature">;
 
-async function* framesOf(
-  file: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-): AsyncGenerator<Uint8Array> {
+async function* framesOf(file: SnapshotFile): AsyncGenerator<Uint8Array> {
   const cutter = new RecordSplitter();
   for await (const part of file) {
     const frames = cutter.take(part);
@@ -168,10 +207,6 @@ async function* framesOf(
     yield* frames;
   }
   if (!cutter.isEven) throw bad("the file is incomplete");
-}
-
-function incomplete(): never {
-  throw bad("the file is incomplete");
 }
 
 function bad(message: string): MosaikError {

@@ -1,5 +1,5 @@
 import { discovery } from "@mosaik/discovery";
-import { encodeUtf8, type PeerId } from "@mosaik/primitives";
+import { encodeUtf8, type PeerId, sha256 } from "@mosaik/primitives";
 import { World } from "@mosaik/testing";
 import { composeNode, diagnostics } from "@mosaik/transport";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
@@ -12,7 +12,9 @@ import {
   lanTimings,
   RecoverAction,
   uploadSnapshot,
+  verifySnapshot,
 } from "../src/index.ts";
+import { emptyChain, encodeHead, extendChain, framed } from "../src/snapshots/snapshot-file.ts";
 import { MemoryDisk, memoryStorage } from "../src/storage/memory/index.ts";
 import { at, Counter, type CounterGroup, testKey } from "./cluster.ts";
 
@@ -52,9 +54,9 @@ class InspectedNetwork {
     this.#memory.kill(peer);
   }
 
-  /** Joins the group of counters with a disk. */
-  join(node: Node, disk: MemoryDisk, founders: number): Promise<CounterGroup> {
-    const storage = memoryStorage({ disk });
+  /** Joins the group of counters with a disk, or in memory. */
+  join(node: Node, disk: MemoryDisk | undefined, founders: number): Promise<CounterGroup> {
+    const storage = disk ? memoryStorage({ disk }) : node.groups.storage;
     return node.groups.join({
       key: testKey(),
       machine: Counter,
@@ -64,8 +66,8 @@ class InspectedNetwork {
     });
   }
 
-  /** Three members with a disk each, and the keys of their nodes. */
-  async group() {
+  /** Three members, and the keys of their nodes. */
+  async group(kind: "disk" | "memory" = "disk") {
     const keys = [1, 2, 3].map((byte) => new Uint8Array(32).fill(byte));
     const nodes = [
       await this.start(1, [], keys[0]),
@@ -74,7 +76,7 @@ class InspectedNetwork {
     ];
     const disks = nodes.map(() => new MemoryDisk());
     const members = await Promise.all(
-      nodes.map((node, place) => this.join(node, at(disks, place), 3)),
+      nodes.map((node, place) => this.join(node, kind === "disk" ? disks[place] : undefined, 3)),
     );
     await this.settled(members);
     return { keys, nodes, disks, members };
@@ -201,45 +203,125 @@ test.each([1, 2, 3, 4, 5].slice(0, inject("casesMax")))(
   },
 );
 
-test.each([1, 2, 3].slice(0, inject("casesMax")))(
-  "an operator restores the state of a group from a file (seed %i)",
-  async (seed) => {
+/** The state of a group as the parts of a file. */
+async function fileOf(node: Node, { id }: CounterGroup): Promise<Uint8Array[]> {
+  await using client = await inspect(node, node.peer);
+  const file: Uint8Array[] = [];
+  for await (const part of downloadSnapshot(client, id)) file.push(part);
+  return file;
+}
+
+test.each([
+  ["disk", "follower", 1],
+  ["disk", "leader", 2],
+  ["memory", "follower", 3],
+  ["memory", "leader", 4],
+] as const)(
+  "all members and observers follow a state that is restored under load (%s, at a %s)",
+  async (kind, role, seed) => {
     const network = new InspectedNetwork(seed);
+    const { world } = network;
     await network.run(async () => {
-      const { nodes, members } = await network.group();
-      // The follower that restores the state hears nothing from the other follower.
-      const leads = members.findIndex(({ status }) => status.value.role === "leader");
-      const [restoring, follower] = [0, 1, 2].filter((place) => place !== leads) as [
-        number,
-        number,
-      ];
-      const [first, restored] = [at(nodes, restoring), at(members, restoring)];
-      const group = restored.id;
-      await restored.execute({ add: 7 });
-      await using client = await inspect(first, first.peer);
-      const file: Uint8Array[] = [];
-      for await (const part of downloadSnapshot(client, group)) file.push(part);
-      await restored.execute({ add: 100 });
+      const { nodes, members } = await network.group(kind);
+      const place = members.findIndex(({ status }) => status.value.role === role);
+      const [node, restoring] = [at(nodes, place), at(members, place)];
+      const screen = await network.start(4, ["/memory/1"]);
+      const observer = { key: testKey(), machine: Counter, preference: "observer" } as const;
+      const all = [...members, await screen.groups.join({ ...observer, timings: lanTimings })];
+      await network.settled(all);
+      await restoring.execute({ add: 7 });
+      const file = await fileOf(node, restoring);
+      await at(members, (place + 1) % 3).execute({ add: 100 });
 
-      const damaged = [...file.slice(0, -1), encodeUtf8("damaged")];
-      const bad = { code: "CORRUPT_DATA" };
-      await expect(uploadSnapshot(client, group, damaged)).rejects.toMatchObject(bad);
-      await expect(uploadSnapshot(client, group, file)).rejects.toThrow("the group is in use");
-      expect(await totalsOf(members)).toEqual([107, 107, 107]);
+      let isBusy = true;
+      const errors = new Set<string>();
+      const load = all.map(async (member) => {
+        while (isBusy) {
+          const calls = [member.execute({ add: 0 }), totalsOf([member])];
+          for (const result of await Promise.allSettled(calls)) {
+            if (result.status === "rejected") errors.add(result.reason.code);
+          }
+          await world.sleep(20);
+        }
+      });
+      await world.sleep(500);
+      const before = restoring.status.value;
+      await using client = await inspect(node, node.peer);
+      const instance = await uploadSnapshot(client, restoring.id, file);
+      expect(await restoring.query("total")).toMatchObject({ value: 7 });
+      await world.sleep(100); // a hello takes 30 ms at most
+      for (const { status } of members) expect(status.value.instance).not.toBe(before.instance);
 
-      const { commit, term } = restored.status.value;
-      const instance = await uploadSnapshot(client, group, file, { discards: commit });
-      for (const place of [follower, leads]) {
-        await using other = await inspect(first, at(nodes, place).peer);
-        const request = { group, instance, position: commit };
-        const move = () => other.act(JoinInstanceAction, request);
-        while ((await move()).outcome === "unmet") await network.world.sleep(100);
-      }
-      expect(await network.settled(members)).toBe(instance);
-      expect(await totalsOf(members)).toEqual([7, 7, 7]);
-      expect(await at(members, follower).execute({ add: 1 })).toBe(8);
-      expect(restored.status.value.term).toBeGreaterThan(term);
-      await Promise.all(nodes.map((node) => node.close()));
+      expect(await network.settled(all)).toBe(instance);
+      isBusy = false;
+      await Promise.all(load);
+      expect(["UNKNOWN_OUTCOME", "NO_QUORUM"]).toEqual(expect.arrayContaining([...errors]));
+      expect(await totalsOf(all)).toEqual([7, 7, 7, 7]);
+      expect(await at(all, 3).execute({ add: 1 })).toBe(8);
+      expect(restoring.status.value.term).toBeGreaterThan(before.term);
+      expect(restoring.status.value.applied).toBeGreaterThan(before.applied);
+      await Promise.all([...nodes, screen].map((one) => one.close()));
     });
   },
 );
+
+test("members that were away during two restores follow when they return, although they are a majority", async () => {
+  const network = new InspectedNetwork(1);
+  await network.run(async () => {
+    const { keys, nodes, disks, members } = await network.group();
+    const [node, restoring] = [at(nodes, 0), at(members, 0)];
+    await restoring.execute({ add: 7 });
+    const file = await fileOf(node, restoring);
+    await restoring.execute({ add: 100 });
+    await Promise.all(nodes.slice(1).map((one) => one.close()));
+    await using client = await inspect(node, node.peer);
+    await uploadSnapshot(client, restoring.id, file);
+    const instance = await uploadSnapshot(client, restoring.id, file);
+    await node.close();
+
+    const back = [
+      await network.start(2, [], keys[1]),
+      await network.start(3, ["/memory/2"], keys[2]),
+    ];
+    const all = await Promise.all(back.map((one, place) => network.join(one, disks[place + 1], 3)));
+    await Promise.all(all.map(({ when }) => when.online()));
+    const again = await network.start(1, ["/memory/2"], keys[0]);
+    all.push(await network.join(again, disks[0], 3));
+    expect(await network.settled(all)).toBe(instance);
+    expect(await totalsOf(all)).toEqual([7, 7, 7]);
+    await Promise.all([...back, again].map((one) => one.close()));
+  });
+});
+
+test("a file that cannot be restored is refused, and changes nothing", async () => {
+  const network = new InspectedNetwork(1);
+  await network.run(async () => {
+    const { nodes, members } = await network.group();
+    const [node, member] = [at(nodes, 0), at(members, 0)];
+    const file = await fileOf(node, member);
+    await member.execute({ add: 107 });
+    const { instance } = member.status.value;
+    const head = await verifySnapshot(file);
+    await using client = await inspect(node, node.peer);
+    const upload = (parts: Uint8Array[]) => uploadSnapshot(client, member.id, parts);
+
+    const corrupt = { code: "CORRUPT_DATA" };
+    for (const damaged of [file.slice(0, -1), [...file, encodeUtf8("more")]]) {
+      await expect(verifySnapshot(damaged)).rejects.toMatchObject(corrupt);
+      await expect(upload(damaged)).rejects.toMatchObject(corrupt);
+    }
+    const foreign = framed(encodeHead({ ...head, machine: "other", signature: "other" }));
+    await expect(upload([foreign, ...file.slice(1)])).rejects.toThrow("'other', not 'counter'");
+    const chunk = encodeUtf8("not a state");
+    const hash = extendChain(sha256, emptyChain, chunk);
+    await expect(upload([at(file, 0), framed(chunk), framed(hash)])).rejects.toThrow(
+      "not a complete state of this machine",
+    );
+    expect(await totalsOf(members)).toEqual([107, 107, 107]);
+    expect(await network.settled(members)).toBe(instance);
+
+    await upload(file);
+    expect(await totalsOf([member])).toEqual([0]);
+    await Promise.all(nodes.map((one) => one.close()));
+  });
+});

@@ -195,7 +195,7 @@ async function endInstance(
 }
 
 /** Asks a member to join another instance, until it has met a member of that. */
-export async function askToJoin(
+async function askToJoin(
   session: NodeSession<CliNode>,
   client: DiagnosticsClient,
   group: string,

@@ -1,23 +1,27 @@
 import { createReadStream, existsSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { resolve } from "node:path";
 import {
   downloadSnapshot,
   type GroupMembership,
   RecoverAction,
+  type SnapshotHead,
   uploadSnapshot,
+  verifySnapshot,
 } from "@mosaik/groups";
-import type { GroupId, PeerId } from "@mosaik/primitives";
+import { type GroupId, isMosaikError, type PeerId } from "@mosaik/primitives";
+import type { DiagnosticsClient } from "@mosaik/transport/advanced";
 import type { ActFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 import { inspectToWrite } from "../network/inspect.ts";
-import { withNode } from "../network/join.ts";
+import { type CliNode, type NodeSession, withNode } from "../network/join.ts";
 import { confirm } from "../output/confirm.ts";
 import { peerLabel } from "../output/peer-label.ts";
-import { formatBytes, Printer } from "../output/printer.ts";
-import { askToJoin } from "./keep.ts";
-import { keeperOf, saveFile } from "./snapshot.ts";
-import { findGroup, type GroupView, readGroupViews } from "./views.ts";
+import { formatBytes, notice, Printer } from "../output/printer.ts";
+import { pause } from "../output/repeat.ts";
+import { saveFile } from "./snapshot.ts";
+import { findGroup, type GroupView, instancesOf, readGroupViews } from "./views.ts";
 
 /**
  * Continues a group after a permanent loss of most of its voters, with the member that has most of
@@ -66,51 +70,180 @@ function longestLogOf(group: GroupView): GroupView["best"] {
   throw new CliError("NOT_FOUND", message);
 }
 
-/**
- * Replaces the state of a group by that of a snapshot file. The former state is saved to a file, and
- * all members that run join the one that restores it.
- */
+/** The options of a restore. `save` is the file for the present state. */
+export type RestoreFlags = ActFlags & { readonly save?: string | undefined };
+
+/** A snapshot file that was found to be complete. */
+export interface VerifiedFile {
+  readonly path: string;
+  readonly head: SnapshotHead;
+}
+
+/** The result of a restore. */
+export interface Restored {
+  /** The member that restored the state, and the new instance of the group. */
+  readonly peer: PeerId;
+  readonly instance: string;
+  /** The file with the former state; absent if the group had none. */
+  readonly saved?: { readonly file: string; readonly bytes: number };
+  /** Running members and observers that had not followed when `--timeout` was over. */
+  readonly behind: readonly PeerId[];
+}
+
+/** Interval between two looks at the members that have to follow a restore, ms. */
+const followEveryMs = 250;
+
+/** Replaces the state of a group by the state in a snapshot file. */
 export async function restoreGroup(
   environment: Environment,
   nameOrId: string,
   file: string,
-  options: ActFlags & { readonly save?: string | undefined },
+  options: RestoreFlags,
 ): Promise<void> {
   const printer = new Printer(environment, options);
-  const path = resolve(environment.cwd, file);
-  if (!existsSync(path)) throw new CliError("FILE_ERROR", `${path} does not exist`);
+  const verified = await verifyFile(environment, file);
   await withNode(environment, options, async (session) => {
     const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
-    const peer = keeperOf(group);
-    const isObserver = ([, { preference }]: readonly [PeerId, GroupMembership]) =>
-      preference === "observer";
-    const others = [...group.views]
-      .filter(([one, { instance }]) => one !== peer && instance !== "")
-      .sort((a, b) => Number(isObserver(a)) - Number(isObserver(b))); // they may know only other members
-    const isBlank = group.best.view.instance === "";
-    const saves = resolve(environment.cwd, options.save ?? `${file}.before`);
-    const before = isBlank ? "" : `, and save the present state to ${saves}`;
-    await confirm(environment, options, `replace the state of ${group.name} by ${path}${before}?`);
-    await using client = await inspectToWrite(environment, options, session, peer);
-    const id = group.id as GroupId;
-    const { signal } = session;
-    let discards = 0;
-    let saved: string | undefined;
-    if (!isBlank) {
-      const download = downloadSnapshot(client, id, { signal });
-      const { result, size } = await saveFile(saves, download, session);
-      discards = result.position;
-      saved = `${formatBytes(size)} saved to ${saves}`;
-    }
-    const instance = await uploadSnapshot(client, id, createReadStream(path), { discards, signal });
-    for (const [other] of others) {
-      await using member = await inspectToWrite(environment, options, session, other);
-      await askToJoin(session, member, group.id, instance, Number.MAX_SAFE_INTEGER);
-    }
-    const facts = { group: group.id, peer, instance, ...(saved && { saved: saves }) };
+    const restored = await restoreSnapshot(environment, options, session, group, verified);
+    const { peer, instance, saved, behind } = restored;
+    const facts = { group: group.id, peer, instance, ...(saved && { saved: saved.file }), behind };
     printer.one(facts, () => [
-      ...(saved === undefined ? [] : [[{ text: saved }]]),
-      [{ text: `${group.name} continues with the state of ${path}` }],
+      ...(saved ? [[{ text: `${formatBytes(saved.bytes)} saved to ${saved.file}` }]] : []),
+      [{ text: `${group.name} continues with the state of ${verified.path}` }],
     ]);
   });
+}
+
+/**
+ * Reads a snapshot file to its end, to check that it is complete and undamaged.
+ *
+ * @throws `FILE_ERROR` or `CORRUPT_DATA`.
+ */
+export async function verifyFile(environment: Environment, file: string): Promise<VerifiedFile> {
+  const path = resolve(environment.cwd, file);
+  if (!existsSync(path)) throw new CliError("FILE_ERROR", `${path} does not exist`);
+  try {
+    return { path, head: await verifySnapshot(createReadStream(path)) };
+  } catch (cause) {
+    const message = `${path} cannot be restored: ${cause instanceof Error ? cause.message : cause}`;
+    throw new CliError(isMosaikError(cause) ? cause.code : "FILE_ERROR", message, { cause });
+  }
+}
+
+/**
+ * Asks for confirmation, saves the present state of a group, restores a file, and waits for the other
+ * members to follow. After any error but `UNKNOWN_OUTCOME` the group is unchanged, and no file is left.
+ */
+export async function restoreSnapshot(
+  environment: Environment,
+  options: RestoreFlags,
+  session: NodeSession<CliNode>,
+  group: GroupView,
+  { path, head }: VerifiedFile,
+): Promise<Restored> {
+  if (head.machine !== group.machine) {
+    throw new CliError(
+      "USAGE",
+      `${path} has a state of '${head.machine}', not '${group.machine}'`,
+      {
+        hint: "mosaik groups ls",
+      },
+    );
+  }
+  if (instancesOf(group).length > 1) {
+    const message = `${group.name} has several instances, and a restore replaces only one`;
+    throw new CliError("UNHEALTHY", message, { hint: "choose one with mosaik groups keep" });
+  }
+  await using client = await openKeeper(environment, options, session, group);
+  const { peer } = client;
+  const isBlank = group.views.get(peer)?.instance === "";
+  const file = options.save ? resolve(environment.cwd, options.save) : freeName(`${path}.before`);
+  const saving = isBlank ? "" : `, and save the present state to ${file}`;
+  await confirm(environment, options, `replace the state of ${group.name} by ${path}${saving}?`);
+
+  const id = group.id as GroupId;
+  const { signal } = session;
+  const download = isBlank ? undefined : downloadSnapshot(client, id, { signal });
+  const saved = download && { file, bytes: (await saveFile(file, download, session)).size };
+  let instance: string;
+  try {
+    instance = await uploadSnapshot(client, id, createReadStream(path), { signal });
+  } catch (cause) {
+    if (!isMosaikError(cause, "UNKNOWN_OUTCOME")) {
+      if (saved) await rm(file, { force: true });
+      throw cause;
+    }
+    const former = saved ? `; the former state is in ${file}` : "";
+    const message = `the state of ${group.name} may have been replaced: ${cause.message}${former}`;
+    throw new CliError("UNKNOWN_OUTCOME", message, { cause, hint: "run this command again" });
+  }
+
+  const behind = await awaitFollowers(environment, options, session, group, { peer, instance });
+  for (const other of behind) {
+    const text = `${peerLabel(other)} does not have the restored state yet, and follows once it reaches ${peerLabel(peer)}`;
+    notice(environment, options, text);
+  }
+  return { peer, instance, ...(saved && { saved }), behind };
+}
+
+/** Connects to a member that has the state and grants write access, preferably the leader. */
+async function openKeeper(
+  environment: Environment,
+  options: ActFlags,
+  session: NodeSession<CliNode>,
+  { views, best, name }: GroupView,
+): Promise<DiagnosticsClient> {
+  const isAble = ({ preference, state, instance }: GroupMembership): boolean =>
+    preference !== "observer" &&
+    preference !== "witness" &&
+    state === "running" &&
+    instance === best.view.instance;
+  let refusal: unknown;
+  for (const [peer, view] of new Map([[best.peer, best.view], ...views])) {
+    if (!isAble(view)) continue;
+    try {
+      return await inspectToWrite(environment, options, session, peer);
+    } catch (error) {
+      session.signal.throwIfAborted();
+      refusal ??= error;
+    }
+  }
+  const message = `no running member of ${name} that allows inspection has its state`;
+  throw refusal ?? new CliError("NOT_FOUND", message);
+}
+
+/** The name, with a number if such a file exists: an earlier restore must not block this one. */
+function freeName(name: string): string {
+  let free = name;
+  for (let number = 2; existsSync(free); number++) free = `${name}.${number}`;
+  return free;
+}
+
+/**
+ * Waits until the nodes of a group are online in its new instance, and returns those that are not. It
+ * never fails, because the state has been replaced already.
+ */
+async function awaitFollowers(
+  environment: Environment,
+  options: ActFlags,
+  session: NodeSession<CliNode>,
+  group: GroupView,
+  { peer, instance }: Pick<Restored, "peer" | "instance">,
+): Promise<PeerId[]> {
+  let behind = [...group.views.keys()].filter((other) => other !== peer);
+  const limited = { ...session, deadline: session.deadline }; // one deadline for all attempts
+  try {
+    while (behind.length > 0) {
+      await pause(followEveryMs, limited.deadline);
+      limited.deadline.throwIfAborted();
+      const { views } = findGroup(await readGroupViews(environment, options, limited), group.id);
+      behind = behind.filter((other) => {
+        const view = views.get(other);
+        return view?.instance !== instance || !view.online;
+      });
+    }
+  } catch {
+    // The time is over, or the nodes cannot be asked: the caller names those that are behind.
+  }
+  return behind;
 }

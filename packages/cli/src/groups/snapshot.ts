@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { open, rename, rm } from "node:fs/promises";
 import { resolve } from "node:path";
-import { downloadSnapshot } from "@mosaik/groups";
+import { downloadSnapshot, type SnapshotHead } from "@mosaik/groups";
 import type { GroupId, PeerId } from "@mosaik/primitives";
 import type { InspectFlags } from "../config/options.ts";
 import { requireOption } from "../config/options.ts";
@@ -27,10 +27,7 @@ export async function writeSnapshot(
   const file = resolve(environment.cwd, requireOption(options.out, "--out"));
   await withNode(environment, options, async (session) => {
     const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
-    const peer = keeperOf(group);
-    await using inspection = await inspectToRead(environment, options, session, peer);
-    const download = downloadSnapshot(inspection, group.id as GroupId, { signal: session.signal });
-    const { result: head, size } = await saveFile(file, download, session);
+    const { head, size, peer } = await saveSnapshot(environment, options, session, group, file);
     const { machine, position } = head;
     const facts = { file, bytes: size, group: group.id, machine, position, peer };
     const what = `state of '${machine}' at position ${position}, from ${peerLabel(peer)}`;
@@ -43,6 +40,24 @@ export async function writeSnapshot(
       file,
     );
   });
+}
+
+/**
+ * Writes the current state of a group to a new file, and returns its header, its size in bytes, and the
+ * member that it came from. No file is left after an error.
+ */
+export async function saveSnapshot(
+  environment: Environment,
+  options: InspectFlags,
+  session: NodeSession<CliNode>,
+  group: GroupView,
+  file: string,
+): Promise<{ readonly head: SnapshotHead; readonly size: number; readonly peer: PeerId }> {
+  const peer = keeperOf(group);
+  await using inspection = await inspectToRead(environment, options, session, peer);
+  const download = downloadSnapshot(inspection, group.id as GroupId, { signal: session.signal });
+  const { result: head, size } = await saveFile(file, download, session);
+  return { head, size, peer };
 }
 
 /** The most up-to-date member that has the state. Witnesses do not have it. */
@@ -79,10 +94,11 @@ export async function saveFile<Result>(
     for (;;) {
       const next = await Promise.race([chunks.next(), whenAborted(session.deadline)]);
       if (next.done) {
+        await out.sync(); // a restore gives up the state that this file holds
         await rename(part, file);
         return { result: next.value, size };
       }
-      await out.write(next.value);
+      await out.appendFile(next.value); // unlike write(), it never writes only a part
       size += next.value.byteLength;
     }
   } finally {

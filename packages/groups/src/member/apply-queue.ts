@@ -213,7 +213,7 @@ export class ApplyQueue<Result> {
     const source = await this.#init.storage.openSnapshot();
     if (source === undefined) throw new Error("the snapshot is missing");
     try {
-      const restoring = replica.startRestore();
+      const restoring = replica.startRestore(source.meta.index);
       let bytes = 0;
       for (let at = 0; at < source.chunks && !this.#closed; at++) {
         const chunk = await source.read(at);

@@ -212,6 +212,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       status: this.status,
       askLeader: (settings) => this.#leaderClient.configure(settings),
     });
+    this.#departed = new DepartedNodes(init.discovery, this.#closing.signal);
     this.#driver.start();
     this.#storageWatch = new StorageWatch({
       storage,
@@ -229,7 +230,6 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     const { connections } = init.context; // each of them may have another clock
     this.#watching = [catalog, joined, connections].map((watch) => watch.subscribe(look));
     look();
-    this.#departed = new DepartedNodes(init.discovery, this.#closing.signal);
     this.#duplicates = new DuplicateWatch({
       duplicate: init.discovery.duplicate,
       clock,

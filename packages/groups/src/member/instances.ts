@@ -2,7 +2,7 @@ import type { Discovery, DuplicateNode } from "@mosaik/discovery";
 import { type Clock, condition, type Digest, MosaikError, type PeerId } from "@mosaik/primitives";
 import type { GroupMember, GroupStatus } from "../groups.ts";
 import type { Company } from "../raft/bootstrap.ts";
-import { isMemoryInstance, isSuccessor, type MemberId } from "../raft/membership.ts";
+import { hasReplaced, isMemoryInstance, isSuccessor, type MemberId } from "../raft/membership.ts";
 import type { RaftEvent } from "../raft/node.ts";
 
 /*
@@ -28,14 +28,17 @@ export interface Mover {
 
 /**
  * Decides whether a member moves to another instance of the group, and if so, whether it takes the
- * commands of its log along. Members without a leader join the instance that continues theirs.
+ * commands of its log along. All members join an instance whose restored state replaces theirs,
+ * and members without a leader join the instance that continues theirs.
  * Otherwise only in-memory groups move: the younger instance joins the older one, and members without a
  * vote follow any leader when their own is gone. None of them gives up a state that it cannot take along.
  */
 export function movesTo({ instance, isLed }: Conflict, mover: Mover): boolean | undefined {
   const { id: me, staleMs, timeoutMs, hasState, bringsLog } = mover;
   const { members, instance: own, leader } = mover.status;
-  if (!isLed) return undefined;
+  if (!isLed || hasReplaced(own, instance)) return undefined;
+  // An operator has restored a state there. Commands that were taken along would undo that.
+  if (hasReplaced(instance, own)) return false;
   const isLeaderless = leader === undefined && staleMs > timeoutMs;
   if (isSuccessor(instance, own)) {
     return isLeaderless ? isMemoryInstance(own) && bringsLog : undefined;

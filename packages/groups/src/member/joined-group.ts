@@ -10,7 +10,7 @@ import type { ServiceContext } from "@mosaik/transport";
 import { closeWaitMs, reopenBackoff, settleWaitMs } from "../config.ts";
 import type { GroupMember, GroupStatus, Preference } from "../groups.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
-import { type InstanceId, isMemoryInstance, noInstance } from "../raft/membership.ts";
+import { hasReplaced, type InstanceId, isMemoryInstance, noInstance } from "../raft/membership.ts";
 import { closingVotersMin, staysAlone } from "../raft/membership-changes.ts";
 import type { StoredState } from "../raft/node.ts";
 import type { GroupLog, LogStorage } from "../storage/port.ts";
@@ -303,7 +303,7 @@ export class JoinedGroup {
     const other = conflict.instance;
     const { log } = this.#init.context;
     log.warn("this member joins another instance of the group", { instance, other });
-    if (durable) this.#track(this.#moveTo(member, other));
+    if (durable || hasReplaced(other, instance)) this.#track(this.#moveTo(member, other));
     else this.#startMove(member, keeps);
   }
 

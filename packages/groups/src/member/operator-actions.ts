@@ -11,10 +11,16 @@ import {
 } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import type { ClientSessions } from "../client/client-sessions.ts";
-import { requestTimeoutElections, requestTimeoutMinMs, retryHeartbeats } from "../config.ts";
+import {
+  requestTimeoutElections,
+  requestTimeoutMinMs,
+  restorePositionStep,
+  retryHeartbeats,
+} from "../config.ts";
 import type { GroupStatus } from "../groups.ts";
 import {
   type GroupSettings,
+  positionMax,
   type RaftLimits,
   settingNames,
   settingsOf,
@@ -116,7 +122,8 @@ export class OperatorActions {
     const { context, driver, log } = this.#init;
     const { clock, random } = context;
     const { instance: previous } = driver.status;
-    const instance = successorName(previous, clock.now(), encodeHex(random.bytes(12)));
+    const how = snapshot ? "restored" : "continued";
+    const instance = successorName(previous, clock.now(), encodeHex(random.bytes(12)), how);
     const why = snapshot ? "a state is restored" : "most voters are gone";
     log.warn(`${why}: this member continues the group`, { previous, instance });
     driver.post({ kind: "continue-alone", instance, ...(snapshot && { snapshot }) });
@@ -143,11 +150,19 @@ export class OperatorActions {
     return this.continueAlone();
   }
 
-  /** Stages a state that an operator restores. @throws RangeError if this member cannot lead. */
-  stageState(index: number, term: number): SnapshotStage {
+  /**
+   * Stages a state that an operator restores. Its position is beyond all that the group has had, so
+   * that nothing which waits for a position, or remembers one, confuses the two states.
+   *
+   * @throws RangeError if this member cannot lead.
+   */
+  stageState(position: number, term: number): SnapshotStage {
     const { id, kind, storage, isVolatile, driver } = this.#init;
     if (kind !== "data") throw new RangeError("a witness or an observer cannot restore a state");
     const own = { id, kind, voting: true, ...(isVolatile && { isVolatile }) } as const;
+    const latest = Math.max(position, driver.status.lastIndex);
+    const index = (Math.round(latest / restorePositionStep) + 2) * restorePositionStep;
+    if (Math.max(index, term) >= positionMax) throw new RangeError("the state is damaged");
     return storage.stageSnapshot({
       index,
       term,
@@ -157,19 +172,24 @@ export class OperatorActions {
   }
 
   /**
-   * Replaces the state of the group by a staged one, in a new instance.
+   * Replaces the state of the group by a staged one, in a new instance. Resolves with that instance
+   * once the state is durable and in use here, or with `undefined` if this member stops before.
    *
-   * @param discards - the last committed position that may be given up.
-   * @throws RangeError if more was committed.
+   * @throws RangeError if this member has stopped: nothing was changed.
    */
-  restoreState(snapshot: SnapshotMeta, discards: number): InstanceId {
-    const { commands, driver } = this.#init;
-    const { commit } = driver.status;
-    if (commit > discards) {
-      throw new RangeError(`the group is in use: position ${commit} is committed now`);
-    }
+  async restoreState(snapshot: SnapshotMeta): Promise<InstanceId | undefined> {
+    const { commands, status } = this.#init;
+    const { state, reason, instance: previous } = status.value;
+    if (state !== "running") throw new RangeError(`the member has stopped: ${reason ?? state}`);
     commands.abandon();
-    return this.continueAlone(snapshot);
+    const instance = this.continueAlone(snapshot);
+    const isInUse = (now: GroupStatus): boolean => now.instance !== previous && now.online;
+    try {
+      await condition(status, (now) => isInUse(now) || now.state !== "running");
+    } catch (error) {
+      if (!isMosaikError(error, "CLOSED")) throw error;
+    }
+    return status.value.state === "running" ? instance : undefined;
   }
 }
 

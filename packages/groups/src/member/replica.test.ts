@@ -44,8 +44,8 @@ function chunksOf(chunks: Chunks): Uint8Array[] {
   return [...chunks].filter((chunk) => chunk !== undefined);
 }
 
-function restore(into: ReturnType<typeof replica>, chunks: Chunks): boolean {
-  const restoring = into.startRestore();
+function restore(into: ReturnType<typeof replica>, chunks: Chunks, position = 0): boolean {
+  const restoring = into.startRestore(position);
   const isTaken = (chunk: Uint8Array): boolean => [...restoring.take(chunk)].every(Boolean);
   return chunksOf(chunks).every(isTaken) && restoring.finish();
 }
@@ -100,7 +100,7 @@ describe("a replica", () => {
     one.apply(entry(1, 1, 5));
     expect(one.apply(entry(2, 1, 5))?.verdict).toBe("duplicate");
     const two = replica();
-    expect(restore(two, one.snapshot())).toBe(true);
+    expect(restore(two, one.snapshot(), one.position)).toBe(true);
     expect(two.position).toBe(2);
     expect(two.recall("12345678", 1)).toEqual({
       position: 1,
@@ -122,7 +122,7 @@ describe("a replica", () => {
         all.forEach((value, index) => {
           if (index === at) {
             const next = replica();
-            expect(restore(next, two.snapshot())).toBe(true);
+            expect(restore(next, two.snapshot(), two.position)).toBe(true);
             two = next;
           }
           one.apply(entry(index + 1, index + 1, value));
@@ -161,7 +161,7 @@ describe("a replica", () => {
         const chunks = one.snapshot();
         for (const value of after) one.apply(entry(one.position + 1, one.position + 1, value));
         const two = replica();
-        expect(restore(two, chunks)).toBe(true);
+        expect(restore(two, chunks, before.length)).toBe(true);
         expect(two.query("all")).toEqual(then);
         expect(two.recall("12345678", before.length + 1)).toBe("unseen");
         for (const value of after) two.apply(entry(two.position + 1, two.position + 1, value));

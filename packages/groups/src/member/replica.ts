@@ -145,13 +145,16 @@ export class Replica<Command, Result, Query, Answer> {
   /**
    * Starts reading a snapshot; the present state stays until it is complete. @throws errors of the
    * machine.
+   *
+   * @param position - the position of the snapshot in the log. A state that an operator restored was
+   * captured at an earlier one.
    */
-  startRestore(): SnapshotSink {
+  startRestore(position: number): SnapshotSink {
     return new SnapshotRestore(this.#definition.create(), (state) => {
       this.#machine = state.machine;
       this.#sessions = state.sessions;
       this.#hash = state.hash;
-      this.#position = state.position;
+      this.#position = position;
       this.#stateHash = undefined;
       this.#unsettled = false;
       this.#begin();

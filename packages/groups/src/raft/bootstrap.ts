@@ -482,7 +482,11 @@ export function continueAlone(core: Core, instance: InstanceId, snapshot?: Snaps
   core.sentCommit = 0;
   core.acceptor = undefined;
   core.raiseTerm(Math.max(core.term, core.firstTerm, snapshot?.term ?? 0) + 1);
-  if (snapshot) install(core, snapshot);
+  if (snapshot) {
+    install(core, snapshot);
+    core.acceptCopy(); // nothing is left of the log that it distrusted
+    core.hasRestored = true;
+  }
   const members = configuration([memberOf(core, core.id)], core.membership.latest);
   const { lastIndex } = core.log;
   // The second entry confirms the first: the former voters no longer count.
@@ -494,6 +498,15 @@ export function continueAlone(core: Core, instance: InstanceId, snapshot?: Snaps
   core.durability.hardChanged();
   core.electionDeadlineMs = core.now;
   // Followers of the former instance send nothing to this member: they must learn of the new one.
+  for (const to of core.bonds.keys()) introduce(core, to);
+}
+
+/**
+ * Tells all nodes in sight that the restored instance has a leader, which implies that its state is
+ * durable. Until they hear it, they keep acknowledging commands in the former instance.
+ */
+export function announceRestore(core: Core): void {
+  core.hasRestored = false;
   for (const to of core.bonds.keys()) introduce(core, to);
 }
 

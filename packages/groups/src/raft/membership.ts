@@ -27,20 +27,35 @@ export function instanceName(bornMs: number, drawn: string, isForgetful: boolean
 const ancestorsMax = 6;
 const ancestorDigits = 8;
 
+/** Precedes an earlier instance in a name if an operator has replaced the state since then. */
+const replacedMark = "r";
+
 /**
- * The id of a new instance that continues the log of another one, without most of its voters. It sorts
- * like that one, since its commands are as old.
+ * The id of a new instance that succeeds another one: it continues the log without most of the voters,
+ * or it has a restored state instead. It sorts like its predecessor, since its commands are as old.
  */
-export function successorName(previous: InstanceId, nowMs: number, drawn: string): InstanceId {
+export function successorName(
+  previous: InstanceId,
+  nowMs: number,
+  drawn: string,
+  how: "continued" | "restored",
+): InstanceId {
   const bornMs = previous === noInstance ? nowMs : Number.parseInt(previous, 36); // up to the "-"
   const known = previous === noInstance ? [] : [digitsOf(previous), ...ancestorsOf(previous)];
-  const ancestors = known.slice(0, ancestorsMax);
+  const ancestors = known
+    .slice(0, ancestorsMax)
+    .map((digits) => (how === "restored" ? replacedMark + digits.slice(-ancestorDigits) : digits));
   return instanceName(bornMs, [drawn, ...ancestors].join("."), isMemoryInstance(previous));
 }
 
-/** True if an instance continues the log of another one, directly or not. */
+/** True if an instance succeeds another one, directly or not. */
 export function isSuccessor(instance: string, other: string): boolean {
-  return ancestorsOf(instance).includes(digitsOf(other));
+  return ancestorsOf(instance).includes(digitsOf(other)) || hasReplaced(instance, other);
+}
+
+/** True if an instance succeeds another one, and a state was restored in between. */
+export function hasReplaced(instance: string, other: string): boolean {
+  return ancestorsOf(instance).includes(replacedMark + digitsOf(other));
 }
 
 function digitsOf(instance: string): string {

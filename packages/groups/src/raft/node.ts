@@ -1,6 +1,7 @@
 import { invariant } from "@mosaik/primitives";
 import {
   adoptAccepted,
+  announceRestore,
   type Company,
   companyOf,
   continueAlone,
@@ -37,7 +38,7 @@ import {
   onTransfer,
 } from "./leader.ts";
 import { type Entry, entryBytes, type SnapshotMeta } from "./log.ts";
-import { type MemberId, type MemberKind, noInstance } from "./membership.ts";
+import { isSuccessor, type MemberId, type MemberKind, noInstance } from "./membership.ts";
 import type { BootstrapReply, BootstrapRequest, Message } from "./messages.ts";
 import { ObserverRole } from "./observer.ts";
 import { ObserverFeed, replicate } from "./replication.ts";
@@ -80,6 +81,7 @@ export class RaftNode {
     if (nowMs > core.now) core.now = nowMs;
     if (core.role.state === "leader") checkQuorum(core, core.role);
     this.#handle(input);
+    if (core.hasRestored && core.role.state === "leader") announceRestore(core);
     if (core.bootstrap === undefined) return;
     if (!core.isFounded) return core.bootstrap.startIfOnlyFounder(core);
     core.bootstrap.finish(core);
@@ -350,7 +352,8 @@ export class RaftNode {
       if (!core.unmetMembers.has(from)) introduce(core, from); // its reply describes it
       return false;
     }
-    if (core.joins !== undefined) return false;
+    // The chosen instance may have been restored or recovered again before this node could join it.
+    if (core.joins !== undefined && !isSuccessor(instance, core.joins)) return false;
     if (adoptAccepted(core, instance)) return true;
     if (isLeaders) joinInstance(core, instance);
     return isLeaders;

@@ -68,6 +68,8 @@ export class Core {
   /** Members of other instances in sight: they regularly receive a hello. */
   readonly unmetMembers = new Set<MemberId>();
   unmetDeadlineMs = 0;
+  /** True from the restore of a state by an operator until this member leads the new instance. */
+  hasRestored = false;
   /** The ends of the other members' logs, as they say while there is no leader. */
   readonly logEnds = new Map<MemberId, Hello>();
   /** Members that announced that they leave: for good, or giving up only their vote. */
