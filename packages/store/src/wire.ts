@@ -63,7 +63,7 @@ export const runsPerMessage = 128;
 
 /**
  * History to reader, in reply to `list`: the retained items of each run. A run that ends at 0 says that the history
- * receives its producer and has nothing of it yet. `more`: another follows. `keepers`: the keepers that the history
+ * receives its producer, and will add nothing of earlier runs. `more`: another follows. `keepers`: the keepers that the history
  * knows, itself included if it is one.
  */
 const Holdings = v.object({

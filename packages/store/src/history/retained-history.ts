@@ -182,6 +182,7 @@ export class RetainedHistory {
       clock: context.clock,
       logger: context.log.child(stream.name),
       onChange: () => this.#nextUpdate.schedule(),
+      reached: () => this.#reader.position,
       onSynced: () => this.#confirm(),
       onFailure: (error) => this.#fail(error),
       onUnreadable: () => this.#offer[Symbol.dispose](),
@@ -329,7 +330,7 @@ export class RetainedHistory {
   #subscribed(source: RawSource): void {
     const lastEnd = this.#lastEnds.get(source.peer);
     if (this.#lastEnds.delete(source.peer) && lastEnd) this.#positions.addEnd(lastEnd);
-    this.#history.expect(source.peer, source.incarnation);
+    this.#history.expect(source.peer);
     if (source.confirm === undefined) return;
     this.#confirming.set(source.peer, { source, to: 0 });
     this.#confirm(); // the confirmations of an earlier subscription no longer count

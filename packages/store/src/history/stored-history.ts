@@ -18,7 +18,7 @@ import {
   unwrittenBytesMax,
 } from "../config.ts";
 import type { VersionedFrames } from "../frames.ts";
-import type { Offset } from "../position.ts";
+import type { Offset, Position } from "../position.ts";
 import type { BlockLog, PlacedRecord, RecordHeader, StoredRecord } from "./block-storage.ts";
 import {
   type Block,
@@ -27,6 +27,8 @@ import {
   type RetainedRun,
 } from "./retained-blocks.ts";
 
+const beforeAllRuns = "0".repeat(16);
+
 /** Settings of a {@link StoredHistory}. */
 export interface StoredHistoryInit {
   readonly limits: HistoryLimits;
@@ -34,6 +36,8 @@ export interface StoredHistoryInit {
   readonly log: BlockLog | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
+  /** Returns how far the source of the items has come. Nothing before that will be added. */
+  readonly reached?: () => Position;
   /** Called when the content or the number of damaged blocks changed. */
   readonly onChange: () => void;
   /** Called when more items have become durable. */
@@ -69,8 +73,8 @@ export class StoredHistory {
   #waiting: (() => void)[] = [];
   readonly #failedReads = new WeakMap<Block, number>();
   readonly #steps: ClockSteps;
-  /** The producers that were subscribed to and of which no item has been added since, each with its run. */
-  readonly #expected = new Map<PeerId, string>();
+  /** The producers that were subscribed to and of which no item has been added since. */
+  readonly #expected = new Set<PeerId>();
   #damaged = 0;
   #hasWarnedOfSize = false;
   #failure: { readonly error: unknown } | undefined;
@@ -112,8 +116,8 @@ export class StoredHistory {
   }
 
   /** Notes that items of a producer may be on their way, see {@link runs}. */
-  expect(producer: PeerId, incarnation: string): void {
-    this.#expected.set(producer, incarnation);
+  expect(producer: PeerId): void {
+    this.#expected.add(producer);
   }
 
   /** Syncs the new items at the end of this turn of the event loop, without waiting for more. */
@@ -129,15 +133,20 @@ export class StoredHistory {
 
   /**
    * The retained items of each run. With a time, also where items of that age or newer start. A run that ends at 0
-   * only says that this history receives its producer, and has nothing of it yet.
+   * only says that this history receives its producer, and will add nothing of earlier runs.
    */
   runs(sinceMs?: number): RetainedRun[] {
     this.#expire();
     const runs = this.blocks.runs(sinceMs);
-    for (const [producer, incarnation] of this.#expected) {
-      if (runs.some((run) => run.producer === producer)) this.#expected.delete(producer);
-      else if (runs.length < producerRunsMax)
+    const { ends } = this.blocks;
+    const reached = this.#init.reached?.();
+    for (const producer of new Set([...this.#expected, ...ends.keys()])) {
+      const stored = ends.get(producer)?.incarnation;
+      const incarnation = reached?.get(producer)?.incarnation ?? beforeAllRuns;
+      if (stored !== undefined) this.#expected.delete(producer);
+      if (incarnation > (stored ?? "") && runs.length < producerRunsMax) {
         runs.push({ producer, incarnation, first: 0, end: 0 });
+      }
     }
     return runs;
   }

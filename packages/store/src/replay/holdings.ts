@@ -13,6 +13,12 @@ interface HolderState {
   askedAt: number | undefined;
   /** The reported runs by producer and incarnation. A producer has none if the node only expects its items. */
   readonly runs: Map<PeerId, Map<string, RetainedRun>>;
+  /** For some producers, a run of which the node has nothing yet. It will add nothing of earlier runs. */
+  readonly reached: Map<PeerId, string>;
+}
+
+function withoutReport(): HolderState {
+  return { askedAt: undefined, runs: new Map(), reached: new Map() };
 }
 
 /**
@@ -48,8 +54,7 @@ export class Holdings {
     for (const peer of this.#holders.keys()) if (!peers.has(peer)) this.#holders.delete(peer);
     const kept = this.#holders.size;
     for (const peer of peers) {
-      if (!this.#holders.has(peer))
-        this.#holders.set(peer, { askedAt: undefined, runs: new Map() });
+      if (!this.#holders.has(peer)) this.#holders.set(peer, withoutReport());
     }
     return this.#holders.size > kept;
   }
@@ -60,9 +65,11 @@ export class Holdings {
     if (holder === undefined) return;
     holder.askedAt = askedAt;
     holder.runs.clear();
+    holder.reached.clear();
     for (const run of reported) {
       const runs = holder.runs.get(run.producer) ?? new Map<string, RetainedRun>();
       if (run.end > 0) runs.set(run.incarnation, run);
+      else holder.reached.set(run.producer, run.incarnation);
       holder.runs.set(run.producer, runs);
     }
   }
@@ -70,7 +77,7 @@ export class Holdings {
   /** Removes the report of a node that failed, and moves the node to the end of the order. */
   fail(peer: PeerId): void {
     if (!this.#holders.delete(peer)) return;
-    this.#holders.set(peer, { askedAt: undefined, runs: new Map() });
+    this.#holders.set(peer, withoutReport());
   }
 
   /** True if every node has answered a request that was made at this time or later. */
@@ -106,7 +113,8 @@ export class Holdings {
   isAnyBefore(producer: PeerId, { incarnation, sequence }: Offset): boolean {
     const isPast = (run: RetainedRun): boolean =>
       run.incarnation > incarnation || (run.incarnation === incarnation && run.end > sequence);
-    return [...this.#holders.values()].some(({ runs }) => {
+    return [...this.#holders.values()].some(({ runs, reached }) => {
+      if ((reached.get(producer) ?? "") > incarnation) return false;
       const own = runs.get(producer);
       return own !== undefined && ![...own.values()].some(isPast);
     });

@@ -261,6 +261,21 @@ describe("a keeper", () => {
 });
 
 describe("a durable consumer group with two keepers", () => {
+  it("does not wait for a keeper to copy runs that have expired", () =>
+    inNetwork(async (cluster, ledger) => {
+      const [first, second] = [new Keeper(cluster, 2), new Keeper(cluster, 3)];
+      const limits = { ageMs: 20_000 };
+      await Promise.all([first.start(limits), second.start(limits)]);
+      await send(cluster, [0]);
+      await cluster.sleep(3_000);
+      await second.stop();
+      for (const item of [1, 2, 3]) await send(cluster, [item]);
+      await cluster.sleep(25_000);
+      await second.start(limits);
+      ledger.join(await cluster.node());
+      await cluster.until(() => ledger.gaps.reduce((sum, count) => sum + count, 0) === 4, 40_000);
+    }));
+
   it("waits for a keeper that only the producer has met", () =>
     inNetwork(async (cluster, ledger) => {
       const [first, second] = [new Keeper(cluster, 2), new Keeper(cluster, 3)];
