@@ -27,7 +27,8 @@ export async function audit(
   const stored = status.value.items;
   let read = 0;
   if (stored > 0) {
-    const replay = node.history.consume(Orders);
+    // The disk remembers the other keepers, which this node will never meet.
+    const replay = node.history.consume(Orders, { tuning: { gapTimeoutMs: 500 } });
     using deadline = new Deadline(clock, 60_000);
     deadline.signal.addEventListener("abort", () => void replay.close());
     for await (const delivery of replay.deliveries()) {
