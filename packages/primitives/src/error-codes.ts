@@ -39,6 +39,17 @@ export type ErrorCode =
    */
   | "REJECTED"
   /**
+   * A transaction kept conflicting with other writes until its deadline, and nothing was written.
+   * Retry later, or let it read fewer of the keys that others change.
+   */
+  | "CONFLICT"
+  /**
+   * The data nodes now hold another key space than the one that this node has used, as after all
+   * of them lost their memory or their folders. **This is data loss.** Restore a backup, or accept
+   * the new key space with `node.data.acceptDataLoss()` or by restarting this process.
+   */
+  | "DATA_LOST"
+  /**
    * The code that handled the request threw an error: the handler of a function, the `query` of a
    * state machine, or a diagnostics action. Read `cause`, or the log of the node that ran it.
    * A function also fails with it if its answer is too large or invalid: see `data.reason`.
@@ -84,7 +95,8 @@ export type ErrorCode =
   | "VERIFICATION_FAILED"
   /**
    * The version of the peer or of the JavaScript runtime does not work with this one, or stored data has a
-   * format that this release does not know. Upgrade the older side.
+   * format that this release does not know. Upgrade the older side. With the detail `collection`, a
+   * collection is stored with another kind or codec: use the definition that created it.
    */
   | "INCOMPATIBLE"
   /**
@@ -154,7 +166,7 @@ interface Details {
     | "outdated"
     | "other-measurements"
     | "other-peer";
-  INCOMPATIBLE: "peer-version" | "runtime" | "format";
+  INCOMPATIBLE: "peer-version" | "runtime" | "format" | "collection";
   UNSUPPORTED: "protocol" | "section" | "witness";
   INVALID_CONFIG: "address" | "invite" | "group-key";
   STORAGE_FAILED:
@@ -179,4 +191,5 @@ export const retryableCodes: ReadonlySet<ErrorCode> = new Set([
   "NO_QUORUM",
   "OVERLOADED",
   "TIMEOUT",
+  "CONFLICT",
 ]);

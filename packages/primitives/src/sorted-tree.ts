@@ -9,11 +9,11 @@ const TreeClass = (sorted.default ?? sorted) as typeof sorted.default;
 /** Part of a sorted collection. */
 export interface KeyRange<Key> {
   /** The first key; itself included. */
-  readonly start?: Key;
+  readonly start?: Key | undefined;
   /** The end; itself excluded. */
-  readonly end?: Key;
+  readonly end?: Key | undefined;
   /** From the last to the first. */
-  readonly reverse?: boolean;
+  readonly reverse?: boolean | undefined;
 }
 
 const rangeOptions: OptionNames<KeyRange<unknown>> = { start: true, end: true, reverse: "boolean" };
@@ -75,7 +75,7 @@ export class SortedTree<Key, Value> {
   /** The entries of a range, as they are at the call. */
   entries(range: KeyRange<Key> = {}): IterableIterator<[Key, Value]> {
     checkOptions("a range of keys", range, rangeOptions);
-    return this.clone().#walk(range);
+    return this.clone().scan(range);
   }
 
   /** The keys of a range, as they are at the call. */
@@ -88,7 +88,8 @@ export class SortedTree<Key, Value> {
     return seconds(this.entries(range));
   }
 
-  *#walk({ start, end, reverse = false }: KeyRange<Key>): Generator<[Key, Value]> {
+  /** Iterates over a range without taking a copy. The tree must not change until the iteration has ended. */
+  *scan({ start, end, reverse = false }: KeyRange<Key>): Generator<[Key, Value]> {
     if (reverse) {
       for (const entry of this.#tree.entriesReversed(end, undefined, end !== undefined)) {
         if (start !== undefined && this.#compare(entry[0], start) < 0) return;

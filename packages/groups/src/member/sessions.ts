@@ -56,7 +56,7 @@ export class Sessions {
   }
 
   /** Decides about a frame at a position. A fresh one counts as applied from then on. */
-  admit(frame: CommandFrame, position: number): Verdict {
+  admit(frame: Omit<CommandFrame, "commands">, position: number): Verdict {
     const { session: key, sequence, settled, givenAt } = frame;
     const known = this.#sessions.get(key);
     let session = known;
