@@ -118,6 +118,12 @@ importers:
       '@mosaik/groups':
         specifier: workspace:*
         version: link:../../packages/groups
+      '@mosaik/jobs':
+        specifier: workspace:*
+        version: link:../../packages/jobs
+      '@mosaik/keyspace':
+        specifier: workspace:*
+        version: link:../../packages/keyspace
       '@mosaik/operations':
         specifier: workspace:*
         version: link:../../packages/operations
@@ -209,6 +215,12 @@ importers:
       '@mosaik/groups':
         specifier: workspace:*
         version: link:../packages/groups
+      '@mosaik/jobs':
+        specifier: workspace:*
+        version: link:../packages/jobs
+      '@mosaik/keyspace':
+        specifier: workspace:*
+        version: link:../packages/keyspace
       '@mosaik/primitives':
         specifier: workspace:*
         version: link:../packages/primitives
@@ -320,6 +332,12 @@ importers:
       '@mosaik/groups':
         specifier: workspace:^
         version: link:../groups
+      '@mosaik/jobs':
+        specifier: workspace:^
+        version: link:../jobs
+      '@mosaik/keyspace':
+        specifier: workspace:^
+        version: link:../keyspace
       '@mosaik/operations':
         specifier: workspace:^
         version: link:../operations
@@ -375,6 +393,9 @@ importers:
       '@mosaik/groups':
         specifier: workspace:^
         version: link:../groups
+      '@mosaik/keyspace':
+        specifier: workspace:^
+        version: link:../keyspace
       '@mosaik/primitives':
         specifier: workspace:^
         version: link:../primitives
@@ -473,6 +494,53 @@ importers:
         specifier: 4.6.7
         version: 4.6.7
 
+  packages/jobs:
+    dependencies:
+      '@mosaik/keyspace':
+        specifier: workspace:^
+        version: link:../keyspace
+      '@mosaik/primitives':
+        specifier: workspace:^
+        version: link:../primitives
+      '@mosaik/transport':
+        specifier: workspace:^
+        version: link:../transport
+      valibot:
+        specifier: ^1.5.0
+        version: 1.6.0(typescript@6.0.3)
+    devDependencies:
+      '@mosaik/testing':
+        specifier: workspace:^
+        version: link:../testing
+      zod:
+        specifier: 4.6.7
+        version: 4.6.7
+
+  packages/keyspace:
+    dependencies:
+      '@mosaik/discovery':
+        specifier: workspace:^
+        version: link:../discovery
+      '@mosaik/groups':
+        specifier: workspace:^
+        version: link:../groups
+      '@mosaik/primitives':
+        specifier: workspace:^
+        version: link:../primitives
+      '@mosaik/transport':
+        specifier: workspace:^
+        version: link:../transport
+      valibot:
+        specifier: ^1.5.0
+        version: 1.6.0(typescript@6.0.3)
+    devDependencies:
+      '@mosaik/testing':
+        specifier: workspace:^
+        version: link:../testing
+      zod:
+        specifier: 4.6.7
+        version: 4.6.7
+
   packages/mosaik:
     dependencies:
       '@mosaik/collections':
@@ -487,6 +555,12 @@ importers:
       '@mosaik/groups':
         specifier: workspace:^
         version: link:../groups
+      '@mosaik/jobs':
+        specifier: workspace:^
+        version: link:../jobs
+      '@mosaik/keyspace':
+        specifier: workspace:^
+        version: link:../keyspace
       '@mosaik/operations':
         specifier: workspace:^
         version: link:../operations
@@ -530,6 +604,12 @@ importers:
       '@mosaik/groups':
         specifier: workspace:^
         version: link:../groups
+      '@mosaik/jobs':
+        specifier: workspace:^
+        version: link:../jobs
+      '@mosaik/keyspace':
+        specifier: workspace:^
+        version: link:../keyspace
       '@mosaik/primitives':
         specifier: workspace:^
         version: link:../primitives
@@ -815,6 +895,12 @@ importers:
       '@mosaik/inspector':
         specifier: workspace:*
         version: link:../../apps/inspector
+      '@mosaik/jobs':
+        specifier: workspace:*
+        version: link:../../packages/jobs
+      '@mosaik/keyspace':
+        specifier: workspace:*
+        version: link:../../packages/keyspace
       '@mosaik/operations':
         specifier: workspace:*
         version: link:../../packages/operations
@@ -866,6 +952,12 @@ importers:
       '@mosaik/groups':
         specifier: workspace:*
         version: link:../../packages/groups
+      '@mosaik/jobs':
+        specifier: workspace:*
+        version: link:../../packages/jobs
+      '@mosaik/keyspace':
+        specifier: workspace:*
+        version: link:../../packages/keyspace
       '@mosaik/operations':
         specifier: workspace:*
         version: link:../../packages/operations

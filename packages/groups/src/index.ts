@@ -18,17 +18,6 @@ export {
   StepDownAction,
 } from "./diagnostics.ts";
 export {
-  type ElectionOptions,
-  type Elections,
-  elections,
-  type Leadership,
-  openElectionKey,
-  type ScheduledRun,
-  type ScheduledRunOptions,
-  type Schedules,
-  schedules,
-} from "./elections.ts";
-export {
   createGroupKey,
   formatGroupKey,
   GroupKey,
@@ -48,6 +37,7 @@ export type {
   Preference,
   QueryOptions,
 } from "./groups.ts";
+export { Sessions, type SessionsCapture } from "./member/sessions.ts";
 export { groupsMetrics } from "./member/status.ts";
 export { writerOf } from "./peers/frames.ts";
 export type { GroupSettings } from "./raft/limits.ts";

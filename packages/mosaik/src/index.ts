@@ -67,7 +67,6 @@ export {
   type Group,
   GroupKey,
   type GroupStatus,
-  type Leadership,
   lanTimings,
   type MachineDefinition,
   parseGroupKey,

@@ -114,7 +114,17 @@ export function createNode<const Added extends ServiceFactories>(
 ): Promise<Node & ServicesOf<Added>>;
 export async function createNode(options: AllOptions): Promise<NodeHandle> {
   checkNodeOptions(options);
-  const { seeds, dir, services, catalog, diagnostics, tuning, ...rest } = options;
+  const {
+    seeds,
+    dir,
+    services,
+    catalog,
+    diagnostics,
+    tuning,
+    data: _data,
+    founders: _founders,
+    ...rest
+  } = options;
   const { listen, announce, origins, mdns, relay, viaRelays, webrtc, ...common } = rest;
   const transport = transportOf(options);
   const log = options.log ?? libp2pLog();
@@ -163,6 +173,8 @@ const optionNames: OptionNames<AllOptions> = {
   secret: true,
   seeds: true,
   dir: true,
+  data: true,
+  founders: true,
   tags: true,
   ...libp2pNames,
   admit: true,

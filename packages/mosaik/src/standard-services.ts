@@ -1,4 +1,3 @@
-import { type Collections, collections } from "@mosaik/collections";
 import {
   type AddressBook,
   type Discovery,
@@ -7,15 +6,8 @@ import {
   discovery,
 } from "@mosaik/discovery";
 import { type Functions, type FunctionsTuning, functions } from "@mosaik/functions";
-import {
-  type Elections,
-  elections,
-  type Groups,
-  groups,
-  type LogStorage,
-  type Schedules,
-  schedules,
-} from "@mosaik/groups";
+import { type Groups, groups, type LogStorage } from "@mosaik/groups";
+import { dataNode, type KeyspaceServices, keyspaceClient } from "@mosaik/keyspace";
 import type { StoredIdentity } from "@mosaik/primitives";
 import {
   type BlockStorage,
@@ -30,7 +22,7 @@ import { type DiagnosticsOptions, diagnostics, type ServiceFactories } from "@mo
 import type { DiagnosticsService } from "@mosaik/transport/advanced";
 
 /** The services that every node of `createNode` has. */
-export interface StandardServices {
+export interface StandardServices extends KeyspaceServices {
   /** The peers of the network. */
   readonly discovery: Discovery;
   /** Streams: produce and consume. */
@@ -39,12 +31,6 @@ export interface StandardServices {
   readonly functions: Functions;
   /** Replicated state machines. */
   readonly groups: Groups;
-  /** Runs a function on one node at a time, elected among the nodes that use the same name. */
-  readonly elect: Elections;
-  /** Runs a function at the times of a cron expression, on one of the nodes that use the same name. */
-  readonly schedule: Schedules;
-  /** Shared collections. */
-  readonly collections: Collections;
   /** The history of streams. */
   readonly history: History;
   /** State that is folded from streams. */
@@ -57,6 +43,10 @@ export interface StandardServices {
 export interface StandardServicesOptions extends Pick<DiscoveryOptions, "catalog"> {
   /** Who may read the diagnostics of this node and run its actions. Default: programs on this machine may read. */
   readonly diagnostics?: Omit<DiagnosticsOptions, "localKey">;
+  /** Whether this node keeps the shared data. Default: on disk if it has a `dir`, and otherwise not. */
+  readonly data?: "memory" | false;
+  /** The data nodes that start the key space together. */
+  readonly founders?: number | readonly string[];
 }
 
 /** Timings and limits of the standard services. */
@@ -84,7 +74,7 @@ export interface DataFolder extends StoredIdentity {
 /** Creates the factories of the standard services, with the storages of the node's folder if it has one. */
 export function standardServices(
   data: DataFolder | undefined,
-  { catalog, diagnostics: options }: StandardServicesOptions,
+  { catalog, diagnostics: options, data: keeps, founders = 1 }: StandardServicesOptions,
   tuning: StandardServicesTuning = {},
 ): ServiceFactories {
   return {
@@ -92,9 +82,9 @@ export function standardServices(
     streams: streams({ tuning: tuning.streams }),
     functions: functions({ tuning: tuning.functions }),
     groups: groups(data && { storage: data.groups }),
-    elect: elections(),
-    schedule: schedules(),
-    collections: collections(),
+    ...((data !== undefined || keeps === "memory") &&
+      keeps !== false && { dataNode: dataNode({ founders }) }),
+    ...keyspaceClient(),
     history: history(data && { storage: data.streams }),
     views: views(data && { storage: data.views }),
     diagnostics: diagnostics({ localKey, ...options }),

@@ -1,0 +1,124 @@
+import { backoffMs, type MosaikError, OncePerTurn, type Timer } from "@mosaik/primitives";
+import { readsInFlightMax, retryBackoff } from "../config.ts";
+import { inParts, type Numbered, numberedBytes } from "../wire.ts";
+import { ByteBudget, type PendingRequest, type QueueHost } from "./requests.ts";
+
+/** A client's reads. Those of one turn of the event loop share a message, and so one round of the data nodes. */
+export class ReadQueue {
+  readonly #host: QueueHost;
+  readonly #budget = new ByteBudget();
+  readonly #sending: OncePerTurn;
+  #waiting: PendingRequest[] = [];
+  /** The reads that the data node has not answered. One that has failed meanwhile still takes its place in the window. */
+  readonly #sent = new Map<number, PendingRequest | undefined>();
+  #lastId = 0;
+  #pending = 0;
+  #failures = 0;
+  #pause: Timer | undefined;
+
+  constructor(host: QueueHost) {
+    this.#host = host;
+    this.#sending = new OncePerTurn(host.clock, () => this.#send());
+  }
+
+  get isBusy(): boolean {
+    return this.#pending > 0;
+  }
+
+  /** @throws `OVERLOADED` if too many bytes are pending. */
+  add(read: PendingRequest): void {
+    this.#budget.take(read);
+    this.#pending++;
+    this.#waiting.push(read);
+    this.#sending.schedule();
+  }
+
+  /** Sends what waits, now that a data node is ready. */
+  resume(): void {
+    if (this.#waiting.length > 0) this.#sending.schedule();
+  }
+
+  /** The link has ended, so every read has to be sent again. */
+  detached(): void {
+    this.#takeBack([...this.#sent.keys()]);
+  }
+
+  answered(answers: readonly Numbered[]): void {
+    this.#failures = 0;
+    for (const [id, outcome] of answers) {
+      const read = this.#sent.get(id);
+      this.#sent.delete(id);
+      if (read === undefined) continue;
+      this.#finish(read);
+      read.answered(outcome);
+    }
+    this.resume();
+  }
+
+  notRead(ids: readonly number[]): void {
+    this.#takeBack(ids);
+    const { clock, random } = this.#host;
+    this.#pause ??= clock.after(backoffMs(retryBackoff, ++this.#failures, random), () => {
+      this.#pause = undefined;
+      this.resume();
+    });
+  }
+
+  /** Fails the reads whose deadline has passed. */
+  expire(nowMs: number): void {
+    let error: MosaikError | undefined;
+    this.#failWhere(
+      ({ deadlineMs }) => deadlineMs <= nowMs,
+      () => {
+        error ??= this.#host.explain();
+        return error;
+      },
+    );
+  }
+
+  failAll(error: MosaikError): void {
+    this.#pause?.cancel();
+    this.#pause = undefined;
+    this.#failWhere(
+      () => true,
+      () => error,
+    );
+  }
+
+  #failWhere(isOver: (read: PendingRequest) => boolean, explain: () => MosaikError): void {
+    const over = this.#waiting.filter(isOver);
+    if (over.length > 0) this.#waiting = this.#waiting.filter((read) => !isOver(read));
+    for (const [id, read] of this.#sent) {
+      if (read === undefined || !isOver(read)) continue;
+      this.#sent.set(id, undefined);
+      over.push(read);
+    }
+    for (const read of over) {
+      this.#finish(read);
+      read.failed(explain());
+    }
+  }
+
+  #finish(read: PendingRequest): void {
+    this.#pending--;
+    this.#budget.give(read);
+  }
+
+  #takeBack(ids: readonly number[]): void {
+    const reads = ids.flatMap((id) => this.#sent.get(id) ?? []);
+    for (const id of ids) this.#sent.delete(id);
+    this.#waiting = [...reads, ...this.#waiting];
+  }
+
+  #send(): void {
+    const link = this.#host.link();
+    if (link === undefined || this.#pause !== undefined) return;
+    const numbered: Numbered[] = [];
+    for (const read of this.#waiting.splice(0, readsInFlightMax - this.#sent.size)) {
+      this.#sent.set(++this.#lastId, read);
+      numbered.push([this.#lastId, read.bytes]);
+    }
+    if (numbered.length === 0) return;
+    for (const reads of inParts(numbered, numberedBytes)) link.send({ kind: "read", reads });
+  }
+}

@@ -1,0 +1,44 @@
+import { type Clock, MosaikError, type Random } from "@mosaik/primitives";
+import { bookkeepingBytes, pendingBytesMax } from "../config.ts";
+import type { KeyspaceLink } from "../wire.ts";
+
+/** What the queues of reads and writes need from their client. */
+export interface QueueHost {
+  readonly clock: Clock;
+  readonly random: Random;
+  /** The link to a data node that is ready, if there is one. */
+  link(): KeyspaceLink | undefined;
+  /** The epoch and the latest version that the client has heard of. */
+  position(): { readonly epoch: number; readonly version: number };
+  /** The error for a request that was certainly not carried out. */
+  explain(): MosaikError;
+}
+
+/** An encoded read or write that waits for its outcome. */
+export interface PendingRequest {
+  readonly bytes: Uint8Array;
+  /** When it fails, on the monotonic clock. */
+  readonly deadlineMs: number;
+  /** If this has aborted before the request is sent, it is not sent. */
+  readonly signal: AbortSignal | undefined;
+  answered(outcome: Uint8Array): void;
+  failed(error: MosaikError): void;
+}
+
+/** Counts the bytes of pending requests, and refuses more than the limit. */
+export class ByteBudget {
+  #bytes = 0;
+
+  /** @throws `OVERLOADED` if the request does not fit. */
+  take({ bytes }: PendingRequest): void {
+    if (this.#bytes + bytes.byteLength > pendingBytesMax) {
+      const message = `more than ${pendingBytesMax} bytes of requests wait for the data nodes; await some of them first`;
+      throw new MosaikError("OVERLOADED", message);
+    }
+    this.#bytes += bytes.byteLength + bookkeepingBytes;
+  }
+
+  give({ bytes }: PendingRequest): void {
+    this.#bytes -= bytes.byteLength + bookkeepingBytes;
+  }
+}

@@ -1,0 +1,235 @@
+import { backoffMs, MosaikError, OncePerTurn, type Timer } from "@mosaik/primitives";
+import {
+  bytesInFlightMax,
+  framesInFlightMax,
+  frameWritesMax,
+  messageBytesTarget,
+  retryBackoff,
+} from "../config.ts";
+import type { FrameFailure, KeyspaceLink, Numbered } from "../wire.ts";
+import { ByteBudget, type PendingRequest, type QueueHost } from "./requests.ts";
+
+/** Writes that have a sequence number. They keep it however often they are sent. */
+interface PendingFrame {
+  readonly sequence: number;
+  readonly writes: readonly PendingRequest[];
+  readonly bytes: number;
+  /** The number of writes whose outcomes have arrived. */
+  answered: number;
+  /** The id of its transmission over the present link; `undefined` while it waits to be sent. */
+  id: number | undefined;
+  /** The number of its transmissions that may have been applied. */
+  uncertain: number;
+  /** A version from before the first of those transmissions. */
+  givenAt: number;
+}
+
+/**
+ * A client's writes on their way into the log. They are applied in the order of the calls, and each at most once.
+ *
+ * The writes of one turn of the event loop share a frame. A frame is sent again, to whichever data node is ready, until
+ * its outcomes arrive; the key space recognises it by the session and the sequence number (Raft thesis, §6.3). When
+ * the deadline passes, the error says whether any transmission may have been applied.
+ */
+export class WriteSession {
+  readonly #host: QueueHost;
+  readonly #nextId: () => number;
+  readonly #session: Uint8Array;
+  readonly #budget = new ByteBudget();
+  readonly #sending: OncePerTurn;
+  #waiting: PendingRequest[] = [];
+  /** In the order of their sequence numbers. */
+  #frames: PendingFrame[] = [];
+  #sequence = 0;
+  #failures = 0;
+  #pause: Timer | undefined;
+  #idle: PromiseWithResolvers<void> | undefined;
+
+  /** @param nextId - gives ids for transmissions, which are unique among the sessions of the client. */
+  constructor(host: QueueHost, nextId: () => number) {
+    this.#host = host;
+    this.#nextId = nextId;
+    this.#session = host.random.bytes(8);
+    this.#sending = new OncePerTurn(host.clock, () => this.#send());
+  }
+
+  get isBusy(): boolean {
+    return this.#waiting.length > 0 || this.#frames.length > 0;
+  }
+
+  /** @throws `OVERLOADED` if too many bytes are pending. */
+  add(write: PendingRequest): void {
+    this.#budget.take(write);
+    this.#waiting.push(write);
+    this.#sending.schedule();
+  }
+
+  /** Sends what waits, now that a data node is ready. */
+  resume(): void {
+    if (this.isBusy) return this.#sending.schedule();
+    this.#idle?.resolve();
+    this.#idle = undefined;
+  }
+
+  /** Resolves once no write is pending. */
+  async idle(): Promise<void> {
+    if (!this.isBusy) return;
+    this.#idle ??= Promise.withResolvers();
+    await this.#idle.promise;
+  }
+
+  /** The link has ended, so every frame has to be sent again. */
+  detached(): void {
+    for (const frame of this.#frames) frame.id = undefined;
+  }
+
+  written(id: number, outcomes: readonly Numbered[]): void {
+    const frame = this.#frames.find((one) => one.id === id);
+    if (frame === undefined) return;
+    this.#failures = 0;
+    for (const [at, outcome] of outcomes) {
+      // An earlier link may have delivered the first outcomes of this frame already.
+      if (at === frame.answered) frame.writes[frame.answered++]?.answered(outcome);
+    }
+    if (frame.answered >= frame.writes.length) this.#finish(frame);
+  }
+
+  notWritten(id: number, failure: FrameFailure): void {
+    const frame = this.#frames.find((one) => one.id === id);
+    if (frame === undefined) return;
+    frame.id = undefined;
+    if (failure !== "uncertain") frame.uncertain--;
+    if (failure === "forgotten" && frame.uncertain > 0) {
+      return this.#fail(frame, unknownOutcome("the data nodes no longer remember it"));
+    }
+    const { clock, random } = this.#host;
+    this.#pause ??= clock.after(backoffMs(retryBackoff, ++this.#failures, random), () => {
+      this.#pause = undefined;
+      this.resume();
+    });
+  }
+
+  /** The key space was restored or replaced, so nobody can tell any more what became of the frames that were sent. */
+  epochChanged(): void {
+    for (const frame of this.#frames.filter(({ uncertain }) => uncertain > 0)) {
+      this.#fail(frame, unknownOutcome("the key space was restored or replaced meanwhile"));
+    }
+  }
+
+  /** Fails the writes whose deadline has passed. */
+  expire(nowMs: number): void {
+    const isOverdue = ({ deadlineMs }: PendingRequest): boolean => deadlineMs <= nowMs;
+    this.#failWhere(isOverdue, () => this.#host.explain());
+  }
+
+  /** Fails all writes. Those that may have been applied fail with `UNKNOWN_OUTCOME` instead of the given error. */
+  failAll(error: MosaikError): void {
+    this.#pause?.cancel();
+    this.#pause = undefined;
+    this.#failWhere(
+      () => true,
+      () => error,
+    );
+  }
+
+  #failWhere(isOver: (write: PendingRequest) => boolean, explain: () => MosaikError): void {
+    for (const frame of this.#frames.filter(({ writes }) => writes.some(isOver))) {
+      const cause = explain();
+      this.#fail(frame, frame.uncertain > 0 ? unknownOutcome(cause.message, cause) : cause);
+    }
+    // Deadlines rise along the queue, so the writes that are over are the first ones.
+    const kept = this.#waiting.findIndex((write) => !isOver(write));
+    const over = this.#waiting.splice(0, kept < 0 ? this.#waiting.length : kept);
+    if (over.length === 0) return;
+    const cause = explain();
+    for (const write of over) {
+      this.#budget.give(write);
+      write.failed(cause);
+    }
+    this.resume();
+  }
+
+  #fail(frame: PendingFrame, error: MosaikError): void {
+    for (const write of frame.writes.slice(frame.answered)) write.failed(error);
+    this.#finish(frame);
+  }
+
+  #finish(frame: PendingFrame): void {
+    this.#frames = this.#frames.filter((one) => one !== frame);
+    for (const write of frame.writes) this.#budget.give(write);
+    this.resume();
+  }
+
+  #send(): void {
+    const link = this.#host.link();
+    if (link === undefined || this.#pause !== undefined) return;
+    this.#formFrames();
+    for (const frame of this.#frames) if (frame.id === undefined) this.#transmit(frame, link);
+  }
+
+  /** Moves waiting writes into frames, as far as the window allows. */
+  #formFrames(): void {
+    const waiting = this.#waiting;
+    let inFlight = this.#frames.reduce((sum, { bytes }) => sum + bytes, 0);
+    let at = 0;
+    while (
+      at < waiting.length &&
+      this.#frames.length < framesInFlightMax &&
+      inFlight < bytesInFlightMax
+    ) {
+      const writes: PendingRequest[] = [];
+      let bytes = 0;
+      for (
+        let write = waiting[at];
+        write !== undefined && writes.length < frameWritesMax;
+        write = waiting[++at]
+      ) {
+        // A large write travels alone, because only then is it sure to fit into an entry of the log.
+        if (writes.length > 0 && bytes + write.bytes.byteLength > messageBytesTarget) break;
+        if (write.signal?.aborted) this.#budget.give(write);
+        else {
+          writes.push(write);
+          bytes += write.bytes.byteLength;
+        }
+      }
+      if (writes.length === 0) break;
+      inFlight += bytes;
+      const sequence = ++this.#sequence;
+      this.#frames.push({
+        sequence,
+        writes,
+        bytes,
+        answered: 0,
+        id: undefined,
+        uncertain: 0,
+        givenAt: 0,
+      });
+    }
+    waiting.splice(0, at);
+  }
+
+  #transmit(frame: PendingFrame, link: KeyspaceLink): void {
+    const { epoch, version } = this.#host.position();
+    if (frame.uncertain++ === 0) frame.givenAt = version;
+    frame.id = this.#nextId();
+    // If the key space has forgotten this session, no later frame may open it again while an earlier one is in doubt:
+    // the earlier one would then look new, and be applied twice. So every frame carries the oldest `givenAt`.
+    let { givenAt } = frame;
+    for (const other of this.#frames)
+      if (other.uncertain > 0) givenAt = Math.min(givenAt, other.givenAt);
+    const { sequence } = frame;
+    const settled = (this.#frames[0]?.sequence ?? sequence) - 1;
+    const writes = frame.writes.map(({ bytes }) => bytes);
+    const session = this.#session;
+    link.send({
+      kind: "write",
+      id: frame.id,
+      frame: { session, sequence, settled, givenAt, epoch, writes },
+    });
+  }
+}
+
+function unknownOutcome(reason: string, cause?: MosaikError): MosaikError {
+  const message = `the write was sent but not confirmed, so it may or may not have been applied: ${reason}`;
+  return new MosaikError("UNKNOWN_OUTCOME", message, { cause });
+}

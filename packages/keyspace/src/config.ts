@@ -1,0 +1,92 @@
+import type { BackoffPolicy } from "@mosaik/primitives";
+
+const KiB = 1_024;
+const MiB = 1_024 * KiB;
+
+/** The longest name of a collection, in characters. */
+export const collectionNameMax = 128;
+/** Collections whose names begin with this prefix belong to mosaik itself. */
+export const reservedPrefix = "mosaik/";
+/** The longest encoded key, in bytes. It leaves room for a prefix within the limits of embedded storage engines. */
+export const keyBytesMax: number = 1_536;
+/**
+ * The largest write or transaction, in bytes, with all its keys, values and conditions. It has to fit into one entry
+ * of the log, which holds 512 KiB.
+ */
+export const writeBytesMax: number = 510 * KiB;
+/** The largest request for a read, in bytes. */
+export const readBytesMax: number = 64 * KiB;
+/** The largest result of one read or write, in bytes. */
+export const resultBytesMax: number = 2 * MiB;
+/** A page of a range ends after this many bytes or entries, so that one read never blocks a data node for long. */
+export const pageBytesMax: number = 256 * KiB;
+export const pageEntriesMax = 1_000;
+/** A message is sent once it holds this many bytes. Its last item may make it larger, up to `messageBytesMax`. */
+export const messageBytesTarget: number = 64 * KiB;
+export const messageBytesMax: number = 4 * MiB;
+
+/**
+ * How long a read or write waits for the data nodes, in milliseconds. This is enough for several elections, so a
+ * change of leader delays a request but does not fail it.
+ */
+export const requestTimeoutMs = 10_000;
+/** The most writes that share one frame, and so one command of the log. */
+export const frameWritesMax = 256;
+/** The most frames, and bytes in them, that a session has sent without having their results. */
+export const framesInFlightMax = 32;
+export const bytesInFlightMax: number = 4 * MiB;
+/** The most reads that a client has sent without having their results. */
+export const readsInFlightMax = 1_024;
+/** Bytes of reads, and of writes, that may wait in a client. Further requests fail with `OVERLOADED`. */
+export const pendingBytesMax: number = 64 * MiB;
+/** The memory that a pending request or a remembered change needs beside its own bytes. */
+export const bookkeepingBytes = 200;
+/** The most watches of one client at one data node. */
+export const watchesMax = 65_536;
+
+/** How often a busy client checks its deadlines and asks its data node for a sign of life, in milliseconds. */
+export const pingIntervalMs = 400;
+/** A client looks for another data node after this many pings without any message. */
+export const missedPingsMax = 2;
+/** The most data nodes that a client asks at the same time while it looks for one that is ready. */
+export const candidatesMax = 5;
+/** How long a dial of a data node may take, in milliseconds. */
+export const dialTimeoutMs = 5_000;
+/** The pause before a data node is dialled again. */
+export const dialBackoff: BackoffPolicy = { firstMs: 100, longestMs: 2_000 };
+/** The pause before a request that a data node could not carry out is sent again. */
+export const retryBackoff: BackoffPolicy = { firstMs: 20, longestMs: 500 };
+/** How long a closing client waits for its pending writes and the release of its leases, in milliseconds. */
+export const closeWaitMs = 3_000;
+
+/**
+ * Bytes of recent changes that each data node remembers. They let watchers resume and transactions read an earlier
+ * version. A watcher that is further behind gets a `resync`, and a transaction starts again.
+ */
+export const changeLogBytesMax: number = 16 * MiB;
+/** The most expired or dropped entries that one command removes, so that mass expiry never stalls the log. */
+export const purgeEntriesMax = 256;
+/** A chunk of a snapshot is complete once it holds this many bytes. */
+export const snapshotChunkBytes: number = 128 * KiB;
+
+/** How often data nodes compare their clocks, in milliseconds. */
+export const clockRoundMs = 1_000;
+/**
+ * The rate at which the time of the key space advances between two comparisons of the clocks. It is slightly below 1,
+ * so that a data node whose timer runs fast cannot drag the time ahead of the majority.
+ */
+export const clockRate = 0.999;
+
+/**
+ * How long a lease lasts after its last renewal, in milliseconds. It outlasts a change of leader, and still lets an
+ * elected function move within five seconds of a crash.
+ */
+export const leaseMsDefault = 4_000;
+/** The shortest lease, in milliseconds. */
+export const leaseMsMin = 500;
+/** The longest lease, in milliseconds: 24 hours. */
+export const leaseMsMax = 86_400_000;
+/** How often a holder renews its lease during one duration of it. */
+export const renewalsPerLease = 8;
+/** The part of its lease that a holder relies on. The rest covers clocks that drift and timers that fire late. */
+export const leaseSafeShare = 0.95;

@@ -1,0 +1,302 @@
+import type { Discovery } from "@mosaik/discovery";
+import {
+  defineMachine,
+  GroupKey,
+  type GroupStatus,
+  type Groups,
+  type GroupTimings,
+  type GroupTuning,
+  type JoinOptions,
+  type LogStorage,
+  type MachineDefinition,
+} from "@mosaik/groups";
+import {
+  type Codec,
+  cborCodec,
+  checkOptions,
+  digest,
+  encodeId,
+  type NetworkId,
+  OncePerTurn,
+  type OptionNames,
+} from "@mosaik/primitives";
+import type { Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
+import { builtInKinds } from "../kinds/index.ts";
+import type { LoggedChange } from "../state/change-log.ts";
+import { memoryEngine } from "../state/engine.ts";
+import {
+  type Command,
+  type CommandResult,
+  KeyspaceMachine,
+  type MachineHost,
+  type Predecessor,
+  type Stamp,
+} from "../state/machine.ts";
+import { Registry } from "../state/registry.ts";
+import { version } from "../version.ts";
+import { type DataNodeStatus, dataNodeOffer, KeyspaceProtocol } from "../wire.ts";
+import { AgreedClock } from "./agreed-clock.ts";
+import { ClientLink, type Server } from "./client-link.ts";
+import { LeaderDuties } from "./leader-duties.ts";
+import { LeaseTimers } from "./lease-timers.ts";
+import type { KeyspaceGroup, Member } from "./member.ts";
+import { Watches } from "./watches.ts";
+
+/** Options of {@link dataNode}. */
+export interface DataNodeOptions {
+  /** The data nodes that start the key space together: their number, or their tags or peer ids. See `groups.join`. */
+  readonly founders: number | readonly string[];
+  /** Where this data node keeps its log. Default: the storage of the node's groups. */
+  readonly storage?: LogStorage | undefined;
+  /** The timings of a new key space. Default: a heartbeat every 250 ms, and an election after 1 to 1.5 s of silence. */
+  readonly timings?: Partial<GroupTimings> | undefined;
+  /** Limits for experts, such as how often snapshots are taken. */
+  readonly tuning?: GroupTuning | undefined;
+}
+
+const optionNames: OptionNames<DataNodeOptions> = {
+  founders: true,
+  storage: true,
+  timings: true,
+  tuning: true,
+};
+
+/** A change of leader must take well under the four seconds of a lease, or it would cost every holder its lock. */
+const keyspaceTimings: Partial<GroupTimings> = {
+  heartbeatMs: 250,
+  electionMinMs: 1_000,
+  electionMaxMs: 1_500,
+};
+
+/** The part of a node that keeps the key space and serves it to clients. */
+export interface DataNode extends Service {
+  /** This node's membership of the group that replicates the key space. */
+  readonly group: Pick<
+    KeyspaceGroup,
+    "id" | "me" | "status" | "when" | "configure" | "leave" | "transferLeadership"
+  >;
+}
+
+/**
+ * Makes a node of `composeNode` a data node. It stores bytes and runs only built-in operations, so it needs none of
+ * the application's definitions. `createNode` adds this service if it is given `dir` or `data: "memory"`.
+ *
+ * @example
+ * ```ts
+ * import { dataNode } from "@mosaik/keyspace";
+ *
+ * console.log(dataNode({ founders: 3 }).dependencies); // [ 'discovery', 'groups' ]
+ * ```
+ */
+export function dataNode(
+  options: DataNodeOptions,
+): ServiceFactory<DataNode, { discovery: Discovery; groups: Groups }> {
+  checkOptions("dataNode()", options, optionNames);
+  return {
+    package: { name: "@mosaik/keyspace", version },
+    dependencies: ["discovery", "groups"],
+    create: async (context, { discovery, groups }) => {
+      const storage = options.storage ?? groups.storage;
+      // The member starts to apply its log before `join` resolves. The running node then loads what it has missed.
+      let running: RunningDataNode | undefined;
+      const machine = keyspaceMachine({
+        changed: (source, changes) => running?.changed(source, changes),
+        settled: (source) => running?.settled(source),
+        failed: (error) =>
+          context.log.error("an operation of the key space failed; please report this", { error }),
+      });
+      const joining: JoinOptions<Command, CommandResult, null, KeyspaceMachine> = {
+        key: keyspaceGroupKey(context.network),
+        machine,
+        storage,
+        founders: options.founders,
+        preference: "normal",
+        timings: { ...keyspaceTimings, ...options.timings },
+        ...(options.tuning && { tuning: options.tuning }),
+      };
+      const group = await groups.join(joining);
+      const { value: current } = await group.query(null);
+      running = new RunningDataNode({
+        context,
+        discovery,
+        group,
+        machine: current,
+        isDurable: storage.durable,
+      });
+      return running;
+    },
+  };
+}
+
+/** The key of the group of a network's key space. It is no secret: admission to the network is what protects it. */
+export function keyspaceGroupKey(network: NetworkId): GroupKey {
+  return GroupKey.of(encodeId(digest("mosaik/keyspace/group", network)));
+}
+
+/** The definition of the state machine. Without a host it serves to read a backup. */
+export function keyspaceMachine(
+  host: MachineHost = { changed: () => {}, settled: () => {}, failed: () => {} },
+): MachineDefinition<Command, CommandResult, null, KeyspaceMachine> {
+  const registry = new Registry(builtInKinds);
+  return defineMachine("mosaik/keyspace", {
+    // Only data nodes make commands and results, and those are plain data of these types.
+    commandCodec: cborCodec as Codec<Command>,
+    resultCodec: cborCodec as Codec<CommandResult>,
+    sharesPositions: true,
+    create: () => new KeyspaceMachine(memoryEngine(), registry, host),
+  });
+}
+
+interface RunningInit {
+  readonly context: ServiceContext;
+  readonly discovery: Discovery;
+  readonly group: KeyspaceGroup;
+  readonly machine: KeyspaceMachine;
+  readonly isDurable: boolean;
+}
+
+class RunningDataNode implements DataNode, Member, Server {
+  readonly context: ServiceContext;
+  readonly group: KeyspaceGroup;
+  readonly clock: AgreedClock;
+  readonly leases: LeaseTimers;
+  machine: KeyspaceMachine;
+  watches: Watches;
+  predecessor: Predecessor = { version: 0, longestLeaseMs: 0 };
+  readonly #isDurable: boolean;
+  readonly #duties: LeaderDuties;
+  readonly #links = new Set<ClientLink>();
+  readonly #flush: OncePerTurn;
+  readonly #resources: Disposable[];
+  /** The part of the status whose changes clients are told of, as they were last told. */
+  #announced = "";
+  #closing: Promise<void> | undefined;
+
+  constructor({ context, discovery, group, machine, isDurable }: RunningInit) {
+    this.context = context;
+    this.group = group;
+    this.machine = machine;
+    this.#isDurable = isDurable;
+    this.watches = new Watches(machine);
+    this.leases = new LeaseTimers(context.clock);
+    this.leases.load(machine);
+    this.#duties = new LeaderDuties(context, this);
+    this.#flush = new OncePerTurn(context.clock, () => this.#review());
+    this.clock = new AgreedClock(context, () => this.#flush.schedule());
+    this.#resources = [
+      context.serve(KeyspaceProtocol, (link) => {
+        const served: ClientLink = new ClientLink(link, this, () => this.#links.delete(served));
+        this.#links.add(served);
+      }),
+      discovery.offer(dataNodeOffer.kind, dataNodeOffer.id),
+      group.status.subscribe(
+        () => this.#flush.schedule(),
+        () => this.#stopServing(),
+      ),
+    ];
+    this.#review();
+  }
+
+  get member(): Member {
+    return this;
+  }
+
+  get hasBegun(): boolean {
+    const { instance } = this.group.status.value;
+    return instance !== "" && instance === this.machine.head.instance;
+  }
+
+  stamp(): Stamp | undefined {
+    return this.hasBegun ? this.clock.stamp() : undefined;
+  }
+
+  status(): Omit<DataNodeStatus, "areWatchesCurrent"> {
+    const { origin, epoch, version, now } = this.machine.head;
+    return {
+      problem: this.#problem(),
+      leader: this.group.status.value.leader?.split("#")[0],
+      isDurable: this.#isDurable,
+      origin,
+      epoch,
+      version,
+      ...(this.clock.stamp() ?? { now, wallMs: now }),
+    };
+  }
+
+  changed(machine: KeyspaceMachine, changes: readonly LoggedChange[]): void {
+    if (machine === this.machine) for (const change of changes) this.leases.follow(change);
+  }
+
+  settled(machine: KeyspaceMachine): void {
+    if (machine !== this.machine) this.#replace(machine);
+    this.clock.advanceTo(machine.head.now);
+    this.#flush.schedule();
+  }
+
+  close(): Promise<void> {
+    // Clients are served until the group has handed over, and learn of the next leader from the status meanwhile.
+    this.#closing ??= this.group.close().finally(() => this.#stopServing());
+    return this.#closing;
+  }
+
+  /** Continues with a machine that was loaded from a snapshot, which may be a backup with an earlier state. */
+  #replace(machine: KeyspaceMachine): void {
+    const { head, longestLeaseMs } = this.machine;
+    this.predecessor = {
+      version: Math.max(this.predecessor.version, head.version),
+      longestLeaseMs: Math.max(this.predecessor.longestLeaseMs, longestLeaseMs),
+    };
+    // The cursors of their watches belong to the old machine. Clients come back and say where they were.
+    for (const link of [...this.#links]) link.close();
+    this.machine = machine;
+    this.watches = new Watches(machine);
+    this.leases.load(machine);
+  }
+
+  /** Acts on what has changed in the state or in the status of the group. */
+  #review(): void {
+    if (this.#resources.length === 0) return;
+    const { members, leader } = this.group.status.value;
+    this.clock.setVoters([
+      ...new Set(members.filter(({ voting }) => voting).map(({ peer }) => peer)),
+    ]);
+    this.watches.flush();
+    this.#duties.review();
+    const announced = `${leader} ${this.machine.head.epoch} ${this.#problem()}`;
+    if (announced === this.#announced) return;
+    this.#announced = announced;
+    for (const link of this.#links) link.sendStatus();
+  }
+
+  /** Why this data node cannot serve requests, if it cannot. */
+  #problem(): string | undefined {
+    const status = this.group.status.value;
+    if (status.state !== "running")
+      return `a data node has stopped: ${status.reason ?? "it was closed"}`;
+    if (!status.online) return whyOffline(status);
+    if (this.clock.stamp() === undefined)
+      return "the data nodes have not compared their clocks yet";
+    return this.hasBegun ? undefined : "the key space is starting";
+  }
+
+  #stopServing(): void {
+    this.#duties.close();
+    this.clock.close();
+    for (const resource of this.#resources.splice(0)) resource[Symbol.dispose]();
+    for (const link of [...this.#links]) link.close();
+  }
+}
+
+/** The cause and the remedy for a data node that has no leader, or has not caught up with it. */
+function whyOffline({ members, reason, leader }: GroupStatus): string {
+  if (reason !== undefined) {
+    return `the key space has not started yet (${reason}); start the other data nodes, or pass founders: 1 to the only one`;
+  }
+  if (leader !== undefined) return "the data node is still catching up with its leader";
+  const voters = members.filter(({ voting }) => voting);
+  const present = voters.filter(({ bonded }) => bonded).length;
+  const count = `${present} of ${voters.length} voting data nodes can be reached`;
+  return present * 2 > voters.length
+    ? `${count}, but they have not elected a leader; if this lasts, read their warnings`
+    : `only ${count}, and more than half are needed; start the missing ones`;
+}

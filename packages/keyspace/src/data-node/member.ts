@@ -1,0 +1,20 @@
+import type { Group } from "@mosaik/groups";
+import type { Command, CommandResult, KeyspaceMachine, Predecessor } from "../state/machine.ts";
+import type { AgreedClock } from "./agreed-clock.ts";
+import type { LeaseTimers } from "./lease-timers.ts";
+
+/** The group that replicates the key space. */
+export type KeyspaceGroup = Group<Command, CommandResult, null, KeyspaceMachine>;
+
+/** What the parts of a data node share: its membership of the group, and what it derives from that. */
+export interface Member {
+  readonly group: KeyspaceGroup;
+  /** The present machine. Another one takes its place when a snapshot is loaded. */
+  readonly machine: KeyspaceMachine;
+  readonly clock: AgreedClock;
+  readonly leases: LeaseTimers;
+  /** Whether the state has begun an epoch for the present instance of the group. */
+  readonly hasBegun: boolean;
+  /** What this data node knew of the machines that were replaced. */
+  readonly predecessor: Predecessor;
+}

@@ -1,0 +1,182 @@
+import { messageBytesTarget } from "../config.ts";
+import type { CollectionRef } from "../operation.ts";
+import { changeBytes, type LoggedChange } from "../state/change-log.ts";
+import type { KeyspaceMachine } from "../state/machine.ts";
+import type { Key } from "../table.ts";
+import { type Change, encodeChanges, type KeyspaceLink } from "../wire.ts";
+
+/** One client's watch of the keys of a collection that begin with a prefix. */
+export interface ServedWatch {
+  readonly link: KeyspaceLink;
+  readonly id: number;
+  readonly collection: CollectionRef;
+  readonly prefix: Key;
+  /** The version up to which it has been sent all changes. It is kept only while the watch is not in a feed. */
+  cursor: number;
+  /** The feed that it is in while it is up to date. */
+  feed: Feed | undefined;
+}
+
+/** The up-to-date watches of the same keys. Their changes are collected and encoded once for all of them. */
+interface Feed {
+  readonly watches: Set<ServedWatch>;
+  pending: Change[];
+}
+
+/** Changes for one message, and the version up to which they are complete. */
+interface Part {
+  readonly version: number;
+  readonly changes: Uint8Array;
+  /** False if it ends in the middle of a later version. */
+  readonly isWhole: boolean;
+}
+
+/**
+ * Sends changes to the watches of all clients.
+ *
+ * Nothing is buffered for a slow client. When its link is full, its watch leaves its feed and remembers a version;
+ * when the link has drained, it catches up from the change log, or gets a `resync` if that no longer reaches back.
+ */
+export class Watches {
+  readonly #machine: KeyspaceMachine;
+  /** Feeds by collection, then by the length of their prefix, then by the prefix: a change needs few lookups. */
+  readonly #feeds = new Map<string, Map<number, Map<Key, Feed>>>();
+  /** The version up to which the feeds have been sent all changes. */
+  #sentVersion: number;
+
+  constructor(machine: KeyspaceMachine) {
+    this.#machine = machine;
+    this.#sentVersion = machine.head.version;
+  }
+
+  /** Sends the feeds what has changed since the last call. */
+  flush(): void {
+    const { store, head } = this.#machine;
+    const from = this.#sentVersion;
+    this.#sentVersion = head.version;
+    if (this.#feeds.size === 0 || from === head.version) return;
+    if (!store.log.covers(from)) {
+      for (const watch of this.#watchesInFeeds()) this.#resync(watch);
+      return;
+    }
+    const touched = new Set<Feed>();
+    for (const { collection, change } of store.log.after(from)) {
+      for (const feed of this.#feedsOf(collection, change)) {
+        feed.pending.push(change);
+        touched.add(feed);
+      }
+    }
+    for (const feed of touched) {
+      const parts = [...inMessages(feed.pending, from, head.version)];
+      feed.pending = [];
+      for (const watch of [...feed.watches]) {
+        if (watch.link.full) {
+          this.remove(watch);
+          watch.cursor = from;
+        } else
+          for (const { version, changes } of parts)
+            watch.link.send({ kind: "changes", id: watch.id, version, changes });
+      }
+    }
+  }
+
+  /** Sends a watch the changes after its cursor, as far as its link takes them, and then adds it to its feed. */
+  catchUp(watch: ServedWatch): void {
+    this.flush();
+    const { link, id, cursor } = watch;
+    const { log } = this.#machine.store;
+    if (!log.covers(cursor) || cursor > this.#sentVersion) this.#resync(watch);
+    else {
+      for (const { isWhole, ...part } of inMessages(
+        changesFor(watch, log.after(cursor)),
+        cursor,
+        this.#sentVersion,
+      )) {
+        link.send({ kind: "changes", id, ...part });
+        watch.cursor = part.version;
+        // A version must not be sent in part and then again, so the watch pauses only where one is complete.
+        if (isWhole && link.full && part.version < this.#sentVersion) return;
+      }
+    }
+    this.#add(watch);
+  }
+
+  remove(watch: ServedWatch): void {
+    const { feed, collection, prefix } = watch;
+    watch.feed = undefined;
+    feed?.watches.delete(watch);
+    if (feed?.watches.size !== 0) return;
+    const byLength = this.#feeds.get(feedKey(collection));
+    const byPrefix = byLength?.get(prefix.length);
+    byPrefix?.delete(prefix);
+    if (byPrefix?.size === 0) byLength?.delete(prefix.length);
+    if (byLength?.size === 0) this.#feeds.delete(feedKey(collection));
+  }
+
+  #add(watch: ServedWatch): void {
+    const { collection, prefix } = watch;
+    const byLength = this.#feeds.get(feedKey(collection)) ?? new Map<number, Map<Key, Feed>>();
+    const byPrefix = byLength.get(prefix.length) ?? new Map<Key, Feed>();
+    watch.feed = byPrefix.get(prefix) ?? { watches: new Set(), pending: [] };
+    watch.feed.watches.add(watch);
+    this.#feeds.set(
+      feedKey(collection),
+      byLength.set(prefix.length, byPrefix.set(prefix, watch.feed)),
+    );
+  }
+
+  #resync({ link, id }: ServedWatch): void {
+    link.send({ kind: "resync", id, version: this.#sentVersion });
+  }
+
+  *#feedsOf(collection: CollectionRef, change: Change): Generator<Feed> {
+    for (const [length, byPrefix] of this.#feeds.get(feedKey(collection)) ?? []) {
+      if (change.kind === "cleared") yield* byPrefix.values();
+      else {
+        const feed = byPrefix.get(change.key.slice(0, length));
+        if (feed !== undefined) yield feed;
+      }
+    }
+  }
+
+  *#watchesInFeeds(): Generator<ServedWatch> {
+    for (const byLength of this.#feeds.values()) {
+      for (const byPrefix of byLength.values())
+        for (const feed of byPrefix.values()) yield* feed.watches;
+    }
+  }
+}
+
+/** A name may be dropped and used for another kind, whose entries the old watchers could not read. */
+function feedKey({ name, kind, codec }: CollectionRef): string {
+  return `${kind}\n${codec}\n${name}`;
+}
+
+function* changesFor(watch: ServedWatch, logged: Iterable<LoggedChange>): Generator<Change> {
+  const { name, kind, codec } = watch.collection;
+  for (const { collection, change } of logged) {
+    if (collection.name !== name || collection.kind !== kind || collection.codec !== codec)
+      continue;
+    if (change.kind === "cleared" || change.key.startsWith(watch.prefix)) yield change;
+  }
+}
+
+/** Cuts the changes after the version `from`, which are complete up to the version `upTo`, into messages. */
+function* inMessages(changes: Iterable<Change>, from: number, upTo: number): Generator<Part> {
+  let version = from;
+  let part: Change[] = [];
+  let bytes = 0;
+  for (const change of changes) {
+    const last = part.at(-1)?.version;
+    if (last !== undefined && bytes >= messageBytesTarget) {
+      const isWhole = last < change.version;
+      if (isWhole) version = last;
+      yield { version, isWhole, changes: encodeChanges(part) };
+      part = [];
+      bytes = 0;
+    }
+    part.push(change);
+    bytes += changeBytes(change);
+  }
+  yield { version: upTo, isWhole: true, changes: encodeChanges(part) };
+}

@@ -1,0 +1,37 @@
+import { checkType } from "@mosaik/primitives";
+import type { Executor, KeyspaceClient } from "./client/client.ts";
+import { collectionNameMax, reservedPrefix } from "./config.ts";
+import type { Call, CollectionRef } from "./operation.ts";
+
+/** What the handle of a collection uses inside a transaction. */
+export interface TransactionExecutor extends Executor {
+  /**
+   * Adds a write whose output is not needed. It runs on the data nodes as a part of the commit, so it causes no
+   * conflict, and later reads of the transaction do not see it. Adding a job works this way.
+   */
+  defer(call: Call): void;
+}
+
+/**
+ * The definition of a collection or a queue, made by `defineMap` and the like. It creates nothing by itself: pass it to
+ * `node.open`, or to `tx.open` in a transaction.
+ */
+export interface CollectionDefinition<Handle, InTransaction = unknown> extends CollectionRef {
+  /** Creates the handle that `node.open` returns. */
+  createHandle(client: KeyspaceClient): Handle;
+  /** Creates the handle that `tx.open` returns. */
+  createTransactionHandle(transaction: TransactionExecutor, client: KeyspaceClient): InTransaction;
+}
+
+/** @throws `TypeError` or `RangeError` if a text cannot be the name of a collection. */
+export function checkCollectionName(name: string): void {
+  checkType("the name of a collection", "a string", name, typeof name === "string");
+  if (name.length === 0 || name.length > collectionNameMax || !name.isWellFormed()) {
+    throw new RangeError(
+      `the name of a collection must be well-formed text of 1 to ${collectionNameMax} characters, got ${name.length}`,
+    );
+  }
+  if (name.startsWith(reservedPrefix)) {
+    throw new RangeError(`names that begin with "${reservedPrefix}" are reserved, got "${name}"`);
+  }
+}

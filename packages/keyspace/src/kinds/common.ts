@@ -1,0 +1,117 @@
+import { MosaikError } from "@mosaik/primitives";
+import * as v from "valibot";
+import { pageBytesMax, pageEntriesMax, reservedPrefix } from "../config.ts";
+import {
+  type AnyOperation,
+  type CollectionInfo,
+  type CollectionRef,
+  counterSchema,
+  defineRead,
+  defineWrite,
+  type Kind,
+  keySchema,
+  type ReadOperation,
+  type WriteOperation,
+} from "../operation.ts";
+import type { Entry, Key, Range } from "../table.ts";
+
+/** Reads one entry. */
+export const getEntry: ReadOperation<Key, Entry | undefined> = defineRead(
+  "get",
+  keySchema,
+  (table, key) => table.get(key),
+);
+
+/** The beginning of a range. */
+export interface Page {
+  readonly entries: readonly (readonly [Key, Entry])[];
+  /** Whether the range has no further entries. If the page is full, this is false even if none follows. */
+  readonly isLast: boolean;
+}
+
+/** Reads the first entries of a range: at most `limit`, and no more than fit into a page. */
+export const readPage: ReadOperation<Range & { readonly limit?: number | undefined }, Page> =
+  defineRead(
+    "page",
+    v.object({
+      start: v.optional(keySchema),
+      end: v.optional(keySchema),
+      reverse: v.optional(v.boolean()),
+      limit: v.optional(v.pipe(counterSchema, v.minValue(1))),
+    }),
+    (table, { limit = pageEntriesMax, ...range }) => {
+      const entries: (readonly [Key, Entry])[] = [];
+      let bytes = 0;
+      for (const item of table.scan(range)) {
+        entries.push(item);
+        bytes += item[0].length + item[1].value.byteLength;
+        const isFull = bytes >= pageBytesMax || entries.length >= Math.min(limit, pageEntriesMax);
+        if (isFull) return { entries, isLast: false };
+      }
+      return { entries, isLast: true };
+    },
+  );
+
+/** Counts the entries of a collection. */
+export const countEntries: ReadOperation<null, number> = defineRead("count", v.null(), (table) =>
+  table.count(),
+);
+
+/** Whether a collection is in the catalog. Like every operation, it fails if the name has another kind or codec. */
+export const exists: ReadOperation<null, boolean> = defineRead(
+  "exists",
+  v.null(),
+  (_table, _input, context, collection) => context.has(collection),
+);
+
+/** Enters a collection into the catalog, which fixes its kind and its codec. */
+export const createCollection: WriteOperation<null, void> = defineWrite(
+  "create",
+  v.null(),
+  (_table, _input, context, collection) => context.create(collection),
+);
+
+/** Removes a collection with all its entries. */
+export const dropCollection: WriteOperation<null, void> = defineWrite(
+  "drop",
+  v.null(),
+  (_table, _input, context, collection) => {
+    if (collection.name.startsWith(reservedPrefix)) {
+      throw new MosaikError("REJECTED", "it belongs to mosaik itself, and cannot be dropped");
+    }
+    context.drop(collection);
+  },
+);
+
+/** The operations that every kind of collection has. */
+export const commonOperations: readonly AnyOperation[] = [
+  getEntry,
+  readPage,
+  countEntries,
+  exists,
+  createCollection,
+  dropCollection,
+];
+
+/** Lists the collections whose names sort after `after`, a page at a time. An empty page is the last. */
+export const listCollections: ReadOperation<{ readonly after: string }, readonly CollectionInfo[]> =
+  defineRead("catalog.list", v.object({ after: v.string() }), (_table, { after }, context) =>
+    context
+      .collections()
+      .filter(({ name }) => name > after)
+      .slice(0, pageEntriesMax),
+  );
+
+/** The catalog is addressed like a collection, although it has no entries. */
+export const catalogCollection: CollectionRef = {
+  name: "mosaik/catalog",
+  kind: "catalog",
+  codec: "",
+};
+
+/** The kind of {@link catalogCollection}. */
+export const catalogKind: Kind = {
+  name: "catalog",
+  isInternal: true,
+  operations: [listCollections],
+};

@@ -1,0 +1,16 @@
+import type { Kind } from "../operation.ts";
+import { catalogKind } from "./common.ts";
+import { leaseKind } from "./leases.ts";
+import { mapKind } from "./plain.ts";
+
+/**
+ * The kinds of collections that every data node knows. Data nodes must agree on what each operation does, so after a
+ * release any change here needs a new version of the state machine.
+ */
+export const builtInKinds: readonly Kind[] = [
+  // mosaik's own
+  catalogKind,
+  leaseKind,
+  // the application's
+  mapKind,
+];

@@ -1,0 +1,167 @@
+import { MosaikError } from "@mosaik/primitives";
+import * as v from "valibot";
+import { leaseMsMax, leaseMsMin } from "../config.ts";
+import {
+  type CollectionRef,
+  collectionSchema,
+  counterSchema,
+  defineRead,
+  defineWrite,
+  type EndedLease,
+  type Kind,
+  keySchema,
+  type ReadOperation,
+  type WriteContext,
+  type WriteOperation,
+} from "../operation.ts";
+import { type Entry, type Key, prefixRange, type Table, take } from "../table.ts";
+import { decodeData, encodeData } from "../wire.ts";
+
+/**
+ * The collection of all leases, by their ids. Locks, elections, schedules and workers all hold leases from here.
+ *
+ * A lease has no expiry in the time of the key space, because that time may jump. Instead, each data node notes on its
+ * own monotonic clock when it applied the last renewal, and the leader ends a lease whose duration has passed since.
+ * That is always later than the holder's own deadline, which counts from when it sent the renewal.
+ */
+export const leasesCollection: CollectionRef = { name: "mosaik/leases", kind: "lease", codec: "" };
+
+/** What a lease is for. */
+export interface LeaseTerms {
+  /** How long the lease lasts after each renewal, in milliseconds. */
+  readonly leaseMs: number;
+  /** The collection and the key that it guards. The kind of that collection is told when the lease ends. */
+  readonly collection: CollectionRef;
+  readonly key: Key;
+  /** Whether the holder relies on the lease alone, so that a restored key space must wait until it has run out. */
+  readonly isExclusive: boolean;
+}
+
+/** The value of an entry of {@link leasesCollection}. The version of the entry is that of the last renewal. */
+export interface StoredLease extends LeaseTerms {
+  readonly peer: string;
+  /** The version at which it was granted. */
+  readonly grantedAt: number;
+}
+
+/** Decodes an entry of {@link leasesCollection}. */
+export function readLease({ value }: Entry): StoredLease {
+  return decodeData<StoredLease>(value);
+}
+
+/** The text with which the ids of a peer's leases begin. The id of the peer's run and a counter follow. */
+export function leasePrefix(peer: string): string {
+  return `${peer.slice(0, 32)}/`;
+}
+
+/** The schema of the id of a lease. */
+export const leaseIdSchema: v.GenericSchema<unknown, string> = v.pipe(keySchema, v.maxLength(96));
+
+/** Grants a lease under an id that its holder has chosen. */
+export const grantLease: WriteOperation<LeaseTerms & { readonly id: string }, void> = defineWrite(
+  "lease.grant",
+  v.object({
+    id: leaseIdSchema,
+    leaseMs: v.pipe(counterSchema, v.minValue(leaseMsMin), v.maxValue(leaseMsMax)),
+    collection: collectionSchema,
+    key: keySchema,
+    isExclusive: v.boolean(),
+  }),
+  (table, { id, ...terms }, context) => {
+    checkHolder(id, context);
+    if (table.get(id) !== undefined)
+      throw new MosaikError("ALREADY_EXISTS", `the lease ${id} exists`);
+    context.table(terms.collection); // refuses a collection that cannot exist
+    const lease: StoredLease = { ...terms, peer: context.peer, grantedAt: context.version };
+    table.put(id, encodeData(lease));
+  },
+);
+
+/** Renews a lease, and returns false if it has ended. */
+export const renewLease: WriteOperation<string, boolean> = defineWrite(
+  "lease.renew",
+  leaseIdSchema,
+  (table, id, context) => {
+    checkHolder(id, context);
+    const entry = table.get(id);
+    if (entry !== undefined) table.put(id, entry.value);
+    return entry !== undefined;
+  },
+);
+
+/** Gives a lease back. It has no effect if the lease has ended. */
+export const releaseLease: WriteOperation<string, void> = defineWrite(
+  "lease.release",
+  leaseIdSchema,
+  (table, id, context) => {
+    checkHolder(id, context);
+    endLease(table, id, "released", context);
+  },
+);
+
+/** Fails with `LEASE_LOST` unless a lease is still held. As a part of a write, it fences the whole write. */
+export const checkLease: ReadOperation<string, void> = defineRead(
+  "lease.check",
+  leaseIdSchema,
+  (table, id) => {
+    if (table.get(id) !== undefined) return;
+    throw new MosaikError("LEASE_LOST", "the lease has ended, so nothing was written");
+  },
+);
+
+/**
+ * Ends the leases of the client's earlier runs. `seen` is a version from the start of the present run: only leases
+ * from before it end, so a delayed request of an earlier run cannot end the leases of a later one.
+ */
+export const endEarlierRuns: WriteOperation<{ readonly seen: number }, void> = defineWrite(
+  "lease.end-earlier-runs",
+  v.object({ seen: counterSchema }),
+  (table, { seen }, context) => {
+    const own = take(table, prefixRange(leasePrefix(context.peer)), Number.POSITIVE_INFINITY);
+    for (const [id, entry] of own) {
+      if (readLease(entry).grantedAt <= seen) endLease(table, id, "lost", context);
+    }
+  },
+);
+
+/**
+ * Ends a lease that has run out. It names the renewal that the leader has timed, so the request of a stalled former
+ * leader cannot end a lease that was renewed since.
+ */
+export const expireLease: WriteOperation<
+  { readonly id: string; readonly renewedAt: number },
+  void
+> = defineWrite(
+  "lease.expire",
+  v.object({ id: leaseIdSchema, renewedAt: counterSchema }),
+  (table, { id, renewedAt }, context) => {
+    if (context.peer !== "") throw new MosaikError("NOT_ALLOWED", "only data nodes expire leases");
+    if (table.get(id)?.version === renewedAt) endLease(table, id, "lost", context);
+  },
+);
+
+/** Ends a lease, and tells the kind that owns it. */
+export function endLease(
+  leases: Table,
+  id: string,
+  reason: EndedLease["reason"],
+  context: WriteContext,
+): void {
+  const entry = leases.get(id);
+  if (entry === undefined) return;
+  leases.delete(id);
+  const { collection, key } = readLease(entry);
+  context.leaseEnded({ id, collection, key, reason });
+}
+
+/** The kind of {@link leasesCollection}. */
+export const leaseKind: Kind = {
+  name: "lease",
+  isInternal: true,
+  operations: [grantLease, renewLease, releaseLease, checkLease, endEarlierRuns, expireLease],
+};
+
+function checkHolder(id: string, { peer }: WriteContext): void {
+  if (id.startsWith(leasePrefix(peer))) return;
+  throw new MosaikError("NOT_ALLOWED", `the lease ${id} belongs to another node`);
+}

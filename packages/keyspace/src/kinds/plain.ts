@@ -1,0 +1,43 @@
+import * as v from "valibot";
+import {
+  type AnyOperation,
+  bytesSchema,
+  counterSchema,
+  defineWrite,
+  type Kind,
+  keySchema,
+  type WriteOperation,
+} from "../operation.ts";
+import type { Key } from "../table.ts";
+
+/** Stores a value, which expires after `ttlMs` if that is given. */
+export const putEntry: WriteOperation<
+  { readonly key: Key; readonly value: Uint8Array; readonly ttlMs?: number | undefined },
+  void
+> = defineWrite(
+  "put",
+  v.object({ key: keySchema, value: bytesSchema, ttlMs: v.optional(counterSchema) }),
+  (table, { key, value, ttlMs }, { now }) =>
+    table.put(key, value, ttlMs === undefined ? 0 : now + ttlMs),
+);
+
+/** Removes an entry, and returns whether there was one. */
+export const deleteEntry: WriteOperation<Key, boolean> = defineWrite(
+  "delete",
+  keySchema,
+  (table, key) => table.delete(key),
+);
+
+/** Removes all entries. */
+export const clearEntries: WriteOperation<null, void> = defineWrite("clear", v.null(), (table) =>
+  table.clear(),
+);
+
+/**
+ * The writes of entries as they are. A transaction runs operations on the client and commits their effects with these,
+ * so every kind that can be changed in a transaction has them.
+ */
+export const plainWrites: readonly AnyOperation[] = [putEntry, deleteEntry, clearEntries];
+
+/** A map stores each value under its key. */
+export const mapKind: Kind = { name: "map", operations: plainWrites };

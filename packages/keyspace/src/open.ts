@@ -1,0 +1,51 @@
+import { checkDefinition, checkOptions, waitOptions } from "@mosaik/primitives";
+import type { Service, ServiceFactory } from "@mosaik/transport";
+import type { WaitOptions } from "./client/client.ts";
+import type { CollectionDefinition } from "./definition.ts";
+import type { Keyspace } from "./keyspace.ts";
+import { createCollection, exists } from "./kinds/common.ts";
+import { call } from "./operation.ts";
+
+/** `node.open`. */
+export interface Open extends Service {
+  /**
+   * Opens a collection or a queue, and creates it if it does not exist. A handle holds no data and needs no closing,
+   * and the same calls work on a data node and on a client.
+   *
+   * @throws `INCOMPATIBLE` if the name is in use with another kind or codec; the message says what is stored there.
+   * `UNAVAILABLE` if no data node answers within ten seconds, and `NO_QUORUM` if most of them are missing.
+   * @example
+   * ```ts
+   * import { createNode, defineMap } from "mosaik";
+   * import { z } from "zod";
+   *
+   * await using node = await createNode({ network: "shop", data: "memory" });
+   * const accounts = await node.open(defineMap("accounts", { schema: z.number() }));
+   * await accounts.set("ann", 100);
+   * console.log(await accounts.get("ann")); // 100
+   * ```
+   */
+  <Handle>(definition: CollectionDefinition<Handle>, options?: WaitOptions): Promise<Handle>;
+}
+
+/** `node.open` as a service. */
+export function openService(): ServiceFactory<Open, { data: Keyspace }> {
+  return {
+    dependencies: ["data"],
+    create: (_context, { data: { client } }) => {
+      const open = async <Handle>(
+        definition: CollectionDefinition<Handle>,
+        options?: WaitOptions,
+      ) => {
+        checkDefinition(definition, "defineMap");
+        checkOptions("open()", options, waitOptions);
+        // Most collections exist already, and a read spares the log an entry for each process that starts.
+        if (!(await client.run(call(definition, exists, null), options))) {
+          await client.run(call(definition, createCollection, null), options);
+        }
+        return definition.createHandle(client);
+      };
+      return Object.assign(open, { close: async () => {} });
+    },
+  };
+}

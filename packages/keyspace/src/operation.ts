@@ -1,0 +1,175 @@
+import * as v from "valibot";
+import { type Entry, isKey, type Key, type ReadonlyTable, type Table } from "./table.ts";
+
+/** Names a collection, and says what its user expects to find there. */
+export interface CollectionRef {
+  readonly name: string;
+  /** The name of its {@link Kind}, such as `map`. */
+  readonly kind: string;
+  /** The id of the codec of its values. Data nodes only compare it. */
+  readonly codec: string;
+}
+
+/** A collection of the key space. */
+export interface CollectionInfo extends CollectionRef {
+  /** The number of stored entries. It includes the indexes of its kind, and expired entries until they are removed. */
+  readonly entries: number;
+  /** The size of the keys and values of those entries, in bytes. */
+  readonly bytes: number;
+}
+
+/** What a read knows beside its table. */
+export interface ReadContext {
+  /** The time of the key space, in milliseconds since 1970. It never falls. */
+  readonly now: number;
+  /** All collections, sorted by name. */
+  collections(): readonly CollectionInfo[];
+  /** Whether a collection is in the catalog. */
+  has(collection: CollectionRef): boolean;
+}
+
+/** What a write knows and can do beside changing its table. All of it is the same on every data node. */
+export interface WriteContext extends ReadContext {
+  /** The version of this write, which every entry that it stores gets. */
+  readonly version: number;
+  /**
+   * The wall-clock time that a majority of the data nodes agreed on. It equals `now`, unless all their clocks were
+   * once ahead. Use it only to turn a calendar time into a delay.
+   */
+  readonly wallMs: number;
+  /** The version at which the key space was started, restored or recovered last. */
+  readonly epoch: number;
+  /**
+   * Until this time, a holder from before the last restore or recovery may still believe in its lease, so nothing
+   * exclusive may be granted. It lies in the past at all other times.
+   */
+  readonly graceUntil: number;
+  /** The peer id of the client. It is empty for the writes of the data nodes themselves. */
+  readonly peer: string;
+  /** A number that is higher than every version and token so far. */
+  nextToken(): number;
+  /** The table of another collection. */
+  table(collection: CollectionRef): Table;
+  /** Enters a collection into the catalog, if it is not there yet. Storing an entry does that too. */
+  create(collection: CollectionRef): void;
+  /** Removes a collection with its entries, so that its name is free again. */
+  drop(collection: CollectionRef): void;
+  /** Tells the kind that owns a lease that the lease has ended. */
+  leaseEnded(lease: EndedLease): void;
+  /** Carries out another call as a part of this write, and returns its output. */
+  call<Output>(call: Call<Output>): Output;
+}
+
+/** A lease that has just ended. */
+export interface EndedLease {
+  readonly id: string;
+  /** The collection and the key that the lease was granted for. */
+  readonly collection: CollectionRef;
+  readonly key: Key;
+  /** `released`: its holder gave it back. `lost`: it expired, its node restarted, or the key space was restored. */
+  readonly reason: "released" | "lost";
+}
+
+interface OperationBase<Input> {
+  /** A name that is unique among all operations, such as `map.set`. */
+  readonly name: string;
+  /** Checks the input, which comes from a client that data nodes do not trust. */
+  readonly input: v.GenericSchema<unknown, Input>;
+}
+
+/** An operation that changes nothing. One data node runs it, and it does not pass through the log. */
+export interface ReadOperation<Input, Output> extends OperationBase<Input> {
+  readonly access: "read";
+  run(table: ReadonlyTable, input: Input, context: ReadContext, collection: CollectionRef): Output;
+}
+
+/** An operation that every data node runs at the same position of the log. */
+export interface WriteOperation<Input, Output> extends OperationBase<Input> {
+  readonly access: "write";
+  run(table: Table, input: Input, context: WriteContext, collection: CollectionRef): Output;
+}
+
+/**
+ * A built-in operation of the key space. It must be deterministic. Its input and output are plain data: `null`,
+ * booleans, finite numbers, well-formed strings, bytes, arrays and plain objects.
+ *
+ * An operation refuses a request by throwing a `MosaikError`. The whole write is then undone, and its client gets the
+ * error.
+ */
+export type Operation<Input, Output> = ReadOperation<Input, Output> | WriteOperation<Input, Output>;
+
+/** An operation with any input. */
+export type AnyOperation = Operation<unknown, unknown>;
+
+/** Declares a read. */
+export function defineRead<Input, Output>(
+  name: string,
+  input: v.GenericSchema<unknown, Input>,
+  run: ReadOperation<Input, Output>["run"],
+): ReadOperation<Input, Output> {
+  return { name, access: "read", input, run };
+}
+
+/** Declares a write. */
+export function defineWrite<Input, Output>(
+  name: string,
+  input: v.GenericSchema<unknown, Input>,
+  run: WriteOperation<Input, Output>["run"],
+): WriteOperation<Input, Output> {
+  return { name, access: "write", input, run };
+}
+
+/** One operation on one collection, with its input. */
+export interface Call<Output = unknown> {
+  readonly collection: CollectionRef;
+  readonly operation: Operation<unknown, Output>;
+  readonly input: unknown;
+}
+
+/** Creates a call, and checks the type of its input. */
+export function call<Input, Output>(
+  collection: CollectionRef,
+  operation: Operation<Input, Output>,
+  input: NoInfer<Input>,
+): Call<Output> {
+  return { collection, operation, input };
+}
+
+/** A kind of collection, as data nodes know it: a deterministic module of the state machine. */
+export interface Kind {
+  readonly name: string;
+  /** Its operations, beside the common operations that every kind has. */
+  readonly operations: readonly AnyOperation[];
+  /** Whether its collections belong to mosaik itself. Exactly those have names that begin with `mosaik/`. */
+  readonly isInternal?: boolean;
+  /**
+   * Called in the write that removes an expired entry, so that expiry can serve as a timer. It is not called for an
+   * expired entry that was replaced or deleted first.
+   */
+  expired?(
+    table: Table,
+    key: Key,
+    entry: Entry,
+    context: WriteContext,
+    collection: CollectionRef,
+  ): void;
+  /** Called in the write that ends a lease which was granted for a collection of this kind. */
+  leaseEnded?(table: Table, lease: EndedLease, context: WriteContext): void;
+}
+
+/** The schema of a key in the input of an operation. */
+export const keySchema: v.GenericSchema<unknown, Key> = v.pipe(v.string(), v.check(isKey));
+/** The schema of bytes in the input of an operation. */
+export const bytesSchema: v.GenericSchema<unknown, Uint8Array> = v.instance(Uint8Array);
+/** The schema of a version, a time or a count in the input of an operation. */
+export const counterSchema: v.GenericSchema<unknown, number> = v.pipe(
+  v.number(),
+  v.safeInteger(),
+  v.minValue(0),
+);
+/** The schema of a {@link CollectionRef} in the input of an operation. */
+export const collectionSchema: v.GenericSchema<unknown, CollectionRef> = v.object({
+  name: v.string(),
+  kind: v.string(),
+  codec: v.string(),
+});

@@ -1,0 +1,390 @@
+import { Sessions, type StateMachine } from "@mosaik/groups";
+import { invariant, isMosaikError, MosaikError } from "@mosaik/primitives";
+import { leaseMsDefault, purgeEntriesMax, resultBytesMax } from "../config.ts";
+import { endLease, leasesCollection, readLease } from "../kinds/leases.ts";
+import type { Call, CollectionRef, WriteContext } from "../operation.ts";
+import { type ReadonlyTable, take } from "../table.ts";
+import {
+  decodeRead,
+  decodeWrite,
+  encodeData,
+  encodeFailure,
+  encodeSuccess,
+  type Frame,
+  type FrameFailure,
+} from "../wire.ts";
+import type { LoggedChange } from "./change-log.ts";
+import type { Engine } from "./engine.ts";
+import type { Registry } from "./registry.ts";
+import { readChunk, writeChunks } from "./snapshot.ts";
+import { Store } from "./store.ts";
+import { outdated, TableView, WritableTable } from "./tables.ts";
+
+/** The time at which a data node proposed a command. This is the only way in which time enters the state. */
+export interface Stamp {
+  readonly now: number;
+  readonly wallMs: number;
+}
+
+/** What a data node knows about the state that a restore has replaced. */
+export interface Predecessor {
+  readonly version: number;
+  readonly longestLeaseMs: number;
+}
+
+/** A command of the log. */
+export type Command = Stamp &
+  (
+    | { readonly kind: "frame"; readonly peer: string; readonly frame: Frame }
+    /** Advances the time, removes some expired entries, and carries out writes of the data node itself. */
+    | { readonly kind: "tick"; readonly writes: readonly Uint8Array[] }
+    /** Begins an epoch: the group was bootstrapped, restored or recovered, and so has a new `instance`. */
+    | {
+        readonly kind: "begin";
+        readonly instance: string;
+        /** The epoch that it follows. The command has no effect after another epoch. */
+        readonly after: number;
+        readonly predecessor: Predecessor;
+      }
+  );
+
+/** The outcomes of the writes of a frame, or the reason why there are none. Other commands have no outcomes. */
+export type CommandResult = readonly Uint8Array[] | FrameFailure;
+
+/** The state of the key space beside its collections and sessions. */
+export interface Head {
+  /** The instance of the group in which the key space first began. It is empty until then. */
+  origin: string;
+  /** The instance of the group in which the present epoch began. */
+  instance: string;
+  /** The version at which the present epoch began; 0 before the first. */
+  epoch: number;
+  /** The last number that was used as a version or as a token. */
+  version: number;
+  now: number;
+  graceUntil: number;
+}
+
+/** What a machine tells the data node that runs it. Nothing here can influence the state. */
+export interface MachineHost {
+  /** The machine has committed a write. */
+  changed(machine: KeyspaceMachine, changes: readonly LoggedChange[]): void;
+  /** The machine has applied some commands, or has taken the place of another machine. */
+  settled(machine: KeyspaceMachine): void;
+  /** An operation threw something other than a refusal. That is a bug; its write was undone. */
+  failed(error: unknown): void;
+}
+
+/**
+ * A restore cannot know which versions and tokens were handed out after its backup was taken, so a new epoch skips far
+ * ahead: to the time in microseconds, and by this many versions at least, in case the clocks were once ahead.
+ */
+const epochVersionGap = 2 ** 32;
+
+/**
+ * The state machine of the key space.
+ *
+ * 1. A write is atomic: if one of its calls is refused, it changes nothing. It never affects another write.
+ * 2. The frames of a client's session are applied in order, and each at most once.
+ * 3. Versions, tokens and the time never fall.
+ */
+export class KeyspaceMachine
+  implements StateMachine<Command, CommandResult, null, KeyspaceMachine>
+{
+  readonly store: Store;
+  readonly #registry: Registry;
+  readonly #host: MachineHost;
+  readonly #sessions = new Sessions();
+  #head: Head = { origin: "", instance: "", epoch: 0, version: 0, now: 0, graceUntil: 0 };
+  /** The wall-clock time in the stamp of the command that is being applied. */
+  #wallMs = 0;
+
+  constructor(engine: Engine, registry: Registry, host: MachineHost) {
+    this.store = new Store(engine);
+    this.#registry = registry;
+    this.#host = host;
+  }
+
+  get head(): Readonly<Head> {
+    return this.#head;
+  }
+
+  /** The longest duration among the exclusive leases, in milliseconds. */
+  get longestLeaseMs(): number {
+    let longestMs = 0;
+    for (const [, entry] of this.view(leasesCollection).scan({})) {
+      const { isExclusive, leaseMs } = readLease(entry);
+      if (isExclusive) longestMs = Math.max(longestMs, leaseMs);
+    }
+    return longestMs;
+  }
+
+  /** A collection as it is now. The view is valid until the next command is applied. */
+  view(collection: CollectionRef): ReadonlyTable {
+    const { version, now } = this.#head;
+    return new TableView(this.store, collection, { version, committedAt: now, readAt: now });
+  }
+
+  apply(command: Command): CommandResult {
+    this.#head.now = Math.max(this.#head.now, command.now);
+    this.#wallMs = command.wallMs;
+    if (command.kind === "begin") {
+      if (command.after === this.#head.epoch) this.#begin(command.instance, command.predecessor);
+      return [];
+    }
+    this.#purge();
+    if (command.kind === "frame") return this.#applyFrame(command.peer, command.frame);
+    for (const write of command.writes) this.#applyWrite(write, "");
+    return [];
+  }
+
+  /**
+   * Carries out an encoded read at the time `readAt`, and returns its encoded outcome.
+   *
+   * It returns `undefined` if an entry that the read depends on has expired by then, but not yet in the committed
+   * time. The caller must commit the time and read again. Hiding the entry without that would let a later leader,
+   * whose clock is behind, show it again.
+   */
+  read(bytes: Uint8Array, readAt: number): Uint8Array | undefined {
+    const { version, now } = this.#head;
+    let collection: CollectionRef | undefined;
+    try {
+      const request = decodeRead(bytes);
+      collection = request.call.collection;
+      const { operation, input } = this.#registry.resolve(request.call);
+      if (operation.access !== "read")
+        throw new MosaikError("INVALID_VALUE", `${operation.name} is a write`);
+      const point = request.point ?? { version, committedAt: now, readAt: Math.max(now, readAt) };
+      if (point.version > version) throw outdated();
+      const table = new TableView(this.store, collection, point);
+      const context = {
+        now: point.readAt,
+        collections: () => this.store.list(),
+        has: (ref: CollectionRef) => this.store.has(ref),
+      };
+      const output = operation.run(table, input, context, collection);
+      if (!table.hasReadExpired) {
+        return checkedSize(
+          encodeSuccess([point.version, point.committedAt, point.readAt], [output]),
+        );
+      }
+      // The entry had expired when the transaction began. Once the time is committed, its next attempt will not see it.
+      if (request.point !== undefined && now >= readAt) throw outdated();
+      return undefined;
+    } catch (error) {
+      return encodeFailure(this.#refusal(error, collection));
+    }
+  }
+
+  /** A strong query of the group is the barrier before a linearizable read, and gives the machine to read from. */
+  query(): KeyspaceMachine {
+    return this;
+  }
+
+  snapshot(): Iterable<Uint8Array> {
+    return writeChunks({ ...this.#head }, this.#sessions.capture(), this.store.capture());
+  }
+
+  restore(bytes: Uint8Array): void {
+    const chunk = readChunk(bytes);
+    switch (chunk.kind) {
+      case "head":
+        this.#head = { ...chunk.head };
+        this.#sessions.begin(chunk.horizon);
+        this.store.load({ catalog: chunk.catalog });
+        this.store.log.reset(chunk.head.version);
+        break;
+      case "collections":
+        this.store.load({ collections: chunk.collections });
+        break;
+      case "session":
+        invariant(this.#sessions.add(chunk.record), "a snapshot holds well-formed sessions");
+        break;
+      case "entries":
+        this.store.load({
+          entries: chunk.entries.map(([key, value, version, expiresAt]) => [
+            key,
+            { value, version, expiresAt },
+          ]),
+        });
+    }
+  }
+
+  begins(): void {
+    this.#host.settled(this);
+  }
+
+  settled(): void {
+    this.#host.settled(this);
+  }
+
+  /** The group also compares the outcome of every write, so the totals are enough to notice a state that diverges. */
+  fingerprint(): Uint8Array {
+    const { version, now } = this.#head;
+    return encodeData([version, now, ...this.store.totals]);
+  }
+
+  #begin(instance: string, predecessor: Predecessor): void {
+    const head = this.#head;
+    const isFirst = head.epoch === 0 && predecessor.version === 0;
+    const graceMs = Math.max(leaseMsDefault, predecessor.longestLeaseMs, this.longestLeaseMs);
+    head.graceUntil = isFirst ? 0 : Math.max(head.graceUntil, head.now + graceMs);
+    head.version = Math.max(
+      Math.max(head.version, predecessor.version) + epochVersionGap,
+      head.now * 1_000,
+    );
+    head.epoch = head.version;
+    head.instance = instance;
+    head.origin ||= instance;
+    this.store.log.reset(head.version);
+    for (const [id] of take(
+      this.#context("").table(leasesCollection),
+      {},
+      Number.POSITIVE_INFINITY,
+    )) {
+      this.#housekeep((context) => endLease(context.table(leasesCollection), id, "lost", context));
+    }
+  }
+
+  /** Removes a bounded number of expired and dropped entries. */
+  #purge(): void {
+    const { store } = this;
+    for (let left = purgeEntriesMax; left > 0 && store.nextExpiry <= this.#head.now; left--) {
+      const [due] = store.due(this.#head.now);
+      invariant(due !== undefined, "the next expiry belongs to an entry");
+      const { collection, key, engineKey } = due;
+      if (collection === undefined) {
+        store.discard(engineKey);
+        continue;
+      }
+      const { name, kind, codec } = collection;
+      const ref = { name, kind, codec };
+      const remove = ({ version, now }: WriteContext) =>
+        store.delete(collection, key, version, now);
+      const isHandled = this.#housekeep((context) => {
+        const entry = remove(context);
+        invariant(entry !== undefined, "the index of expiries lists stored entries");
+        this.#registry.kindOf(ref).expired?.(context.table(ref), key, entry, context, ref);
+      });
+      // If the kind failed, the entry still has to go. It would otherwise block every later expiry.
+      if (!isHandled) this.#housekeep(remove);
+    }
+    if (store.hasGarbage) store.collectGarbage(purgeEntriesMax);
+  }
+
+  /** Runs a write of the key space itself, and returns whether it was committed. */
+  #housekeep(run: (context: WriteContext) => unknown): boolean {
+    try {
+      run(this.#context(""));
+    } catch (error) {
+      this.store.rollback();
+      this.#host.failed(error);
+      return false;
+    }
+    this.#host.changed(this, this.store.commit());
+    return true;
+  }
+
+  #applyFrame(peer: string, { session: nonce, epoch, writes, ...order }: Frame): CommandResult {
+    if (epoch !== this.#head.epoch) return "refused";
+    const session = sessionKey(peer, nonce);
+    const { sequence } = order;
+    const position = ++this.#head.version;
+    const verdict = this.#sessions.admit({ session, ...order }, position);
+    if (verdict === "gap") return "refused";
+    if (verdict === "stale") return "forgotten";
+    if (verdict === "duplicate") {
+      const answer = this.#sessions.lookUp(session, sequence);
+      return typeof answer === "string" ? "forgotten" : answer.outcomes;
+    }
+    const outcomes = writes.map((write) => this.#applyWrite(write, peer));
+    this.#sessions.answer(session, { sequence, position, outcomes });
+    return outcomes;
+  }
+
+  /** Applies one atomic write, and returns its encoded outcome. */
+  #applyWrite(bytes: Uint8Array, peer: string): Uint8Array {
+    const context = this.#context(peer);
+    let collection: CollectionRef | undefined;
+    let outcome: Uint8Array;
+    try {
+      const outputs = decodeWrite(bytes).map((named) => {
+        collection = named.collection;
+        return context.call(this.#registry.resolve(named));
+      });
+      outcome = checkedSize(encodeSuccess([context.version], outputs));
+    } catch (error) {
+      this.store.rollback();
+      return encodeFailure(this.#refusal(error, collection));
+    }
+    this.#host.changed(this, this.store.commit());
+    return outcome;
+  }
+
+  /** The context of the next write, which gets the next version. */
+  #context(peer: string): WriteContext {
+    const { store } = this;
+    const head = this.#head;
+    const version = ++head.version;
+    const context: WriteContext = {
+      version,
+      peer,
+      now: head.now,
+      wallMs: this.#wallMs,
+      epoch: head.epoch,
+      graceUntil: head.graceUntil,
+      collections: () => store.list(),
+      has: (ref) => store.has(ref),
+      nextToken: () => ++head.version,
+      table: (ref) => {
+        this.#registry.kindOf(ref);
+        return new WritableTable(store, ref, version, head.now);
+      },
+      create: (ref) => void store.create(ref),
+      drop: (ref) => {
+        const collection = store.find(ref);
+        if (collection !== undefined) store.drop(collection, version);
+      },
+      leaseEnded: (lease) => {
+        // The collection may have been dropped while the lease was held, and its name may be in other use now.
+        if (!store.has(lease.collection)) return;
+        const table = context.table(lease.collection);
+        this.#registry.kindOf(lease.collection).leaseEnded?.(table, lease, context);
+      },
+      call: <Output>({ collection, operation, input }: Call<Output>) =>
+        operation.run(context.table(collection), input, context, collection),
+    };
+    return context;
+  }
+
+  /** The error that a client gets for what an operation threw. Its text is the same on every data node. */
+  #refusal(error: unknown, collection: CollectionRef | undefined): MosaikError {
+    const name = collection?.name.slice(0, 256);
+    const subject = name === undefined ? "" : `collection "${name}": `;
+    if (isMosaikError(error)) {
+      const { code, detail, message, data } = error;
+      const text = subject + message.slice(0, 2_048);
+      return new MosaikError(code, text, { detail, data: { ...data, collection: name } });
+    }
+    this.#host.failed(error);
+    const message = `${subject}the operation failed unexpectedly and changed nothing; see the log of a data node`;
+    return new MosaikError("REJECTED", message, { data: { collection: name } });
+  }
+}
+
+/** The key of a session. Half of it is the client's peer id, so a client cannot use the session of another client. */
+function sessionKey(peer: string, nonce: Uint8Array): string {
+  let key = "";
+  for (let at = 0; at < 4; at++) {
+    const ofPeer = Number.parseInt(peer.slice(4 * at, 4 * at + 4), 16);
+    key += String.fromCharCode(ofPeer, ((nonce[2 * at] ?? 0) << 8) | (nonce[2 * at + 1] ?? 0));
+  }
+  return key;
+}
+
+function checkedSize(outcome: Uint8Array): Uint8Array {
+  const bytes = outcome.byteLength;
+  if (bytes <= resultBytesMax) return outcome;
+  const message = `the result has ${bytes} bytes, but at most ${resultBytesMax} are allowed; ask for less at a time`;
+  throw new MosaikError("TOO_LARGE", message, { data: { bytes } });
+}

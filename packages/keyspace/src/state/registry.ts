@@ -1,0 +1,53 @@
+import { invariant, MosaikError } from "@mosaik/primitives";
+import * as v from "valibot";
+import { collectionNameMax, reservedPrefix } from "../config.ts";
+import { commonOperations } from "../kinds/common.ts";
+import type { AnyOperation, Call, CollectionRef, Kind } from "../operation.ts";
+import type { NamedCall } from "../wire.ts";
+
+/** Finds the kinds and operations that requests name, and checks the requests against them. */
+export class Registry {
+  readonly #kinds = new Map<string, { kind: Kind; operations: Map<string, AnyOperation> }>();
+
+  constructor(kinds: readonly Kind[]) {
+    for (const kind of kinds) {
+      const all = [...commonOperations, ...kind.operations];
+      const operations = new Map(all.map((operation) => [operation.name, operation]));
+      invariant(operations.size === all.length, "the operations of a kind have different names");
+      this.#kinds.set(kind.name, { kind, operations });
+    }
+  }
+
+  /** @throws `UNSUPPORTED` for an unknown kind; `INVALID_VALUE` for a name or codec that it cannot have. */
+  kindOf({ name, kind: kindName, codec }: CollectionRef): Kind {
+    const kind = this.#kinds.get(kindName)?.kind;
+    if (kind === undefined) throw unsupported(`the kind "${kindName}"`);
+    if (name.length === 0 || Math.max(name.length, codec.length) > collectionNameMax) {
+      const message = `its name must have 1 to ${collectionNameMax} characters, and its codec no more`;
+      throw new MosaikError("INVALID_VALUE", message);
+    }
+    if (name.startsWith(reservedPrefix) !== (kind.isInternal === true)) {
+      const message = `names that begin with "${reservedPrefix}" are reserved for mosaik's own collections`;
+      throw new MosaikError("INVALID_VALUE", message);
+    }
+    return kind;
+  }
+
+  /** @throws as `kindOf`; `UNSUPPORTED` for an unknown operation; `INVALID_VALUE` for input that it does not take. */
+  resolve({ collection, operation: name, input }: NamedCall): Call {
+    const operation = this.#kinds.get(this.kindOf(collection).name)?.operations.get(name);
+    if (operation === undefined)
+      throw unsupported(`the operation "${name}" of a ${collection.kind}`);
+    const parsed = v.safeParse(operation.input, input, { abortEarly: true });
+    if (parsed.success) return { collection, operation, input: parsed.output };
+    // Only the path of the issue is passed on. Its text may differ between releases, and all data nodes must agree.
+    const field = v.getDotPath(parsed.issues[0]) ?? "input";
+    throw new MosaikError("INVALID_VALUE", `"${field}" of ${name} is not valid`, {
+      data: { field },
+    });
+  }
+}
+
+function unsupported(what: string): MosaikError {
+  return new MosaikError("UNSUPPORTED", `the data nodes do not know ${what}; upgrade them first`);
+}

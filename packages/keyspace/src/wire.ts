@@ -1,0 +1,357 @@
+import {
+  cborCodec,
+  type Digest,
+  defineMessage,
+  digest,
+  type ErrorCode,
+  type ErrorDetail,
+  fail,
+  MosaikError,
+  ok,
+  type Result,
+} from "@mosaik/primitives";
+import { defineProtocol, type Link, type Protocol } from "@mosaik/transport";
+import * as v from "valibot";
+import { messageBytesMax, messageBytesTarget } from "./config.ts";
+import {
+  bytesSchema,
+  type Call,
+  type CollectionRef,
+  collectionSchema,
+  counterSchema,
+  keySchema,
+} from "./operation.ts";
+import type { Entry, Key } from "./table.ts";
+
+/** The offer by which a data node is found in the catalog. */
+export const dataNodeOffer: { readonly kind: string; readonly id: Digest } = {
+  kind: "keyspace",
+  id: digest("mosaik/keyspace"),
+};
+
+/** Encodes plain data. @throws `INVALID_VALUE` for anything else. */
+export function encodeData(value: unknown): Uint8Array {
+  return cborCodec.encode(value);
+}
+
+/** Decodes what {@link encodeData} wrote. The caller names the type that it wrote. @throws `INVALID_VALUE`. */
+export function decodeData<Value = unknown>(bytes: Uint8Array): Value {
+  const decoded = cborCodec.decode(bytes);
+  if (!decoded.ok) throw decoded.error;
+  return decoded.value as Value;
+}
+
+/** A call as it travels: its operation is still a name, and its input is not checked yet. */
+export interface NamedCall {
+  readonly collection: CollectionRef;
+  readonly operation: string;
+  readonly input: unknown;
+}
+
+/** Turns a call into plain data. */
+export function packCall({ collection, operation, input }: Call): unknown {
+  return [collection.name, collection.kind, collection.codec, operation.name, input];
+}
+
+/** Reads what {@link packCall} made. @throws `INVALID_VALUE` if it is malformed. */
+export function unpackCall(packed: unknown): NamedCall {
+  const [name, kind, codec, operation, input]: unknown[] = Array.isArray(packed) ? packed : [];
+  if (
+    typeof name !== "string" ||
+    typeof kind !== "string" ||
+    typeof codec !== "string" ||
+    typeof operation !== "string"
+  ) {
+    throw malformed();
+  }
+  return { collection: { name, kind, codec }, operation, input };
+}
+
+/** Encodes the calls of one atomic write. */
+export function encodeWrite(calls: readonly Call[]): Uint8Array {
+  return encodeData(calls.map(packCall));
+}
+
+/** @throws `INVALID_VALUE` if the bytes are malformed. */
+export function decodeWrite(bytes: Uint8Array): NamedCall[] {
+  const calls = decodeData(bytes);
+  if (!Array.isArray(calls)) throw malformed();
+  return calls.map(unpackCall);
+}
+
+/** The point in the history of the key space at which a read took place. Later reads can ask for the same point. */
+export interface ReadPoint {
+  readonly version: number;
+  /** The time of the key space that was committed at that version. */
+  readonly committedAt: number;
+  /** The time at which the read was made, which is later if nothing was written for a while. */
+  readonly readAt: number;
+}
+
+/** Encodes a read, which is made at `point` if that is given, and at the present version otherwise. */
+export function encodeRead(call: Call, point: ReadPoint | undefined): Uint8Array {
+  const at = point === undefined ? [] : [point.version, point.committedAt, point.readAt];
+  return encodeData([packCall(call), ...at]);
+}
+
+/** @throws `INVALID_VALUE` if the bytes are malformed. */
+export function decodeRead(bytes: Uint8Array): { call: NamedCall; point: ReadPoint | undefined } {
+  const parts = decodeData(bytes);
+  if (!Array.isArray(parts)) throw malformed();
+  const [packed, version, committedAt, readAt]: unknown[] = parts;
+  const hasPoint =
+    typeof version === "number" && typeof committedAt === "number" && typeof readAt === "number";
+  return {
+    call: unpackCall(packed),
+    point: hasPoint ? { version, committedAt, readAt } : undefined,
+  };
+}
+
+/** Encodes the outcome of a request that succeeded: some numbers about it, and the outputs of its calls. */
+export function encodeSuccess(numbers: readonly number[], outputs: readonly unknown[]): Uint8Array {
+  // CBOR as we use it has no `undefined`, so each output travels in a list, which is empty for `undefined`.
+  return encodeData([
+    true,
+    numbers,
+    ...outputs.map((output) => (output === undefined ? [] : [output])),
+  ]);
+}
+
+/** Encodes the outcome of a request that was refused. */
+export function encodeFailure({ code, message, detail, data }: MosaikError): Uint8Array {
+  return encodeData([false, { code, message: message.toWellFormed(), detail, data }]);
+}
+
+interface PackedError {
+  readonly code: ErrorCode;
+  readonly message: string;
+  readonly detail?: ErrorDetail;
+  readonly data: Record<string, unknown>;
+}
+
+/** Decodes an outcome that a data node has sent. */
+export function decodeOutcome(
+  bytes: Uint8Array,
+): Result<{ numbers: readonly number[]; outputs: unknown[] }, MosaikError> {
+  const outcome = decodeData<[true, number[], ...unknown[][]] | [false, PackedError]>(bytes);
+  if (!outcome[0]) {
+    const { code, message, detail, data } = outcome[1];
+    return fail(new MosaikError(code, message, { detail, data }));
+  }
+  const [, numbers, ...outputs] = outcome;
+  return ok({ numbers, outputs: outputs.map(([output]) => output) });
+}
+
+/** A change of a collection, as a watch receives it. */
+export type Change =
+  | { readonly kind: "put"; readonly version: number; readonly key: Key; readonly entry: Entry }
+  | { readonly kind: "deleted" | "expired"; readonly version: number; readonly key: Key }
+  | { readonly kind: "cleared"; readonly version: number };
+
+type PackedChange =
+  | [kind: "put", version: number, key: Key, value: Uint8Array, expiresAt: number]
+  | [kind: "deleted" | "expired", version: number, key: Key]
+  | [kind: "cleared", version: number];
+
+/** Encodes changes for a `changes` message. */
+export function encodeChanges(changes: readonly Change[]): Uint8Array {
+  return encodeData(
+    changes.map((change): PackedChange => {
+      if (change.kind === "cleared") return [change.kind, change.version];
+      if (change.kind !== "put") return [change.kind, change.version, change.key];
+      return [change.kind, change.version, change.key, change.entry.value, change.entry.expiresAt];
+    }),
+  );
+}
+
+/** Decodes the changes of a `changes` message. */
+export function decodeChanges(bytes: Uint8Array): Change[] {
+  return decodeData<PackedChange[]>(bytes).map((packed): Change => {
+    if (packed[0] === "cleared") return { kind: packed[0], version: packed[1] };
+    if (packed[0] !== "put") return { kind: packed[0], version: packed[1], key: packed[2] };
+    const [kind, version, key, value, expiresAt] = packed;
+    return { kind, version, key, entry: { value, version, expiresAt } };
+  });
+}
+
+function malformed(): MosaikError {
+  return new MosaikError("INVALID_VALUE", "the request is malformed", { detail: "malformed" });
+}
+
+/** Writes that a client sends together. Data nodes apply the frames of a session in order, each at most once. */
+export interface Frame {
+  /** Eight random bytes, which identify the session together with the client's peer id. */
+  readonly session: Uint8Array;
+  readonly sequence: number;
+  /** The client needs no results up to this sequence, and will not send those frames again. */
+  readonly settled: number;
+  /** A version from before the client first sent any frame whose outcome it still does not know. */
+  readonly givenAt: number;
+  /** The epoch that the frame is meant for. It has no effect in another epoch. */
+  readonly epoch: number;
+  /** Each write is atomic by itself; see {@link encodeWrite}. */
+  readonly writes: readonly Uint8Array[];
+}
+
+/**
+ * Why a frame has no results.
+ *
+ * - `refused`: this transmission had no effect. Send it again.
+ * - `uncertain`: this transmission may have had an effect. Send it again to find out.
+ * - `forgotten`: this transmission had no effect, and the data nodes no longer know what became of earlier ones.
+ */
+export type FrameFailure = "refused" | "uncertain" | "forgotten";
+
+/** What a data node says about itself. */
+export interface DataNodeStatus {
+  /** Why it cannot serve requests, with the remedy. It is absent if the data node is ready. */
+  readonly problem?: string | undefined;
+  /** The peer id of the leader, if there is one. */
+  readonly leader?: string | undefined;
+  /** The id that the key space got when it was first started. Backups keep it. */
+  readonly origin: string;
+  readonly isDurable: boolean;
+  readonly epoch: number;
+  readonly version: number;
+  /** Whether every watch that has started on this link has received all its changes up to `version`. */
+  readonly areWatchesCurrent: boolean;
+  /** The time of the key space, and the wall-clock time that the data nodes agree on. */
+  readonly now: number;
+  readonly wallMs: number;
+}
+
+/** An encoded request or outcome, with the number that its client gave to the request. */
+export type Numbered = readonly [id: number, bytes: Uint8Array];
+
+/** A message of a client to a data node. */
+export type Request =
+  | { readonly kind: "ping" }
+  | { readonly kind: "write"; readonly id: number; readonly frame: Frame }
+  | { readonly kind: "read"; readonly reads: readonly Numbered[] }
+  | {
+      readonly kind: "watch";
+      readonly id: number;
+      readonly collection: CollectionRef;
+      readonly prefix: Key;
+      readonly after?: number | undefined;
+    }
+  | { readonly kind: "unwatch"; readonly id: number }
+  /** Asked by another data node. */
+  | { readonly kind: "what-time"; readonly round: number };
+
+/** A message of a data node to a client. */
+export type Reply =
+  | { readonly kind: "status"; readonly status: DataNodeStatus }
+  /** Outcomes of the writes of a frame, numbered by their place in it. A frame may need several messages. */
+  | { readonly kind: "written"; readonly id: number; readonly outcomes: readonly Numbered[] }
+  | {
+      readonly kind: "not-written";
+      readonly id: number;
+      readonly failure: FrameFailure;
+      readonly version: number;
+    }
+  | { readonly kind: "answers"; readonly answers: readonly Numbered[] }
+  | { readonly kind: "not-read"; readonly ids: readonly number[] }
+  /** Changes of a watch. It now has all changes up to `version`; those of a later version are incomplete. */
+  | {
+      readonly kind: "changes";
+      readonly id: number;
+      readonly version: number;
+      readonly changes: Uint8Array;
+    }
+  /** The watch has missed changes, and continues after `version`. */
+  | { readonly kind: "resync"; readonly id: number; readonly version: number }
+  | { readonly kind: "time"; readonly round: number; readonly wallMs: number };
+
+/** Any message of the protocol. */
+export type Message = Request | Reply;
+
+const numbered = v.array(v.tuple([counterSchema, bytesSchema]));
+const id = counterSchema;
+const version = counterSchema;
+
+const messageSchema: v.GenericSchema<unknown, Message> = v.variant("kind", [
+  v.object({
+    kind: v.literal("write"),
+    id,
+    frame: v.object({
+      session: v.pipe(v.instance(Uint8Array), v.length(8)),
+      sequence: counterSchema,
+      settled: counterSchema,
+      givenAt: version,
+      epoch: version,
+      writes: v.array(bytesSchema),
+    }),
+  }),
+  v.object({ kind: v.literal("written"), id, outcomes: numbered }),
+  v.object({ kind: v.literal("read"), reads: numbered }),
+  v.object({ kind: v.literal("answers"), answers: numbered }),
+  v.object({ kind: v.literal("changes"), id, version, changes: bytesSchema }),
+  v.object({ kind: v.literal("ping") }),
+  v.object({
+    kind: v.literal("status"),
+    status: v.object({
+      problem: v.optional(v.string()),
+      leader: v.optional(v.string()),
+      origin: v.string(),
+      isDurable: v.boolean(),
+      epoch: version,
+      version,
+      areWatchesCurrent: v.boolean(),
+      now: v.number(),
+      wallMs: v.number(),
+    }),
+  }),
+  v.object({ kind: v.literal("what-time"), round: counterSchema }),
+  v.object({ kind: v.literal("time"), round: counterSchema, wallMs: v.number() }),
+  v.object({
+    kind: v.literal("watch"),
+    id,
+    collection: collectionSchema,
+    prefix: keySchema,
+    after: v.optional(version),
+  }),
+  v.object({ kind: v.literal("unwatch"), id }),
+  v.object({ kind: v.literal("resync"), id, version }),
+  v.object({
+    kind: v.literal("not-written"),
+    id,
+    failure: v.picklist(["refused", "uncertain", "forgotten"]),
+    version,
+  }),
+  v.object({ kind: v.literal("not-read"), ids: v.array(id) }),
+]);
+
+/** The protocol between a client and a data node. */
+export const KeyspaceProtocol: Protocol<Message, Record<never, number>> = defineProtocol(
+  "keyspace",
+  {
+    version: 1,
+    message: defineMessage("keyspace", { bytesMax: messageBytesMax, schema: messageSchema }),
+  },
+);
+
+/** A link between a client and a data node. */
+export type KeyspaceLink = Link<Message, Record<never, number>>;
+
+/** Cuts items into consecutive parts that each fit into a message. There is always at least one part. */
+export function inParts<Item>(items: readonly Item[], bytesOf: (item: Item) => number): Item[][] {
+  let part: Item[] = [];
+  const parts = [part];
+  let bytes = 0;
+  for (const item of items) {
+    if (bytes >= messageBytesTarget) {
+      part = [];
+      parts.push(part);
+      bytes = 0;
+    }
+    part.push(item);
+    bytes += bytesOf(item);
+  }
+  return parts;
+}
+
+/** The size of a numbered item in a message. */
+export function numberedBytes([, bytes]: Numbered): number {
+  return bytes.byteLength + 16;
+}
