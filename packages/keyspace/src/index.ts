@@ -13,6 +13,18 @@ export {
   checkCollectionName,
   type TransactionExecutor,
 } from "./definition.ts";
+export {
+  type CollectionKey,
+  decodeKey,
+  decodeKeyAt,
+  encodeKey,
+  encodeKeyPrefix,
+  isCollectionKey,
+} from "./encoding/key-format.ts";
+export { type KeyPrefix, type KeyRange, Keys } from "./encoding/keys.ts";
+export { formatKey, formatValue, parseKey, parseValue } from "./encoding/text.ts";
+export { decodeValue, encodeValue, findCodec, showValue } from "./encoding/value-format.ts";
+export { type Expected, Values } from "./encoding/values.ts";
 export type { Keyspace } from "./keyspace.ts";
 export { countEntries, getEntry, type Page, readPage } from "./kinds/common.ts";
 export type { Open } from "./open.ts";

@@ -1,0 +1,73 @@
+import { encodeUtf8, superjsonCodec, superjsonText } from "@mosaik/primitives";
+import { type CollectionKey, isCollectionKey } from "./key-format.ts";
+
+/** Formats a key for people, as JSON. A bigint is written as in JavaScript, such as `7n`. */
+export function formatKey(key: CollectionKey): string {
+  if (typeof key === "bigint") return `${key}n`;
+  if (typeof key === "object") return `[${key.map(formatKey).join(",")}]`;
+  return Number.isFinite(key) || typeof key !== "number" ? JSON.stringify(key) : String(key);
+}
+
+/** Parses a key as {@link formatKey} writes it. Any other text is taken as a string, so `ann` needs no quotes. */
+export function parseKey(text: string): CollectionKey {
+  const key = keyFromJson(text);
+  return isCollectionKey(key) ? key : text;
+}
+
+/**
+ * Formats a value for people, as JSON if possible and as superjson (`{"json":…,"meta":…}`) otherwise. Returns
+ * `undefined` if superjson cannot represent it either.
+ */
+export function formatValue(value: unknown): string | undefined {
+  try {
+    const text = superjsonText(value);
+    const isPlain = text.startsWith(head) && Object.keys(JSON.parse(text)).length === 1;
+    return isPlain && !isEnvelope(value) ? text.slice(head.length, -1) : text;
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * Parses a value from JSON or superjson.
+ *
+ * @throws SyntaxError if the text is neither.
+ */
+export function parseValue(text: string): unknown {
+  const value: unknown = JSON.parse(text);
+  const decoded = superjsonCodec.decode(encodeUtf8(isEnvelope(value) ? text : `${head}${text}}`));
+  if (decoded.ok) return decoded.value;
+  throw new SyntaxError(decoded.error.message);
+}
+
+/** The start of every value in superjson. */
+const head = '{"json":';
+
+/** True if a value looks like superjson: an object with `json`, and at most `meta` in addition. */
+function isEnvelope(value: unknown): boolean {
+  if (typeof value !== "object" || value === null || !Object.hasOwn(value, "json")) return false;
+  return Object.keys(value).every((name) => name === "json" || name === "meta");
+}
+
+function keyFromJson(text: string): CollectionKey | undefined {
+  try {
+    // Numbers without a JSON form are wrapped in an object.
+    const marked = text.replace(/"(?:[^"\\]|\\.)*"|-?(?:\d+n|Infinity)/g, (part) =>
+      part.startsWith('"') ? part : `{"number":"${part}"}`,
+    );
+    return keyIn(JSON.parse(marked));
+  } catch {
+    return undefined;
+  }
+}
+
+function keyIn(value: unknown): CollectionKey | undefined {
+  if (Array.isArray(value)) {
+    const parts = value.map(keyIn);
+    return parts.every((part) => part !== undefined) ? parts : undefined;
+  }
+  if (typeof value !== "object" || value === null)
+    return isCollectionKey(value) ? value : undefined;
+  const number = "number" in value ? String(value.number) : "";
+  return number.endsWith("n") ? BigInt(number.slice(0, -1)) : Number(number);
+}

@@ -1,0 +1,80 @@
+import {
+  type Codec,
+  cborCodec,
+  fail,
+  jsonCodec,
+  MosaikError,
+  ok,
+  type Result,
+  rawCodec,
+  superjsonCodec,
+} from "@mosaik/primitives";
+
+/**
+ * The first byte of a stored value says what follows: the bytes of the collection's codec, or a float of 64 bits.
+ * Numbers have a form of their own so that data nodes can increment them without knowing any codec.
+ */
+const tags = { codec: 0, number: 1 } as const;
+const numberBytes = 9;
+const scratch = new DataView(new ArrayBuffer(8));
+
+/** The stored form of a finite number. */
+export function encodeNumberValue(value: number): Uint8Array {
+  const bytes = new Uint8Array(numberBytes);
+  bytes[0] = tags.number;
+  scratch.setFloat64(0, value);
+  for (let at = 1; at < numberBytes; at++) bytes[at] = scratch.getUint8(at - 1);
+  return bytes;
+}
+
+/** The number that a stored value holds, or `undefined` if it holds anything else. */
+export function decodeNumberValue(bytes: Uint8Array): number | undefined {
+  if (bytes[0] !== tags.number || bytes.byteLength !== numberBytes) return undefined;
+  for (let at = 1; at < numberBytes; at++) scratch.setUint8(at - 1, bytes[at] ?? 0);
+  return scratch.getFloat64(0);
+}
+
+/** The stored form of bytes that a codec has written. */
+export function wrapCodecBytes(encoded: Uint8Array): Uint8Array {
+  const bytes = new Uint8Array(1 + encoded.byteLength);
+  bytes[0] = tags.codec;
+  bytes.set(encoded, 1);
+  return bytes;
+}
+
+/** The stored form of a value, without any schema. @throws `INVALID_VALUE` if the codec cannot encode it. */
+export function encodeValue(codec: Codec, value: unknown): Uint8Array {
+  const isNumber = typeof value === "number" && Number.isFinite(value);
+  return isNumber ? encodeNumberValue(value) : wrapCodecBytes(codec.encode(value));
+}
+
+/** Decodes a stored value without any schema. The result shares no memory with the bytes. */
+export function decodeValue(codec: Codec, bytes: Uint8Array): Result<unknown, MosaikError> {
+  const number = decodeNumberValue(bytes);
+  if (number !== undefined) return ok(number);
+  if (bytes[0] !== tags.codec) {
+    const message = "the stored bytes are not an encoded value";
+    return fail(new MosaikError("INVALID_VALUE", message, { detail: "malformed" }));
+  }
+  // Other codecs may return views of their input, through which a caller could change a replica.
+  const encoded = bytes.subarray(1);
+  return codec.decode(codec === superjsonCodec ? encoded : new Uint8Array(encoded));
+}
+
+/** The codec with this id, among the `others` and those that mosaik always includes. */
+export function findCodec(id: string, others: readonly Codec[] = []): Codec | undefined {
+  return [...others, superjsonCodec, jsonCodec, cborCodec, rawCodec].find(
+    (codec) => codec.id === id,
+  );
+}
+
+/**
+ * A stored value for tools, which have no schema and know only the id of the codec. Returns `undefined` if the codec
+ * is unknown or cannot decode the bytes.
+ */
+export function showValue(codecId: string, bytes: Uint8Array, others?: readonly Codec[]): unknown {
+  const codec = findCodec(codecId, others);
+  if (codec === undefined) return decodeNumberValue(bytes);
+  const decoded = decodeValue(codec, bytes);
+  return decoded.ok ? decoded.value : undefined;
+}

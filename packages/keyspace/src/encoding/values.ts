@@ -1,0 +1,125 @@
+import {
+  type Codec,
+  copyValue,
+  isPlainData,
+  isSameValue,
+  prepareValue,
+  type Schema,
+  superjsonCodec,
+  validate,
+} from "@mosaik/primitives";
+import { invalid, type Place, unreadable } from "./errors.ts";
+import type { CollectionKey } from "./key-format.ts";
+import { decodeValue, encodeValue, wrapCodecBytes } from "./value-format.ts";
+
+/** The value that a comparison expects. Created by {@link Values.expect}. */
+export interface Expected {
+  /** The bytes that this release would store for it, if they follow from the value. */
+  readonly bytes: Uint8Array | undefined;
+  /**
+   * Whether this node reads stored bytes as the expected value. They may differ from `bytes` in the order of fields,
+   * because the schema converts values, or because another release wrote them without a newer field.
+   */
+  matches(stored: Uint8Array): boolean;
+}
+
+/**
+ * Validates, encodes and decodes the values of one collection. Data nodes never see a schema, so releases with
+ * different schemas can share a collection. Errors name the collection, the field and, if it is given, the key.
+ */
+export class Values<Value> {
+  /** The id of the codec, for the `CollectionRef`. */
+  readonly codecId: string;
+  readonly #collection: string;
+  readonly #schema: Schema<Value> | undefined;
+  readonly #codec: Codec;
+  readonly #field: string;
+
+  /**
+   * @param schema - without a schema, every value that the codec can encode is accepted.
+   * @param field - what errors call a value.
+   */
+  constructor(
+    collection: string,
+    schema: Schema<Value> | undefined,
+    codec: Codec = superjsonCodec,
+    field = "value",
+  ) {
+    this.codecId = codec.id;
+    this.#collection = collection;
+    this.#schema = schema;
+    this.#codec = codec;
+    this.#field = field;
+  }
+
+  /**
+   * Validates and encodes an input of the schema, so that readers get its output, transformed exactly once.
+   *
+   * @throws `INVALID_VALUE`, also for `undefined`, which stands for a missing entry everywhere.
+   */
+  encode(input: unknown, key?: CollectionKey): Uint8Array {
+    const bytes = this.encodeOptional(input, key);
+    if (bytes === undefined) throw invalid(this.#place(key), "it must not be undefined");
+    return bytes;
+  }
+
+  /** Like `encode`, but returns `undefined` if that is what the schema makes of the input. */
+  encodeOptional(input: unknown, key?: CollectionKey): Uint8Array | undefined {
+    try {
+      const { value, encodedInput } = prepareValue(this.#schema, this.#codec, input);
+      if (value === undefined) return undefined;
+      return encodedInput === undefined
+        ? encodeValue(this.#codec, value)
+        : wrapCodecBytes(encodedInput);
+    } catch (error) {
+      throw invalid(this.#place(key), error);
+    }
+  }
+
+  /** A new copy of a stored value, as the schema of this node reads it. @throws `UNREADABLE_VALUE`. */
+  decode(bytes: Uint8Array, key?: CollectionKey): Value {
+    const decoded = decodeValue(this.#codec, bytes);
+    const read = decoded.ok && this.#schema ? validate(this.#schema, decoded.value) : decoded;
+    if (!read.ok) throw unreadable(this.#place(key), read.error);
+    return read.value as Value; // the output of the schema
+  }
+
+  /**
+   * Takes the value that a comparison expects. The caller has read it, so it is an output of the schema and must not be
+   * converted again.
+   *
+   * @throws `INVALID_VALUE` if it cannot be compared.
+   */
+  expect(value: unknown, key?: CollectionKey): Expected {
+    const place = { ...this.#place(key), field: `expected ${this.#field}` };
+    const copy = copyValue(value);
+    const validated = this.#schema && validate(this.#schema, copyValue(value));
+    const isOwnInput =
+      validated === undefined || (validated.ok && isSameValue(validated.value, value));
+    if (!isOwnInput && !isPlainData(value)) {
+      throw invalid(place, "it contains an instance of a class, which cannot be compared");
+    }
+    const matches = (stored: Uint8Array): boolean => {
+      try {
+        return isSameValue(this.decode(stored), copy);
+      } catch {
+        // This node cannot read the stored value, so the caller must be expecting another one.
+        return false;
+      }
+    };
+    if (!isOwnInput) return { bytes: undefined, matches };
+    try {
+      return { bytes: encodeValue(this.#codec, validated?.ok ? validated.value : copy), matches };
+    } catch (error) {
+      throw invalid(place, error);
+    }
+  }
+
+  #place(key: CollectionKey | undefined): Place {
+    return {
+      collection: this.#collection,
+      field: this.#field,
+      ...(key !== undefined && { key }),
+    };
+  }
+}
