@@ -349,8 +349,9 @@ export class Nemesis {
     // A node without its disk has forgotten the genesis record: all others must know it.
     if (!checker.isOnline() || this.#sim.swarm.founders === 1) return;
     // A member that runs twice distrusts its own data (R19): with this disk, two of three may be lost.
+    // A twin that is down counts too, since it starts again until it is thrown away.
     const runsTwice = (one: SimNode): boolean =>
-      this.#sim.twinsOf(one).filter(({ isUp }) => isUp).length > 1;
+      this.#sim.twinsOf(one).filter(({ isRemoved }) => !isRemoved).length > 1;
     if (this.#sim.nodes.some(runsTwice)) checker.mayStop = true;
     if (isDamage) checker.damaged(node);
     node.crash("dropped");
