@@ -280,23 +280,6 @@ export const bondLimits = {
   announceDelayMs: 200,
 } as const;
 
-/**
- * First and longest pause before an elected function that threw starts again on the same node, ms: time for
- * another node to start it.
- */
-export const electionBackoff = { firstMs: 1_000, longestMs: 60_000, jitter: 0.2 } as const;
-/**
- * Elections without a leader after which nodes that elect one of them begin their group again. A busy
- * machine makes each up to four times as long.
- */
-export const leaderlessElectionsMax = 6;
-/**
- * Time that an elected function has to end after its `signal` has aborted, ms. Then its node leaves the
- * group, since it could be elected again and run nothing, and no longer keeps the node from closing.
- */
-export const electedStopMs = 5_000;
-/** Longest wait for the next time of a schedule before the wall clock is read again, ms: it may be set. */
-export const scheduleWaitMaxMs = 60_000;
 /** Time without a leader after which a group is a problem in the status of the node, ms. */
 export const offlineReportMs = 60_000;
 /** The same before the group has begun: a person who starts its members for the first time waits for it. */

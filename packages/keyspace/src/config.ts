@@ -90,3 +90,15 @@ export const leaseMsMax = 86_400_000;
 export const renewalsPerLease = 8;
 /** The part of its lease that a holder relies on. The rest covers clocks that drift and timers that fire late. */
 export const leaseSafeShare = 0.95;
+
+/** The longest name of a lock, an election or a schedule, in bytes of UTF-8. */
+export const lockNameBytesMax = 512;
+/** How long `node.lock` waits for other holders by default, in milliseconds. */
+export const lockWaitMsDefault = 30_000;
+/** The pause before a node whose elected function has thrown takes part again. */
+export const electionBackoff: BackoffPolicy = { firstMs: 1_000, longestMs: 60_000, jitter: 0.2 };
+/**
+ * How long an elected function may take to end after its signal has aborted, in milliseconds. After that its node gives
+ * up the lease, and no longer waits for the function when it closes.
+ */
+export const electedStopMs = 5_000;

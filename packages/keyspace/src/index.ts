@@ -1,6 +1,9 @@
 export type { Executor, KeyspaceClient, WaitOptions, Written } from "./client/client.ts";
 export type { Lease } from "./client/leases.ts";
 export type { ChangeListener, SubscribeOptions } from "./client/subscriptions.ts";
+export type { ElectionOptions } from "./coordination/campaigns.ts";
+export type { Elections } from "./coordination/elect.ts";
+export type { Leadership, Lock, LockOptions, Locks } from "./coordination/lock.ts";
 export {
   type DataNode,
   type DataNodeOptions,

@@ -1,5 +1,7 @@
 import type { Discovery } from "@mosaik/discovery";
 import type { ServiceFactory } from "@mosaik/transport";
+import { type Elections, electService } from "./coordination/elect.ts";
+import { type Locks, lockService } from "./coordination/lock.ts";
 import { type Keyspace, keyspace } from "./keyspace.ts";
 import { type Open, openService } from "./open.ts";
 
@@ -9,6 +11,10 @@ export interface KeyspaceServices {
   readonly data: Keyspace;
   /** Opens a collection or a queue. */
   readonly open: Open;
+  /** Takes a distributed lock. */
+  readonly lock: Locks;
+  /** Runs a function on one node at a time. */
+  readonly elect: Elections;
 }
 
 /** The factories of {@link KeyspaceServices}. */
@@ -38,5 +44,7 @@ export function keyspaceClient(): KeyspaceFactories {
   return {
     data: keyspace(),
     open: openService(),
+    lock: lockService(),
+    elect: electService(),
   };
 }

@@ -150,11 +150,10 @@ class HeldLease implements Lease {
   start(): void {
     this.#watchExpiry();
     if (this.signal.aborted) return;
-    this.#stopRenewing = every(
-      this.#clock,
-      this.#leaseMs / renewalsPerLease,
-      () => void this.#renew(),
-    );
+    const intervalMs = this.#leaseMs / renewalsPerLease;
+    this.#stopRenewing = every(this.#clock, intervalMs, () => void this.#renew());
+    // A slow grant has used up a part of the lease, and the rest may not last until the first regular renewal.
+    if (this.#safeEnd() - this.#safeUntilMs > intervalMs) void this.#renew();
   }
 
   lose(reason: string): void {

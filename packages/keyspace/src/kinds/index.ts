@@ -1,6 +1,7 @@
 import type { Kind } from "../operation.ts";
 import { catalogKind } from "./common.ts";
 import { leaseKind } from "./leases.ts";
+import { lockKind } from "./locks.ts";
 import { mapKind } from "./plain.ts";
 
 /**
@@ -11,6 +12,7 @@ export const builtInKinds: readonly Kind[] = [
   // mosaik's own
   catalogKind,
   leaseKind,
+  lockKind,
   // the application's
   mapKind,
 ];

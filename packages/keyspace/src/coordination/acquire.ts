@@ -1,0 +1,118 @@
+import { abortable, backoffMs, checkInteger, onAbort, sleep } from "@mosaik/primitives";
+import type { KeyspaceClient } from "../client/client.ts";
+import type { Lease } from "../client/leases.ts";
+import { leaseMsDefault, leaseMsMax, leaseMsMin, retryBackoff } from "../config.ts";
+import { getEntry } from "../kinds/common.ts";
+import { claimKey, claimLock, readClaim } from "../kinds/locks.ts";
+import { type CollectionRef, call } from "../operation.ts";
+import type { Entry, Key } from "../table.ts";
+
+/** Which lock to ask for, and for how long each renewal holds it. */
+export interface LockRequest {
+  readonly collection: CollectionRef;
+  readonly key: Key;
+  readonly leaseMs: number;
+}
+
+/** A place in the queue of a lock. Releasing the lease gives it up. */
+export interface Place {
+  readonly collection: CollectionRef;
+  readonly lease: Lease;
+  /** The fencing token if the lock was free, and `null` otherwise. */
+  readonly token: number | null;
+  /** The version of the write that queued it. */
+  readonly version: number;
+}
+
+/** Returns the option `leaseMs` or its default. @throws `RangeError` if it is out of range. */
+export function checkLeaseMs(leaseMs: number = leaseMsDefault): number {
+  checkInteger("leaseMs", leaseMs, leaseMsMin, leaseMsMax);
+  return leaseMs;
+}
+
+/**
+ * Joins the queue of a lock under a new lease, with one commit.
+ *
+ * @throws as every write; `TIMEOUT` if the lock is taken and `mayWait` is false; the signal's reason. It then leaves
+ * neither a lease nor a place behind.
+ */
+export async function joinQueue(
+  client: KeyspaceClient,
+  request: LockRequest,
+  { mayWait, signal }: { readonly mayWait: boolean; readonly signal: AbortSignal },
+): Promise<Place> {
+  signal.throwIfAborted();
+  const { collection } = request;
+  const granting = client.leases.grant({ ...request, isExclusive: true }, (lease) =>
+    call(collection, claimLock, { lease, mayWait }),
+  );
+  // A write cannot be called back, so a lease that arrives after the caller has left is given back.
+  const giveBack = (): void =>
+    void granting.then(
+      ({ lease }) => lease.release(),
+      () => {},
+    );
+  const { lease, output } = await abortable(granting, signal, giveBack);
+  return { collection, lease, ...output };
+}
+
+/**
+ * Waits until a place has the lock, and returns the fencing token. It returns `undefined` if the lease was lost first.
+ *
+ * @throws the signal's reason; `CLOSED` or `DATA_LOST`. Unless it returns a token, it releases the lease.
+ */
+export async function waitForTurn(
+  client: KeyspaceClient,
+  place: Place,
+  signal: AbortSignal,
+): Promise<number | undefined> {
+  try {
+    const token = place.token ?? (await watchClaim(client, place, signal));
+    signal.throwIfAborted();
+    if (token !== undefined && place.lease.isHeld) return token;
+  } catch (error) {
+    void place.lease.release();
+    throw error;
+  }
+  void place.lease.release();
+  return undefined;
+}
+
+/** Resolves with the token once the claim has one, or with `undefined` once the claim or its lease has ended. */
+async function watchClaim(
+  client: KeyspaceClient,
+  { collection, lease, version }: Place,
+  signal: AbortSignal,
+): Promise<number | undefined> {
+  const { clock, random } = client.context;
+  const key = claimKey(lease.id);
+  const { promise, resolve, reject } = Promise.withResolvers<number | undefined>();
+  const look = (entry: Entry | undefined): void => {
+    const token = entry && readClaim(entry).token;
+    if (token !== null) resolve(token);
+  };
+  // After a resync, the handover may be among the changes that were missed.
+  const readAgain = async (): Promise<void> => {
+    for (let failures = 1; ; failures++) {
+      try {
+        return look(await client.run(call(collection, getEntry, key), { signal: lease.signal }));
+      } catch {
+        await sleep(clock, backoffMs(retryBackoff, failures, random), lease.signal);
+      }
+    }
+  };
+  using _subscription = client.subscribe(
+    collection,
+    { prefix: key, after: version },
+    {
+      changes: (changes) => {
+        const last = changes.at(-1);
+        if (last !== undefined) look(last.kind === "put" ? last.entry : undefined);
+      },
+      resync: () => void readAgain().catch(() => resolve(undefined)),
+      failed: reject,
+    },
+  );
+  using _lost = onAbort(lease.signal, () => resolve(undefined));
+  return await abortable(promise, signal);
+}
