@@ -534,6 +534,9 @@ importers:
         specifier: ^1.5.0
         version: 1.6.0(typescript@6.0.3)
     devDependencies:
+      '@mosaik/storage':
+        specifier: workspace:^
+        version: link:../storage
       '@mosaik/testing':
         specifier: workspace:^
         version: link:../testing

@@ -69,6 +69,16 @@ export const purgeEntriesMax = 256;
 /** A chunk of a snapshot is complete once it holds this many bytes. */
 export const snapshotChunkBytes: number = 128 * KiB;
 
+/**
+ * How long a starting data node that could serve on its own first looks for other data nodes, in milliseconds. It
+ * waits only while it has not reached its seeds, or knows of data nodes that it has not met.
+ */
+export const lookAroundMs = 3_000;
+/** How long two instances of the key space must have met before they are reported, in milliseconds. */
+export const splitReportMs = 10_000;
+/** How often a data node asks those of the other kind (memory or disk) whether they have started, in milliseconds. */
+export const otherKindIntervalMs = 2_000;
+
 /** How often data nodes compare their clocks, in milliseconds. */
 export const clockRoundMs = 1_000;
 /**

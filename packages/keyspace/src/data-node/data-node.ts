@@ -40,12 +40,21 @@ import { ClientLink, type Server } from "./client-link.ts";
 import { LeaderDuties } from "./leader-duties.ts";
 import { LeaseTimers } from "./lease-timers.ts";
 import type { KeyspaceGroup, Member } from "./member.ts";
+import { OtherKeyspaces } from "./other-keyspaces.ts";
 import { Watches } from "./watches.ts";
 
 /** Options of {@link dataNode}. */
 export interface DataNodeOptions {
-  /** The data nodes that start the key space together: their number, or their tags or peer ids. See `groups.join`. */
-  readonly founders: number | readonly string[];
+  /**
+   * The data nodes that start the key space together: their number, or their tags or peer ids (see `groups.join`).
+   *
+   * With `"this-node"` this node starts it alone and at once, **without looking for a running key space by mDNS**.
+   * With `"another-node"` it never starts one. Beside a single founder, a second data node stays a spare that may stop
+   * at any time; with a third, all three vote.
+   */
+  readonly founders: number | readonly string[] | "this-node" | "another-node";
+  /** What the errors of clients advise while the key space has not started. Default: to start the other founders. */
+  readonly remedy?: string | undefined;
   /** Where this data node keeps its log. Default: the storage of the node's groups. */
   readonly storage?: LogStorage | undefined;
   /** The timings of a new key space. Default: a heartbeat every 250 ms, and an election after 1 to 1.5 s of silence. */
@@ -56,6 +65,7 @@ export interface DataNodeOptions {
 
 const optionNames: OptionNames<DataNodeOptions> = {
   founders: true,
+  remedy: true,
   storage: true,
   timings: true,
   tuning: true,
@@ -68,8 +78,19 @@ const keyspaceTimings: Partial<GroupTimings> = {
   electionMaxMs: 1_500,
 };
 
-/** The part of a node that keeps the key space and serves it to clients. */
+/**
+ * The name of the only founder, for `"this-node"` and `"another-node"`. Both must use the same name, because nodes that
+ * disagree about their founders keep each other from starting a group.
+ */
+const loneFounderTag = "mosaik-founder";
+
+/** The part of a node that keeps the key space and serves it to clients: `node.dataNode`. */
 export interface DataNode extends Service {
+  /**
+   * True if this data node serves requests, has caught up, and reaches every voter, so that another data node may be
+   * stopped now. `/readyz` waits for it.
+   */
+  readonly settled: boolean;
   /** This node's membership of the group that replicates the key space. */
   readonly group: Pick<
     KeyspaceGroup,
@@ -101,20 +122,26 @@ export function dataNode(
       let running: RunningDataNode | undefined;
       const machine = keyspaceMachine({
         changed: (source, changes) => running?.changed(source, changes),
-        settled: (source) => running?.settled(source),
+        settled: (source) => running?.applied(source),
         failed: (error) =>
           context.log.error("an operation of the key space failed; please report this", { error }),
       });
+      const { founders, remedy } = options;
+      const named = typeof founders === "string" ? [loneFounderTag] : founders;
+      const hasOneFounder = (typeof named === "number" ? named : named.length) === 1;
       const joining: JoinOptions<Command, CommandResult, null, KeyspaceMachine> = {
-        key: keyspaceGroupKey(context.network),
+        key: keyspaceGroupKey(context.network, storage.durable),
         machine,
         storage,
-        founders: options.founders,
+        founders: named,
         preference: "normal",
         timings: { ...keyspaceTimings, ...options.timings },
-        ...(options.tuning && { tuning: options.tuning }),
+        tuning: { ...(hasOneFounder && { minVoters: 1 }), ...options.tuning },
       };
+      // The group reads the tags when it is joined, and nobody else has any use for this one.
+      if (founders === "this-node") discovery.addTags(loneFounderTag);
       const group = await groups.join(joining);
+      if (founders === "this-node") discovery.removeTags(loneFounderTag);
       const { value: current } = await group.query(null);
       running = new RunningDataNode({
         context,
@@ -122,15 +149,20 @@ export function dataNode(
         group,
         machine: current,
         isDurable: storage.durable,
+        remedy,
       });
       return running;
     },
   };
 }
 
-/** The key of the group of a network's key space. It is no secret: admission to the network is what protects it. */
-export function keyspaceGroupKey(network: NetworkId): GroupKey {
-  return GroupKey.of(encodeId(digest("mosaik/keyspace/group", network)));
+/**
+ * The key of the group of a network's key space. It is no secret: admission to the network is what protects it. Data
+ * nodes in memory have another key than those on disk, so that neither kind ever takes over the other's log.
+ */
+export function keyspaceGroupKey(network: NetworkId, isDurable: boolean): GroupKey {
+  const storage = isDurable ? "disk" : "memory";
+  return GroupKey.of(encodeId(digest("mosaik/keyspace/group", network, storage)));
 }
 
 /** The definition of the state machine. Without a host it serves to read a backup. */
@@ -153,6 +185,7 @@ interface RunningInit {
   readonly group: KeyspaceGroup;
   readonly machine: KeyspaceMachine;
   readonly isDurable: boolean;
+  readonly remedy: string | undefined;
 }
 
 class RunningDataNode implements DataNode, Member, Server {
@@ -164,6 +197,8 @@ class RunningDataNode implements DataNode, Member, Server {
   watches: Watches;
   predecessor: Predecessor = { version: 0, longestLeaseMs: 0 };
   readonly #isDurable: boolean;
+  readonly #remedy: string | undefined;
+  readonly #others: OtherKeyspaces;
   readonly #duties: LeaderDuties;
   readonly #links = new Set<ClientLink>();
   readonly #flush: OncePerTurn;
@@ -172,17 +207,20 @@ class RunningDataNode implements DataNode, Member, Server {
   #announced = "";
   #closing: Promise<void> | undefined;
 
-  constructor({ context, discovery, group, machine, isDurable }: RunningInit) {
+  constructor({ context, discovery, group, machine, isDurable, remedy }: RunningInit) {
     this.context = context;
     this.group = group;
     this.machine = machine;
     this.#isDurable = isDurable;
+    this.#remedy = remedy;
     this.watches = new Watches(machine);
     this.leases = new LeaseTimers(context.clock);
     this.leases.load(machine);
     this.#duties = new LeaderDuties(context, this);
     this.#flush = new OncePerTurn(context.clock, () => this.#review());
     this.clock = new AgreedClock(context, () => this.#flush.schedule());
+    const changed = (): void => this.#flush.schedule();
+    this.#others = new OtherKeyspaces({ context, discovery, group, isDurable, changed });
     this.#resources = [
       context.serve(KeyspaceProtocol, (link) => {
         const served: ClientLink = new ClientLink(link, this, () => this.#links.delete(served));
@@ -199,6 +237,10 @@ class RunningDataNode implements DataNode, Member, Server {
 
   get member(): Member {
     return this;
+  }
+
+  get settled(): boolean {
+    return this.#problem() === undefined && this.group.status.value.settled;
   }
 
   get hasBegun(): boolean {
@@ -227,7 +269,7 @@ class RunningDataNode implements DataNode, Member, Server {
     if (machine === this.machine) for (const change of changes) this.leases.follow(change);
   }
 
-  settled(machine: KeyspaceMachine): void {
+  applied(machine: KeyspaceMachine): void {
     if (machine !== this.machine) this.#replace(machine);
     this.clock.advanceTo(machine.head.now);
     this.#flush.schedule();
@@ -235,7 +277,10 @@ class RunningDataNode implements DataNode, Member, Server {
 
   close(): Promise<void> {
     // Clients are served until the group has handed over, and learn of the next leader from the status meanwhile.
-    this.#closing ??= this.group.close().finally(() => this.#stopServing());
+    this.#closing ??= this.group.close().finally(() => {
+      this.#stopServing();
+      this.#others[Symbol.dispose]();
+    });
     return this.#closing;
   }
 
@@ -262,7 +307,9 @@ class RunningDataNode implements DataNode, Member, Server {
     ]);
     this.watches.flush();
     this.#duties.review();
-    const announced = `${leader} ${this.machine.head.epoch} ${this.#problem()}`;
+    const problem = this.#problem();
+    if (problem === undefined) this.#others.serving();
+    const announced = `${leader} ${this.machine.head.epoch} ${problem}`;
     if (announced === this.#announced) return;
     this.#announced = announced;
     for (const link of this.#links) link.sendStatus();
@@ -273,7 +320,8 @@ class RunningDataNode implements DataNode, Member, Server {
     const status = this.group.status.value;
     if (status.state !== "running")
       return `a data node has stopped: ${status.reason ?? "it was closed"}`;
-    if (!status.online) return whyOffline(status);
+    if (!status.online) return this.#others.refusal ?? whyOffline(status, this.#remedy);
+    if (this.#others.problem !== undefined) return this.#others.problem;
     if (this.clock.stamp() === undefined)
       return "the data nodes have not compared their clocks yet";
     return this.hasBegun ? undefined : "the key space is starting";
@@ -288,8 +336,9 @@ class RunningDataNode implements DataNode, Member, Server {
 }
 
 /** The cause and the remedy for a data node that has no leader, or has not caught up with it. */
-function whyOffline({ members, reason, leader }: GroupStatus): string {
+function whyOffline({ members, reason, leader }: GroupStatus, remedy: string | undefined): string {
   if (reason !== undefined) {
+    if (remedy !== undefined) return `the key space has not started: ${remedy}`;
     return `the key space has not started yet (${reason}); start the other data nodes, or pass founders: 1 to the only one`;
   }
   if (leader !== undefined) return "the data node is still catching up with its leader";

@@ -11,6 +11,7 @@ import type { HttpResponse, HttpServer } from "./http.ts";
 export interface ProbedNode extends Pick<NodeHandle, "closing"> {
   readonly discovery: Pick<Discovery, "joined">;
   readonly groups?: Pick<Groups, "settled">;
+  readonly dataNode?: { readonly settled: boolean } | undefined;
 }
 
 /** Options of {@link serveHealth}. */
@@ -62,10 +63,11 @@ export async function serveHealth(
   });
 }
 
-function readiness({ closing, discovery, groups }: ProbedNode): HttpResponse {
+function readiness({ closing, discovery, groups, dataNode }: ProbedNode): HttpResponse {
   // This comes first: a node that has left all its groups has none that is not settled.
   if (closing.aborted) return text(503, "the node is closing");
   if (!discovery.joined.value) return text(503, "no seed has been reached");
+  if (dataNode?.settled === false) return text(503, "the data node is not settled");
   if (groups?.settled === false) return text(503, "a group or collection is not settled");
   return text(200, "ready");
 }
