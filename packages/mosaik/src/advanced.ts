@@ -94,9 +94,6 @@ export {
 } from "@mosaik/functions";
 export {
   type Answered,
-  type ElectionOptions,
-  type Elections,
-  elections,
   type GroupConditions,
   type GroupMember,
   type GroupSettings,
@@ -110,11 +107,10 @@ export {
   type MemberId,
   noMachine,
   type Preference,
-  type Schedules,
-  schedules,
 } from "@mosaik/groups";
 export { indexedDbStorage } from "@mosaik/groups/browser";
 export { memoryStorage } from "@mosaik/groups/memory";
+export { type DataNode, type DataNodeOptions, dataNode, keyspaceClient } from "@mosaik/keyspace";
 export {
   type Clock,
   type Digest,
@@ -205,5 +201,6 @@ export {
 } from "@mosaik/transport/libp2p";
 export { createMemoryNetwork } from "@mosaik/transport/memory";
 export { blockFiles, checkpointFiles, fileStorage, openDataFolder } from "#platform";
+export type { DataTuning } from "./data-node.ts";
 export type { NodeTuning } from "./node.ts";
 export type { DataFolder, StandardServices } from "./standard-services.ts";

@@ -34,3 +34,6 @@ export function checkpointFiles(): never {
 
 /** Pages share no key with the programs of their machine. */
 export async function localKey(): Promise<undefined> {}
+
+/** Pages have no register of the data nodes on their machine. */
+export async function registerDataNode(): Promise<undefined> {}

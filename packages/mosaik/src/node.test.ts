@@ -47,7 +47,7 @@ test("services are added to the standard services, and may depend on them", asyn
 test("a node with added services keeps the data of its groups in dir", async () => {
   const dir = await mkdtemp(join(tmpdir(), "mosaik-added-"));
   onTestFinished(() => rm(dir, { recursive: true }));
-  await using node = await createNode({ ...loopback, dir, services: { census } });
+  await using node = await createNode({ ...loopback, dir, data: false, services: { census } });
   expect(node.groups.storage.durable).toBe(true);
 });
 

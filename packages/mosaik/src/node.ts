@@ -22,6 +22,7 @@ import {
 // Imported by the name of the package, so that the declarations of `mosaik` refer to those of `mosaik/advanced`. The
 // compiler of an application then knows that module, and can name its types when it writes declarations of its own.
 import type { CheckedServices, ServiceFactories, ServicesOf } from "mosaik/advanced";
+import { checkDataOptions, type DataOptions, type DataTuning, dataNodeOf } from "./data-node.ts";
 import {
   type DataFolder,
   type StandardServices,
@@ -37,6 +38,7 @@ export interface NodeOptions
       "seeds" | "services" | "transport" | "identity" | "onClosed" | "log" | "tuning"
     >,
     Omit<Libp2pTransportOptions, "tuning">,
+    DataOptions,
     StandardServicesOptions {
   /**
    * Addresses of running nodes to connect to first: `host:port`, invites, `ws://` URLs, multiaddrs, or SRV names such
@@ -49,9 +51,10 @@ export interface NodeOptions
    */
   readonly seeds?: readonly string[] | "dht";
   /**
-   * A folder that belongs to this node alone, in Node.js. It keeps the node's identity and the addresses of its peers,
-   * the logs of its groups and collections, the history of streams and the checkpoints of views. Default: none, so all
-   * of this ends with the process.
+   * A folder that belongs to this node alone, in Node.js. It makes the node a **data node**, which keeps the network's
+   * collections, queues, locks and schedules, unless `data` says otherwise. It also keeps the node's identity, the
+   * addresses of its peers, the logs of its groups, the history of streams and the checkpoints of views. Default: none,
+   * so the node is a client, and all of this ends with the process.
    *
    * **Never run a copy of the folder**: two nodes with one identity can cause data loss in groups.
    */
@@ -69,6 +72,8 @@ export interface NodeOptions
 
 /** The `tuning` of {@link createNode}: timings and limits of each part of a node. */
 export interface NodeTuning extends ComposeNodeTuning, StandardServicesTuning {
+  /** Timings and limits of a data node. A client ignores them. */
+  readonly data?: DataTuning | undefined;
   /** Limits of the libp2p transport. */
   readonly transport?: Libp2pTuning | undefined;
 }
@@ -77,13 +82,30 @@ export interface NodeTuning extends ComposeNodeTuning, StandardServicesTuning {
 export interface Node extends NodeHandle, StandardServices {}
 
 /**
- * Starts a node with the standard services: discovery, streams, functions, groups, elections, schedules, collections,
- * history, views and diagnostics. Resolves once the node listens; it joins its network in the background, unless you
- * pass `joinWithinMs`.
+ * Starts a node with the standard services: discovery, streams, functions, shared data (collections, queues,
+ * transactions, locks, elections and schedules), groups, history, views and diagnostics. Resolves once the node
+ * listens; it joins its network in the background, unless you pass `joinWithinMs`.
+ *
+ * Shared data needs at least one data node in the network: a node with `dir`, or with `data: "memory"`. All other nodes
+ * are clients, and the same calls work on both.
  *
  * @throws `TypeError` or `RangeError` if an option is unknown or not valid, or if a name in `services` is taken.
  * It also fails if the node cannot listen, and if `dir` cannot hold data, is used by a running node, or belongs to
- * another `secretKey`. Whatever had started is closed.
+ * another `secretKey`; and with `INCOMPATIBLE` if it would join a data node of this machine that keeps its data in
+ * memory while this one has a disk, or the other way round. Whatever had started is closed.
+ * @example
+ * ```ts
+ * import { createNode, defineMap } from "mosaik";
+ * import { z } from "zod";
+ *
+ * const Accounts = defineMap("accounts", { schema: z.number() });
+ *
+ * // In production: { network, secret, seeds, dir: "./data", founders: 3 } on three machines.
+ * await using server = await createNode({ network: "shop", listen: ["127.0.0.1:0"], data: "memory" });
+ * await using client = await createNode({ network: "shop", seeds: [server.invite()] });
+ * await (await client.open(Accounts)).set("ann", 100);
+ * console.log(await (await server.open(Accounts)).get("ann")); // 100
+ * ```
  * @example
  * ```ts
  * import { createNode } from "mosaik";
@@ -127,6 +149,7 @@ export async function createNode(options: AllOptions): Promise<NodeHandle> {
   } = options;
   const { listen, announce, origins, mdns, relay, viaRelays, webrtc, ...common } = rest;
   const transport = transportOf(options);
+  const dataNode = dataNodeOf(options);
   const log = options.log ?? libp2pLog();
   const dhtSecret = seeds === "dht" ? secretForDht(options) : undefined;
   const data = dir === undefined ? undefined : await openFolder(dir, options.secretKey);
@@ -139,7 +162,7 @@ export async function createNode(options: AllOptions): Promise<NodeHandle> {
       ...(data && { identity: data }),
       log,
       transport,
-      services: addServices(standardServices(data, options, tuning), services),
+      services: addServices(standardServices(data, options, dataNode, tuning), services),
       onClosed: () => rendezvous?.close(),
       tuning: { connections: tuning?.connections, system: tuning?.system },
     });
@@ -195,6 +218,7 @@ const optionNames: OptionNames<AllOptions> = {
 
 const tuningNames: OptionNames<NodeTuning> = {
   connections: true,
+  data: true,
   transport: true,
   discovery: true,
   streams: true,
@@ -212,6 +236,7 @@ function checkNodeOptions(options: AllOptions): void {
   checkType("dir", "the path of a folder", dir, dir === undefined || typeof dir === "string");
   checkType("services", "an object such as { zones: zones() }", services, isRecord(services));
   checkType("diagnostics", "an object such as { readKey }", diagnostics, isRecord(diagnostics));
+  checkDataOptions(options);
 }
 
 function isRecord(value: unknown): boolean {
@@ -238,7 +263,9 @@ function transportOf(options: NodeOptions): TransportFactory {
 }
 
 function addServices(standard: ServiceFactories, added: ServiceFactories = {}): ServiceFactories {
-  const taken = Object.keys(added).find((name) => Object.hasOwn(standard, name));
+  const taken = Object.keys(added).find(
+    (name) => Object.hasOwn(standard, name) || name === "dataNode",
+  );
   if (taken !== undefined) {
     throw new TypeError(
       `services has "${taken}", which every node of createNode() has already: give your service another name, ` +

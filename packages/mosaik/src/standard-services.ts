@@ -7,7 +7,7 @@ import {
 } from "@mosaik/discovery";
 import { type Functions, type FunctionsTuning, functions } from "@mosaik/functions";
 import { type Groups, groups, type LogStorage } from "@mosaik/groups";
-import { dataNode, type KeyspaceServices, keyspaceClient } from "@mosaik/keyspace";
+import { type DataNode, type KeyspaceServices, keyspaceClient } from "@mosaik/keyspace";
 import type { StoredIdentity } from "@mosaik/primitives";
 import {
   type BlockStorage,
@@ -23,6 +23,8 @@ import type { DiagnosticsService } from "@mosaik/transport/advanced";
 
 /** The services that every node of `createNode` has. */
 export interface StandardServices extends KeyspaceServices {
+  /** The part of a data node that keeps the shared data, for operating it. It is `undefined` on a client. */
+  readonly dataNode?: DataNode | undefined;
   /** The peers of the network. */
   readonly discovery: Discovery;
   /** Streams: produce and consume. */
@@ -43,10 +45,6 @@ export interface StandardServices extends KeyspaceServices {
 export interface StandardServicesOptions extends Pick<DiscoveryOptions, "catalog"> {
   /** Who may read the diagnostics of this node and run its actions. Default: programs on this machine may read. */
   readonly diagnostics?: Omit<DiagnosticsOptions, "localKey">;
-  /** Whether this node keeps the shared data. Default: on disk if it has a `dir`, and otherwise not. */
-  readonly data?: "memory" | false;
-  /** The data nodes that start the key space together. */
-  readonly founders?: number | readonly string[];
 }
 
 /** Timings and limits of the standard services. */
@@ -74,7 +72,8 @@ export interface DataFolder extends StoredIdentity {
 /** Creates the factories of the standard services, with the storages of the node's folder if it has one. */
 export function standardServices(
   data: DataFolder | undefined,
-  { catalog, diagnostics: options, data: keeps, founders = 1 }: StandardServicesOptions,
+  { catalog, diagnostics: options }: StandardServicesOptions,
+  dataNode: ServiceFactories[string] | undefined,
   tuning: StandardServicesTuning = {},
 ): ServiceFactories {
   return {
@@ -82,8 +81,7 @@ export function standardServices(
     streams: streams({ tuning: tuning.streams }),
     functions: functions({ tuning: tuning.functions }),
     groups: groups(data && { storage: data.groups }),
-    ...((data !== undefined || keeps === "memory") &&
-      keeps !== false && { dataNode: dataNode({ founders }) }),
+    ...(dataNode && { dataNode }),
     ...keyspaceClient(),
     history: history(data && { storage: data.streams }),
     views: views(data && { storage: data.views }),

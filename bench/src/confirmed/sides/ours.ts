@@ -6,7 +6,7 @@ const local = { network: "bench confirmed", listen: ["127.0.0.1:0"], mdns: false
 
 /** A node that retains the stream in its folder, with the default limits. */
 export async function openKeeper(dir: string): Promise<{ address: string; stored(): number }> {
-  const node = await createNode({ ...local, dir });
+  const node = await createNode({ ...local, dir, data: false });
   const history = await node.history.retain(Items);
   return {
     address: node.invite(),

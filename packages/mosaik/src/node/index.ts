@@ -3,4 +3,5 @@ export { fileStorage } from "@mosaik/groups/node";
 export { localKey } from "@mosaik/storage/node";
 export { blockFiles, checkpointFiles } from "@mosaik/store/node";
 export { openDataFolder } from "./data-folder.ts";
+export { registerDataNode } from "./local-data-nodes.ts";
 export { Rendezvous } from "./rendezvous.ts";

@@ -48,3 +48,8 @@ export function libp2pTransport(options: Libp2pTransportOptions = {}): Transport
     return createLibp2pTransport(settings, context, browserPlatform);
   };
 }
+
+/** Whether a transport with these options looks for other nodes by mDNS. In a browser it never does. */
+export function usesMdns(_options: Libp2pTransportOptions, _hasSeeds: boolean): boolean {
+  return false;
+}

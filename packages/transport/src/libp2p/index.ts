@@ -33,7 +33,7 @@ export function libp2pTransport(options: Libp2pTransportOptions = {}): Transport
   const checked = readOptions(options);
   return async (context) => {
     const { isProtected = true, hasSeeds = true, log } = context;
-    const mdns = options.mdns ?? (!hasSeeds && isLeftToUs(options));
+    const mdns = usesMdns(options, hasSeeds);
     const settings = { ...(isProtected ? checked : forUnprotected(options, checked, log)), mdns };
     const { listen } = settings;
     const isThisMachineOnly =
@@ -43,6 +43,20 @@ export function libp2pTransport(options: Libp2pTransportOptions = {}): Transport
     const { nodePlatform } = await import("./node-platform.ts");
     return createLibp2pTransport({ ...settings, isThisMachineOnly }, context, nodePlatform);
   };
+}
+
+/**
+ * Whether a transport with these options looks for other nodes by mDNS. In a browser it never does.
+ *
+ * @example
+ * ```ts
+ * import { usesMdns } from "@mosaik/transport/libp2p";
+ *
+ * console.log(usesMdns({ listen: ["127.0.0.1:4180"] }, false)); // false
+ * ```
+ */
+export function usesMdns(options: Libp2pTransportOptions, hasSeeds: boolean): boolean {
+  return options.mdns ?? (!hasSeeds && isLeftToUs(options));
 }
 
 /** True if nothing says how this node finds others, or how they find it. */

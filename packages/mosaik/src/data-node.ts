@@ -1,0 +1,225 @@
+import type { Discovery } from "@mosaik/discovery";
+import type { Groups, GroupTimings, GroupTuning } from "@mosaik/groups";
+import { memoryStorage } from "@mosaik/groups/memory";
+import { type DataNode, type DataNodeOptions, dataNode } from "@mosaik/keyspace";
+import {
+  checkInteger,
+  checkOptions,
+  checkType,
+  Deadline,
+  type OptionNames,
+  type PeerId,
+} from "@mosaik/primitives";
+import type { ServiceContext, ServiceFactory } from "@mosaik/transport";
+import { checkSecrets } from "@mosaik/transport/advanced";
+import { usesMdns } from "@mosaik/transport/libp2p";
+import type { NodeOptions } from "./node.ts";
+
+/** The options of `createNode` that make a node a data node. */
+export interface DataOptions {
+  /**
+   * Whether this node keeps the network's shared data: its collections, queues, locks, elections and schedules.
+   * Default: a node with `dir` is a **data node** and keeps them on disk, and any other node is a **client** that keeps
+   * nothing and sends its requests to the data nodes.
+   *
+   * - `"memory"` makes it a data node without a disk. **The data is lost when most data nodes stop at once.** With
+   *   `dir`, the node's identity, history and groups are still on disk. Data nodes in memory and on disk never mix.
+   * - `false` makes a node with `dir` a client.
+   */
+  readonly data?: "memory" | false | undefined;
+  /**
+   * The data nodes that start the key space together. It is ignored once the key space exists; further data nodes join
+   * it, vote until there are three voters (or as many as founders), and are spares otherwise.
+   *
+   * - A number `n`: any `n` data nodes that meet. **At most `2 * n - 1` may start at once**, or two halves that cannot
+   *   see each other may each start a key space (split brain).
+   * - A list of tags, each of which exactly one data node has: these data nodes, however many others start with them.
+   *
+   * Default: 3. A node with neither `secret` nor `seeds` starts the key space alone and at once, unless another process
+   * on this machine runs it or has left it in its folder. In that case the node joins as a spare.
+   */
+  readonly founders?: number | readonly string[] | undefined;
+}
+
+/** `tuning.data` of `createNode`: the timings of a new key space, and the limits of its group. */
+export interface DataTuning {
+  /** Default: a heartbeat every 250 ms, and an election after 1 to 1.5 s of silence. */
+  readonly timings?: Partial<GroupTimings> | undefined;
+  /** Limits for experts, such as how often snapshots are taken. */
+  readonly group?: GroupTuning | undefined;
+}
+
+/** A data node with neither a secret nor seeds, as the others on its machine know it. */
+export interface LocalDataNode {
+  readonly network: string;
+  readonly peer: PeerId;
+  readonly addresses: readonly string[];
+  /** The folder of its data, or `undefined` if that is in memory. */
+  readonly dir: string | undefined;
+  readonly usesMdns: boolean;
+}
+
+/** The place of a data node in the register of its machine. */
+export interface LocalRegistration {
+  /** The other data nodes of the network that run on this machine. */
+  readonly running: readonly LocalDataNode[];
+  /** A data node that has the key space already, or is about to start it. */
+  readonly holder: { readonly dir: string | undefined; readonly isRunning: boolean } | undefined;
+  /** Records that this node's folder has the key space, so that no other process starts a second one. */
+  holdsData(): Promise<void>;
+  close(): Promise<void>;
+}
+
+type Dependencies = { discovery: Discovery; groups: Groups };
+
+const tuningNames: OptionNames<DataTuning> = { timings: true, group: true };
+const foundersDefault = 3;
+/** How long a starting data node tries to reach the others on its machine, in milliseconds. */
+const neighbourWaitMs = 5_000;
+
+/** @throws `TypeError` or `RangeError` if `data`, `founders` or `tuning.data` is not valid. */
+export function checkDataOptions(options: NodeOptions): void {
+  const { data, founders, tuning } = options;
+  if (data !== undefined && data !== false && data !== "memory") {
+    const got = typeof data === "string" ? `"${data}"` : String(data);
+    throw new TypeError(
+      `data must be "memory" or false, got ${got}; to keep the data on disk, leave it out and pass the folder as dir`,
+    );
+  }
+  checkOptions("tuning.data", tuning?.data, tuningNames);
+  if (founders === undefined) return;
+  if (!isDataNode(options)) {
+    throw new TypeError(
+      '"founders" has no effect on a node that keeps no data: leave it out, or make this a data node with ' +
+        (data === false
+          ? 'data: "memory", or with dir and without data: false'
+          : 'dir or data: "memory"'),
+    );
+  }
+  if (typeof founders === "number") return checkInteger("founders", founders, 1);
+  const isList = Array.isArray(founders) && founders.every((tag) => typeof tag === "string");
+  checkType("founders", "a number or a list of tags", founders, isList);
+  if (founders.length === 0 || new Set(founders).size < founders.length || founders.includes("")) {
+    throw new RangeError(
+      `founders must list different tags, one for each founder, got ${JSON.stringify(founders)}`,
+    );
+  }
+}
+
+function isDataNode({ data, dir }: NodeOptions): boolean {
+  return data === "memory" || (data === undefined && dir !== undefined);
+}
+
+/** The factory of `node.dataNode`, or `undefined` for a client. */
+export function dataNodeOf(
+  options: NodeOptions,
+): ServiceFactory<DataNode, Dependencies> | undefined {
+  if (!isDataNode(options)) return undefined;
+  const { founders, seeds = [], tuning, ...others } = options;
+  const isInMemory = options.data === "memory";
+  const withFounders = (start: Pick<DataNodeOptions, "founders" | "remedy">) =>
+    dataNode({
+      ...start,
+      storage: isInMemory ? memoryStorage() : undefined,
+      timings: tuning?.data?.timings,
+      tuning: tuning?.data?.group,
+    });
+  const hasSeeds = seeds.length > 0;
+  const hasMdns = options.transport === undefined && usesMdns(others, hasSeeds);
+  if (founders !== undefined) {
+    // A node that may yet find a running key space must take the time to look for it.
+    const isLone = founders === 1 && !hasSeeds && !hasMdns;
+    return withFounders({ founders: isLone ? "this-node" : founders });
+  }
+  if (hasSeeds || checkSecrets(options.secret).length > 0) {
+    return withFounders({ founders: foundersDefault });
+  }
+  const alone = withFounders({ founders: "this-node" });
+  // Nodes in memory that cannot find each other, such as those of tests that run in parallel, are separate networks.
+  if (options.transport !== undefined || (isInMemory && !hasMdns)) return alone;
+  return {
+    ...alone,
+    create: async (context, dependencies) => {
+      const { registerDataNode } = await import("#platform");
+      const registration = await registerDataNode({
+        network: options.network,
+        peer: context.peer,
+        addresses: context.addresses.value,
+        dir: isInMemory ? undefined : options.dir,
+        usesMdns: hasMdns,
+      });
+      // Without a register, only mDNS can tell of another data node, and that takes time.
+      if (registration === undefined)
+        return withFounders({ founders: 1 }).create(context, dependencies);
+      try {
+        await meet(context, dependencies.discovery, registration.running);
+        const start = startOf(registration);
+        const node = await withFounders(start).create(context, dependencies);
+        const isWaiting =
+          registration.holder?.isRunning === false && node.group.status.value.instance === "";
+        if (isWaiting) context.log.warn(`the key space has not started: ${start.remedy}`);
+        return keepRegistered(context, node, registration);
+      } catch (error) {
+        await registration.close();
+        throw error;
+      }
+    },
+  };
+}
+
+/** Who starts the key space, given the other data nodes of this machine. */
+function startOf({ holder }: LocalRegistration): Pick<DataNodeOptions, "founders" | "remedy"> {
+  if (holder === undefined) return { founders: "this-node" };
+  // Data in memory can vanish. This node joins the running key space, and starts one only if no member has it any more.
+  if (holder.dir === undefined) return { founders: 1 };
+  const remedy = holder.isRunning
+    ? `the process with the folder ${holder.dir} keeps this network's data; check that it still runs`
+    : `this network's data is in ${holder.dir}, so this node does not start a second copy. Start the process with ` +
+      "that folder, or use another network name. To begin without that data, delete that folder and start this node " +
+      "again, or pass founders: 1";
+  return { founders: "another-node", remedy };
+}
+
+/** Connects to the other data nodes of this machine, which works even if mDNS does not. */
+async function meet(
+  context: ServiceContext,
+  discovery: Discovery,
+  others: readonly LocalDataNode[],
+): Promise<void> {
+  if (others.length === 0) return;
+  const deadline = new Deadline(context.clock, neighbourWaitMs, { signal: context.signal });
+  const { signal } = deadline;
+  const meetings = others.map(async ({ peer, addresses }) => {
+    try {
+      await Promise.any(addresses.map((address) => context.connect(address, { signal })));
+      await discovery.sync(peer, { signal });
+    } catch (error) {
+      context.log.info("another data node of this machine does not answer", { peer, error });
+    }
+  });
+  await Promise.all(meetings);
+  deadline[Symbol.dispose]();
+}
+
+/** Keeps the register up to date for as long as the data node runs. */
+function keepRegistered(
+  context: ServiceContext,
+  node: DataNode,
+  registration: LocalRegistration,
+): DataNode {
+  const { group } = node;
+  Promise.resolve(group.when.online()).then(
+    () =>
+      registration.holdsData().catch((error: unknown) => {
+        context.log.warn("cannot update the register of this machine's data nodes", { error });
+      }),
+    () => {}, // the data node has closed first
+  );
+  return {
+    group,
+    get settled() {
+      return node.settled;
+    },
+    close: () => node.close().finally(() => registration.close()),
+  };
+}
