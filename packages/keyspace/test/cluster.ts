@@ -1,6 +1,6 @@
 import { discovery } from "@mosaik/discovery";
 import { groups, type LogStorage } from "@mosaik/groups";
-import { memoryStorage } from "@mosaik/groups/memory";
+import { MemoryDisk, memoryStorage } from "@mosaik/groups/memory";
 import {
   type NodeInit,
   SimulatedNetwork,
@@ -29,6 +29,8 @@ export class Cluster extends SimulatedNetwork {
     string,
     { secretKey: Uint8Array; options: DataNodeOptions & { storage: LogStorage } }
   >();
+  /** The simulated disks below the default storages. */
+  readonly #diskOf = new Map<LogStorage, MemoryDisk>();
 
   /** Starts a client. */
   client(init: NodeInit = {}): Promise<Client> {
@@ -38,7 +40,7 @@ export class Cluster extends SimulatedNetwork {
   /** Starts a data node, by default one of three founders, with a storage that outlives it. */
   async dataNode(options: Partial<DataNodeOptions> = {}, init: NodeInit = {}): Promise<Server> {
     const { secretKey = this.world.random("keys").bytes(32) } = init;
-    const full = { founders: 3, ...options, storage: options.storage ?? memoryStorage() };
+    const full = { founders: 3, ...options, storage: options.storage ?? this.#newStorage() };
     const node = await this.start(dataNodeServices(full), {
       seededWith: "all",
       ...init,
@@ -61,7 +63,15 @@ export class Cluster extends SimulatedNetwork {
   restart({ peer }: Server, init: NodeInit = {}): Promise<Server> {
     const disk = this.#disks.get(peer);
     if (disk === undefined) throw new Error("no such data node");
+    this.#diskOf.get(disk.options.storage)?.kill(); // frees the lock that a killed process held
     return this.dataNode(disk.options, { ...init, secretKey: disk.secretKey });
+  }
+
+  #newStorage(): LogStorage {
+    const disk = new MemoryDisk({ random: this.world.random("disks") });
+    const storage = memoryStorage({ disk });
+    this.#diskOf.set(storage, disk);
+    return storage;
   }
 }
 

@@ -1,0 +1,276 @@
+import { randomInteger, seededRandom } from "@mosaik/primitives";
+import * as v from "valibot";
+import { describe, expect, test } from "vitest";
+import { countEntries, dropCollection, getEntry, readPage } from "../kinds/common.ts";
+import { builtInKinds } from "../kinds/index.ts";
+import { clearEntries, deleteEntry, plainWrites, putEntry } from "../kinds/plain.ts";
+import { type Call, call, defineWrite } from "../operation.ts";
+import { decodeOutcome, encodeRead, encodeWrite, type Frame, type ReadPoint } from "../wire.ts";
+import { memoryEngine } from "./engine.ts";
+import { KeyspaceMachine } from "./machine.ts";
+import { Registry } from "./registry.ts";
+
+const crash = defineWrite("crash", v.null(), (table) => {
+  table.put("half", Uint8Array.of(1));
+  throw new TypeError("a bug");
+});
+const registry = new Registry([
+  ...builtInKinds,
+  { name: "test", operations: [...plainWrites, crash] },
+]);
+const prices = { name: "prices", kind: "test", codec: "raw" };
+const stock = { ...prices, name: "stock" };
+const put = (key: string, byte: number, ttlMs?: number, collection = prices) =>
+  call(collection, putEntry, { key, value: Uint8Array.of(byte), ttlMs });
+
+/** A machine with one client. */
+class Subject {
+  readonly failures: unknown[] = [];
+  machine = this.#create();
+  now = 1_000;
+  #sequence = 0;
+
+  constructor() {
+    this.begin("first");
+  }
+
+  begin(instance: string): void {
+    const predecessor = { version: 0, longestLeaseMs: 0 };
+    this.machine.apply({
+      kind: "begin",
+      ...this.#stamp,
+      instance,
+      after: this.machine.head.epoch,
+      predecessor,
+    });
+  }
+
+  frame(...writes: (readonly Call[] | Uint8Array)[]): Frame {
+    const { epoch, version: givenAt } = this.machine.head;
+    const sequence = ++this.#sequence;
+    const encoded = writes.map((write) =>
+      write instanceof Uint8Array ? write : encodeWrite(write),
+    );
+    return {
+      session: new Uint8Array(8),
+      sequence,
+      settled: sequence - 1,
+      givenAt,
+      epoch,
+      writes: encoded,
+    };
+  }
+
+  /** Returns the error code of each write, or `ok`. */
+  apply(frame: Frame): string | string[] {
+    const result = this.machine.apply({
+      kind: "frame",
+      ...this.#stamp,
+      peer: "ab".repeat(32),
+      frame,
+    });
+    if (typeof result === "string") return result;
+    return result.map(decodeOutcome).map((outcome) => (outcome.ok ? "ok" : outcome.error.code));
+  }
+
+  write(...calls: Call[]): string | string[] {
+    return this.apply(this.frame(calls));
+  }
+
+  tick(): void {
+    this.machine.apply({ kind: "tick", ...this.#stamp, writes: [] });
+  }
+
+  read<Output>(read: Call<Output>, at?: ReadPoint): { output: Output; point: ReadPoint } {
+    const answer = this.machine.read(encodeRead(read, at), this.now);
+    if (answer === undefined) throw new Error("the time must be committed first");
+    const outcome = decodeOutcome(answer);
+    if (!outcome.ok) throw outcome.error;
+    const [version = 0, committedAt = 0, readAt = 0] = outcome.value.numbers;
+    return { output: outcome.value.outputs[0] as Output, point: { version, committedAt, readAt } };
+  }
+
+  content(at?: ReadPoint, reverse = false): [string, number | undefined][] {
+    const { entries } = this.read(call(prices, readPage, { reverse }), at).output;
+    return entries.map(([key, { value }]) => [key, value[0]]);
+  }
+
+  /** Replaces the machine by one that is loaded from a snapshot. */
+  load(chunks = this.machine.snapshot()): void {
+    this.machine = this.#create();
+    for (const chunk of chunks) this.machine.restore(chunk);
+  }
+
+  get #stamp() {
+    return { now: this.now, wallMs: this.now };
+  }
+
+  #create(): KeyspaceMachine {
+    const failed = (error: unknown): void => void this.failures.push(error);
+    return new KeyspaceMachine(memoryEngine(), registry, {
+      changed: () => {},
+      settled: () => {},
+      failed,
+    });
+  }
+}
+
+describe("the state machine of the key space", () => {
+  test("undoes every call of a write that is refused, including a clear and a new collection", () => {
+    const subject = new Subject();
+    subject.write(put("nail", 1, 500));
+    const before = subject.machine.store.list();
+    const wrongKind = call({ ...prices, kind: "map" }, countEntries, null);
+    const calls = [
+      put("nail", 2),
+      call(prices, clearEntries, null),
+      put("screw", 3),
+      put("a", 1, 9, stock),
+    ];
+    expect(subject.write(...calls, wrongKind)).toEqual(["INCOMPATIBLE"]);
+    expect(subject.content()).toEqual([["nail", 1]]);
+    expect(subject.machine.store.list()).toEqual(before);
+    expect(subject.machine.store.nextExpiry).toBe(1_500);
+  });
+
+  test("refuses a malformed, invalid or crashing write alone, and applies the others of its frame", () => {
+    const subject = new Subject();
+    const frame = subject.frame(
+      [put("nail", 1)],
+      Uint8Array.of(0xff),
+      [put("not a byte: €", 1)],
+      [put("k".repeat(2_000), 1)],
+      [put("a", 1, undefined, { ...prices, name: "mosaik/leases" })],
+      [call(prices, crash, null)],
+      [put("screw", 2)],
+    );
+    expect(subject.apply(frame)).toEqual([
+      "ok",
+      "INVALID_VALUE",
+      "INVALID_VALUE",
+      "TOO_LARGE",
+      "INVALID_VALUE",
+      "REJECTED",
+      "ok",
+    ]);
+    expect(subject.content()).toEqual([
+      ["nail", 1],
+      ["screw", 2],
+    ]);
+    expect(subject.failures).toEqual([new TypeError("a bug")]);
+  });
+
+  test("answers a repeated frame from memory, also after a snapshot", () => {
+    const subject = new Subject();
+    const frame = subject.frame([put("nail", 1)]);
+    subject.apply(frame);
+    const { version } = subject.read(call(prices, getEntry, "nail")).output ?? {};
+    subject.load();
+    expect(subject.apply(frame)).toEqual(["ok"]);
+    expect(subject.read(call(prices, getEntry, "nail")).output?.version).toBe(version);
+  });
+
+  test("never applies a frame again after 10,000 other clients have made it forget the session", () => {
+    const subject = new Subject();
+    const frame = subject.frame([put("nail", 1)]);
+    subject.apply(frame);
+    for (let client = 1; client <= 10_000; client++) {
+      const session = Uint8Array.of(client >> 8, client, 0, 0, 0, 0, 0, 0);
+      subject.apply({ ...subject.frame([put("nail", 2)]), session, sequence: 1, settled: 0 });
+    }
+    expect(subject.apply(frame)).toBe("forgotten");
+    expect(subject.content()).toEqual([["nail", 2]]);
+  });
+
+  test("asks for the time to be committed before it hides an expired entry, and never shows it again", () => {
+    const subject = new Subject();
+    subject.write(put("trial", 1, 100), put("nail", 2));
+    subject.now += 100;
+    expect(subject.read(call(prices, getEntry, "nail")).output).toBeDefined();
+    for (const read of [
+      call(prices, getEntry, "trial"),
+      call(prices, countEntries, null),
+      call(prices, readPage, {}),
+    ]) {
+      expect(() => subject.read<unknown>(read)).toThrow("the time must be committed first");
+    }
+    subject.tick();
+    subject.now -= 5_000;
+    subject.tick();
+    expect(subject.content()).toEqual([["nail", 2]]);
+  });
+
+  test("hides all entries of a mass expiry at once, and removes them a few at a time", () => {
+    const subject = new Subject();
+    subject.write(...Array.from({ length: 600 }, (_, at) => put(`key ${at}`, 1, 100)));
+    subject.now += 100;
+    subject.tick();
+    expect(subject.machine.store.list()).toMatchObject([{ entries: 600 - 256 }]);
+    expect(subject.read(call(prices, countEntries, null)).output).toBe(0);
+    expect(subject.content()).toEqual([]);
+  });
+
+  test("leaves nothing behind of a dropped collection", () => {
+    const subject = new Subject();
+    subject.write(
+      ...Array.from({ length: 600 }, (_, at) => put(`key ${at}`, 1, at % 2 ? 100_000 : undefined)),
+    );
+    subject.write(call(prices, dropCollection, null));
+    while (subject.machine.store.hasGarbage) subject.tick();
+    expect([...subject.machine.store.capture().entries]).toEqual([]);
+    expect(subject.machine.store.nextExpiry).toBe(Number.POSITIVE_INFINITY);
+  });
+
+  test("reads at an earlier point exactly what was there, whatever was written since", () => {
+    const subject = new Subject();
+    const random = seededRandom(1);
+    const seen: { point: ReadPoint; content: unknown[] }[] = [];
+    for (let step = 0; step < 200; step++) {
+      const key = `key ${randomInteger(random, 0, 9)}`;
+      subject.now += 10;
+      const ttlMs = random.next() < 0.3 ? 50 : undefined;
+      subject.write(random.next() < 0.3 ? call(prices, deleteEntry, key) : put(key, step, ttlMs));
+      seen.push({
+        point: subject.read(call(prices, countEntries, null)).point,
+        content: subject.content(),
+      });
+    }
+    for (const { point, content } of seen) {
+      expect(subject.content(point)).toEqual(content);
+      expect(subject.content(point, true)).toEqual(content.toReversed());
+      expect(subject.read(call(prices, countEntries, null), point).output).toBe(content.length);
+    }
+  });
+
+  test("bounds its recent changes in bytes, and then refuses to read an earlier point", () => {
+    const subject = new Subject();
+    const { point } = subject.read(call(prices, countEntries, null));
+    const value = new Uint8Array(500 * 1_024);
+    for (let step = 0; step < 20; step++)
+      subject.write(call(prices, putEntry, { key: "large", value }));
+    expect(() => subject.content(point)).toThrow("too much has changed");
+  });
+
+  test("takes a snapshot of the state at the call, which gives the same chunks when it is loaded", () => {
+    const subject = new Subject();
+    subject.write(put("nail", 1), put("trial", 2, 100), put("a", 1, undefined, stock));
+    const atCall = [...subject.machine.snapshot()];
+    const chunks = subject.machine.snapshot();
+    subject.write(put("nail", 9), call(stock, dropCollection, null));
+    subject.load(chunks);
+    expect([...subject.machine.snapshot()]).toEqual(atCall);
+    expect(subject.machine.store.nextExpiry).toBe(1_100);
+  });
+
+  test("gives a restored backup versions above all earlier ones, and refuses frames of the former epoch", () => {
+    const subject = new Subject();
+    const backup = [...subject.machine.snapshot()];
+    subject.write(put("nail", 1));
+    const [late, { version, origin }] = [subject.frame([put("nail", 2)]), subject.machine.head];
+    subject.load(backup);
+    subject.begin("second");
+    expect(subject.machine.head.version).toBeGreaterThan(version);
+    expect(subject.machine.head.origin).toBe(origin);
+    expect(subject.apply(late)).toBe("refused");
+  });
+});
