@@ -59,6 +59,23 @@ export const retryBackoff: BackoffPolicy = { firstMs: 20, longestMs: 500 };
 /** How long a closing client waits for its pending writes and the release of its leases, in milliseconds. */
 export const closeWaitMs = 3_000;
 
+/** How long all attempts of a transaction may take, in milliseconds. It leaves room for a change of leader. */
+export const transactionTimeoutMs = 30_000;
+/**
+ * The pause after a conflict. One of the competing transactions always commits, so short pauses waste work but not
+ * time. Full jitter spreads the attempts that have failed together.
+ */
+export const conflictBackoff: BackoffPolicy = { firstMs: 8, longestMs: 250, jitter: 1 };
+/** The most bytes that an attempt of a transaction keeps of what it has read. */
+export const transactionReadBytesMax: number = 64 * MiB;
+/** The most entries in the ranges of one collection that a commit checks, so that it never stalls the log. */
+export const checkedEntriesMax = 100_000;
+/** The entries that a transaction fetches when it begins to read a range, and the most bytes when it reads on. */
+export const firstFetchEntries = 32;
+export const fetchBytesMax: number = 4 * MiB;
+/** The most waiting calls of a transaction whose entries are fetched together. */
+export const lookAheadCallsMax = 1_000;
+
 /**
  * Bytes of recent changes that each data node remembers. They let watchers resume and transactions read an earlier
  * version. A watcher that is further behind gets a `resync`, and a transaction starts again.

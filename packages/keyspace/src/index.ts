@@ -47,4 +47,10 @@ export {
   type Range,
   type ReadonlyTable,
 } from "./table.ts";
+export {
+  runTransaction,
+  type Transact,
+  type Transaction,
+  type TransactionOptions,
+} from "./transaction/transaction.ts";
 export type { Change, ReadPoint } from "./wire.ts";

@@ -1,3 +1,4 @@
+import { MosaikError } from "@mosaik/primitives";
 import * as v from "valibot";
 import { type Entry, isKey, type Key, type ReadonlyTable, type Table } from "./table.ts";
 
@@ -133,6 +134,25 @@ export function call<Input, Output>(
   input: NoInfer<Input>,
 ): Call<Output> {
   return { collection, operation, input };
+}
+
+/** Returns the input as its operation takes it. @throws `INVALID_VALUE`, which names the field. */
+export function checkInput({ name, input: schema }: AnyOperation, input: unknown): unknown {
+  const parsed = v.safeParse(schema, input, { abortEarly: true });
+  if (parsed.success) return parsed.output;
+  // Only the path of the issue is passed on. Its text may differ between releases, and all data nodes must agree.
+  const field = v.getDotPath(parsed.issues[0]) ?? "input";
+  throw new MosaikError("INVALID_VALUE", `"${field}" of ${name} is not valid`, { data: { field } });
+}
+
+/** The error with which an operation has refused a call, with the name of the collection added. */
+export function inCollection(
+  collection: CollectionRef | undefined,
+  { code, detail, message, data }: MosaikError,
+): MosaikError {
+  const name = collection?.name.slice(0, 256);
+  const text = (name === undefined ? "" : `collection "${name}": `) + message.slice(0, 2_048);
+  return new MosaikError(code, text, { detail, data: { ...data, collection: name } });
 }
 
 /** A kind of collection, as data nodes know it: a deterministic module of the state machine. */

@@ -4,6 +4,7 @@ import { type Elections, electService } from "./coordination/elect.ts";
 import { type Locks, lockService } from "./coordination/lock.ts";
 import { type Keyspace, keyspace } from "./keyspace.ts";
 import { type Open, openService } from "./open.ts";
+import { type Transact, transactionService } from "./transaction/transaction.ts";
 
 /** What a client of the key space adds to a node. */
 export interface KeyspaceServices {
@@ -15,6 +16,8 @@ export interface KeyspaceServices {
   readonly lock: Locks;
   /** Runs a function on one node at a time. */
   readonly elect: Elections;
+  /** Runs a serializable transaction over any collections and queues. */
+  readonly transaction: Transact;
 }
 
 /** The factories of {@link KeyspaceServices}. */
@@ -46,5 +49,6 @@ export function keyspaceClient(): KeyspaceFactories {
     open: openService(),
     lock: lockService(),
     elect: electService(),
+    transaction: transactionService(),
   };
 }

@@ -1,3 +1,6 @@
+import { MosaikError } from "@mosaik/primitives";
+import { keyBytesMax, writeBytesMax } from "./config.ts";
+
 /**
  * A key of the key space: a sequence of bytes, held as a string with one character from U+0000 to U+00FF for each
  * byte. Such strings sort like their bytes, and cost far less to compare and to keep than a `Uint8Array`.
@@ -45,6 +48,17 @@ export interface Table extends ReadonlyTable {
   delete(key: Key): boolean;
   /** Removes all entries. This takes constant time; their space is reclaimed in the background. */
   clear(): void;
+}
+
+/** @throws `TOO_LARGE` if the key or the value of an entry exceeds its limit. */
+export function checkEntrySize(key: Key, { byteLength }: Uint8Array): void {
+  if (key.length > keyBytesMax) throw tooLarge("key", key.length, keyBytesMax);
+  if (byteLength > writeBytesMax) throw tooLarge("value", byteLength, writeBytesMax);
+}
+
+function tooLarge(field: "key" | "value", bytes: number, bytesMax: number): MosaikError {
+  const message = `the ${field} has ${bytes} bytes, but at most ${bytesMax} are allowed`;
+  return new MosaikError("TOO_LARGE", message, { data: { field, bytes } });
 }
 
 /** Compares two keys by their bytes. */

@@ -14,6 +14,7 @@ import {
   type WriteOperation,
 } from "../operation.ts";
 import type { Entry, Key, Range } from "../table.ts";
+import { checkReads, readEntries } from "./transactions.ts";
 
 /** Reads one entry. */
 export const getEntry: ReadOperation<Key, Entry | undefined> = defineRead(
@@ -91,6 +92,8 @@ export const commonOperations: readonly AnyOperation[] = [
   exists,
   createCollection,
   dropCollection,
+  readEntries,
+  checkReads,
 ];
 
 /** Lists the collections whose names sort after `after`, a page at a time. An empty page is the last. */

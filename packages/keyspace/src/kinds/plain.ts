@@ -10,15 +10,25 @@ import {
 } from "../operation.ts";
 import type { Key } from "../table.ts";
 
-/** Stores a value, which expires after `ttlMs` if that is given. */
+/** Stores a value. It expires after `ttlMs`, or else at the time `expiresAt`, if one of them is given. */
 export const putEntry: WriteOperation<
-  { readonly key: Key; readonly value: Uint8Array; readonly ttlMs?: number | undefined },
+  {
+    readonly key: Key;
+    readonly value: Uint8Array;
+    readonly ttlMs?: number | undefined;
+    readonly expiresAt?: number | undefined;
+  },
   void
 > = defineWrite(
   "put",
-  v.object({ key: keySchema, value: bytesSchema, ttlMs: v.optional(counterSchema) }),
-  (table, { key, value, ttlMs }, { now }) =>
-    table.put(key, value, ttlMs === undefined ? 0 : now + ttlMs),
+  v.object({
+    key: keySchema,
+    value: bytesSchema,
+    ttlMs: v.optional(counterSchema),
+    expiresAt: v.optional(counterSchema),
+  }),
+  (table, { key, value, ttlMs, expiresAt }, { now }) =>
+    table.put(key, value, ttlMs === undefined ? expiresAt : now + ttlMs),
 );
 
 /** Removes an entry, and returns whether there was one. */

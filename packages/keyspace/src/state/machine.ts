@@ -2,7 +2,7 @@ import { Sessions, type StateMachine } from "@mosaik/groups";
 import { invariant, isMosaikError, MosaikError } from "@mosaik/primitives";
 import { leaseMsDefault, purgeEntriesMax, resultBytesMax } from "../config.ts";
 import { endLease, leasesCollection, readLease } from "../kinds/leases.ts";
-import type { Call, CollectionRef, WriteContext } from "../operation.ts";
+import { type Call, type CollectionRef, inCollection, type WriteContext } from "../operation.ts";
 import { type ReadonlyTable, take } from "../table.ts";
 import {
   decodeRead,
@@ -359,16 +359,11 @@ export class KeyspaceMachine
 
   /** The error that a client gets for what an operation threw. Its text is the same on every data node. */
   #refusal(error: unknown, collection: CollectionRef | undefined): MosaikError {
-    const name = collection?.name.slice(0, 256);
-    const subject = name === undefined ? "" : `collection "${name}": `;
-    if (isMosaikError(error)) {
-      const { code, detail, message, data } = error;
-      const text = subject + message.slice(0, 2_048);
-      return new MosaikError(code, text, { detail, data: { ...data, collection: name } });
-    }
+    if (isMosaikError(error)) return inCollection(collection, error);
     this.#host.failed(error);
-    const message = `${subject}the operation failed unexpectedly and changed nothing; see the log of a data node`;
-    return new MosaikError("REJECTED", message, { data: { collection: name } });
+    const message =
+      "the operation failed unexpectedly and changed nothing; see the log of a data node";
+    return inCollection(collection, new MosaikError("REJECTED", message));
   }
 }
 

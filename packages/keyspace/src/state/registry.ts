@@ -1,8 +1,13 @@
 import { invariant, MosaikError } from "@mosaik/primitives";
-import * as v from "valibot";
 import { collectionNameMax, reservedPrefix } from "../config.ts";
 import { commonOperations } from "../kinds/common.ts";
-import type { AnyOperation, Call, CollectionRef, Kind } from "../operation.ts";
+import {
+  type AnyOperation,
+  type Call,
+  type CollectionRef,
+  checkInput,
+  type Kind,
+} from "../operation.ts";
 import type { NamedCall } from "../wire.ts";
 
 /** Finds the kinds and operations that requests name, and checks the requests against them. */
@@ -38,13 +43,7 @@ export class Registry {
     const operation = this.#kinds.get(this.kindOf(collection).name)?.operations.get(name);
     if (operation === undefined)
       throw unsupported(`the operation "${name}" of a ${collection.kind}`);
-    const parsed = v.safeParse(operation.input, input, { abortEarly: true });
-    if (parsed.success) return { collection, operation, input: parsed.output };
-    // Only the path of the issue is passed on. Its text may differ between releases, and all data nodes must agree.
-    const field = v.getDotPath(parsed.issues[0]) ?? "input";
-    throw new MosaikError("INVALID_VALUE", `"${field}" of ${name} is not valid`, {
-      data: { field },
-    });
+    return { collection, operation, input: checkInput(operation, input) };
   }
 }
 

@@ -1,7 +1,7 @@
 import { invariant, MosaikError } from "@mosaik/primitives";
-import { keyBytesMax, writeBytesMax } from "../config.ts";
 import type { CollectionInfo, CollectionRef } from "../operation.ts";
 import {
+  checkEntrySize,
   compareKeys,
   counterKey,
   counterKeyBytes,
@@ -163,9 +163,7 @@ export class Store {
 
   /** @throws `TOO_LARGE` if the key or the value exceeds its limit. */
   put(collection: StoredCollection, key: Key, entry: Entry): void {
-    if (key.length > keyBytesMax) throw tooLarge("key", key.length, keyBytesMax);
-    const bytes = entry.value.byteLength;
-    if (bytes > writeBytesMax) throw tooLarge("value", bytes, writeBytesMax);
+    checkEntrySize(key, entry.value);
     const before = this.#replace(collection, key, entry);
     const change = { kind: "put", version: entry.version, key, entry } as const;
     this.#changes.push({ collection, change, before });
@@ -296,9 +294,4 @@ export class Store {
 
 function sizeOf(key: Key, entry: Entry | undefined): number {
   return entry === undefined ? 0 : key.length + entry.value.byteLength;
-}
-
-function tooLarge(field: "key" | "value", bytes: number, bytesMax: number): MosaikError {
-  const message = `the ${field} has ${bytes} bytes, but at most ${bytesMax} are allowed`;
-  return new MosaikError("TOO_LARGE", message, { data: { field, bytes } });
 }

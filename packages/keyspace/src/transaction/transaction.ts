@@ -1,0 +1,232 @@
+import {
+  abortable,
+  backoffMs,
+  checkDefinition,
+  checkOptions,
+  checkType,
+  Deadline,
+  fail,
+  isMosaikError,
+  MosaikError,
+  type OptionNames,
+  ok,
+  type Result,
+  sleep,
+} from "@mosaik/primitives";
+import type { Service, ServiceFactory } from "@mosaik/transport";
+import type { KeyspaceClient } from "../client/client.ts";
+import type { Lease } from "../client/leases.ts";
+import { conflictBackoff, transactionTimeoutMs } from "../config.ts";
+import type { CollectionDefinition } from "../definition.ts";
+import type { Keyspace } from "../keyspace.ts";
+import type { Call } from "../operation.ts";
+import { Attempt } from "./attempt.ts";
+
+/** What the callback of `node.transaction` gets. It is valid until the callback has ended. */
+export interface Transaction {
+  /**
+   * Opens a collection or a queue inside the transaction. Its reads see the earlier writes of the transaction, and its
+   * writes take effect at the commit. The collection is created by its first write.
+   *
+   * If the name is stored with another kind or codec, its first read or the commit fails with `INCOMPATIBLE`.
+   *
+   * @throws `CLOSED` after the callback has ended.
+   */
+  open<Handle>(definition: CollectionDefinition<unknown, Handle>): Handle;
+}
+
+/** Options of `node.transaction`. */
+export interface TransactionOptions {
+  /**
+   * How long all attempts together may take, in milliseconds. A commit that has been sent by then is still awaited, so
+   * that its outcome is known. Default: 30 seconds.
+   */
+  readonly timeoutMs?: number | undefined;
+  /**
+   * Ends the transaction with the signal's reason, and nothing is written. If the commit is under way already, the
+   * error is `UNKNOWN_OUTCOME` instead.
+   */
+  readonly signal?: AbortSignal | undefined;
+  /** A lock, a leadership or a scheduled run. The transaction commits only if that is still held at the commit. */
+  readonly lock?: { readonly lease: Lease } | undefined;
+}
+
+const transactionOptions: OptionNames<TransactionOptions> = {
+  timeoutMs: true,
+  signal: true,
+  lock: true,
+};
+
+/** `node.transaction`. */
+export interface Transact extends Service {
+  /**
+   * Runs a serializable transaction over any collections and queues, and resolves with the result of the callback once
+   * its writes are committed. All reads of the callback see one version of the data.
+   *
+   * **The callback runs again if something that it has read changes before the commit**, so it should have no other
+   * effects. Only the handles from `tx.open` belong to the transaction. Handles from `node.open`, and a nested
+   * `node.transaction`, write at once and in every attempt.
+   *
+   * @throws The error of the callback, and nothing is written. The same holds for `CONFLICT` (other writes kept
+   * interfering until `timeoutMs`), `TIMEOUT` (the first attempt took that long), `LEASE_LOST` (`lock` is no longer
+   * held), `TOO_LARGE` (the commit exceeds 510 KiB), `INCOMPATIBLE`, `UNAVAILABLE` and `NO_QUORUM`. After
+   * `UNKNOWN_OUTCOME`, either all or none of it was written, and the callback is not run again.
+   * @example
+   * ```ts
+   * import { createNode, defineMap } from "mosaik";
+   * import { z } from "zod";
+   *
+   * const Accounts = defineMap("accounts", { schema: z.number() });
+   * await using node = await createNode({ network: "bank", data: "memory" });
+   * await (await node.open(Accounts)).set("ann", 100);
+   *
+   * const left = await node.transaction(async (tx) => {
+   *   const accounts = tx.open(Accounts);
+   *   if (((await accounts.get("ann")) ?? 0) < 30) throw new Error("insufficient funds");
+   *   await accounts.increment("bob", 30);
+   *   return accounts.increment("ann", -30);
+   * });
+   * console.log(left); // 70
+   * ```
+   */
+  <Value>(
+    callback: (tx: Transaction) => Value | PromiseLike<Value>,
+    options?: TransactionOptions,
+  ): Promise<Value>;
+}
+
+/** `node.transaction` as a service. */
+export function transactionService(): ServiceFactory<Transact, { data: Keyspace }> {
+  return {
+    dependencies: ["data"],
+    create: (_context, { data: { client } }) => {
+      const transaction = <Value>(
+        callback: (tx: Transaction) => Value | PromiseLike<Value>,
+        options?: TransactionOptions,
+      ) => runTransaction(client, callback, options);
+      return Object.assign(transaction, { close: async () => {} });
+    },
+  };
+}
+
+/**
+ * Runs a transaction as `node.transaction` does.
+ *
+ * @param fences - calls that go first in the commit, and refuse it by throwing, such as the check that a job still
+ * belongs to its run. They are also carried out if the transaction writes nothing.
+ */
+export async function runTransaction<Value>(
+  client: KeyspaceClient,
+  callback: (tx: Transaction) => Value | PromiseLike<Value>,
+  options: TransactionOptions = {},
+  fences: readonly Call[] = [],
+): Promise<Value> {
+  checkArguments(callback, options);
+  const { timeoutMs = transactionTimeoutMs, signal, lock } = options;
+  const { clock, random } = client.context;
+  const allFences = lock === undefined ? fences : [lock.lease.check, ...fences];
+  const conflicts = { count: 0, last: undefined as MosaikError | undefined };
+  const reason = () => timedOut(timeoutMs, conflicts.count, conflicts.last);
+  using deadline = new Deadline(clock, timeoutMs, { signal, reason });
+  const checkCanGoOn = (): void => {
+    deadline.signal.throwIfAborted();
+    if (lock === undefined || lock.lease.isHeld) return;
+    const message = "the lock of the transaction is no longer held, so nothing was written";
+    throw new MosaikError("LEASE_LOST", message, { cause: lock.lease.signal.reason });
+  };
+  for (;;) {
+    checkCanGoOn();
+    const attempt = new Attempt(client, deadline.signal);
+    const result = await runCallback(client, attempt, callback, deadline.signal);
+    // After a conflict the outcome of the callback means nothing: it may have caught the error, or wrapped it.
+    let { conflict } = attempt;
+    if (conflict === undefined) {
+      if (!result.ok) throw result.error;
+      checkCanGoOn();
+      try {
+        await commit(client, attempt, allFences, signal);
+        return result.value;
+      } catch (error) {
+        if (!isMosaikError(error, "CONFLICT")) throw error;
+        conflict = error;
+      }
+    }
+    conflicts.last = conflict;
+    await sleep(clock, backoffMs(conflictBackoff, ++conflicts.count, random), deadline.signal);
+  }
+}
+
+function checkArguments(callback: unknown, options: TransactionOptions): void {
+  checkType(
+    "the callback of transaction()",
+    "a function",
+    callback,
+    typeof callback === "function",
+  );
+  checkOptions("transaction()", options, transactionOptions);
+  const { timeoutMs, lock } = options;
+  if (timeoutMs !== undefined && !(timeoutMs > 0)) {
+    throw new RangeError(`timeoutMs of transaction() must be above 0, got ${timeoutMs}`);
+  }
+  const isLock = lock === undefined || lock?.lease?.check !== undefined;
+  const expected = "a lock from `await node.lock()`, a leadership or a scheduled run";
+  checkType('the option "lock" of transaction()', expected, lock, isLock);
+}
+
+async function runCallback<Value>(
+  client: KeyspaceClient,
+  attempt: Attempt,
+  callback: (tx: Transaction) => Value | PromiseLike<Value>,
+  signal: AbortSignal,
+): Promise<Result<Value, unknown>> {
+  const tx: Transaction = {
+    open: (definition) => {
+      checkDefinition(definition, "defineMap");
+      attempt.open(definition);
+      return definition.createTransactionHandle(attempt, client);
+    },
+  };
+  try {
+    const value = await abortable(Promise.resolve(callback(tx)), signal);
+    await abortable(attempt.finish(), signal);
+    return ok(value);
+  } catch (error) {
+    return fail(error);
+  } finally {
+    attempt.end();
+  }
+}
+
+async function commit(
+  client: KeyspaceClient,
+  attempt: Attempt,
+  fences: readonly Call[],
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const writes = attempt.writes();
+  if (writes.length === 0 && fences.every(({ operation }) => operation.access === "read")) {
+    // All reads were made at one version, which is the place of this transaction in the order of all writes.
+    await Promise.all(fences.map((fence) => client.read(fence, { signal })));
+    return;
+  }
+  try {
+    await client.write([...fences, ...attempt.checks(), ...writes], { signal });
+  } catch (error) {
+    if (!signal?.aborted || error !== signal.reason) throw error;
+    const message =
+      "the transaction was aborted while its commit was under way, so it may or may not have been applied";
+    throw new MosaikError("UNKNOWN_OUTCOME", message, { cause: error });
+  }
+}
+
+function timedOut(timeoutMs: number, conflicts: number, last: MosaikError | undefined) {
+  if (last === undefined) {
+    const message = `the transaction did not finish within ${timeoutMs} ms, and nothing was written; raise timeoutMs`;
+    return new MosaikError("TIMEOUT", message);
+  }
+  const message =
+    `the transaction conflicted with other writes ${conflicts} times in ${timeoutMs} ms, and nothing was written ` +
+    `(${last.message}). Let it read less of what others change, and check that its callback writes only through ` +
+    "tx.open()";
+  return new MosaikError("CONFLICT", message, { cause: last, data: { ...last.data, conflicts } });
+}
