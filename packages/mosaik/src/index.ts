@@ -75,6 +75,7 @@ export {
   type StateMachine,
   stretchGroupKey,
 } from "@mosaik/groups";
+export type { Transaction, TransactionOptions } from "@mosaik/keyspace";
 export {
   type Codec,
   type Condition,
