@@ -387,28 +387,19 @@ importers:
 
   packages/collections:
     dependencies:
-      '@mosaik/discovery':
-        specifier: workspace:^
-        version: link:../discovery
-      '@mosaik/groups':
-        specifier: workspace:^
-        version: link:../groups
       '@mosaik/keyspace':
         specifier: workspace:^
         version: link:../keyspace
       '@mosaik/primitives':
         specifier: workspace:^
         version: link:../primitives
-      '@mosaik/transport':
-        specifier: workspace:^
-        version: link:../transport
-      valibot:
-        specifier: ^1.5.0
-        version: 1.5.0(typescript@6.0.3)
     devDependencies:
       '@mosaik/testing':
         specifier: workspace:^
         version: link:../testing
+      valibot:
+        specifier: ^1.5.0
+        version: 1.5.0(typescript@6.0.3)
       zod:
         specifier: 4.6.7
         version: 4.6.7

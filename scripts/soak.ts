@@ -4,9 +4,7 @@ import { join } from "node:path";
 
 const runs: Readonly<Record<string, string>> = {
   groups: "../packages/groups/test/processes/main.ts",
-  operations: "../packages/collections/test/operations/main.ts",
   streams: "../packages/store/test/model/processes/main.ts",
-  collections: "../packages/collections/test/model/main.ts",
 };
 
 const [what = "groups"] = process.argv.slice(2);
@@ -15,7 +13,7 @@ if (path === undefined) {
   process.stderr.write(`usage: pnpm soak ${Object.keys(runs).join("|")} [options]\n`);
   process.exitCode = 2;
 } else {
-  if (what === "operations" || what === "streams") await useBundle();
+  if (what === "streams") await useBundle();
   await import(path);
 }
 

@@ -14,7 +14,7 @@ const ofBrowsers = [
   "packages/functions/test/calls.test.ts",
   "packages/zones/test/zones.test.ts",
   "packages/groups/test/basics.test.ts",
-  "packages/collections/test/{durability,collection}.test.ts",
+  "packages/collections/test/map.test.ts",
   "packages/store/test/replay/replay.test.ts",
 ];
 
@@ -32,8 +32,7 @@ const unchanged = [
   "packages/streams/test/simulation/partition.test.ts",
   "packages/groups/test/{diagnostics,faults,hostile,scenarios-*,snapshots}.test.ts",
   "packages/groups/test/raft/{checkpoint,election,log-fetch}.test.ts",
-  "packages/collections/test/{admit,diagnostics,late-readers,snapshot,watch}.test.ts",
-  "packages/collections/test/scenarios/*.test.ts",
+  "packages/collections/test/watch.test.ts",
   "packages/store/test/replay/hostile.test.ts",
 ];
 

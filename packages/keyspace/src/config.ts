@@ -14,6 +14,8 @@ export const keyBytesMax: number = 1_536;
  * of the log, which holds 512 KiB.
  */
 export const writeBytesMax: number = 510 * KiB;
+/** The longest TTL, in milliseconds: 100 years. */
+export const ttlMsMax: number = 36_525 * 86_400_000;
 /** The largest request for a read, in bytes. */
 export const readBytesMax: number = 64 * KiB;
 /** The largest result of one read or write, in bytes. */

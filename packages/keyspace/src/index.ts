@@ -1,6 +1,7 @@
 export type { Executor, KeyspaceClient, WaitOptions, Written } from "./client/client.ts";
 export type { Lease } from "./client/leases.ts";
 export type { ChangeListener, SubscribeOptions } from "./client/subscriptions.ts";
+export { pageBytesMax, pageEntriesMax, readBytesMax, ttlMsMax, writeBytesMax } from "./config.ts";
 export type { ElectionOptions } from "./coordination/campaigns.ts";
 export type { Elections } from "./coordination/elect.ts";
 export type { Leadership, Lock, LockOptions, Locks } from "./coordination/lock.ts";
@@ -16,6 +17,7 @@ export {
   checkCollectionName,
   type TransactionExecutor,
 } from "./definition.ts";
+export { describePlace } from "./encoding/errors.ts";
 export {
   type CollectionKey,
   decodeKey,
@@ -26,10 +28,31 @@ export {
 } from "./encoding/key-format.ts";
 export { type KeyPrefix, type KeyRange, Keys } from "./encoding/keys.ts";
 export { formatKey, formatValue, parseKey, parseValue } from "./encoding/text.ts";
-export { decodeValue, encodeValue, findCodec, showValue } from "./encoding/value-format.ts";
+export {
+  decodeNumberValue,
+  decodeValue,
+  encodeNumberValue,
+  encodeValue,
+  findCodec,
+  showValue,
+} from "./encoding/value-format.ts";
 export { type Expected, Values } from "./encoding/values.ts";
 export type { Keyspace } from "./keyspace.ts";
-export { countEntries, getEntry, type Page, readPage } from "./kinds/common.ts";
+export { countEntries, exists, getEntry, type Page, readPage } from "./kinds/common.ts";
+export {
+  addEntries,
+  type Bound,
+  deleteEntries,
+  expireEntry,
+  getTtl,
+  getValues,
+  hasEntry,
+  incrementEntry,
+  type Lifetime,
+  setEntries,
+  swapEntry,
+} from "./kinds/keyed.ts";
+export { clearEntries, deleteEntry } from "./kinds/plain.ts";
 export type { Open } from "./open.ts";
 export {
   type Call,
@@ -37,10 +60,14 @@ export {
   type CollectionRef,
   call,
   type Operation,
+  type ReadOperation,
 } from "./operation.ts";
 export { type KeyspaceFactories, type KeyspaceServices, keyspaceClient } from "./services.ts";
 export {
+  compareKeys,
+  counterKey,
   type Entry,
+  hasExpired,
   type Key,
   keyAfter,
   prefixRange,

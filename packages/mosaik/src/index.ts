@@ -35,19 +35,12 @@
 export {
   type CollectionDefinition,
   defineCell,
-  defineCollections,
-  defineList,
   defineMap,
   defineOnce,
-  definePriorityQueue,
-  defineQueue,
   defineSet,
-  type JobRun,
-  type JobWorker,
-  type MapReader,
-  type MapWriter,
-  type QueueReader,
-  type QueueWriter,
+  type SharedCell,
+  type SharedMap,
+  type SharedSet,
 } from "@mosaik/collections";
 export type { PeerEntry, PeerInfo, PeerRule } from "@mosaik/discovery";
 export {

@@ -7,22 +7,6 @@
  * time. It may also import pure files, files that do nothing a pure one must not, and all types.
  */
 export const pure: Readonly<Record<string, readonly string[]>> = {
-  "packages/collections/src/fingerprint.ts": [
-    "@mosaik/primitives",
-    "@mosaik/primitives/sorted-tree",
-  ],
-  "packages/collections/src/machine.ts": ["@mosaik/primitives", "@mosaik/primitives/sorted-tree"],
-  "packages/collections/src/priority-queue-machine.ts": [
-    "@mosaik/primitives",
-    "@mosaik/primitives/sorted-tree",
-  ],
-  "packages/collections/src/queue/job.ts": ["@mosaik/primitives"],
-  "packages/collections/src/queue/job-machine.ts": [
-    "@mosaik/primitives",
-    "@mosaik/primitives/sorted-tree",
-  ],
-  "packages/collections/src/sequence.ts": ["@mosaik/primitives", "@mosaik/primitives/sorted-tree"],
-  "packages/collections/src/values.ts": ["@mosaik/primitives", "@mosaik/primitives/sorted-tree"],
   "packages/discovery/src/catalog/catalog.ts": ["@mosaik/primitives"],
   "packages/discovery/src/catalog/entry.ts": ["@mosaik/primitives", "@mosaik/transport/advanced"],
   "packages/discovery/src/catalog/snapshot.ts": ["@mosaik/primitives"],
@@ -114,7 +98,6 @@ export const adapters: readonly string[] = [
 
 /** Code that may choose adapters, as defaults for instance. All other code takes ports as parameters. */
 export const choosers: readonly string[] = [
-  "packages/collections/src/service.ts",
   "packages/groups/src/elections.ts",
   "packages/groups/src/service.ts",
   "packages/groups/src/snapshot.ts",

@@ -203,6 +203,12 @@ export class KeyspaceClient implements Executor {
     return subscription;
   }
 
+  /** Asks the data node to confirm now, rather than with the next ping, how far the subscriptions are current. */
+  confirmSubscriptions(): void {
+    const { link } = this.#connection;
+    if (link !== undefined && !link.full) link.send({ kind: "ping" });
+  }
+
   /** Continues with the key space that the data nodes have now, after calls have failed with `DATA_LOST`. */
   acceptDataLoss(): void {
     if (this.#loss === undefined) return;

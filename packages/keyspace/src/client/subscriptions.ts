@@ -16,6 +16,8 @@ export interface ChangeListener {
    * `version` follow. It may also be the first call.
    */
   resync(version: number): void;
+  /** The data node has confirmed that nothing has changed since the last call, up to `version`. It does so regularly. */
+  current?(version: number): void;
   /** The subscription has ended, with `CLOSED` or `DATA_LOST`. While no data node is ready, it only waits. */
   failed(error: MosaikError): void;
 }
@@ -124,8 +126,9 @@ export class Subscriptions {
   /** The data node has said that no subscription lacks a change up to a version. */
   advance(version: number): void {
     for (const subscription of this.#byId.values()) {
-      if (subscription.hasStarted)
-        subscription.cursor = Math.max(subscription.cursor ?? 0, version);
+      if (!subscription.hasStarted) continue;
+      subscription.cursor = Math.max(subscription.cursor ?? 0, version);
+      subscription.listener.current?.(subscription.cursor);
     }
   }
 

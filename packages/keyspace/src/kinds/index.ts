@@ -1,8 +1,8 @@
 import type { Kind } from "../operation.ts";
 import { catalogKind } from "./common.ts";
+import { cellKind, mapKind, onceKind, setKind } from "./keyed.ts";
 import { leaseKind } from "./leases.ts";
 import { lockKind } from "./locks.ts";
-import { mapKind } from "./plain.ts";
 
 /**
  * The kinds of collections that every data node knows. Data nodes must agree on what each operation does, so after a
@@ -15,4 +15,7 @@ export const builtInKinds: readonly Kind[] = [
   lockKind,
   // the application's
   mapKind,
+  setKind,
+  cellKind,
+  onceKind,
 ];

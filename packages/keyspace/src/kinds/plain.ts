@@ -4,7 +4,6 @@ import {
   bytesSchema,
   counterSchema,
   defineWrite,
-  type Kind,
   keySchema,
   type WriteOperation,
 } from "../operation.ts";
@@ -48,6 +47,3 @@ export const clearEntries: WriteOperation<null, void> = defineWrite("clear", v.n
  * so every kind that can be changed in a transaction has them.
  */
 export const plainWrites: readonly AnyOperation[] = [putEntry, deleteEntry, clearEntries];
-
-/** A map stores each value under its key. */
-export const mapKind: Kind = { name: "map", operations: plainWrites };

@@ -1,0 +1,41 @@
+import type { FrozenValues } from "../local/frozen-values.ts";
+import { Replica, type ReplicaSource } from "../local/replica.ts";
+import type { Tracking } from "../local/watch.ts";
+import { onlySlot } from "../remote-values.ts";
+
+/** A change of a cell or a write-once value. Changing only the TTL counts as `set`. */
+export type CellChange<Value> =
+  | { readonly kind: "set"; readonly value: Value }
+  | { readonly kind: "deleted" | "expired" };
+
+/** The content of a cell or a write-once value at one version. */
+export type CellView<Value> = Omit<CellReplica<Value>, keyof Replica>;
+
+/** A local copy of a cell or a write-once value. */
+export class CellReplica<Value> extends Replica {
+  readonly #values: FrozenValues<Value>;
+
+  constructor(source: ReplicaSource, values: FrozenValues<Value>) {
+    super(source);
+    this.#values = values;
+  }
+
+  /** The value, or `undefined` if there is none. @throws `UNREADABLE_VALUE` if the schema does not accept it. */
+  get(): Value | undefined {
+    const entry = this.table.get(onlySlot.encoded);
+    return entry && this.#values.read(entry);
+  }
+}
+
+/** How the watchers and replicas of a cell read its entry. */
+export function trackCell<Value>(
+  values: FrozenValues<Value>,
+): Tracking<CellReplica<Value>, CellChange<Value>> {
+  return {
+    view: (source) => new CellReplica(source, values),
+    event: (change) => {
+      if (change.kind === "put") return { kind: "set", value: values.read(change.entry) };
+      return { kind: change.kind === "expired" ? "expired" : "deleted" };
+    },
+  };
+}

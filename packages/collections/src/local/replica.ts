@@ -1,0 +1,206 @@
+import {
+  type CollectionRef,
+  call,
+  exists,
+  type KeyspaceClient,
+  type ReadOperation,
+  type WaitOptions,
+} from "@mosaik/keyspace";
+import {
+  checkOptions,
+  Deadline,
+  invariant,
+  MosaikError,
+  onAbort,
+  waitOptions,
+} from "@mosaik/primitives";
+import { loadCheckMs } from "../config.ts";
+import { type ChangeStream, changeStream, Feed, type Follower, throwUnlessClosed } from "./feed.ts";
+import type { LocalTable } from "./local-table.ts";
+
+/** Where a replica gets its entries from: a feed, or the snapshot of a `resync`, which never changes. */
+export interface ReplicaSource {
+  readonly collection: CollectionRef;
+  table(): LocalTable;
+  staleMs(): number;
+  changes(signal: AbortSignal | undefined): ChangeStream<number>;
+  close(): void;
+}
+
+/**
+ * A local copy of a collection that is kept up to date. Its reads are synchronous, and may be a moment old.
+ *
+ * It always shows a state that the collection really had: the changes of a transaction appear together, and expired
+ * entries are hidden. While the data nodes are away it keeps answering, and `staleMs` grows. Values are frozen. Reads
+ * throw `CLOSED` once the replica or its node is closed, and `DATA_LOST` if the data nodes have lost the key space.
+ */
+export abstract class Replica implements Disposable {
+  readonly #source: ReplicaSource;
+
+  constructor(source: ReplicaSource) {
+    this.#source = source;
+  }
+
+  /** The version of the key space that the copy shows. Pass it to `watch({ after })` to get every later change. */
+  get version(): number {
+    return this.table.version;
+  }
+
+  /**
+   * How long ago a data node last confirmed that the copy is up to date, in milliseconds. It stays below about 500 while
+   * all is well.
+   */
+  get staleMs(): number {
+    return this.#source.staleMs();
+  }
+
+  /**
+   * Yields the new `version` each time the copy has changed after this call. A slow loop skips versions, so nothing
+   * piles up. It ends when the replica or its node is closed, or the signal aborts.
+   *
+   * @throws `DATA_LOST`.
+   */
+  changes(options?: WaitOptions): ChangeStream<number> {
+    checkOptions("changes()", options, waitOptions);
+    return this.#source.changes(options?.signal);
+  }
+
+  /** Stops following the collection. The memory is freed when the node's last replica of it is closed. */
+  close(): void {
+    this.#source.close();
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
+  protected get table(): LocalTable {
+    return this.#source.table();
+  }
+
+  /** Runs a read of the collection's kind on the copy, as a data node would. */
+  protected run<Input, Output>(
+    operation: ReadOperation<Input, Output>,
+    input: NoInfer<Input>,
+  ): Output {
+    const table = this.table.snapshot();
+    const context = { now: table.now, collections: () => [], has: () => true };
+    return operation.run(table, input, context, this.#source.collection);
+  }
+}
+
+/** The source of a view that never changes. */
+export function snapshotSource(collection: CollectionRef, table: LocalTable): ReplicaSource {
+  const snapshot = table.snapshot();
+  const nothing = async function* () {};
+  return {
+    collection,
+    table: () => snapshot,
+    staleMs: () => 0,
+    changes: () => changeStream<number>(nothing(), () => {}),
+    close: () => {},
+  };
+}
+
+/** Loads a copy that has every write which was acknowledged before the call, and keeps it up to date. */
+export async function followCollection(
+  client: KeyspaceClient,
+  collection: CollectionRef,
+  options: WaitOptions | undefined,
+): Promise<ReplicaSource> {
+  checkOptions("replica()", options, waitOptions);
+  const source = new FeedSource(client, collection);
+  try {
+    await source.catchUp(options?.signal);
+    return source;
+  } catch (error) {
+    source.close();
+    throw error;
+  }
+}
+
+class FeedSource implements ReplicaSource {
+  readonly collection: CollectionRef;
+  readonly #client: KeyspaceClient;
+  readonly #follower: Follower = { needsCopy: true };
+  readonly #feed: Feed;
+  /** One for each running iteration of `changes`. */
+  readonly #iterations = new Set<AbortController>();
+  #isClosed = false;
+
+  constructor(client: KeyspaceClient, collection: CollectionRef) {
+    this.collection = collection;
+    this.#client = client;
+    this.#feed = Feed.join(client, collection, {}, this.#follower);
+  }
+
+  /** Waits until the copy has reached the present version. The copy may be shared, and so be there but lag behind. */
+  async catchUp(signal: AbortSignal | undefined): Promise<void> {
+    const client = this.#client;
+    const feed = this.#feed;
+    const probe = () => client.read(call(this.collection, exists, null), { signal });
+    const { version } = (await probe()).point;
+    const isThere = (): boolean => (feed.table?.version ?? 0) >= version;
+    while (!isThere()) {
+      client.confirmSubscriptions();
+      const deadline = new Deadline(client.context.clock, loadCheckMs, { signal });
+      await feed.until(isThere, deadline.signal);
+      deadline[Symbol.dispose]();
+      if (feed.failure !== undefined) throw feed.failure.error;
+      // The feed waits for the data nodes for ever, but this call has to say when they are gone.
+      if (!isThere()) await probe();
+    }
+  }
+
+  table(): LocalTable {
+    if (this.#isClosed) {
+      throw new MosaikError("CLOSED", `the replica of "${this.collection.name}" is closed`);
+    }
+    const { table, failure } = this.#feed;
+    if (failure !== undefined) throw failure.error;
+    invariant(table !== undefined, "a feed keeps its copy while a replica needs it");
+    return table;
+  }
+
+  staleMs(): number {
+    return this.#client.context.clock.monotonic() - this.#feed.confirmedAtMs;
+  }
+
+  changes(signal: AbortSignal | undefined): ChangeStream<number> {
+    const ended = new AbortController();
+    const aborting = onAbort(signal, () => ended.abort());
+    if (this.#isClosed) ended.abort();
+    this.#iterations.add(ended);
+    const stop = (): void => {
+      ended.abort();
+      aborting[Symbol.dispose]();
+      this.#iterations.delete(ended);
+    };
+    return changeStream(this.#versions(this.#feed.revision, ended.signal, stop), stop);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const iteration of this.#iterations) iteration.abort();
+    this.#feed.leave(this.#follower);
+  }
+
+  async *#versions(
+    revision: number,
+    signal: AbortSignal,
+    stop: () => void,
+  ): AsyncGenerator<number, void> {
+    const feed = this.#feed;
+    try {
+      for (let seen = revision; ; ) {
+        await feed.until(() => feed.revision !== seen, signal);
+        if (signal.aborted) return;
+        if (feed.failure !== undefined) return throwUnlessClosed(feed);
+        seen = feed.revision;
+        yield this.table().version;
+      }
+    } finally {
+      stop();
+    }
+  }
+}

@@ -1,0 +1,111 @@
+import {
+  type CollectionRef,
+  call,
+  type Entry,
+  type Executor,
+  getTtl,
+  type Key,
+  keyAfter,
+  type Operation,
+  pageBytesMax,
+  pageEntriesMax,
+  type Range,
+  readPage,
+  type WaitOptions,
+} from "@mosaik/keyspace";
+import { isMosaikError, MosaikError } from "@mosaik/primitives";
+
+/** One collection, reached through a client or through a transaction. The handles of all kinds are built on it. */
+export class RemoteTable {
+  readonly collection: CollectionRef;
+  readonly #executor: Executor;
+
+  constructor(executor: Executor, collection: CollectionRef) {
+    this.#executor = executor;
+    this.collection = collection;
+  }
+
+  run<Input, Output>(
+    operation: Operation<Input, Output>,
+    input: NoInfer<Input>,
+    options: WaitOptions | undefined,
+  ): Promise<Output> {
+    return this.#executor.run(call(this.collection, operation, input), { signal: options?.signal });
+  }
+
+  /** The milliseconds that an entry has left, `Infinity` if it never expires, or `undefined` if there is none. */
+  async ttl(key: Key, options: WaitOptions | undefined): Promise<number | undefined> {
+    const ttlMs = await this.run(getTtl, key, options);
+    return ttlMs === null ? Number.POSITIVE_INFINITY : ttlMs;
+  }
+
+  /** Reads at most `limit` entries of a range, a page at a time, and yields what `read` makes of each. */
+  async *scan<Item>(
+    range: Range,
+    limit: number,
+    options: WaitOptions | undefined,
+    read: (key: Key, entry: Entry) => Item,
+  ): AsyncGenerator<Item, void> {
+    let rest = range;
+    for (let left = limit; left > 0; ) {
+      const request = { ...rest, limit: Math.min(left, pageEntriesMax) };
+      const { entries, isLast } = await this.run(readPage, request, options);
+      for (const [key, entry] of entries) {
+        options?.signal?.throwIfAborted();
+        yield read(key, entry);
+      }
+      const last = entries.at(-1)?.[0];
+      if (isLast || last === undefined) return;
+      left -= entries.length;
+      rest = range.reverse ? { ...range, end: last } : { ...range, start: keyAfter(last) };
+    }
+  }
+
+  /**
+   * Writes many items in atomic parts, one part after the other, and returns the sum of what `write` returns.
+   *
+   * @throws the error of the part that failed, with the number of items before that part in `data.written`.
+   */
+  async writeInParts<Item>(
+    items: readonly Item[],
+    bytesOf: (item: Item) => number,
+    write: (part: readonly Item[]) => Promise<number>,
+  ): Promise<number> {
+    let sum = 0;
+    for (let written = 0; written < items.length; ) {
+      const part = nextPart(items, written, bytesOf, pageBytesMax);
+      try {
+        sum += await write(part);
+      } catch (error) {
+        if (written === 0 || !isMosaikError(error)) throw error;
+        // Most errors promise that nothing has changed, which is no longer true of the call as a whole.
+        const message = `the first ${written} of ${items.length} items were written to "${this.collection.name}", and then: ${error.message}`;
+        const data = { ...error.data, written };
+        throw new MosaikError(error.code, message, { detail: error.detail, cause: error, data });
+      }
+      written += part.length;
+    }
+    return sum;
+  }
+}
+
+/** The items from an index on that fit into one request. There is at least one, however large it is. */
+export function nextPart<Item>(
+  items: readonly Item[],
+  start: number,
+  bytesOf: (item: Item) => number,
+  bytesMax: number,
+): readonly Item[] {
+  const part = items.slice(start, start + pageEntriesMax);
+  let bytes = 0;
+  for (const [at, item] of part.entries()) {
+    bytes += bytesOf(item);
+    if (bytes > bytesMax && at > 0) return part.slice(0, at);
+  }
+  return part;
+}
+
+/** The most bytes that a key takes in a request. It travels as text, in which a byte may take two. */
+export function keyBytes(key: Key): number {
+  return 2 * key.length + 3;
+}

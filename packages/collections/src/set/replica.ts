@@ -1,0 +1,62 @@
+import type { CollectionKey, Keys } from "@mosaik/keyspace";
+import { checkOptions } from "@mosaik/primitives";
+import { readEntries } from "../local/local-table.ts";
+import { Replica, type ReplicaSource } from "../local/replica.ts";
+import type { Tracking } from "../local/watch.ts";
+import { limitOf, type RangeOptions, rangeOptions } from "../options.ts";
+
+/** A change of a set. Changing the TTL of a member counts as `added`. */
+export type SetChange<Value> =
+  | { readonly kind: "added" | "deleted" | "expired"; readonly value: Value }
+  | { readonly kind: "cleared" };
+
+/** The members of a set at one version. */
+export type SetView<Value extends CollectionKey> = Omit<SetReplica<Value>, keyof Replica>;
+
+/** A local copy of a set, sorted. */
+export class SetReplica<Value extends CollectionKey> extends Replica {
+  readonly #name: string;
+  readonly #members: Keys<Value>;
+
+  constructor(source: ReplicaSource, members: Keys<Value>) {
+    super(source);
+    this.#name = source.collection.name;
+    this.#members = members;
+  }
+
+  /** The number of members. */
+  get size(): number {
+    return this.table.count();
+  }
+
+  /** Whether a value is a member. */
+  has(value: Value): boolean {
+    return this.table.get(this.#members.encode(value)) !== undefined;
+  }
+
+  /** The members of a range as they are now. Later changes do not affect the iteration. */
+  values(range?: RangeOptions<Value>): IterableIterator<Value> {
+    checkOptions("values()", range, rangeOptions);
+    const limit = limitOf(this.#name, range?.limit);
+    const entries = this.table.scan(this.#members.range(range));
+    return readEntries(entries, limit, (key) => this.#members.decode(key));
+  }
+
+  [Symbol.iterator](): IterableIterator<Value> {
+    return this.values();
+  }
+}
+
+/** How the watchers and replicas of a set read its entries. */
+export function trackSet<Value extends CollectionKey>(
+  members: Keys<Value>,
+): Tracking<SetReplica<Value>, SetChange<Value>> {
+  return {
+    view: (source) => new SetReplica(source, members),
+    event: (change) => {
+      if (change.kind === "cleared") return { kind: "cleared" };
+      const kind = change.kind === "put" ? "added" : change.kind;
+      return { kind, value: members.decode(change.key) };
+    },
+  };
+}
