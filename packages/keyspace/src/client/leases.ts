@@ -9,6 +9,7 @@ import {
 import type { ServiceContext } from "@mosaik/transport";
 import { leaseSafeShare, renewalsPerLease } from "../config.ts";
 import {
+  abandonLease,
   checkLease,
   endEarlierRuns,
   grantLease,
@@ -34,6 +35,12 @@ export interface Lease {
   readonly check: Call<void>;
   /** Aborts `signal`, and gives the lease back. It never rejects: if no data node answers, the lease runs out. */
   release(): Promise<void>;
+  /**
+   * Aborts `signal` with `LEASE_LOST`, and tells the data nodes that the lease was lost rather than released.
+   *
+   * @param reason - completes the sentence "the lease was lost, because".
+   */
+  lose(reason: string): void;
 }
 
 /** What leases need from their client. */
@@ -171,9 +178,10 @@ class HeldLease implements Lease {
     this.#ended();
     // The write leaves in a later turn, so the holder has been told before anyone else can get the lease. If it fails,
     // the lease runs out by itself.
+    const operation = reason.code === "LEASE_LOST" ? abandonLease : releaseLease;
     const ignore = (): void => {};
     this.#releasing = this.#host
-      .write([call(leasesCollection, releaseLease, this.id)])
+      .write([call(leasesCollection, operation, this.id)])
       .then(ignore, ignore);
     detached(() => this.#controller.abort(reason));
     return this.#releasing;

@@ -99,6 +99,16 @@ export const releaseLease: WriteOperation<string, void> = defineWrite(
   },
 );
 
+/** Ends a lease that its holder could no longer rely on. Its work was cut short, as if the lease had expired. */
+export const abandonLease: WriteOperation<string, void> = defineWrite(
+  "lease.abandon",
+  leaseIdSchema,
+  (table, id, context) => {
+    checkHolder(id, context);
+    endLease(table, id, "lost", context);
+  },
+);
+
 /** Fails with `LEASE_LOST` unless a lease is still held. As a part of a write, it fences the whole write. */
 export const checkLease: ReadOperation<string, void> = defineRead(
   "lease.check",
@@ -158,7 +168,15 @@ export function endLease(
 export const leaseKind: Kind = {
   name: "lease",
   isInternal: true,
-  operations: [grantLease, renewLease, releaseLease, checkLease, endEarlierRuns, expireLease],
+  operations: [
+    grantLease,
+    renewLease,
+    releaseLease,
+    abandonLease,
+    checkLease,
+    endEarlierRuns,
+    expireLease,
+  ],
 };
 
 function checkHolder(id: string, { peer }: WriteContext): void {
