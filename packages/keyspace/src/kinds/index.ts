@@ -3,6 +3,7 @@ import { catalogKind } from "./common.ts";
 import { cellKind, mapKind, onceKind, setKind } from "./keyed.ts";
 import { leaseKind } from "./leases.ts";
 import { lockKind } from "./locks.ts";
+import { queueKind } from "./queue/operations.ts";
 
 /**
  * The kinds of collections that every data node knows. Data nodes must agree on what each operation does, so after a
@@ -18,4 +19,5 @@ export const builtInKinds: readonly Kind[] = [
   setKind,
   cellKind,
   onceKind,
+  queueKind,
 ];

@@ -1,0 +1,35 @@
+// What `@mosaik/jobs` needs of the queue kind. It is exported as `@mosaik/keyspace/queue`.
+export {
+  type Assignment,
+  assignmentPrefix,
+  decodeAssignment,
+  decodeJob,
+  decodeMode,
+  idInIndex,
+  type JobCounts,
+  type JobRecord,
+  type JobState,
+  jobStates,
+  type QueueMode,
+  type QueueRules,
+  type QueueStatus,
+  queueKeys,
+  tokenInAssignment,
+} from "./layout.ts";
+export { queueLimits } from "./limits.ts";
+export {
+  addJob,
+  addJobs,
+  addScheduledJob,
+  getJob,
+  getQueueStatus,
+  type JobPage,
+  joinQueue,
+  listJobs,
+  removeJobs,
+  reportRuns,
+  retryJobs,
+  type StoredJob,
+  setQueueMode,
+} from "./operations.ts";
+export type { NewJob, Report } from "./queue-write.ts";

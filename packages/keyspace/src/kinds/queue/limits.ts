@@ -1,0 +1,39 @@
+const KiB = 1_024;
+
+/** The limits of job queues. Data nodes enforce them, and clients check them first to give better errors. */
+export const queueLimits: {
+  /** The longest id of a job, in characters. */
+  readonly idLength: number;
+  /** The largest encoded value of a job, in bytes. It leaves room for the rest of the write that adds the job. */
+  readonly valueBytes: number;
+  /** The largest encoded result or progress, in bytes. */
+  readonly outputBytes: number;
+  /** The longest stored error, in characters. */
+  readonly errorLength: number;
+  /** The highest priority. Its negative is the lowest. */
+  readonly priority: number;
+  /** The longest delay, retention or period of a rate limit, in milliseconds: a hundred years. */
+  readonly durationMs: number;
+  /** The most jobs that one worker runs at a time. */
+  readonly concurrency: number;
+  /** The most jobs that one operation adds, changes, starts, wakes or removes. A timer continues with the rest. */
+  readonly batchJobs: number;
+  /** One operation stops starting jobs once it has handed out this many bytes of values. */
+  readonly startedBytes: number;
+  /** A job becomes a dead letter when this many of its runs were lost with their workers. */
+  readonly losses: number;
+  /** After this many lost runs a job is suspected of killing its workers, and never runs beside another suspect. */
+  readonly suspectLosses: number;
+} = {
+  idLength: 256,
+  valueBytes: 500 * KiB,
+  outputBytes: 256 * KiB,
+  errorLength: 4_096,
+  priority: 1e15,
+  durationMs: 100 * 365 * 86_400_000,
+  concurrency: 1_000,
+  batchJobs: 256,
+  startedBytes: 1_024 * KiB,
+  losses: 5,
+  suspectLosses: 2,
+};

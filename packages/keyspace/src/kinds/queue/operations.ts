@@ -1,0 +1,302 @@
+import { invariant, MosaikError } from "@mosaik/primitives";
+import * as v from "valibot";
+import { pageBytesMax } from "../../config.ts";
+import { decodeKey, encodeKey } from "../../encoding/key-format.ts";
+import {
+  bytesSchema,
+  counterSchema,
+  defineRead,
+  defineWrite,
+  type Kind,
+  keySchema,
+  type ReadOperation,
+  type WriteContext,
+  type WriteOperation,
+} from "../../operation.ts";
+import { type Key, keyAfter, prefixRange, type ReadonlyTable, type Table } from "../../table.ts";
+import { leaseIdSchema, leasesCollection, readLease } from "../leases.ts";
+import {
+  idInIndex,
+  indexPrefixes,
+  type JobState,
+  jobStates,
+  type QueueMode,
+  type QueueRules,
+  type QueueStatus,
+  queueKeys,
+  readQueueStatus,
+} from "./layout.ts";
+import { queueLimits } from "./limits.ts";
+import { type NewJob, QueueWrite, type Report } from "./queue-write.ts";
+
+/** A job as it travels to a client. */
+export interface StoredJob {
+  readonly id: Key;
+  /** Its encoded record, and the version at which that last changed. */
+  readonly record: Uint8Array;
+  readonly version: number;
+  readonly value: Uint8Array;
+}
+
+const upTo = (max: number) => v.pipe(counterSchema, v.maxValue(max));
+const bytesUpTo = (max: number) =>
+  v.pipe(
+    bytesSchema,
+    v.check((bytes) => bytes.byteLength <= max),
+  );
+const batchOf = <Item>(item: v.GenericSchema<unknown, Item>) =>
+  v.pipe(v.array(item), v.maxLength(queueLimits.batchJobs));
+
+// A character of an id takes up to three bytes.
+const idSchema = v.pipe(keySchema, v.maxLength(4 * queueLimits.idLength), v.check(isEncodedText));
+const durationSchema = upTo(queueLimits.durationMs);
+const slotsSchema = upTo(queueLimits.concurrency);
+const valueSchema = bytesUpTo(queueLimits.valueBytes);
+const outputSchema = bytesUpTo(queueLimits.outputBytes);
+const prioritySchema = v.pipe(
+  v.number(),
+  v.integer(),
+  v.minValue(-queueLimits.priority),
+  v.maxValue(queueLimits.priority),
+);
+/** The range of a `Date`. */
+const timeSchema = v.pipe(v.number(), v.integer(), v.minValue(-8.64e15), v.maxValue(8.64e15));
+const newJobSchema = v.object({
+  id: idSchema,
+  value: valueSchema,
+  priority: v.optional(prioritySchema),
+  delayMs: v.optional(durationSchema),
+  atMs: v.optional(timeSchema),
+});
+const runEntries = { id: keySchema, token: v.pipe(counterSchema, v.minValue(1)) };
+const reportSchema = v.variant("kind", [
+  v.object({ kind: v.literal("completed"), ...runEntries, output: v.nullable(outputSchema) }),
+  v.object({ kind: v.literal("progress"), ...runEntries, output: outputSchema }),
+  v.object({ kind: v.literal("declined"), ...runEntries }),
+  v.object({
+    kind: v.literal("failed"),
+    ...runEntries,
+    error: v.pipe(v.string(), v.maxLength(queueLimits.errorLength)),
+    retryInMs: v.nullable(durationSchema),
+  }),
+]);
+
+/** The job that {@link addJob} has added or found. The value of a new job is not sent back. */
+export type AddOutput = Omit<StoredJob, "id" | "value"> & { readonly existingValue?: Uint8Array };
+
+/** Adds a job, unless its id is taken. */
+export const addJob: WriteOperation<NewJob, AddOutput> = defineWrite(
+  "queue.add",
+  newJobSchema,
+  (table, job, context): AddOutput => {
+    const isNew = change(table, context, (queue) => queue.add(job));
+    const stored = readJob(table, job.id);
+    invariant(stored !== undefined, "a job that was added or found is stored");
+    const { record, version, value } = stored;
+    return isNew ? { record, version } : { record, version, existingValue: value };
+  },
+);
+
+/** Adds jobs, and returns the number of those whose ids were not taken. */
+export const addJobs: WriteOperation<readonly NewJob[], number> = defineWrite(
+  "queue.add-many",
+  batchOf(newJobSchema),
+  (table, jobs: readonly NewJob[], context) =>
+    change(table, context, (queue) => jobs.filter((job) => queue.add(job)).length),
+);
+
+/** Adds the job of a schedule for one of its times, which the scheduler puts into `atMs`. */
+export const addScheduledJob: WriteOperation<
+  {
+    readonly name: string;
+    readonly atMs: number;
+    readonly value: Uint8Array;
+    readonly priority: number;
+  },
+  void
+> = defineWrite(
+  "queue.add-scheduled",
+  v.object({
+    name: v.pipe(v.string(), v.maxLength(queueLimits.idLength)),
+    atMs: timeSchema,
+    value: valueSchema,
+    priority: prioritySchema,
+  }),
+  (table, { name, atMs, value, priority }, context) => {
+    const id = encodeKey(`${name}@${new Date(atMs).toISOString()}`);
+    change(table, context, (queue) => queue.add({ id, value, priority }));
+  },
+);
+
+/** Lets dead letters wait again, and returns their number. */
+export const retryJobs: WriteOperation<readonly Key[], number> = defineWrite(
+  "queue.retry",
+  batchOf(keySchema),
+  (table, ids: readonly Key[], context) =>
+    change(table, context, (queue) => ids.filter((id) => queue.retry(id)).length),
+);
+
+/** Removes jobs, and returns the number of those that existed. */
+export const removeJobs: WriteOperation<readonly Key[], number> = defineWrite(
+  "queue.remove",
+  batchOf(keySchema),
+  (table, ids: readonly Key[], context) =>
+    change(table, context, (queue) => ids.filter((id) => queue.remove(id)).length),
+);
+
+/** Changes the mode, and returns false if the queue was in it already. */
+export const setQueueMode: WriteOperation<QueueMode, boolean> = defineWrite(
+  "queue.set-mode",
+  v.picklist(["running", "paused", "draining"]),
+  (table, mode, context) => change(table, context, (queue) => queue.setMode(mode)),
+);
+
+/**
+ * Registers a worker under its lease, and returns its number, which is the version of this write. Its rules replace
+ * the stored ones only if it `isNew`: a worker of an old release that renews its registration must not undo a rollout.
+ */
+export const joinQueue: WriteOperation<
+  {
+    readonly lease: string;
+    readonly slots: number;
+    readonly rules: QueueRules;
+    readonly isNew: boolean;
+  },
+  number
+> = defineWrite(
+  "queue.join",
+  v.object({
+    lease: leaseIdSchema,
+    slots: slotsSchema,
+    rules: v.object({
+      retainJobs: counterSchema,
+      retainMs: durationSchema,
+      rateJobs: counterSchema,
+      rateMs: durationSchema,
+    }),
+    isNew: v.boolean(),
+  }),
+  (table, { lease, slots, rules, isNew }, context, collection) => {
+    // Without a lease for this very queue, nothing would ever remove the worker.
+    const entry = context.table(leasesCollection).get(lease);
+    const guarded = entry && readLease(entry).collection;
+    const { name, kind, codec } = collection;
+    if (guarded?.name !== name || guarded.kind !== kind || guarded.codec !== codec) {
+      throw new MosaikError("LEASE_LOST", "a worker needs a lease for its queue");
+    }
+    return change(table, context, (queue) => {
+      queue.setRules(rules, isNew);
+      return queue.join(lease, slots);
+    });
+  },
+);
+
+/** Applies the reports of a worker and sets its slots. Returns false if the worker is no longer registered. */
+export const reportRuns: WriteOperation<
+  { readonly worker: number; readonly slots: number; readonly reports: readonly Report[] },
+  boolean
+> = defineWrite(
+  "queue.report",
+  v.object({ worker: counterSchema, slots: slotsSchema, reports: batchOf(reportSchema) }),
+  (table, { worker, slots, reports }, context) =>
+    change(table, context, (queue) => {
+      for (const report of reports) queue.report(worker, report);
+      return queue.setSlots(worker, slots);
+    }),
+);
+
+/** Reads one job. */
+export const getJob: ReadOperation<Key, StoredJob | undefined> = defineRead(
+  "queue.get",
+  keySchema,
+  readJob,
+);
+
+/** Reads the mode and the counts. */
+export const getQueueStatus: ReadOperation<null, QueueStatus> = defineRead(
+  "queue.status",
+  v.null(),
+  readQueueStatus,
+);
+
+/** Some of the jobs in a state. If more may follow, `next` is the `start` of the next page. */
+export interface JobPage {
+  readonly jobs: readonly StoredJob[];
+  readonly next?: Key;
+}
+
+/** Reads a page of the jobs in a state, in the order of its index. */
+export const listJobs: ReadOperation<
+  { readonly state: JobState; readonly start?: Key | undefined; readonly limit: number },
+  JobPage
+> = defineRead(
+  "queue.list",
+  v.object({ state: v.picklist(jobStates), start: v.optional(keySchema), limit: counterSchema }),
+  (table, { state, start = "", limit }): JobPage => {
+    const prefix = indexPrefixes[state];
+    const jobs: StoredJob[] = [];
+    let bytes = 0;
+    let left = Math.min(limit, queueLimits.batchJobs);
+    for (const [key, entry] of table.scan({ ...prefixRange(prefix), start: prefix + start })) {
+      const isRevoked = state === "running" && entry.value.byteLength === 0;
+      const job = isRevoked ? undefined : readJob(table, idInIndex(key));
+      if (job !== undefined) {
+        jobs.push(job);
+        bytes += key.length + job.record.byteLength + job.value.byteLength;
+      }
+      if (--left <= 0 || bytes >= pageBytesMax) {
+        return { jobs, next: keyAfter(key.slice(prefix.length)) };
+      }
+    }
+    return { jobs };
+  },
+);
+
+/** A job queue. It has no plain writes, because its entries only make sense together. */
+export const queueKind: Kind = {
+  name: "queue",
+  operations: [
+    addJob,
+    addJobs,
+    addScheduledJob,
+    retryJobs,
+    removeJobs,
+    setQueueMode,
+    joinQueue,
+    reportRuns,
+    getJob,
+    getQueueStatus,
+    listJobs,
+  ],
+  // The timer is the only entry that expires.
+  expired: (table, _key, _entry, context) => change(table, context, (queue) => queue.wake()),
+  leaseEnded: (table, { id, reason }, context) =>
+    change(table, context, (queue) => queue.leave(id, reason === "lost")),
+};
+
+function change<Output>(
+  table: Table,
+  context: WriteContext,
+  run: (queue: QueueWrite) => Output,
+): Output {
+  const queue = new QueueWrite(table, context);
+  const output = run(queue);
+  queue.finish();
+  return output;
+}
+
+function readJob(table: ReadonlyTable, id: Key): StoredJob | undefined {
+  const record = table.get(queueKeys.job + id);
+  const value = table.get(queueKeys.value + id);
+  if (record === undefined || value === undefined) return undefined;
+  return { id, record: record.value, version: record.version, value: value.value };
+}
+
+/** An id that no client could decode would break every worker and every listing that meets it. */
+function isEncodedText(id: Key): boolean {
+  try {
+    return typeof decodeKey(id) === "string";
+  } catch {
+    return false;
+  }
+}
