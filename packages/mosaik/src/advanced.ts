@@ -81,6 +81,21 @@ export {
 } from "@mosaik/groups";
 export { indexedDbStorage } from "@mosaik/groups/browser";
 export { memoryStorage } from "@mosaik/groups/memory";
+export type {
+  AddedJob,
+  JobCounts,
+  JobHandler,
+  JobOptions,
+  JobState,
+  JobStatus,
+  QueueChange,
+  QueueDefinition,
+  QueueEvent,
+  QueueMode,
+  QueueOptions,
+  QueueStatus,
+  WorkOptions,
+} from "@mosaik/jobs";
 export { type DataNode, type DataNodeOptions, dataNode, keyspaceClient } from "@mosaik/keyspace";
 export {
   type Clock,

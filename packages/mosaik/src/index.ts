@@ -68,6 +68,14 @@ export {
   type StateMachine,
   stretchGroupKey,
 } from "@mosaik/groups";
+export {
+  defineQueue,
+  type Job,
+  type JobRun,
+  type JobWorker,
+  PermanentError,
+  type Queue,
+} from "@mosaik/jobs";
 export type { Transaction, TransactionOptions } from "@mosaik/keyspace";
 export {
   type Codec,

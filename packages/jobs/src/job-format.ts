@@ -1,0 +1,165 @@
+import { decodeKey, encodeKey, type Key, Values } from "@mosaik/keyspace";
+import { decodeJob, type NewJob, queueLimits, type StoredJob } from "@mosaik/keyspace/queue";
+import {
+  type Codec,
+  checkInteger,
+  checkType,
+  encodeHex,
+  MosaikError,
+  type OptionNames,
+  type Random,
+  type Schema,
+} from "@mosaik/primitives";
+import type { Job, JobOptions, JobStatus } from "./job.ts";
+
+/** The names of {@link JobOptions}. */
+export const jobOptions: OptionNames<JobOptions> = {
+  id: true,
+  priority: true,
+  delayMs: true,
+  at: true,
+};
+
+/** Checks, encodes and decodes what the jobs of one queue carry. */
+export class JobFormat<Value, Result> {
+  readonly codecId: string;
+  readonly #queue: string;
+  readonly #values: Values<Value>;
+  readonly #results: Values<Result>;
+  readonly #progress: Values<unknown>;
+
+  constructor(
+    queue: string,
+    schema: Schema<Value>,
+    result: Schema<Result> | undefined,
+    codec: Codec | undefined,
+  ) {
+    this.#queue = queue;
+    this.#values = new Values(queue, schema, codec);
+    this.#results = new Values(queue, result, codec, "result");
+    // Progress has no schema, so it does not use the queue's codec, which may know only the queue's types.
+    this.#progress = new Values(queue, undefined, undefined, "progress");
+    this.codecId = this.#values.codecId;
+  }
+
+  /** @throws `TypeError` or `RangeError` for a bad option; `INVALID_VALUE` or `TOO_LARGE` for a bad value. */
+  newJob(value: unknown, options: JobOptions | undefined, random: Random): NewJob {
+    const { id, priority, delayMs, at } = options ?? {};
+    const key = encodeId(id === undefined ? encodeHex(random.bytes(12)) : id);
+    if (priority !== undefined) checkPriority(priority);
+    if (delayMs !== undefined && !(Number.isFinite(delayMs) && delayMs <= queueLimits.durationMs)) {
+      throw new RangeError(`delayMs must be a number of at most 100 years, got ${delayMs}`);
+    }
+    if (at !== undefined) {
+      checkType("at", "a Date", at, at instanceof Date);
+      if (Number.isNaN(at.getTime())) throw new RangeError("at must be a valid Date");
+      if (delayMs !== undefined) throw new TypeError("a job takes delayMs or at, but not both");
+    }
+    return {
+      id: key,
+      value: this.encodeValue(value, id),
+      priority,
+      // A delay that was computed from a time may have passed, and may have a fraction.
+      delayMs: delayMs === undefined ? undefined : Math.max(0, Math.ceil(delayMs)),
+      atMs: at?.getTime(),
+    };
+  }
+
+  encodeValue(value: unknown, id: string | undefined): Uint8Array {
+    return this.#limited("value", this.#values.encode(value, id), queueLimits.valueBytes);
+  }
+
+  /** Returns `null` for the result `undefined`. */
+  encodeResult(result: unknown, id: string): Uint8Array | null {
+    const bytes = this.#results.encodeOptional(result, id);
+    return bytes === undefined ? null : this.#limited("result", bytes, queueLimits.outputBytes);
+  }
+
+  encodeProgress(progress: unknown, id: string): Uint8Array {
+    return this.#limited("progress", this.#progress.encode(progress, id), queueLimits.outputBytes);
+  }
+
+  /** @throws `UNREADABLE_VALUE`. */
+  decodeValue(bytes: Uint8Array, id: string): Value {
+    return this.#values.decode(bytes, id);
+  }
+
+  /** @throws `UNREADABLE_VALUE`. */
+  decodeResult(bytes: Uint8Array | null, id: string): Result {
+    return bytes === null ? (undefined as Result) : this.#results.decode(bytes, id); // the handler returned nothing
+  }
+
+  /** Never fails for a result that cannot be read. */
+  status({ id: key, record, version }: Omit<StoredJob, "value">): JobStatus<Result> {
+    const id = decodeId(key);
+    const { state, priority, attempt, failures, losses, error, output, atMs } = decodeJob(record);
+    const status = {
+      id,
+      state,
+      priority,
+      attempt,
+      failures,
+      losses,
+      error: error === "" ? undefined : error,
+      progress: undefined,
+      result: undefined,
+      atMs,
+      version,
+    };
+    if (output === null) return status;
+    try {
+      return state === "completed"
+        ? { ...status, result: this.#results.decode(output, id) }
+        : { ...status, progress: this.#progress.decode(output, id) };
+    } catch (cause) {
+      return { ...status, unreadable: messageOf(cause) };
+    }
+  }
+
+  /** @throws `UNREADABLE_VALUE` if the value of the job cannot be read. */
+  job(stored: StoredJob): Job<Value, Result> {
+    const status = this.status(stored);
+    return { ...status, value: this.decodeValue(stored.value, status.id) };
+  }
+
+  /** Never fails for a value that cannot be read, so that one job cannot hide the others in a listing. */
+  listedJob(stored: StoredJob): Job<Value | undefined, Result> {
+    try {
+      return this.job(stored);
+    } catch (cause) {
+      return { ...this.status(stored), value: undefined, unreadable: messageOf(cause) };
+    }
+  }
+
+  #limited(field: string, bytes: Uint8Array, bytesMax: number): Uint8Array {
+    if (bytes.byteLength <= bytesMax) return bytes;
+    const message =
+      `the ${field} of a job in "${this.#queue}" has ${bytes.byteLength} bytes, but at most ${bytesMax} are allowed; ` +
+      "store it elsewhere and pass a reference";
+    const data = { collection: this.#queue, field, bytes: bytes.byteLength };
+    throw new MosaikError("TOO_LARGE", message, { data });
+  }
+}
+
+/** @throws `RangeError` if a number cannot be a priority. */
+export function checkPriority(priority: number): void {
+  checkInteger("priority", priority, -queueLimits.priority, queueLimits.priority);
+}
+
+/** @throws `TypeError` or `RangeError` if a value cannot be the id of a job. */
+export function encodeId(id: string): Key {
+  checkType("the id of a job", "a string", id, typeof id === "string");
+  if (id.length > 0 && id.length <= queueLimits.idLength) return encodeKey(id);
+  throw new RangeError(
+    `the id of a job must have 1 to ${queueLimits.idLength} characters, got ${id.length}`,
+  );
+}
+
+/** Decodes the id of a job. */
+export function decodeId(key: Key): string {
+  return decodeKey(key) as string; // data nodes accept no other ids
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

@@ -1,0 +1,333 @@
+import {
+  type CollectionRef,
+  call,
+  type Key,
+  type KeyspaceClient,
+  type Operation,
+  type WaitOptions,
+} from "@mosaik/keyspace";
+import {
+  addJob,
+  addJobs,
+  getJob,
+  getQueueStatus,
+  type JobCounts,
+  type JobPage,
+  type JobState,
+  jobStates,
+  listJobs,
+  type QueueMode,
+  type QueueStatus,
+  queueLimits,
+  removeJobs,
+  retryJobs,
+  setQueueMode,
+} from "@mosaik/keyspace/queue";
+import { checkInteger, checkOptions, checkType, waitOptions } from "@mosaik/primitives";
+import { inBatches } from "./batches.ts";
+import { leaseMsDefault, leaseMsMax, leaseMsMin } from "./config.ts";
+import type { AddedJob, Job, JobOptions } from "./job.ts";
+import { encodeId, type JobFormat, jobOptions } from "./job-format.ts";
+import { type AwaitedJob, waitForOutput } from "./wait-for.ts";
+import { type QueueEvent, QueueWatch, type QueueWatchOptions } from "./watch.ts";
+import {
+  type JobHandler,
+  type JobWorker,
+  Worker,
+  type WorkerInit,
+  type WorkOptions,
+} from "./worker.ts";
+
+/** The options of a definition that its workers apply. */
+export type WorkerRules = Pick<WorkerInit<unknown>, "rules" | "attempts" | "backoff" | "timeoutMs">;
+
+/** Options of `queue.jobs()`. */
+export interface ListJobsOptions extends WaitOptions {
+  /** The most jobs to yield. Default: all. */
+  readonly limit?: number | undefined;
+}
+
+const addOptions = { ...jobOptions, ...waitOptions };
+const jobWithValue = { value: true, ...jobOptions };
+
+/**
+ * A job queue, from `node.open(defineQueue(…))`. The handle holds no jobs and needs no closing.
+ *
+ * Reads are linearizable. Every call that asks the data nodes once can fail with `UNAVAILABLE` or `NO_QUORUM` after ten
+ * seconds, in which case nothing has changed. A write can also fail with `UNKNOWN_OUTCOME`.
+ */
+export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
+  readonly name: string;
+  readonly #client: KeyspaceClient;
+  readonly #queue: CollectionRef;
+  readonly #format: JobFormat<Value, Result>;
+  readonly #rules: WorkerRules;
+
+  constructor(
+    client: KeyspaceClient,
+    queue: CollectionRef,
+    format: JobFormat<Value, Result>,
+    rules: WorkerRules,
+  ) {
+    this.name = queue.name;
+    this.#client = client;
+    this.#queue = queue;
+    this.#format = format;
+    this.#rules = rules;
+  }
+
+  /**
+   * Adds a job. Resolves once a majority of the data nodes has stored it, not when it has run.
+   *
+   * @param value - at most 500 KiB when it is encoded.
+   * @returns The job. If one with this `id` exists already, that job, unchanged and with `isNew: false`.
+   * @throws `INVALID_VALUE` or `TOO_LARGE` for the value, and `REJECTED` while the queue is draining. `NO_QUORUM`: the
+   * job was not added; try again. `UNKNOWN_OUTCOME`: it may have been added; retry only with the same `id`.
+   * @example
+   * ```ts
+   * import { createNode, defineQueue } from "mosaik";
+   * import { z } from "zod";
+   *
+   * await using node = await createNode({ network: "shop", data: "memory" });
+   * const mails = await node.open(defineQueue("mails", { schema: z.object({ to: z.string() }) }));
+   * const job = await mails.add({ to: "ann" }, { id: "welcome:ann", delayMs: 60_000 });
+   * console.log(job.state); // delayed
+   * ```
+   */
+  async add(value: Input, options?: JobOptions & WaitOptions): Promise<AddedJob<Value, Result>> {
+    checkOptions("add()", options, addOptions);
+    const job = this.#format.newJob(value, options, this.#client.context.random);
+    const { record, version, existingValue } = await this.#run(addJob, job, options);
+    const stored = { id: job.id, record, version, value: existingValue ?? job.value };
+    return { ...this.#format.job(stored), isNew: existingValue === undefined };
+  }
+
+  /**
+   * Adds many jobs in order, and returns the number of those whose ids were new. If one of them is invalid, none is
+   * added. More than 256 jobs or 64 KiB are sent as several writes: **each write is atomic, but the whole call is not.**
+   * Give the jobs ids, so that you can repeat the call after an error.
+   *
+   * @throws as {@link add}.
+   */
+  async addMany(
+    jobs: Iterable<JobOptions & { readonly value: Input }>,
+    options?: WaitOptions,
+  ): Promise<number> {
+    checkOptions("addMany()", options, waitOptions);
+    const encoded = [...jobs].map((job) => {
+      checkType("a job of addMany()", "an object such as { value }", job, job !== undefined);
+      checkOptions("a job of addMany()", job, jobWithValue);
+      return this.#format.newJob(job.value, job, this.#client.context.random);
+    });
+    let added = 0;
+    for (const batch of inBatches(encoded, ({ id, value }) => id.length + value.byteLength)) {
+      added += await this.#run(addJobs, batch, options);
+    }
+    return added;
+  }
+
+  /**
+   * Runs jobs on this node until the worker or the node is closed. A job runs **at least once**: it runs again if its
+   * handler throws or its worker is lost, so handlers should be idempotent.
+   *
+   * If the handler returns something that does not fit `result`, cannot be encoded or exceeds 256 KiB, the job becomes
+   * a dead letter at once, so that its work is not repeated.
+   *
+   * @throws `RangeError` if an option is out of range.
+   * @example
+   * ```ts
+   * import { createNode, defineQueue } from "mosaik";
+   * import { z } from "zod";
+   *
+   * await using node = await createNode({ network: "shop", data: "memory" });
+   * const reports = await node.open(defineQueue("reports", { schema: z.string() }));
+   * const worker = reports.work((month, run) => `${month}, attempt ${run.attempt}`, { concurrency: 4 });
+   * console.log(await reports.waitFor(await reports.add("May"))); // May, attempt 1
+   * await worker.close();
+   * ```
+   */
+  work(handler: JobHandler<Value, Returned>, options?: WorkOptions): JobWorker {
+    checkType("the handler of work()", "a function", handler, typeof handler === "function");
+    checkOptions("work()", options, { concurrency: true, leaseMs: true });
+    const { concurrency = 1, leaseMs = leaseMsDefault } = options ?? {};
+    checkInteger("concurrency", concurrency, 1, queueLimits.concurrency);
+    checkInteger("leaseMs", leaseMs, leaseMsMin, leaseMsMax);
+    return new Worker({
+      ...this.#rules,
+      client: this.#client,
+      queue: this.#queue,
+      format: this.#format,
+      handler,
+      concurrency,
+      leaseMs,
+    });
+  }
+
+  /**
+   * Waits until a job is completed, and returns its result. It has no time limit, and goes on while the data nodes are
+   * away; pass a `signal` to end it.
+   *
+   * @param job - the job, or its id. With the job that `add()` returned, the result is found even if the retention has
+   * just removed it.
+   * @throws `JOB_FAILED` if the job becomes a dead letter, with its error in `data.error`. `NOT_FOUND` if the queue does
+   * not have it, or it is removed. `UNREADABLE_VALUE` if the result does not fit this node's schema.
+   */
+  async waitFor(job: string | AwaitedJob, options?: WaitOptions): Promise<Result> {
+    checkOptions("waitFor()", options, waitOptions);
+    const awaited = typeof job === "object" && job !== null ? job : { id: job };
+    if (awaited.version !== undefined) checkInteger("the version of a job", awaited.version, 0);
+    const output = await waitForOutput(this.#client, this.#queue, awaited, options?.signal);
+    return this.#format.decodeResult(output, awaited.id);
+  }
+
+  /**
+   * The job as it is now, or `undefined` if the queue does not have it.
+   *
+   * @throws `UNREADABLE_VALUE` if its value does not fit this node's schema.
+   */
+  async get(id: string, options?: WaitOptions): Promise<Job<Value, Result> | undefined> {
+    checkOptions("get()", options, waitOptions);
+    const stored = await this.#run(getJob, encodeId(id), options);
+    return stored && this.#format.job(stored);
+  }
+
+  /** The number of jobs in each state. The counts are stored, so this is cheap for a queue of any size. */
+  async counts(options?: WaitOptions): Promise<JobCounts> {
+    checkOptions("counts()", options, waitOptions);
+    const { waiting, delayed, running, completed, failed } = (await this.status(options)).counts;
+    return { waiting, delayed, running, completed, failed };
+  }
+
+  /** The mode of the queue, the number of its workers, and its {@link counts}. */
+  async status(options?: WaitOptions): Promise<QueueStatus> {
+    checkOptions("status()", options, waitOptions);
+    return this.#run(getQueueStatus, null, options);
+  }
+
+  /**
+   * The jobs in a state: waiting jobs in the order in which they will start, running jobs by worker, and the others by
+   * `atMs`. The dead letters are the jobs in the state `failed`.
+   *
+   * Jobs are read a page at a time, so a job that changes meanwhile may be missed or appear twice. If this node cannot
+   * read the value of a job, its `value` is `undefined`, and `unreadable` says why.
+   *
+   * @example
+   * ```ts
+   * import { createNode, defineQueue } from "mosaik";
+   * import { z } from "zod";
+   *
+   * await using node = await createNode({ network: "shop", data: "memory" });
+   * const mails = await node.open(defineQueue("mails", { schema: z.string() }));
+   * for await (const job of mails.jobs("failed")) {
+   *   if (job.error?.includes("ECONNREFUSED")) await mails.retry(job.id);
+   * }
+   * ```
+   */
+  jobs(
+    state: JobState,
+    options?: ListJobsOptions,
+  ): AsyncIterableIterator<Job<Value | undefined, Result>> {
+    checkOptions("jobs()", options, { limit: true, ...waitOptions });
+    if (!jobStates.includes(state)) {
+      throw new RangeError(
+        `the state must be one of ${jobStates.join(", ")}, got ${String(state)}`,
+      );
+    }
+    const limit = options?.limit ?? Number.MAX_SAFE_INTEGER;
+    checkInteger("limit", limit, 0);
+    return this.#list(state, limit, options);
+  }
+
+  /**
+   * Follows the changes of the queue, from this call on. The iteration ends when the signal aborts or the node closes.
+   * A reader that falls behind gets a `resync` instead of the changes that it has missed.
+   *
+   * @throws `DATA_LOST` from the iteration, if the data nodes have lost the key space.
+   */
+  watch(options?: QueueWatchOptions): AsyncIterableIterator<QueueEvent<Result>> {
+    checkOptions("watch()", options, { after: true, ...waitOptions });
+    if (options?.after !== undefined) checkInteger("after", options.after, 0);
+    return new QueueWatch(this.#client, this.#queue, this.#format, options ?? {});
+  }
+
+  /** Lets a dead letter wait again, with all its attempts. Returns false if the job is not a dead letter. */
+  async retry(id: string, options?: WaitOptions): Promise<boolean> {
+    return (await this.#changeJobs("retry()", retryJobs, [id], options)) === 1;
+  }
+
+  /** Retries many dead letters, 256 in each write, and returns their number. */
+  retryMany(ids: Iterable<string>, options?: WaitOptions): Promise<number> {
+    return this.#changeJobs("retryMany()", retryJobs, ids, options);
+  }
+
+  /** Removes a job in any state, and returns whether there was one. If it is running, the signal of its run aborts. */
+  async remove(id: string, options?: WaitOptions): Promise<boolean> {
+    return (await this.#changeJobs("remove()", removeJobs, [id], options)) === 1;
+  }
+
+  /** Removes many jobs, 256 in each write, and returns the number of those that existed. */
+  removeMany(ids: Iterable<string>, options?: WaitOptions): Promise<number> {
+    return this.#changeJobs("removeMany()", removeJobs, ids, options);
+  }
+
+  /** Stops starting jobs on all workers. Running jobs go on, and new jobs are accepted. Returns false if it was paused. */
+  pause(options?: WaitOptions): Promise<boolean> {
+    return this.#setMode("pause()", "paused", options);
+  }
+
+  /**
+   * Refuses new jobs with `REJECTED`, and runs the jobs that the queue has, even if it was paused. It does not wait for
+   * them. Returns false if the queue was draining already.
+   */
+  drain(options?: WaitOptions): Promise<boolean> {
+    return this.#setMode("drain()", "draining", options);
+  }
+
+  /** Ends `pause()` and `drain()`. Returns false if the queue was neither paused nor draining. */
+  resume(options?: WaitOptions): Promise<boolean> {
+    return this.#setMode("resume()", "running", options);
+  }
+
+  async *#list(
+    state: JobState,
+    limit: number,
+    options: WaitOptions | undefined,
+  ): AsyncGenerator<Job<Value | undefined, Result>> {
+    let start: Key | undefined = "";
+    for (let left = limit; left > 0 && start !== undefined; ) {
+      const page: JobPage = await this.#run(listJobs, { state, start, limit: left }, options);
+      for (const stored of page.jobs) yield this.#format.listedJob(stored);
+      left -= page.jobs.length;
+      start = page.next;
+    }
+  }
+
+  async #changeJobs(
+    owner: string,
+    operation: Operation<readonly Key[], number>,
+    ids: Iterable<string>,
+    options: WaitOptions | undefined,
+  ): Promise<number> {
+    checkOptions(owner, options, waitOptions);
+    // A string is iterable too, and would name a job with each of its characters.
+    checkType(`the ids of ${owner}`, "a list", ids, typeof ids === "object");
+    let changed = 0;
+    for (const batch of inBatches([...ids].map(encodeId), (id) => id.length)) {
+      changed += await this.#run(operation, batch, options);
+    }
+    return changed;
+  }
+
+  async #setMode(owner: string, mode: QueueMode, options?: WaitOptions): Promise<boolean> {
+    checkOptions(owner, options, waitOptions);
+    return this.#run(setQueueMode, mode, options);
+  }
+
+  #run<In, Out>(
+    operation: Operation<In, Out>,
+    input: NoInfer<In>,
+    options: WaitOptions | undefined,
+  ): Promise<Out> {
+    return this.#client.run(call(this.#queue, operation, input), { signal: options?.signal });
+  }
+}

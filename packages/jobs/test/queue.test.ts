@@ -1,0 +1,282 @@
+import { expect, it } from "vitest";
+import { z } from "zod";
+import { inCluster } from "../../keyspace/test/cluster.ts";
+import { defineQueue, type QueueEvent } from "../src/index.ts";
+import { collect, hang, numbers, untilWorkers, withQueue } from "./setup.ts";
+
+it("a job runs once on one of the workers, which take turns, and its result reaches any client", () =>
+  withQueue({}, async (queue, cluster) => {
+    const other = await (await cluster.client()).open(numbers());
+    const runs: number[][] = [[], []];
+    for (const [at, each] of [queue, other].entries()) {
+      each.work((value) => runs[at]?.push(value) && value * 2, { concurrency: 2 });
+    }
+    await untilWorkers(queue, cluster, 2);
+    const jobs = await Promise.all([1, 2, 3, 4].map((value) => queue.add(value)));
+    expect(await Promise.all(jobs.map((job) => other.waitFor(job)))).toEqual([2, 4, 6, 8]);
+    expect(runs.sort()).toEqual([
+      [1, 3],
+      [2, 4],
+    ]);
+    const counts = { waiting: 0, delayed: 0, running: 0, completed: 4, failed: 0 };
+    expect(await queue.status()).toEqual({ mode: "running", workers: 2, counts });
+  }));
+
+it("a job is a plain object, and its id makes it unique", () =>
+  withQueue({}, async (queue) => {
+    const job = await queue.add(1, { id: "one" });
+    expect(job).toMatchObject({ id: "one", state: "waiting", value: 1, attempt: 0, isNew: true });
+    expect(await queue.add(2, { id: "one" })).toEqual({ ...job, isNew: false });
+    queue.work(() => "sent");
+    await queue.waitFor("one");
+    expect(JSON.parse(JSON.stringify(await queue.get("one")))).toEqual({
+      id: "one",
+      state: "completed",
+      value: 1,
+      result: "sent",
+      priority: 0,
+      attempt: 1,
+      failures: 0,
+      losses: 0,
+      atMs: expect.any(Number),
+      version: expect.any(Number),
+    });
+    expect(await queue.get("on")).toBeUndefined();
+    expect(await queue.addMany([{ value: 3, id: "one" }, { value: 4 }])).toBe(1);
+  }));
+
+it("jobs start by priority, then in order, and not before their time", () =>
+  withQueue({}, async (queue, cluster) => {
+    const clock = cluster.world.clock();
+    const startMs = clock.now();
+    await queue.addMany([
+      { value: 1, priority: -1 },
+      { value: 2 },
+      { value: 3, at: new Date(startMs + 9_000) },
+      { value: 4, priority: 1 },
+      { value: 5, delayMs: 5_000 },
+      { value: 6, at: new Date(0) },
+    ]);
+    const values = async (state: "waiting" | "delayed") =>
+      (await collect(queue.jobs(state))).map(({ value }) => value);
+    expect([await values("waiting"), await values("delayed")]).toEqual([
+      [4, 2, 6, 1],
+      [5, 3],
+    ]);
+    const ran: string[] = [];
+    queue.work((value) => ran.push(`${value} at ${Math.floor((clock.now() - startMs) / 1_000)}`));
+    await cluster.until(() => ran.length === 6, 10_000);
+    expect(ran).toEqual(["4 at 0", "2 at 0", "6 at 0", "1 at 0", "5 at 5", "3 at 9"]);
+  }));
+
+it("more jobs than one write handles are added, listed, woken, started and removed", () =>
+  withQueue({ retain: { forMs: 20_000 } }, async (queue, cluster) => {
+    const jobs = Array.from({ length: 600 }, (_, value) => ({ value, delayMs: 1_000 }));
+    expect(await queue.addMany(jobs)).toBe(600);
+    const listed = await collect(queue.jobs("delayed", { limit: 300 }));
+    expect(listed.map(({ value }) => value)).toEqual(jobs.slice(0, 300).map(({ value }) => value));
+    await cluster.sleep(2_000);
+    const done = Promise.withResolvers<void>();
+    const worker = queue.work(() => done.promise, { concurrency: 1_000 });
+    await cluster.until(() => worker.running === 600);
+    done.resolve();
+    await worker.close();
+    expect(await queue.counts()).toMatchObject({ completed: 600 });
+    await cluster.sleep(21_000);
+    expect(await queue.counts()).toMatchObject({ completed: 0 });
+  }));
+
+it("a paused queue starts nothing, and a draining queue accepts nothing", () =>
+  withQueue({}, async (queue, cluster) => {
+    const ran: number[] = [];
+    queue.work((value) => ran.push(value));
+    expect([await queue.pause(), await queue.pause()]).toEqual([true, false]);
+    const job = await queue.add(1);
+    await cluster.sleep(1_000);
+    expect([ran, (await queue.status()).mode]).toEqual([[], "paused"]);
+    await queue.drain();
+    await queue.waitFor(job);
+    await expect(queue.add(2)).rejects.toMatchObject({ code: "REJECTED" });
+    await queue.resume();
+    await queue.waitFor(await queue.add(3));
+    expect(ran).toEqual([1, 3]);
+  }));
+
+it("the rate limit holds in every period, also after a rest", () =>
+  withQueue({ rate: { jobs: 10, perMs: 2_000 } }, async (queue, cluster) => {
+    const times: number[] = [];
+    const clock = cluster.world.clock();
+    queue.work(() => times.push(clock.now()), { concurrency: 50 });
+    await queue.waitFor(await queue.add(0));
+    await cluster.sleep(1_500);
+    await queue.addMany(Array.from({ length: 30 }, (_, value) => ({ value })));
+    await cluster.until(() => times.length === 31, 6_000);
+    const spans = times.slice(10).map((time, at) => time - (times[at] ?? 0));
+    // The data nodes keep the limit exactly. The latency of the network differs by a few milliseconds.
+    expect(Math.min(...spans)).toBeGreaterThan(1_990);
+  }));
+
+it("completed jobs are kept up to a number, by the rules of the worker that was started last", () =>
+  withQueue({ retain: { jobs: 3 } }, async (queue, cluster) => {
+    const completed = async () =>
+      (await collect(queue.jobs("completed"))).map(({ value }) => value);
+    queue.work((value) => value);
+    for (const value of [1, 2, 3, 4]) await queue.waitFor(await queue.add(value));
+    const newer = await (await cluster.client()).open(numbers({ retain: { jobs: 1 } }));
+    await newer.add(5, { delayMs: 60_000 });
+    expect(await completed()).toEqual([2, 3, 4]);
+    newer.work((value) => value);
+    await untilWorkers(queue, cluster, 2);
+    expect(await completed()).toEqual([4]);
+  }));
+
+it("waitFor finds the result of a job that the retention removes at once, even if its id is used again", () =>
+  withQueue({ retain: { jobs: 0 } }, async (queue, cluster) => {
+    const early = queue.waitFor(await queue.add(1));
+    await cluster.sleep(100);
+    queue.work((value) => (value === 3 ? hang() : value));
+    expect(await early).toBe(1);
+    const job = await queue.add(2, { id: "again" });
+    await cluster.sleep(100);
+    expect(await queue.waitFor(job)).toBe(2);
+    await expect(queue.waitFor("again")).rejects.toMatchObject({ code: "NOT_FOUND" });
+    await queue.add(3, { id: "again" });
+    expect(await queue.waitFor(job)).toBe(2);
+  }));
+
+it("waitFor ends when its job is removed, its signal aborts or its node closes", () =>
+  withQueue({}, async (queue, cluster) => {
+    const node = await cluster.client();
+    const other = await node.open(numbers());
+    const [first, second] = [await queue.add(1), await queue.add(2)];
+    const stop = new AbortController();
+    const waits = Promise.allSettled([
+      queue.waitFor(first),
+      queue.waitFor(second, { signal: stop.signal }),
+      other.waitFor(second),
+    ]);
+    await cluster.sleep(100);
+    await queue.remove(first.id);
+    stop.abort("stopped");
+    await node.close();
+    expect(await waits).toMatchObject([
+      { reason: { code: "NOT_FOUND" } },
+      { reason: "stopped" },
+      { reason: { code: "CLOSED" } },
+    ]);
+  }));
+
+it("a bad job is refused at the call, and the jobs beside it are added", () =>
+  withQueue({}, async (queue) => {
+    const outcomes = await Promise.allSettled([
+      queue.add(1),
+      queue.add(2, { id: 7 as never }),
+      queue.add("three" as never),
+      queue.add(4, { key: "four" } as never),
+      queue.add(5, { priority: Number.NaN }),
+      queue.add(6, { delayMs: Number.NaN }),
+      queue.add(7, { at: new Date("never") }),
+      queue.addMany([{ value: 8 }, { value: 9, id: "" }]),
+      queue.add(10, { id: "cut 😀".slice(0, 5) }),
+    ]);
+    expect(outcomes.map((it) => (it.status === "rejected" ? String(it.reason) : "added"))).toEqual([
+      "added",
+      "TypeError: the id of a job must be a string, got a number",
+      expect.stringContaining('the value in "jobs" is invalid'),
+      expect.stringContaining('add() has no option "key"'),
+      expect.stringContaining("RangeError: priority must be an integer"),
+      expect.stringContaining("RangeError: delayMs must be"),
+      "RangeError: at must be a valid Date",
+      expect.stringContaining("1 to 256 characters"),
+      "added",
+    ]);
+    expect(await queue.counts()).toMatchObject({ waiting: 2 });
+  }));
+
+it("the largest value is run and the largest result is stored, and a larger value is refused", () =>
+  inCluster(async (cluster) => {
+    const [node] = await cluster.dataNodes(1);
+    const queue = await node?.open(defineQueue("texts", { schema: z.string() }));
+    if (queue === undefined) throw new Error("no data node");
+    queue.work((text) => text.slice(0, 256 * 1_024 - 20), { concurrency: 2 });
+    const text = "x".repeat(500 * 1_024 - 20);
+    const jobs = [await queue.add(text, { id: "€".repeat(256) }), await queue.add(text)];
+    for (const job of jobs) expect(await queue.waitFor(job)).toHaveLength(256 * 1_024 - 20);
+    await expect(queue.add(text + text)).rejects.toMatchObject({ code: "TOO_LARGE" });
+  }));
+
+it("a definition refuses bad options, and takes undefined for the default", () => {
+  expect(() => numbers({ retry: { backoffMs: undefined } })).not.toThrow();
+  expect(() => numbers({ retry: { backoffMs: Number.NaN } })).toThrow("retry.backoffMs must be");
+  expect(() => numbers({ retry: { attempt: 1 } as never })).toThrow('did you mean "attempts"');
+  expect(() => numbers({ timeoutMs: 0 })).toThrow("timeoutMs must be");
+  expect(() => numbers({ rate: { jobs: 1 } as never })).toThrow("rate.perMs must be");
+  expect(() => defineQueue("jobs", {} as never)).toThrow("must be a schema");
+});
+
+it("what a node cannot read affects that job alone", () =>
+  withQueue({}, async (queue, cluster) => {
+    const strict = numbers({ schema: z.number().max(5), result: z.literal("sent") });
+    const older = await (await cluster.client()).open(strict);
+    const jobs = [await queue.add(1), await queue.add(9), await queue.add(2)];
+    const waits = Promise.allSettled(jobs.map((job) => older.waitFor(job)));
+    queue.work((value) => (value === 9 ? "bounced" : "sent"));
+    expect(await waits).toMatchObject([
+      { value: "sent" },
+      { reason: { code: "UNREADABLE_VALUE" } },
+      { value: "sent" },
+    ]);
+    expect(await collect(older.jobs("completed"))).toMatchObject([
+      { value: 1, result: "sent" },
+      { value: undefined, result: undefined, unreadable: expect.stringContaining("cannot read") },
+      { value: 2, result: "sent" },
+    ]);
+  }));
+
+it("a job that is added in a transaction exists only if the transaction commits", () =>
+  withQueue({}, async (queue, cluster) => {
+    const node = await cluster.client();
+    const failing = node.transaction(async (tx) => {
+      await tx.open(numbers()).add(1);
+      throw new Error("insufficient funds");
+    });
+    await expect(failing).rejects.toThrow("insufficient funds");
+    const job = await node.transaction((tx) => tx.open(numbers()).add(2));
+    expect(await collect(queue.jobs("waiting"))).toMatchObject([{ id: job.id, value: 2 }]);
+  }));
+
+it("a watch sees every change from its call on, with progress", () =>
+  withQueue({}, async (queue, cluster) => {
+    const stop = new AbortController();
+    const watch = queue.watch({ signal: stop.signal });
+    await queue.add(1, { id: "one" });
+    queue.work(async (_value, run) => {
+      run.progress(10);
+      run.progress(50);
+      await cluster.sleep(100);
+      return "done";
+    });
+    await queue.waitFor("one");
+    await queue.remove("one");
+    await queue.pause();
+    const events = collect(watch);
+    await cluster.sleep(100);
+    stop.abort();
+    const changesOf = (event: QueueEvent) => (event.kind === "changed" ? event.changes : event);
+    expect((await events).map(changesOf)).toMatchObject([
+      [{ kind: "set", job: { id: "one", state: "waiting" } }],
+      [{ kind: "set", job: { state: "running", progress: undefined } }],
+      [{ kind: "set", job: { state: "running", progress: 50 } }],
+      [{ kind: "set", job: { state: "completed", progress: undefined, result: "done" } }],
+      [{ kind: "removed", id: "one" }],
+      [{ kind: "mode", mode: "paused" }],
+    ]);
+  }));
+
+it("a watch that is not read keeps a bounded number of bytes, and then says that it has missed changes", () =>
+  withQueue({}, async (queue) => {
+    const watch = queue.watch();
+    queue.work(() => "x".repeat(250_000));
+    for (let value = 0; value < 20; value++) await queue.waitFor(await queue.add(value));
+    expect((await watch.next()).value).toMatchObject({ kind: "resync" });
+  }));

@@ -1,0 +1,330 @@
+import type { ChangeListener } from "@mosaik/keyspace";
+import { expect, it, vi } from "vitest";
+import { z } from "zod";
+import { inCluster, leaderOf } from "../../keyspace/test/cluster.ts";
+import { type JobRun, PermanentError } from "../src/index.ts";
+import { collect, hang, numbers, recordingLogger, untilWorkers, withQueue } from "./setup.ts";
+
+it("a failing job is logged and retried with growing delays, until it is a dead letter that can be retried", () =>
+  withQueue({}, async (queue, cluster) => {
+    const { log, lines } = recordingLogger();
+    const node = await cluster.client({ log });
+    const times: number[] = [];
+    let isBroken = true;
+    (await node.open(numbers({ retry: { attempts: 3 } }))).work((_value, { attempt }) => {
+      times.push(node.clock.now());
+      if (isBroken) throw new Error(`broken ${attempt}`);
+      return "done";
+    });
+    await expect(queue.waitFor(await queue.add(7, { id: "seven" }))).rejects.toMatchObject({
+      code: "JOB_FAILED",
+      message: 'the job "seven" in "jobs" has failed: Error: broken 3',
+    });
+    const [first = 0, second = 0, third = 0] = times;
+    expect(second - first).toBeGreaterThanOrEqual(800);
+    expect(third - second).toBeGreaterThanOrEqual(1_600);
+    expect(lines.map(([, facts]) => JSON.stringify(facts).match(/broken \d/)?.[0])).toEqual([
+      "broken 1",
+      "broken 2",
+      "broken 3",
+    ]);
+    expect(await collect(queue.jobs("failed"))).toMatchObject([
+      { id: "seven", value: 7, attempt: 3, failures: 3 },
+    ]);
+    isBroken = false;
+    expect([await queue.retry("seven"), await queue.retry("seven")]).toEqual([true, false]);
+    expect(await queue.waitFor("seven")).toBe("done");
+    expect(await queue.get("seven")).toMatchObject({ attempt: 4, failures: 0 });
+  }));
+
+it("a dead letter keeps the reason, whatever its handler throws", () =>
+  withQueue({ retry: { attempts: 1 } }, async (queue) => {
+    const circular = new Error("quota");
+    circular.cause = circular;
+    const { proxy, revoke } = Proxy.revocable({}, {});
+    revoke();
+    const thrown = [
+      new Error("x".repeat(100_000), { cause: new Error("quota") }),
+      new AggregateError([new Error("first"), new Error("quota")]),
+      { reason: "quota" },
+      Object.assign(Object.create(null), { reason: "quota" }),
+      "quota \ud83d",
+      circular,
+      undefined,
+      proxy,
+    ];
+    queue.work((at) => {
+      throw thrown[at];
+    });
+    const errors: unknown[] = [];
+    for (const at of thrown.keys()) {
+      errors.push(await queue.waitFor(await queue.add(at)).catch((error) => error.data.error));
+    }
+    expect(errors).toEqual([
+      ...Array(6).fill(expect.stringContaining("quota")),
+      "undefined",
+      "a value that cannot be inspected",
+    ]);
+  }));
+
+it("a PermanentError, or a result that cannot be stored, makes a dead letter after one run", () =>
+  withQueue({ result: z.string() }, async (queue) => {
+    const outcomes = [
+      () => Promise.reject(new PermanentError("blocked")),
+      () => 7,
+      () => "x".repeat(300_000),
+    ];
+    queue.work((at) => outcomes[at]?.());
+    for (const at of outcomes.keys()) await queue.waitFor(await queue.add(at)).catch(() => {});
+    expect(await collect(queue.jobs("failed"))).toMatchObject([
+      { attempt: 1, error: expect.stringContaining("PermanentError: blocked") },
+      { attempt: 1, error: expect.stringMatching(/has succeeded.*is invalid/s) },
+      { attempt: 1, error: expect.stringMatching(/has succeeded.*at most 262144/s) },
+    ]);
+  }));
+
+it("a run that times out is aborted and retried, and keeps its slot until its handler returns", () =>
+  withQueue({ timeoutMs: 1_000, retry: { backoffMs: 0 } }, async (queue, cluster) => {
+    const runs: JobRun[] = [];
+    const worker = queue.work(async (_value, run) => {
+      if (runs.push(run) === 1) await cluster.sleep(5_000);
+      return run.attempt;
+    });
+    const job = await queue.add(1);
+    await cluster.sleep(3_000);
+    expect([runs.length, worker.running, runs[0]?.signal.reason.code]).toEqual([1, 1, "TIMEOUT"]);
+    expect(await queue.get(job.id)).toMatchObject({ state: "waiting", attempt: 1, failures: 1 });
+    expect(await queue.waitFor(job)).toBe(2);
+  }));
+
+it("a removed job is aborted and keeps its slot, and its run cannot report on a new job with its id", () =>
+  withQueue({}, async (queue, cluster) => {
+    const runs: JobRun[] = [];
+    const worker = queue.work(async (value, run) => {
+      runs.push(run);
+      await cluster.sleep(1_000);
+      return value;
+    });
+    await queue.add(1, { id: "same" });
+    await cluster.until(() => worker.running === 1);
+    expect(await queue.remove("same")).toBe(true);
+    const job = await queue.add(2, { id: "same" });
+    await cluster.sleep(500);
+    expect([runs.length, runs[0]?.signal.reason.code]).toEqual([1, "NOT_FOUND"]);
+    expect(await collect(queue.jobs("running"))).toEqual([]);
+    expect(await queue.waitFor(job)).toBe(2);
+    expect(runs[1]?.attempt).toBe(1);
+    expect(runs[1]?.token).toBeGreaterThan(runs[0]?.token ?? Number.NaN);
+  }));
+
+it("the job of a killed worker runs elsewhere when its lease has run out", () =>
+  withQueue({}, async (queue, cluster) => {
+    const node = await cluster.client();
+    const worker = (await node.open(numbers())).work(hang, { leaseMs: 3_000 });
+    const job = await queue.add(1);
+    await cluster.until(() => worker.running === 1);
+    queue.work((_value, { attempt }) => attempt);
+    cluster.kill(node);
+    expect(await cluster.within(3_200, queue.waitFor(job))).toBe(2);
+    expect(await queue.get(job.id)).toMatchObject({ losses: 1, failures: 0 });
+  }));
+
+it("a worker that stands still keeps its job for as long as its lease lasts", () =>
+  withQueue({}, async (queue, cluster) => {
+    const node = await cluster.client();
+    const done = Promise.withResolvers<string>();
+    const worker = (await node.open(numbers())).work(() => done.promise, { leaseMs: 600_000 });
+    const job = await queue.add(1);
+    await cluster.until(() => worker.running === 1);
+    queue.work(() => "second");
+    cluster.memory.freeze(node.peer);
+    node.clock.pause();
+    await cluster.sleep(30_000);
+    node.clock.resume();
+    cluster.memory.thaw(node.peer);
+    done.resolve("first");
+    expect(await queue.waitFor(job)).toBe("first");
+  }));
+
+it("a worker that stood still starts none of the jobs that it has lost, and then works again", () =>
+  withQueue({}, async (queue, cluster) => {
+    const node = await cluster.client();
+    const started: number[] = [];
+    (await node.open(numbers())).work((value) => started.push(value), {
+      concurrency: 4,
+      leaseMs: 1_000,
+    });
+    await untilWorkers(queue, cluster, 1);
+    cluster.memory.freeze(node.peer);
+    node.clock.pause();
+    const jobs = await Promise.all([1, 2, 3, 4].map((value) => queue.add(value)));
+    expect(await queue.counts()).toMatchObject({ running: 4 });
+    const other = queue.work((value) => value);
+    for (const job of jobs) await queue.waitFor(job);
+    await other.close();
+    // The messages arrive before any timer of the worker has fired.
+    cluster.memory.thaw(node.peer);
+    await cluster.sleep(50);
+    node.clock.resume();
+    await queue.waitFor(await queue.add(5));
+    expect(started).toEqual([5]);
+  }));
+
+it("a result that was cut off counts if no other run has started, and is refused otherwise", () =>
+  withQueue({}, async (queue, cluster) => {
+    const node = await cluster.client();
+    const done = Promise.withResolvers<string>();
+    const options = { concurrency: 2, leaseMs: 2_000 };
+    const worker = (await node.open(numbers())).work(() => done.promise, options);
+    const [taken, left] = [await queue.add(1), await queue.add(2)];
+    await cluster.until(() => worker.running === 2);
+    queue.work(hang);
+    {
+      using _ = cluster.memory.partition([node.peer]);
+      done.resolve("late");
+      await cluster.sleep(5_000);
+    }
+    expect(await queue.waitFor(left)).toBe("late");
+    expect(await queue.get(left.id)).toMatchObject({ attempt: 1 });
+    expect(await queue.get(taken.id)).toMatchObject({ state: "running", attempt: 2 });
+  }));
+
+it("a handler that outlives its lease keeps its slot, and the loss is counted although the worker noticed it first", () =>
+  withQueue({}, async (queue, cluster) => {
+    const node = await cluster.client();
+    const grant = vi.spyOn(node.data.client.leases, "grant");
+    const runs: JobRun[] = [];
+    (await node.open(numbers())).work((_value, run) => runs.push(run) && cluster.sleep(5_000));
+    const job = await queue.add(1);
+    await cluster.until(() => runs.length === 1);
+    (await grant.mock.results[0]?.value).lease.lose("it could not be renewed in time");
+    await cluster.sleep(2_000);
+    expect([runs.length, runs[0]?.signal.reason.code]).toEqual([1, "LEASE_LOST"]);
+    expect(await queue.get(job.id)).toMatchObject({ state: "waiting", attempt: 1, losses: 1 });
+    await queue.waitFor(job);
+    expect(runs).toHaveLength(2);
+  }));
+
+it("a job that kills its workers becomes a dead letter, and the jobs that died with it are completed", () =>
+  withQueue({}, async (queue, cluster) => {
+    const jobs = await Promise.all([1, 0, 2, 3].map((value) => queue.add(value)));
+    let deaths = 0;
+    const supervise = async (): Promise<void> => {
+      const node = await cluster.client();
+      const handler = async (value: number): Promise<void> => {
+        await new Promise<void>((resolve) => node.clock.after(value ? 2_000 : 100, resolve));
+        if (value !== 0) return;
+        deaths++;
+        cluster.kill(node);
+        await cluster.sleep(1_500);
+        await supervise();
+      };
+      (await node.open(numbers())).work(handler, { concurrency: 4, leaseMs: 1_000 });
+    };
+    await supervise();
+    const outcomes = await Promise.allSettled(jobs.map((job) => queue.waitFor(job)));
+    expect(outcomes).toMatchObject([
+      { status: "fulfilled" },
+      { reason: { message: expect.stringContaining("lost its worker 5 times") } },
+      { status: "fulfilled" },
+      { status: "fulfilled" },
+    ]);
+    expect(deaths).toBe(5);
+  }));
+
+it("a closed worker finishes its runs first, and a closed node gives them back at once", () =>
+  withQueue({}, async (queue, cluster) => {
+    const { log, lines } = recordingLogger();
+    const node = await cluster.client({ log });
+    const own = await node.open(numbers());
+    const worker = own.work(() => cluster.sleep(2_000), { concurrency: 2 });
+    await queue.add(1, { id: "a" });
+    await cluster.until(() => worker.running === 1);
+    const closing = worker.close();
+    await queue.add(2, { id: "b" });
+    await closing;
+    expect(await queue.get("a")).toMatchObject({ state: "completed", attempt: 1 });
+    expect(await queue.get("b")).toMatchObject({ state: "waiting", attempt: 0 });
+
+    let signal: AbortSignal | undefined;
+    const busy = own.work((_value, run) => {
+      signal = run.signal;
+      return hang();
+    });
+    await cluster.until(() => busy.running === 1);
+    own.work(hang); // it is still registering
+    await node.close();
+    expect(signal?.reason.code).toBe("CLOSED");
+    expect(await queue.get("b")).toMatchObject({ state: "waiting", losses: 0 });
+    expect(await queue.status()).toMatchObject({ workers: 0 });
+    await busy.close();
+    await own.work(hang).close();
+    expect(lines).toEqual([]);
+  }));
+
+it("a run outlasts a change of leader, and workers close although the data nodes are gone", () =>
+  inCluster(async (cluster) => {
+    const servers = await cluster.dataNodes();
+    const queue = await (await cluster.client()).open(numbers());
+    const busy = queue.work((_value, { attempt }) => cluster.sleep(5_000).then(() => attempt));
+    const job = await queue.add(1);
+    await cluster.until(() => busy.running === 1);
+    const leader = leaderOf(servers);
+    cluster.kill(leader);
+    expect(await queue.waitFor(job)).toBe(1);
+
+    await queue.add(2);
+    await cluster.until(() => busy.running === 1);
+    const idle = queue.work(hang);
+    await untilWorkers(queue, cluster, 2);
+    for (const server of servers) if (server !== leader) cluster.kill(server);
+    await cluster.within(1_100, idle.close());
+    await cluster.within(16_100, busy.close());
+  }));
+
+it("a worker that has missed changes reads its assignments, and runs each of them once", () =>
+  withQueue({}, async (queue, cluster) => {
+    const node = await cluster.client();
+    const { client } = node.data;
+    const subscribe = client.subscribe.bind(client);
+    let deaf: ChangeListener | undefined;
+    let isDeaf = false;
+    vi.spyOn(client, "subscribe").mockImplementationOnce((collection, options, listener) => {
+      deaf = listener;
+      const changes: ChangeListener["changes"] = (...all) => isDeaf || listener.changes(...all);
+      return subscribe(collection, options, { ...listener, changes });
+    });
+    const runs: JobRun[] = [];
+    (await node.open(numbers())).work((_value, run) => runs.push(run) && hang(), {
+      concurrency: 4,
+    });
+    await queue.addMany(["kept", "removed"].map((id) => ({ id, value: 0 })));
+    await cluster.until(() => runs.length === 2);
+    isDeaf = true;
+    await queue.addMany(["missed", "unseen", "next"].map((id) => ({ id, value: 0 })));
+    await queue.removeMany(["removed", "unseen"]);
+    await cluster.sleep(100);
+    deaf?.resync(0);
+    await cluster.sleep(100);
+    expect(runs.map(({ id, signal }) => [id, signal.aborted])).toEqual([
+      ["kept", false],
+      ["removed", true],
+      ["missed", false],
+      ["next", false],
+    ]);
+  }));
+
+it("a worker aborts its runs when its queue is dropped, and goes on with the new queue", () =>
+  withQueue({}, async (queue, cluster) => {
+    const worker = queue.work((value, { signal }) =>
+      value > 1 ? value : new Promise((resolve) => signal.addEventListener("abort", resolve)),
+    );
+    await queue.add(1);
+    await cluster.until(() => worker.running === 1);
+    await (await cluster.client()).data.drop("jobs");
+    expect(await queue.waitFor(await queue.add(2))).toBe(2);
+    expect(await queue.status()).toMatchObject({
+      workers: 1,
+      counts: { running: 0, completed: 1 },
+    });
+  }));
