@@ -131,3 +131,20 @@ export const electionBackoff: BackoffPolicy = { firstMs: 1_000, longestMs: 60_00
  * up the lease, and no longer waits for the function when it closes.
  */
 export const electedStopMs = 5_000;
+
+/** The longest cron expression, in characters. */
+export const cronLengthMax = 1_024;
+/**
+ * A time of a schedule that is at most this late still runs as usual, in milliseconds. Later ones count as missed. It
+ * covers the crash of the elected node or of the leading data node.
+ */
+export const scheduleLateMs = 10_000;
+/**
+ * If the clock goes back by more than this, in milliseconds, it was wrong, and schedules continue from the new time.
+ * After a smaller step they wait, so that no time runs twice. Three hours cover a mistake with daylight saving time.
+ */
+export const scheduleRewindMs: number = 3 * 3_600_000;
+/** How often a scheduled run is started at most, if it is interrupted again and again. */
+export const scheduleAttemptsMax = 3;
+/** The most schedules that the leading data node evaluates, and the most that it runs, for one command. */
+export const schedulesPerTickMax = 32;

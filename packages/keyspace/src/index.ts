@@ -5,6 +5,16 @@ export { pageBytesMax, pageEntriesMax, readBytesMax, ttlMsMax, writeBytesMax } f
 export type { ElectionOptions } from "./coordination/campaigns.ts";
 export type { Elections } from "./coordination/elect.ts";
 export type { Leadership, Lock, LockOptions, Locks } from "./coordination/lock.ts";
+export type { ScheduledRunOptions, Schedules } from "./coordination/schedule.ts";
+export {
+  type ActionSchedule,
+  type CronOptions,
+  listSchedules,
+  putSchedule,
+  removeSchedule,
+  type ScheduleInfo,
+} from "./coordination/schedule-records.ts";
+export type { ScheduledRun } from "./coordination/schedule-runner.ts";
 export {
   type DataNode,
   type DataNodeOptions,

@@ -2,6 +2,13 @@ import { MosaikError } from "@mosaik/primitives";
 import * as v from "valibot";
 import { type Entry, isKey, type Key, type ReadonlyTable, type Table } from "./table.ts";
 
+/** A call as it travels or is stored: its operation is still a name, and its input is not checked yet. */
+export interface NamedCall {
+  readonly collection: CollectionRef;
+  readonly operation: string;
+  readonly input: unknown;
+}
+
 /** Names a collection, and says what its user expects to find there. */
 export interface CollectionRef {
   readonly name: string;
@@ -59,6 +66,10 @@ export interface WriteContext extends ReadContext {
   leaseEnded(lease: EndedLease): void;
   /** Carries out another call as a part of this write, and returns its output. */
   call<Output>(call: Call<Output>): Output;
+  /** Finds the operation that a stored call names, and checks its input as it would for a client's request. */
+  resolve(named: NamedCall): Call;
+  /** The context of the same write, as if another peer had sent it. */
+  actingAs(peer: string): WriteContext;
 }
 
 /** A lease that has just ended. */

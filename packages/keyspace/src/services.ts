@@ -2,6 +2,7 @@ import type { Discovery } from "@mosaik/discovery";
 import type { ServiceFactory } from "@mosaik/transport";
 import { type Elections, electService } from "./coordination/elect.ts";
 import { type Locks, lockService } from "./coordination/lock.ts";
+import { type Schedules, scheduleService } from "./coordination/schedule.ts";
 import { type Keyspace, keyspace } from "./keyspace.ts";
 import { type Open, openService } from "./open.ts";
 import { type Transact, transactionService } from "./transaction/transaction.ts";
@@ -16,6 +17,8 @@ export interface KeyspaceServices {
   readonly lock: Locks;
   /** Runs a function on one node at a time. */
   readonly elect: Elections;
+  /** Runs a function on one node at each time of a cron expression. */
+  readonly schedule: Schedules;
   /** Runs a serializable transaction over any collections and queues. */
   readonly transaction: Transact;
 }
@@ -49,6 +52,7 @@ export function keyspaceClient(): KeyspaceFactories {
     open: openService(),
     lock: lockService(),
     elect: electService(),
+    schedule: scheduleService(),
     transaction: transactionService(),
   };
 }

@@ -20,6 +20,7 @@ import {
   collectionSchema,
   counterSchema,
   keySchema,
+  type NamedCall,
 } from "./operation.ts";
 import type { Entry, Key } from "./table.ts";
 
@@ -39,13 +40,6 @@ export function decodeData<Value = unknown>(bytes: Uint8Array): Value {
   const decoded = cborCodec.decode(bytes);
   if (!decoded.ok) throw decoded.error;
   return decoded.value as Value;
-}
-
-/** A call as it travels: its operation is still a name, and its input is not checked yet. */
-export interface NamedCall {
-  readonly collection: CollectionRef;
-  readonly operation: string;
-  readonly input: unknown;
 }
 
 /** Turns a call into plain data. */

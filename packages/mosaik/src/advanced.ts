@@ -96,7 +96,16 @@ export type {
   QueueStatus,
   WorkOptions,
 } from "@mosaik/jobs";
-export { type DataNode, type DataNodeOptions, dataNode, keyspaceClient } from "@mosaik/keyspace";
+export {
+  type DataNode,
+  type DataNodeOptions,
+  dataNode,
+  type ElectionOptions,
+  keyspaceClient,
+  type LockOptions,
+  type ScheduledRunOptions,
+  type ScheduleInfo,
+} from "@mosaik/keyspace";
 export {
   type Clock,
   type Digest,

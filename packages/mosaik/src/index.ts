@@ -76,7 +76,13 @@ export {
   PermanentError,
   type Queue,
 } from "@mosaik/jobs";
-export type { Transaction, TransactionOptions } from "@mosaik/keyspace";
+export type {
+  Leadership,
+  Lock,
+  ScheduledRun,
+  Transaction,
+  TransactionOptions,
+} from "@mosaik/keyspace";
 export {
   type Codec,
   type Condition,

@@ -41,6 +41,7 @@ import { LeaderDuties } from "./leader-duties.ts";
 import { LeaseTimers } from "./lease-timers.ts";
 import type { KeyspaceGroup, Member } from "./member.ts";
 import { OtherKeyspaces } from "./other-keyspaces.ts";
+import { ScheduleTimers } from "./schedule-timers.ts";
 import { Watches } from "./watches.ts";
 
 /** Options of {@link dataNode}. */
@@ -193,6 +194,7 @@ class RunningDataNode implements DataNode, Member, Server {
   readonly group: KeyspaceGroup;
   readonly clock: AgreedClock;
   readonly leases: LeaseTimers;
+  readonly schedules: ScheduleTimers;
   machine: KeyspaceMachine;
   watches: Watches;
   predecessor: Predecessor = { version: 0, longestLeaseMs: 0 };
@@ -216,6 +218,8 @@ class RunningDataNode implements DataNode, Member, Server {
     this.watches = new Watches(machine);
     this.leases = new LeaseTimers(context.clock);
     this.leases.load(machine);
+    this.schedules = new ScheduleTimers(context.log);
+    this.schedules.load(machine);
     this.#duties = new LeaderDuties(context, this);
     this.#flush = new OncePerTurn(context.clock, () => this.#review());
     this.clock = new AgreedClock(context, () => this.#flush.schedule());
@@ -266,7 +270,11 @@ class RunningDataNode implements DataNode, Member, Server {
   }
 
   changed(machine: KeyspaceMachine, changes: readonly LoggedChange[]): void {
-    if (machine === this.machine) for (const change of changes) this.leases.follow(change);
+    if (machine !== this.machine) return;
+    for (const change of changes) {
+      this.leases.follow(change);
+      this.schedules.follow(change);
+    }
   }
 
   applied(machine: KeyspaceMachine): void {
@@ -296,6 +304,7 @@ class RunningDataNode implements DataNode, Member, Server {
     this.machine = machine;
     this.watches = new Watches(machine);
     this.leases.load(machine);
+    this.schedules.load(machine);
   }
 
   /** Acts on what has changed in the state or in the status of the group. */

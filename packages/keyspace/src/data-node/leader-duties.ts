@@ -3,14 +3,14 @@ import type { ServiceContext } from "@mosaik/transport";
 import { clockRoundMs, frameWritesMax, retryBackoff } from "../config.ts";
 import { expireLease, leasesCollection } from "../kinds/leases.ts";
 import { call } from "../operation.ts";
-import type { Command, Stamp } from "../state/machine.ts";
-import { encodeWrite } from "../wire.ts";
+import type { Stamp } from "../state/machine.ts";
+import { decodeOutcome, encodeWrite } from "../wire.ts";
 import type { Member } from "./member.ts";
 
 /**
- * What the leader does without being asked: it begins the epoch of a new instance, ends leases that have run out, and
- * commits the time when entries expire. It has one command under way at a time. Every such command is harmless if a
- * stalled former leader delivers it late.
+ * What the leader does without being asked: it begins the epoch of a new instance, ends leases that have run out, runs
+ * the schedules of queues, and commits the time when entries expire. It has one command under way at a time. Every such
+ * command is harmless if a stalled former leader delivers it late.
  */
 export class LeaderDuties {
   readonly #context: ServiceContext;
@@ -31,11 +31,11 @@ export class LeaderDuties {
   review(): void {
     const stamp = this.#stampOfLeader();
     if (stamp === undefined || this.#isBusy || this.#failures > 0) return;
-    const { machine, leases, hasBegun } = this.#member;
+    const { machine, leases, schedules, hasBegun } = this.#member;
     const nowMs = this.#context.clock.monotonic();
     const expiryMs =
       hasBegun && !machine.store.hasGarbage ? machine.store.nextExpiry - stamp.now : 0;
-    const waitMs = Math.min(expiryMs, leases.earliestMs - nowMs);
+    const waitMs = Math.min(expiryMs, leases.earliestMs - nowMs, schedules.waitMs(stamp.wallMs));
     // The agreed time may jump forward, so a distant expiry is looked at again after each round of the clocks.
     if (waitMs !== Number.POSITIVE_INFINITY)
       this.#wakeIn(Math.max(0, Math.min(Math.ceil(waitMs), clockRoundMs)));
@@ -65,10 +65,9 @@ export class LeaderDuties {
 
   async #act(): Promise<void> {
     const stamp = this.#stampOfLeader();
-    const command = stamp && this.#nextCommand(stamp);
     this.#isBusy = true;
     try {
-      if (command !== undefined) await this.#member.group.execute(command);
+      if (stamp !== undefined) await this.#commitWhatIsDue(stamp);
       this.#failures = 0;
     } catch (error) {
       this.#context.log.debug("a command of the leader failed, and will be tried again", { error });
@@ -79,17 +78,35 @@ export class LeaderDuties {
     this.review();
   }
 
-  #nextCommand(stamp: Stamp): Command | undefined {
-    const { machine, leases, hasBegun, predecessor, group } = this.#member;
+  async #commitWhatIsDue(stamp: Stamp): Promise<void> {
+    const { machine, leases, schedules, hasBegun, predecessor, group } = this.#member;
     if (!hasBegun) {
       const { instance } = group.status.value;
-      return { kind: "begin", ...stamp, instance, after: machine.head.epoch, predecessor };
+      await group.execute({
+        kind: "begin",
+        ...stamp,
+        instance,
+        after: machine.head.epoch,
+        predecessor,
+      });
+      return;
     }
-    const writes = leases
+    const scheduled = schedules.due(stamp.wallMs);
+    const expiries = leases
       .overdue(frameWritesMax)
       .map((lease) => encodeWrite([call(leasesCollection, expireLease, lease)]));
+    const writes = [...scheduled.map(({ write }) => write), ...expiries];
     const isDue =
       writes.length > 0 || machine.store.hasGarbage || machine.store.nextExpiry <= stamp.now;
-    return isDue ? { kind: "tick", ...stamp, writes } : undefined;
+    if (!isDue) return;
+    const outcomes = await group.execute({ kind: "tick", ...stamp, writes });
+    if (typeof outcomes === "string") return; // only the frames of clients fail as a whole
+    for (const [at, { ifRefused }] of scheduled.entries()) {
+      const outcome = outcomes[at] && decodeOutcome(outcomes[at]);
+      if (outcome?.ok === false)
+        this.#context.log.warn(`${ifRefused}: ${outcome.error.message}`, {
+          code: outcome.error.code,
+        });
+    }
   }
 }

@@ -2,6 +2,7 @@ import type { Group } from "@mosaik/groups";
 import type { Command, CommandResult, KeyspaceMachine, Predecessor } from "../state/machine.ts";
 import type { AgreedClock } from "./agreed-clock.ts";
 import type { LeaseTimers } from "./lease-timers.ts";
+import type { ScheduleTimers } from "./schedule-timers.ts";
 
 /** The group that replicates the key space. */
 export type KeyspaceGroup = Group<Command, CommandResult, null, KeyspaceMachine>;
@@ -13,6 +14,7 @@ export interface Member {
   readonly machine: KeyspaceMachine;
   readonly clock: AgreedClock;
   readonly leases: LeaseTimers;
+  readonly schedules: ScheduleTimers;
   /** Whether the state has begun an epoch for the present instance of the group. */
   readonly hasBegun: boolean;
   /** What this data node knew of the machines that were replaced. */

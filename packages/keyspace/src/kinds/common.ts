@@ -14,6 +14,7 @@ import {
   type WriteOperation,
 } from "../operation.ts";
 import type { Entry, Key, Range } from "../table.ts";
+import { deleteSchedulesOf } from "./schedules.ts";
 import { checkReads, readEntries } from "./transactions.ts";
 
 /** Reads one entry. */
@@ -81,6 +82,7 @@ export const dropCollection: WriteOperation<null, void> = defineWrite(
       throw new MosaikError("REJECTED", "it belongs to mosaik itself, and cannot be dropped");
     }
     context.drop(collection);
+    deleteSchedulesOf(collection, context);
   },
 );
 

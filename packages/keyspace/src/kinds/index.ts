@@ -4,6 +4,7 @@ import { cellKind, mapKind, onceKind, setKind } from "./keyed.ts";
 import { leaseKind } from "./leases.ts";
 import { lockKind } from "./locks.ts";
 import { queueKind } from "./queue/operations.ts";
+import { scheduleKind } from "./schedules.ts";
 
 /**
  * The kinds of collections that every data node knows. Data nodes must agree on what each operation does, so after a
@@ -14,6 +15,7 @@ export const builtInKinds: readonly Kind[] = [
   catalogKind,
   leaseKind,
   lockKind,
+  scheduleKind,
   // the application's
   mapKind,
   setKind,

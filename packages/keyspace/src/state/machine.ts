@@ -48,7 +48,7 @@ export type Command = Stamp &
       }
   );
 
-/** The outcomes of the writes of a frame, or the reason why there are none. Other commands have no outcomes. */
+/** The outcomes of the writes of a command, or the reason why a frame has none. */
 export type CommandResult = readonly Uint8Array[] | FrameFailure;
 
 /** The state of the key space beside its collections and sessions. */
@@ -134,8 +134,7 @@ export class KeyspaceMachine
     }
     this.#purge();
     if (command.kind === "frame") return this.#applyFrame(command.peer, command.frame);
-    for (const write of command.writes) this.#applyWrite(write, "");
-    return [];
+    return command.writes.map((write) => this.#applyWrite(write, ""));
   }
 
   /**
@@ -322,10 +321,9 @@ export class KeyspaceMachine
   }
 
   /** The context of the next write, which gets the next version. */
-  #context(peer: string): WriteContext {
+  #context(peer: string, version: number = ++this.#head.version): WriteContext {
     const { store } = this;
     const head = this.#head;
-    const version = ++head.version;
     const context: WriteContext = {
       version,
       peer,
@@ -353,6 +351,8 @@ export class KeyspaceMachine
       },
       call: <Output>({ collection, operation, input }: Call<Output>) =>
         operation.run(context.table(collection), input, context, collection),
+      resolve: (named) => this.#registry.resolve(named),
+      actingAs: (other) => this.#context(other, version),
     };
     return context;
   }

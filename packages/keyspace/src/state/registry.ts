@@ -7,8 +7,8 @@ import {
   type CollectionRef,
   checkInput,
   type Kind,
+  type NamedCall,
 } from "../operation.ts";
-import type { NamedCall } from "../wire.ts";
 
 /** Finds the kinds and operations that requests name, and checks the requests against them. */
 export class Registry {

@@ -236,6 +236,8 @@ export class Attempt implements TransactionExecutor {
       create: unsupported,
       drop: unsupported,
       leaseEnded: unsupported,
+      resolve: unsupported,
+      actingAs: unsupported,
     };
     return context;
   }

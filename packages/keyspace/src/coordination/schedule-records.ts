@@ -1,0 +1,170 @@
+import { checkType } from "@mosaik/primitives";
+import { CronTimes } from "@mosaik/primitives/cron";
+import type { KeyspaceClient, WaitOptions } from "../client/client.ts";
+import { cronLengthMax } from "../config.ts";
+import { getEntry, readPage } from "../kinds/common.ts";
+import {
+  deleteSchedule,
+  readSchedule,
+  recordPrefix,
+  type ScheduleRecord,
+  type ScheduleTerms,
+  type ScheduleUpdate,
+  type StoredSchedule,
+  scheduleKey,
+  schedulesCollection,
+  storeSchedule,
+} from "../kinds/schedules.ts";
+import { type Call, type CollectionRef, call } from "../operation.ts";
+import { compareKeys, keyAfter, prefixRange } from "../table.ts";
+import { nameKey } from "./names.ts";
+
+/** The options that `node.schedule` and `queue.schedule` have in common. */
+export interface CronOptions {
+  /** The time zone of the expression, as an IANA name such as `Europe/Berlin`. Default: `UTC`. */
+  readonly timeZone?: string | undefined;
+  /**
+   * What happens to times that could not start within ten seconds, because nothing was running or the previous run
+   * took too long. `once`: one run makes up for all of them, with the latest of those times. `skip`: they do not run.
+   * Default: `once`.
+   */
+  readonly missed?: "once" | "skip" | undefined;
+}
+
+/** A schedule, as `node.schedule.list()` shows it. */
+export interface ScheduleInfo {
+  readonly name: string;
+  /** The queue that it adds jobs to, or `undefined` if it is a schedule of `node.schedule`. */
+  readonly queue: string | undefined;
+  readonly cron: string;
+  readonly timeZone: string;
+  readonly missed: "once" | "skip";
+  /** The first time that has not started yet, if there is one. It lies in the past if no node runs the schedule. */
+  readonly next: Date | undefined;
+  /** The scheduled time of the last run that has started, if there was one. */
+  readonly last: Date | undefined;
+}
+
+/** A schedule that the data nodes run by themselves. */
+export interface ActionSchedule extends CronOptions {
+  readonly name: string;
+  readonly cron: string;
+  /** A write to a collection of the application. Its input is an object, whose `atMs` is set to the scheduled time. */
+  readonly action: Call;
+}
+
+/** @throws `TypeError` or `RangeError` for a name, an expression, a time zone or a policy that cannot work. */
+export function checkTerms(
+  client: KeyspaceClient,
+  name: string,
+  cron: string,
+  { timeZone = "UTC", missed = "once" }: CronOptions,
+): ScheduleTerms {
+  nameKey("the schedule", name);
+  checkType("the cron expression", "a string", cron, typeof cron === "string");
+  checkType("timeZone", "a string", timeZone, typeof timeZone === "string");
+  if (missed !== "once" && missed !== "skip")
+    throw new RangeError(`missed must be "once" or "skip", got "${String(missed)}"`);
+  if (cron.length > cronLengthMax)
+    throw new RangeError(
+      `a cron expression has at most ${cronLengthMax} characters, got ${cron.length}`,
+    );
+  if (new CronTimes(cron, timeZone).next(client.time().wallMs) === Number.POSITIVE_INFINITY) {
+    throw new RangeError(
+      `the cron expression "${cron}" matches no time in the future; check that its month has that day`,
+    );
+  }
+  return { name, cron, timeZone, missed };
+}
+
+/** Reads the record of a schedule, and returns the call that gives it new terms. */
+export async function prepareUpdate(
+  client: KeyspaceClient,
+  update: Omit<ScheduleUpdate, "pending">,
+  options: WaitOptions | undefined,
+): Promise<Call<StoredSchedule>> {
+  const key = scheduleKey(update.action?.collection.name ?? "", update.terms.name);
+  const entry = await client.run(call(schedulesCollection, getEntry, key), options);
+  const atMs = entry && nextTime(readSchedule(entry));
+  const pending =
+    entry === undefined || atMs === undefined ? null : { version: entry.version, atMs };
+  return call(schedulesCollection, storeSchedule, { ...update, pending });
+}
+
+/**
+ * Stores a schedule whose action the data nodes carry out exactly once at each time, even while no client runs. It
+ * replaces a schedule with the same name and collection, and no time runs twice because of that.
+ *
+ * @throws `RangeError` for a name, an expression or a time zone that cannot work; otherwise as every write.
+ */
+export async function putSchedule(
+  client: KeyspaceClient,
+  schedule: ActionSchedule,
+  options?: WaitOptions,
+): Promise<void> {
+  const terms = checkTerms(client, schedule.name, schedule.cron, schedule);
+  const { collection, operation, input } = schedule.action;
+  const action = {
+    collection: { name: collection.name, kind: collection.kind, codec: collection.codec },
+    operation: operation.name,
+    input: input as Record<string, unknown>, // the data nodes check it
+  };
+  await client.run(await prepareUpdate(client, { terms, action, known: null }, options), options);
+}
+
+/** Removes a schedule of a queue, or without a queue one of `node.schedule`. It returns whether there was one. */
+export async function removeSchedule(
+  client: KeyspaceClient,
+  queue: CollectionRef | undefined,
+  name: string,
+  options?: WaitOptions,
+): Promise<boolean> {
+  nameKey("the schedule", name);
+  const removal = call(schedulesCollection, deleteSchedule, { queue: queue?.name ?? "", name });
+  return client.run(removal, options);
+}
+
+/** Lists the schedules of a queue, or without a queue all schedules, sorted by queue and name. */
+export async function listSchedules(
+  client: KeyspaceClient,
+  queue: CollectionRef | undefined,
+  options?: WaitOptions,
+): Promise<ScheduleInfo[]> {
+  const records: ScheduleRecord[] = [];
+  let range = prefixRange(queue === undefined ? recordPrefix : scheduleKey(queue.name));
+  for (let isLast = false; !isLast; ) {
+    const page = await client.run(call(schedulesCollection, readPage, range), options);
+    for (const [key, entry] of page.entries) {
+      records.push(readSchedule(entry));
+      range = { ...range, start: keyAfter(key) };
+    }
+    isLast = page.isLast;
+  }
+  return records
+    .sort((a, b) => compareKeys(a.queue, b.queue) || compareKeys(a.name, b.name))
+    .map(toInfo);
+}
+
+function toInfo(record: ScheduleRecord): ScheduleInfo {
+  const { name, queue, cron, timeZone, missed, lastMs } = record;
+  const nextMs = nextTime(record);
+  return {
+    name,
+    queue: queue === "" ? undefined : queue,
+    cron,
+    timeZone,
+    missed,
+    next: nextMs === undefined ? undefined : new Date(nextMs),
+    last: lastMs === null ? undefined : new Date(lastMs),
+  };
+}
+
+function nextTime({ cron, timeZone, doneMs }: ScheduleRecord): number | undefined {
+  try {
+    const nextMs = new CronTimes(cron, timeZone).next(doneMs);
+    return Number.isFinite(nextMs) ? nextMs : undefined;
+  } catch {
+    // The node that stored it may know a time zone that this one does not. It can still be listed and replaced.
+    return undefined;
+  }
+}

@@ -1,0 +1,118 @@
+import { checkOptions, checkType, type OptionNames, waitOptions } from "@mosaik/primitives";
+import type { Service, ServiceFactory } from "@mosaik/transport";
+import type { WaitOptions } from "../client/client.ts";
+import type { Keyspace } from "../keyspace.ts";
+import { schedulersCollection } from "../kinds/locks.ts";
+import { Campaigns, type ElectionOptions } from "./campaigns.ts";
+import {
+  type CronOptions,
+  checkTerms,
+  listSchedules,
+  removeSchedule,
+  type ScheduleInfo,
+} from "./schedule-records.ts";
+import { type ScheduledRun, ScheduleRunner } from "./schedule-runner.ts";
+
+/** Options of `node.schedule`. */
+export interface ScheduledRunOptions extends ElectionOptions, CronOptions {
+  /**
+   * What happens to a run whose node dies, or which throws after its signal has aborted. `repeat`: it starts again
+   * with the same `at`, up to three times in all. `skip`: no time ever starts twice. Default: `repeat`.
+   */
+  readonly interrupted?: "repeat" | "skip" | undefined;
+}
+
+const optionNames: OptionNames<ScheduledRunOptions> = {
+  timeZone: true,
+  missed: true,
+  interrupted: true,
+  leaseMs: true,
+  signal: true,
+};
+
+/** `node.schedule`. */
+export interface Schedules extends Service {
+  /**
+   * Runs a function once at each time of a cron expression, on one node that is elected among the nodes that use this
+   * name. The data nodes remember which times have run, so that holds across restarts, deploys and changed
+   * expressions. Times follow the clocks of the data nodes, not the clock of this node.
+   *
+   * Runs do not overlap. A run that throws is logged and not repeated. A run that returns counts as finished, even if
+   * its signal has aborted; to have it repeated on the next node, throw, as `signal.throwIfAborted()` does.
+   *
+   * @param name - any text of 1 to 512 bytes.
+   * @param cron - five fields (minute, hour, day, month, weekday), six with seconds first, or a name such as `@daily`.
+   * @returns Resolves once `signal` has aborted or the node closes, and a run that was under way has ended.
+   * @throws `RangeError` if the expression or the time zone cannot work, or if this node already runs this schedule.
+   * @example
+   * ```ts
+   * import { createNode } from "mosaik";
+   *
+   * await using node = await createNode({ network: "shop", data: "memory" });
+   * void node.schedule("cleanup", "0 3 * * *", ({ at }) => console.log("cleaning up for", at), {
+   *   timeZone: "Europe/Berlin",
+   * });
+   * ```
+   */
+  (
+    name: string,
+    cron: string,
+    run: (run: ScheduledRun) => unknown,
+    options?: ScheduledRunOptions,
+  ): Promise<void>;
+  /**
+   * Lists all schedules of the network with their next and last times, including those of queues. A schedule of
+   * `node.schedule` appears once a node has been elected for it, and stays until it is deleted.
+   *
+   * @throws `UNAVAILABLE` or `NO_QUORUM`.
+   */
+  list(options?: WaitOptions): Promise<ScheduleInfo[]>;
+  /**
+   * Deletes the record of a schedule of `node.schedule` that is no longer in use. This does not stop a node that still
+   * runs the schedule: it creates the record again at the next time.
+   *
+   * @returns Whether there was such a schedule.
+   * @throws `UNAVAILABLE`, `NO_QUORUM` or `UNKNOWN_OUTCOME`.
+   */
+  delete(name: string, options?: WaitOptions): Promise<boolean>;
+}
+
+/** `node.schedule` as a service. */
+export function scheduleService(): ServiceFactory<Schedules, { data: Keyspace }> {
+  return {
+    dependencies: ["data"],
+    create: (_context, { data: { client } }) => {
+      const campaigns = new Campaigns(client, schedulersCollection, "schedule");
+      const schedule = async (
+        name: string,
+        cron: string,
+        run: (run: ScheduledRun) => unknown,
+        options: ScheduledRunOptions = {},
+      ): Promise<void> => {
+        checkOptions("schedule()", options, optionNames);
+        const terms = checkTerms(client, name, cron, options);
+        checkType("the third argument of schedule", "a function", run, typeof run === "function");
+        const { interrupted = "repeat" } = options;
+        if (interrupted !== "repeat" && interrupted !== "skip")
+          throw new RangeError(
+            `interrupted must be "repeat" or "skip", got "${String(interrupted)}"`,
+          );
+        const runner = new ScheduleRunner(client, terms, run, interrupted);
+        const campaign = campaigns.start(name, (...term) => runner.lead(...term), options);
+        // A campaign rejects only when it is stopped, which is the orderly end of a schedule.
+        await campaign.catch(() => {});
+      };
+      return Object.assign(schedule, {
+        list: async (options?: WaitOptions) => {
+          checkOptions("list()", options, waitOptions);
+          return listSchedules(client, undefined, options);
+        },
+        delete: async (name: string, options?: WaitOptions) => {
+          checkOptions("delete()", options, waitOptions);
+          return removeSchedule(client, undefined, name, options);
+        },
+        close: () => campaigns.close(),
+      });
+    },
+  };
+}
