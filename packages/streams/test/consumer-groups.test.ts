@@ -500,6 +500,17 @@ describe("a producer", () => {
       expect(events).toEqual([0, 1]);
     }));
 
+  it("tells only one member of the items that are unfinished when it closes", () =>
+    inCluster(async (cluster) => {
+      const producer = (await cluster.node()).streams.produce(Count);
+      const members = await membersOf(cluster, 3, () => 5_000);
+      await producer.when.subscribed({ atLeast: 3 });
+      for (const number of numbers(3)) await producer.send(number);
+      await producer.close();
+      await cluster.sleep(1_000);
+      expect(members.map(({ consumer }) => consumer.stats.gaps).sort()).toEqual([0, 0, 3]);
+    }));
+
   it("tells another member of a gap that was lost with its connection", () =>
     inCluster(async (cluster) => {
       const [hub, first, second] = [

@@ -156,6 +156,11 @@ export class ConsumerGroup implements MemberOwner {
     this.#backoffs.add(timer);
   }
 
+  onUnnoted(producer: PeerId, count: number | undefined): void {
+    // A group that is closed disconnects its members one by one, and would tell each of them of the same gap.
+    if (!this.#isClosed) this.lose(producer, count);
+  }
+
   onEnd(member: MemberStream, returned: number): void {
     this.members.delete(member);
     this.queue.removeMember(member);

@@ -19,8 +19,8 @@ export interface MemberOwner {
   readonly queue: WorkQueue;
   /** Called with the first item of a parcel that was taken back from the member. */
   onReturned(item: GroupItem, member: MemberStream, returned: Omit<ReturnedParcel, "id">): void;
-  /** Records items that the group will not get. `count` is `undefined` if their number is unknown. */
-  lose(producer: PeerId, count: number | undefined): void;
+  /** Called with a gap that the member has left without acknowledging. `count` is `undefined` if its size is unknown. */
+  onUnnoted(producer: PeerId, count: number | undefined): void;
   /** Called when the member can take more items, or has finished some. */
   onProgress(): void;
   /** Called once, when the subscription has ended. `returned`: the number of items that the member still had. */
@@ -239,8 +239,8 @@ export class MemberStream implements LinkListener<StreamMessage> {
     }
     // These gaps may have been lost with the connection, so the next member is told.
     for (const [producer, { items, openEnded }] of this.#unnoted) {
-      if (items > 0) this.#owner.lose(producer, items);
-      if (openEnded > 0) this.#owner.lose(producer, undefined);
+      if (items > 0) this.#owner.onUnnoted(producer, items);
+      if (openEnded > 0) this.#owner.onUnnoted(producer, undefined);
     }
     this.#owner.onEnd(this, returned);
   }
