@@ -48,7 +48,11 @@ export class Fold<Item, Value> {
   #unknownTo({ version, left = [] }: ViewState<Value>): { run: RunOffset; items: number }[] {
     const ends = new Map(left.map((run) => [run.producer + run.incarnation, run.sequence]));
     for (const [producer, at] of version) ends.set(producer + at.incarnation, at.sequence);
-    return this.#left.flatMap((run) => {
+    // The current run of a producer is left too, if the state is in a later one.
+    const current = [...this.#version]
+      .filter(([producer, at]) => at.incarnation < (version.get(producer)?.incarnation ?? ""))
+      .map(([producer, at]) => ({ producer, ...at }));
+    return [...this.#left, ...current].flatMap((run) => {
       const { producer, incarnation, sequence } = run;
       const items = sequence - (ends.get(producer + incarnation) ?? 0);
       return incarnation >= firstRunOf(left) && items > 0 ? { run, items } : [];
@@ -94,14 +98,18 @@ export class Fold<Item, Value> {
     if (delivery.kind === "initial-state") return;
     const { producer, incarnation } = delivery;
     if (delivery.kind === "gap" && delivery.reason === "late") {
-      // A state that was taken over may already have these items, or count them.
-      const run = { producer, incarnation, sequence: delivery.to ?? delivery.from };
-      const known = this.#left.find((each) => isSameRun(each, run))?.sequence ?? 0;
-      if (run.sequence <= known) return;
-      this.#missed += run.sequence - Math.max(known, delivery.from);
-      return this.#leave(run);
+      const sequence = delivery.to ?? delivery.from;
+      return this.#countPassed({ producer, incarnation, sequence }, delivery.from);
     }
     const first = this.#firstNew(producer, incarnation);
+    if (first === Number.POSITIVE_INFINITY) {
+      // A state that was taken over is in a later run, and may have passed this one without knowing of it.
+      const sequence =
+        delivery.kind === "gap" ? (delivery.to ?? delivery.from) : delivery.sequence + 1;
+      if (incarnation >= firstRunOf(this.#left))
+        this.#countPassed({ producer, incarnation, sequence }, 0);
+      return;
+    }
     if (delivery.kind === "gap") {
       const { from, to = from } = delivery;
       if (to < first) return;
@@ -116,6 +124,14 @@ export class Fold<Item, Value> {
       this.#onError(error);
     }
     this.#moveTo(producer, incarnation, sequence + 1);
+  }
+
+  /** Counts the items of an earlier run from `from` up to `end` as missed, unless they are folded or counted already. */
+  #countPassed(end: RunOffset, from: number): void {
+    const known = this.#left.find((each) => isSameRun(each, end))?.sequence ?? 0;
+    if (end.sequence <= known) return;
+    this.#missed += end.sequence - Math.max(known, from);
+    this.#leave(end);
   }
 
   #reduce(item: Item, context: FoldContext): void {
