@@ -108,13 +108,14 @@ export class Holdings {
 
   /**
    * True if a node retains a producer's items and has not come as far as this item. A history only appends, so such a
-   * node may still get the item, and the others never will.
+   * node may still get the item, and the others never will. With `nextRun`, the runs between the two count too.
    */
-  isAnyBefore(producer: PeerId, { incarnation, sequence }: Offset): boolean {
+  isAnyBefore(producer: PeerId, { incarnation, sequence }: Offset, nextRun?: string): boolean {
     const isPast = (run: RetainedRun): boolean =>
       run.incarnation > incarnation || (run.incarnation === incarnation && run.end > sequence);
     return [...this.#holders.values()].some(({ runs, reached }) => {
-      if ((reached.get(producer) ?? "") > incarnation) return false;
+      const reachedRun = reached.get(producer) ?? "";
+      if (reachedRun > incarnation && reachedRun >= (nextRun ?? "")) return false;
       const own = runs.get(producer);
       return own !== undefined && ![...own.values()].some(isPast);
     });

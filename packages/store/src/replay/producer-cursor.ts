@@ -391,7 +391,8 @@ export class ProducerCursor<Source> {
     if (now < returnsBy) return this.#list(now, returnsBy);
     // A keeper that has just started holds live items back while it looks for earlier ones, and reports none of them.
     const caughtUpBy = since + this.#catchUpMs;
-    if (now < caughtUpBy && holdings.isAnyBefore(this.producer, next))
+    const skipsTo = to === never ? nextRun : undefined;
+    if (now < caughtUpBy && holdings.isAnyBefore(this.producer, next, skipsTo))
       return this.#list(now, caughtUpBy);
     // The items are new: a history may receive them only now.
     const mayArrive = limit !== never && nextHeld === undefined && holdings.size > 0;
