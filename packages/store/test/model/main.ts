@@ -1,4 +1,5 @@
 import { execFile } from "node:child_process";
+import { getEventListeners } from "node:events";
 import { fileURLToPath } from "node:url";
 import { parseArgs, promisify } from "node:util";
 import { plant, withSources } from "../../../groups/test/plant.ts";
@@ -45,8 +46,27 @@ checkPlanted();
 const unhandled: string[] = [];
 process.on("unhandledRejection", (error) => unhandled.push(`unhandled rejection: ${error}`));
 
+// A story leaves its nodes running, and Node keeps a combined signal alive for as long as it has a listener. That would
+// keep every story in memory, about a megabyte each, so the listeners are removed after each seed.
+const combined: AbortSignal[] = [];
+const combine = AbortSignal.any.bind(AbortSignal);
+AbortSignal.any = (signals) => {
+  const signal = combine(signals);
+  combined.push(signal);
+  return signal;
+};
+
+function releaseSignals(): void {
+  for (const signal of combined.splice(0)) {
+    for (const listener of getEventListeners(signal, "abort")) {
+      signal.removeEventListener("abort", listener as () => void);
+    }
+  }
+}
+
 async function run(seed: number) {
   const outcome = await simulate(seed, values.trace ? say : undefined);
+  releaseSignals();
   return { ...outcome, violations: [...outcome.violations, ...unhandled.splice(0)] };
 }
 

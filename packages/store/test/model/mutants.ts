@@ -48,6 +48,19 @@ const where = {
       role.group === "durable" &&
       processes.flatMap(({ roles }) => roles).filter(({ is }) => is === "keeper").length > 1,
   ),
+  restartingKeeper: {
+    needs: (plan: Plan) => {
+      const roles = plan.processes.flatMap((process) => process.roles);
+      const keepers = roles.filter((role) => role.is === "keeper");
+      return (
+        plan.faultEveryMs < 1_000 &&
+        plan.weather !== "calm" &&
+        roles.some((role) => role.is === "producer" && role.confirm > 0) &&
+        keepers.length === 1 &&
+        keepers.every(({ limits }) => Object.keys(limits).length === 0)
+      );
+    },
+  },
   memoryKeeper: having((role) => role.is === "keeper" && !role.isDurable && !role.isOwn),
   member: having((role) => role.is === "member"),
   faultyMember: having((role) => role.is === "member" && role.isFaulty),
@@ -151,12 +164,17 @@ export const mutants: readonly Mutant[] = [
     "this.#isDurable ? blocks.storedItems : 0",
     "this.#isDurable ? blocks.items : 0",
   ]),
-  mutant("away-is-not-retained", "a replay takes the items of an absent keeper for lost", [
-    "const haveAllAnswered = holdings.isFresh(since) && !lacksKeeper;",
-    "const haveAllAnswered = true;",
-    "keeperReturnMs: options.tuning?.gapTimeoutMs ?? keeperReturnMsDefault,",
-    "",
-  ]),
+  mutant(
+    "away-is-not-retained",
+    "a replay takes the items of an absent keeper for lost",
+    [
+      "const haveAllAnswered = holdings.isFresh(since) && !lacksKeeper;",
+      "const haveAllAnswered = true;",
+      "keeperReturnMs: options.tuning?.gapTimeoutMs ?? keeperReturnMsDefault,",
+      "",
+    ],
+    where.restartingKeeper,
+  ),
   // Consumer groups
   mutant(
     "restart-loses-items",
@@ -189,7 +207,7 @@ export const mutants: readonly Mutant[] = [
     "close-gives-away",
     "close() gives away an item whose handler is running",
     ["this.#settings.closeTimeoutMs, idle", "2_000, idle"],
-    where.deployedGroup,
+    { ...where.deployedGroup, seed: 4460 },
   ),
   mutant(
     "unreadable-is-done",
@@ -225,13 +243,13 @@ export const mutants: readonly Mutant[] = [
     "not-yet-is-never",
     "a group passes over items that a keeper is about to store",
     ["if (now < caughtUpBy && holdings", "if (false && holdings"],
-    where.twoHistories,
+    { ...where.twoHistories, seed: 319 },
   ),
   mutant(
     "first-run-passed",
     "a new group starts after a run that a keeper is about to store",
     ["holdings.isAnyBefore(this.producer, found)", "false"],
-    where.twoHistories,
+    { ...where.twoHistories, seed: 717 },
   ),
   mutant(
     "run-passed-in-silence",

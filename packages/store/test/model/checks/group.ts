@@ -37,7 +37,10 @@ export class GroupCheck implements Check {
   take(event: Event): string | undefined {
     if (event.kind === "gap") {
       this.#gaps.set(event.peer, (this.#gaps.get(event.peer) ?? 0) + (event.count ?? 0));
-      return this.#truth.isCalm ? "got a gap without any failure" : undefined;
+      // A producer that closes waits two seconds for a live group, and a few handlers take longer.
+      const hasClosed =
+        !this.#isDurable && !this.#truth.openRuns.some(({ peer }) => peer === event.peer);
+      return this.#truth.isCalm && !hasClosed ? "got a gap without any failure" : undefined;
     }
     if (event.kind !== "handler") return undefined;
     this.steps++;
@@ -134,6 +137,8 @@ export class GroupCheck implements Check {
     done.add(n);
     // An item that was in a gap may still turn up, at another keeper or in a handler that was cut off.
     if (!this.#isBeforeLatest(event) || (this.#gaps.get(run.peer) ?? 0) > 0) return undefined;
+    // So may an item of a keeper that the leader did not know, if that keeper takes over before it learns the position.
+    if (this.#isDurable && this.#truth.strangers.mayMisleadGroup(run, n)) return undefined;
     const latest = this.#latest.get(this.#keyOf(id, n));
     return `finished ${id}#${n} after ${latest?.run}#${latest?.n} of its key had begun`;
   }
