@@ -394,9 +394,18 @@ importers:
         specifier: workspace:^
         version: link:../primitives
     devDependencies:
+      '@mosaik/discovery':
+        specifier: workspace:^
+        version: link:../discovery
+      '@mosaik/groups':
+        specifier: workspace:^
+        version: link:../groups
       '@mosaik/testing':
         specifier: workspace:^
         version: link:../testing
+      '@mosaik/transport':
+        specifier: workspace:^
+        version: link:../transport
       valibot:
         specifier: ^1.5.0
         version: 1.5.0(typescript@6.0.3)

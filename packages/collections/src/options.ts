@@ -27,7 +27,7 @@ export interface ValueOptions<Value, Input = Value> {
    * How values are turned into bytes. It cannot change once the collection exists. A value that is just a number
    * bypasses the codec, so that data nodes can increment it. Default: superjson.
    */
-  readonly codec?: Codec<NoInfer<Value>> | undefined;
+  readonly codec?: Codec | undefined;
 }
 
 export const valueOptions: OptionNames<ValueOptions<never>> = { schema: true, codec: true };
