@@ -1,7 +1,7 @@
 /** The output of `pnpm bench help`. */
 export const help = `Side-by-side benchmarks: ours, the ceilings and the peers, in one run.
 
-  pnpm bench streams|sharing|confirmed|limits|functions|actors|jobs|groups|collections|journal|diagnostics|discovery|browser|weight [--json] [--quick] [--case NAME]... [--side NAME]... [--profile FOLDER] [--page]
+  pnpm bench streams|sharing|confirmed|limits|functions|actors|jobs|groups|data|replay|journal|diagnostics|discovery|browser|weight [--json] [--quick] [--case NAME]... [--side NAME]... [--profile FOLDER] [--page]
   pnpm bench list
   pnpm bench help
 
@@ -34,7 +34,7 @@ functions Calls from one process to two others on loopback, with 1, 64 and 1,024
           http       peer: node:http, plain; only in the cases with 64 KiB of bytes in each call
 actors    What clusters of actors are used for: a singleton of three processes whose process is killed or
           falls silent; calls of 64 bytes from one process to another, with 1 and 16 pending.
-          ours        the public API of mosaik; oursLan: the singleton with lanTimings
+          ours        the public API of mosaik; oursLan: lanTimings and a lease of 1 s
           erlang      peer: global:register_name and gen_server:call of Erlang/OTP; left out with a
                       line on stderr where no erlc is on the PATH
           pekko       peer: the cluster singleton and ask of Apache Pekko, the open fork of Akka;
@@ -52,9 +52,14 @@ groups    Three members on loopback, each a process, replicate values of 64 byte
           etcd    peer: etcd with its data on the same disk, called by a process beside a member;
                   left out with a line on stderr where no etcd is on the PATH
           tls     ceiling of writes: a fixed leader, node:tls and a file, without Raft or state
-collections    A map of three writers on loopback, each a process: writes, reads, snapshots of up to a
-          million entries, what a reader that joins costs the writers, and up to 500 readers that
-          join at once. Ours alone.
+data      A client process against three durable data nodes, each a process, on loopback: writes, reads,
+          a lock, many collections, transactions, replicas and watchers, and a process that writes once.
+          ours      the public API of mosaik with default options
+          etcd      peer: three members of etcd, called through the package etcd3
+          bareEtcd  peer: the same members, called through a minimal and faster client. Both are left
+                    out with a line on stderr where no etcd is on the PATH
+replay    Items from the history of a stream, beside live items, and beside a topic of Kafka where
+          kafka-server-start.sh is on the PATH.
 journal   Entries that the file storage of groups makes durable a second, one or a hundred at a time,
           beside SQLite and LevelDB on the same disk.
 diagnostics  What being looked into costs: an idle node with and without diagnostics, with one who

@@ -2,8 +2,8 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { benchCases as actorCases } from "./actors/bench.ts";
 import { benchBrowser, benchCases as browserCases } from "./browser/bench.ts";
-import { benchCases as collectionCases } from "./collections/bench.ts";
 import { benchCases as confirmedCases } from "./confirmed/bench.ts";
+import { benchCases as dataCases } from "./data/bench.ts";
 import { benchCases as diagnosticsCases } from "./diagnostics/bench.ts";
 import { benchCases as discoveryCases } from "./discovery/bench.ts";
 import { figuresReport } from "./figures-report.ts";
@@ -17,6 +17,7 @@ import { benchCases as journalCases } from "./journal/bench.ts";
 import { benchCases as limitCases } from "./limits/bench.ts";
 import type { BenchOptions } from "./options.ts";
 import { writePage } from "./page.ts";
+import { benchCases as replayCases } from "./replay/bench.ts";
 import { runCases } from "./run-cases.ts";
 import { benchCases as sharingCases } from "./sharing/bench.ts";
 import { benchStreams } from "./streams/bench.ts";
@@ -78,7 +79,8 @@ async function run(
       for (const { name } of actorCases) console.log(`actors ${name}`);
       for (const { name } of jobCases) console.log(`jobs ${name}`);
       for (const { name } of groupCases) console.log(`groups ${name}`);
-      for (const { name } of collectionCases) console.log(`collections ${name}`);
+      for (const { name } of dataCases) console.log(`data ${name}`);
+      for (const { name } of replayCases) console.log(`replay ${name}`);
       for (const { name } of journalCases) console.log(`journal ${name}`);
       for (const { name } of diagnosticsCases) console.log(`diagnostics ${name}`);
       for (const { name } of discoveryCases) console.log(`discovery ${name}`);
@@ -101,10 +103,10 @@ async function run(
       return exitCode(await runCases(jobCases, options, print(figuresReport("jobs"))));
     case "groups":
       return exitCode(await benchGroups(options, print(groupsReport)));
-    case "collections":
-      return exitCode(
-        await runCases(collectionCases, options, print(figuresReport("collections"))),
-      );
+    case "data":
+      return exitCode(await runCases(dataCases, options, print(figuresReport("data"))));
+    case "replay":
+      return exitCode(await runCases(replayCases, options, print(figuresReport("replay"))));
     case "journal":
       return exitCode(await runCases(journalCases, options, print(figuresReport("journal"))));
     case "diagnostics":

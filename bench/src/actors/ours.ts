@@ -1,7 +1,6 @@
 import { createInterface } from "node:readline";
 import { setTimeout } from "node:timers/promises";
 import { createNode, defineFunction, lanTimings } from "mosaik";
-import { groupTimings } from "mosaik/advanced";
 import { keepPending } from "../keep-pending.ts";
 import { quantile } from "../statistics.ts";
 
@@ -11,23 +10,21 @@ import { quantile } from "../statistics.ts";
 
 const Echo = defineFunction<string, string>("echo");
 const [role, port, first, setting = ""] = process.argv.slice(2);
+const isLan = process.argv[6] === "lan";
 const node = await createNode({
   network: `bench-${first}`,
   listen: [`127.0.0.1:${port}`],
   seeds: port === first ? [] : [`127.0.0.1:${first}`],
-  ...(role === "singleton" && { dir: setting }),
+  ...(role === "singleton" && { dir: setting, founders: 3 }),
+  ...(isLan && { tuning: { data: { timings: lanTimings } } }),
 });
 
 if (role === "singleton") {
-  const timings = process.argv[6] === "lan" ? lanTimings : groupTimings;
-  void node.elect(
-    "importer",
-    async ({ signal }) => {
-      console.log("running");
-      while (!signal.aborted) await setTimeout(1_000);
-    },
-    { founders: 3, timings },
-  );
+  const run = async ({ signal }: { signal: AbortSignal }): Promise<void> => {
+    console.log("running");
+    while (!signal.aborted) await setTimeout(1_000);
+  };
+  void node.elect("importer", run, isLan ? { leaseMs: 1_000 } : {});
   console.log("ready");
 } else if (role === "serve") {
   node.functions.serve(Echo, (request) => request);

@@ -1,9 +1,9 @@
+import { hasEtcd } from "../etcd/members.ts";
 import type { BenchOptions } from "../options.ts";
 import { killChildren } from "../processes/child.ts";
 import { endWithSignals } from "../processes/signals.ts";
 import { selectNamed, selectSides } from "../select.ts";
 import { type BenchCase, benchCases } from "./cases.ts";
-import { etcdVersion } from "./etcd-seats.ts";
 import { measure, type Outcome, type Plan, plans, settle } from "./measure.ts";
 import { type SideName, sideNames } from "./side.ts";
 import { canStore, Team } from "./team.ts";
@@ -72,15 +72,4 @@ async function warmUp(teams: readonly Team[], plan: Plan): Promise<void> {
 
 async function stop(teams: readonly Team[]): Promise<void> {
   await Promise.all(teams.map((team) => team.stop()));
-}
-
-function hasEtcd(met: BenchOptions["met"]): boolean {
-  const version = etcdVersion();
-  if (version !== undefined) met(version);
-  else {
-    console.error(
-      "skipped the peer etcd: there is no 'etcd' on the PATH (Debian: apt-get install etcd-server)",
-    );
-  }
-  return version !== undefined;
 }

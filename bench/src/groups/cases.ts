@@ -11,7 +11,7 @@ export type Timings = "default" | "lan";
 export interface Setting {
   readonly storage: Storage;
   readonly timings: Timings;
-  /** Ours: the option of the state machine with this name, which collections have. */
+  /** Ours: the option of the state machine with this name, which the key space uses. */
   readonly sharesPositions?: true;
 }
 

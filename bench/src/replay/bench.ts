@@ -1,24 +1,26 @@
 import type { BenchOptions } from "../options.ts";
-import type { Figures, Seats } from "../run-cases.ts";
+import type { BenchCase, Figures, Seats } from "../run-cases.ts";
 import { median, medianRatio } from "../statistics.ts";
+import type { ReplayCalls } from "./calls.ts";
 import { startKafka } from "./kafka.ts";
-import type { ReplayCalls } from "./replay-calls.ts";
 
 /** Number of measurements of each kind. */
 const rounds = 5;
 
-const program = new URL("./replay-worker.ts", import.meta.url);
+const program = new URL("./worker.ts", import.meta.url);
+
+/** The cases, in the order in which they run. */
+export const benchCases: readonly BenchCase[] = [64, 1_024].map((bytes) => ({
+  name: `replay-${bytes}`,
+  run: (options, seats) => benchReplay(options, seats, bytes),
+}));
 
 /**
  * Items per second of a live stream, and of another stream from the history that the producer's node retains,
  * alternating. The time for history runs from the call to the last item and includes finding the node. If Kafka is
  * installed, the same number of items from the start of a topic, in the same rounds.
  */
-export async function benchReplay(
-  { quick }: BenchOptions,
-  seats: Seats,
-  bytes: number,
-): Promise<Figures> {
+async function benchReplay({ quick }: BenchOptions, seats: Seats, bytes: number): Promise<Figures> {
   const seat = (role: string) => seats.start<ReplayCalls>(program, role);
   const [source, reader] = [seat("source"), seat("reader")];
   const invite = await source.call("open", { seeds: [] });

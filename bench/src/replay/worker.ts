@@ -6,7 +6,7 @@ import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import type { Answers } from "../processes/calls.ts";
 import { serveCalls } from "../processes/serve.ts";
-import type { ReplayCalls } from "./replay-calls.ts";
+import type { ReplayCalls } from "./calls.ts";
 
 const Live = defineStream<Uint8Array>("bench.live", { codec: rawCodec });
 const Retained = defineStream<Uint8Array>("bench.retained", { codec: rawCodec });

@@ -1,0 +1,198 @@
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { compareSides } from "../compare-sides.ts";
+import { hasEtcd } from "../etcd/members.ts";
+import type { BenchOptions } from "../options.ts";
+import { type Child, compileCache } from "../processes/child.ts";
+import type { BenchCase, Figures, Seats } from "../run-cases.ts";
+import { selectSides } from "../select.ts";
+import { median, medianRatio } from "../statistics.ts";
+import { inTurns } from "../turns.ts";
+import {
+  type Access,
+  type ClientCalls,
+  type FollowerCalls,
+  type Run,
+  type SideName,
+  sideNames,
+  type Workload,
+} from "./calls.ts";
+import { Deployment } from "./deployment.ts";
+
+const write: Workload = { kind: "write", collections: 1 };
+
+/** The cases, in the order in which they run. */
+export const benchCases: readonly BenchCase[] = [
+  besideEtcd("writes-128", write, 128),
+  besideEtcd("writes-single", write, 1),
+  besideEtcd("reads-16", { kind: "read" }, 16),
+  besideEtcd("lock", { kind: "lock" }, 1),
+  { name: "collections", run: manyCollections },
+  { name: "transfers", run: transfers },
+  { name: "followers", run: followers },
+  { name: "one-write", run: oneWrite },
+];
+
+function planOf({ quick }: BenchOptions): { warmUpMs: number; rounds: number; ms: number } {
+  return quick ? { warmUpMs: 1_000, rounds: 3, ms: 400 } : { warmUpMs: 2_500, rounds: 5, ms: 800 };
+}
+
+let isEtcdInstalled: boolean | undefined;
+
+function chooseSides({ sides, met }: BenchOptions): SideName[] {
+  return selectSides(sideNames, sides).filter((side) => {
+    if (side === "ours") return true;
+    isEtcdInstalled ??= hasEtcd(met);
+    return isEtcdInstalled;
+  });
+}
+
+/** One run of a client, with the processor time that the three data nodes together used for an operation. */
+async function measure(
+  deployment: Deployment,
+  client: Child<ClientCalls>,
+  ask: ClientCalls["run"]["ask"],
+): Promise<Run & { readonly dataNodesCpuUs: number }> {
+  const beforeUs = await deployment.dataNodesCpuUs();
+  const run = await client.call("run", ask);
+  const usedUs = (await deployment.dataNodesCpuUs()) - beforeUs;
+  return { ...run, dataNodesCpuUs: usedUs / run.operations };
+}
+
+function besideEtcd(name: string, workload: Workload, pending: number): BenchCase {
+  const run = async (options: BenchOptions, seats: Seats): Promise<Figures> => {
+    const { warmUpMs, rounds, ms } = planOf(options);
+    const sides = chooseSides(options);
+    await using deployment = await Deployment.create(seats);
+    const clients = await Promise.all(sides.map((side) => deployment.client(side)));
+    for (const client of clients) await client.call("run", { workload, pending, ms: warmUpMs });
+    const found = await inTurns(clients, rounds, (client) =>
+      measure(deployment, client, { workload, pending, ms }),
+    );
+    const compared = found.map((runs) =>
+      runs.map(({ perSecond, p50us, p99us }) => ({ perSecond, p50us, p99us })),
+    );
+    const ours = found[sides.indexOf("ours")];
+    return {
+      ...compareSides(sides, compared),
+      ...(ours && {
+        clientCpuUs: medianOf(ours, "clientCpuUs"),
+        dataNodesCpuUs: medianOf(ours, "dataNodesCpuUs"),
+      }),
+    };
+  };
+  return { name, run };
+}
+
+/** Writes with 128 pending that go to 1, 100 and 1,000 maps in turn. */
+async function manyCollections(options: BenchOptions, seats: Seats): Promise<Figures> {
+  const { warmUpMs, rounds, ms } = planOf(options);
+  await using deployment = await Deployment.create(seats);
+  const client = await deployment.client("ours");
+  const rate = async (collections: number, ms: number): Promise<number> => {
+    const workload = { kind: "write", collections } as const;
+    return (await client.call("run", { workload, pending: 128, ms })).perSecond;
+  };
+  const counts = [1, 100, 1_000];
+  for (const count of counts) await rate(count, warmUpMs / 2);
+  const [one = [], hundred = [], thousand = []] = await inTurns(counts, rounds, (count) =>
+    rate(count, ms),
+  );
+  return {
+    perSecond1: Math.round(median(one)),
+    perSecond100: Math.round(median(hundred)),
+    perSecond1000: Math.round(median(thousand)),
+    ratio100: hundredths(medianRatio(hundred, one)),
+    ratio1000: hundredths(medianRatio(thousand, one)),
+  };
+}
+
+/** Transactions that read and write two accounts, with 16 pending: without conflicts, and with nothing but conflicts. */
+async function transfers(options: BenchOptions, seats: Seats): Promise<Figures> {
+  const { warmUpMs, rounds, ms } = planOf(options);
+  await using deployment = await Deployment.create(seats);
+  const client = await deployment.client("ours");
+  const run = (accounts: number, ms: number): Promise<Run> =>
+    client.call("run", { workload: { kind: "transfer", accounts }, pending: 16, ms });
+  await run(1_000, warmUpMs);
+  const [many = [], few = []] = await inTurns([1_000, 3], rounds, (accounts) => run(accounts, ms));
+  return {
+    perSecond: medianOf(many, "perSecond"),
+    p99us: medianOf(many, "p99us"),
+    contendedPerSecond: medianOf(few, "perSecond"),
+    contendedP99us: medianOf(few, "p99us"),
+  };
+}
+
+/** 200 writes a second, alone and with 200 replicas and 200 watchers of the map, which are spread over ten nodes. */
+async function followers(options: BenchOptions, seats: Seats): Promise<Figures> {
+  const { warmUpMs, rounds, ms } = planOf(options);
+  const [nodes, pairsOfNode] = [10, 20];
+  await using deployment = await Deployment.create(seats);
+  const client = await deployment.client("ours");
+  const others = seats.start<FollowerCalls>(
+    new URL("./followers.ts", import.meta.url),
+    "followers",
+  );
+  await others.call("open", { ...(await deployment.access()), nodes });
+  const run = async (each: number, ms: number) => {
+    await others.call("follow", { each });
+    const ask = { workload: write, pending: 4, perSecond: 200, ms };
+    const found = await measure(deployment, client, ask);
+    await others.call("finish", { writes: found.operations });
+    return found;
+  };
+  await run(pairsOfNode, warmUpMs);
+  const [alone = [], followed = []] = await inTurns([0, pairsOfNode], rounds, (each) =>
+    run(each, ms),
+  );
+  return {
+    followers: 2 * nodes * pairsOfNode,
+    aloneP50us: medianOf(alone, "p50us"),
+    followedP50us: medianOf(followed, "p50us"),
+    aloneDataNodesCpuUs: medianOf(alone, "dataNodesCpuUs"),
+    followedDataNodesCpuUs: medianOf(followed, "dataNodesCpuUs"),
+  };
+}
+
+/** A process that writes one value and exits, before and after its map was filled. */
+async function oneWrite(options: BenchOptions, seats: Seats): Promise<Figures> {
+  const { rounds } = planOf(options);
+  const entries = options.quick ? 100_000 : 1_000_000;
+  await using deployment = await Deployment.create(seats);
+  const access = await deployment.access();
+  const runAll = async () => (await inTurns([access], rounds, writeOnce)).flat();
+  await writeOnce(access); // It waits for the first leader, and fills the compile cache.
+  const empty = await runAll();
+  await deployment.fill(entries);
+  const full = await runAll();
+  return {
+    entries,
+    emptyCpuMs: medianOf(empty, "cpuMs"),
+    fullCpuMs: medianOf(full, "cpuMs"),
+    emptyMegabytes: medianOf(empty, "megabytes"),
+    fullMegabytes: medianOf(full, "megabytes"),
+  };
+}
+
+async function writeOnce(access: Access): Promise<{ cpuMs: number; megabytes: number }> {
+  const program = join(import.meta.dirname, "write-once.ts");
+  const { stdout } = await promisify(execFile)(
+    process.execPath,
+    [...process.execArgv, program, JSON.stringify(access)],
+    { env: { ...process.env, NODE_COMPILE_CACHE: compileCache }, timeout: 60_000 },
+  );
+  return JSON.parse(stdout);
+}
+
+function medianOf<Name extends string>(
+  runs: readonly Readonly<Record<Name, number>>[],
+  name: Name,
+): number {
+  return Math.round(median(runs.map((run) => run[name])));
+}
+
+function hundredths(ratio: number): number {
+  return Math.round(ratio * 100) / 100;
+}

@@ -1,0 +1,66 @@
+import { Etcd3 } from "etcd3";
+import { BareEtcdClient } from "../../etcd/bare-client.ts";
+import { type Prepare, readKeysCount, value, writtenKeysCount } from "../calls.ts";
+
+/** What the workloads need from a client of etcd. */
+interface EtcdClient {
+  put(key: string): PromiseLike<unknown>;
+  /** A linearizable read. */
+  get(key: string): PromiseLike<unknown>;
+  grantLease(seconds: number): Promise<string>;
+  /** Creates a key under a lease unless the key exists, and returns whether it did. */
+  create(key: string, lease: string): Promise<boolean>;
+  delete(key: string): PromiseLike<unknown>;
+}
+
+/** etcd through the package `etcd3`, as a program in TypeScript would call it. */
+export function openEtcd(url: string): Prepare {
+  const client = new Etcd3({ hosts: url });
+  return workloadsOf({
+    put: (key) => client.put(key).value(value).exec(),
+    get: (key) => client.get(key).string(),
+    grantLease: (seconds) => client.lease(seconds).grant(),
+    async create(key, lease) {
+      const put = client.put(key).value("").lease(lease);
+      return (await client.if(key, "Create", "==", 0).then(put).commit()).succeeded;
+    },
+    delete: (key) => client.delete().key(key).exec(),
+  });
+}
+
+/** etcd at its best from Node. */
+export function openBareEtcd(url: string): Prepare {
+  const client = new BareEtcdClient(url);
+  const bytes = Buffer.from(value);
+  return workloadsOf({
+    put: (key) => client.put(key, bytes),
+    get: (key) => client.range(key, "strong"),
+    grantLease: (seconds) => client.grantLease(seconds),
+    create: (key, lease) => client.create(key, lease),
+    delete: (key) => client.delete(key),
+  });
+}
+
+function workloadsOf(client: EtcdClient): Prepare {
+  return async ({ kind }) => {
+    switch (kind) {
+      case "write":
+        return { operate: async (number) => client.put(`k${number % writtenKeysCount}`) };
+      case "read":
+        await Promise.all(Array.from({ length: readKeysCount }, (_, at) => client.put(`k${at}`)));
+        return { operate: async (number) => client.get(`k${number % readKeysCount}`) };
+      case "lock": {
+        // This is etcd's best case, with two commits. The `lock()` of etcd3 needs a third, to grant a lease each time.
+        const lease = await client.grantLease(600);
+        return {
+          async operate() {
+            if (!(await client.create("lock", lease))) throw new Error("the lock is taken");
+            await client.delete("lock");
+          },
+        };
+      }
+      case "transfer":
+        throw new Error("transfers are not compared with etcd");
+    }
+  };
+}

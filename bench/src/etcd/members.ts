@@ -1,0 +1,53 @@
+import { spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { createServer } from "node:net";
+import { join } from "node:path";
+import type { BenchOptions } from "../options.ts";
+
+/** Whether there is an etcd on the PATH. It reports the version to `met`, or says on stderr that there is none. */
+export function hasEtcd(met: BenchOptions["met"]): boolean {
+  const { status, stdout } = spawnSync("etcd", ["--version"], { encoding: "utf8" });
+  if (status === 0) met(stdout.split("\n")[0] ?? "etcd");
+  else {
+    console.error(
+      "skipped the peer etcd: there is no 'etcd' on the PATH (Debian: apt-get install etcd-server)",
+    );
+  }
+  return status === 0;
+}
+
+/** How one member of etcd is started, and where its clients reach it. */
+export interface EtcdMember {
+  readonly clientUrl: string;
+  readonly flags: readonly string[];
+}
+
+/** Chooses free ports on loopback for a cluster that keeps its data below `directory`. It starts nothing. */
+export async function planEtcdMembers(count: number, directory: string): Promise<EtcdMember[]> {
+  const urls = (await freePorts(2 * count)).map((port) => `http://127.0.0.1:${port}`);
+  const [clientUrls, peerUrls] = [urls.slice(0, count), urls.slice(count)];
+  const cluster = peerUrls.map((url, number) => `n${number}=${url}`).join();
+  return clientUrls.map((clientUrl, number) => ({
+    clientUrl,
+    flags: [
+      `--name=n${number}`,
+      `--data-dir=${join(directory, String(number))}`,
+      `--listen-client-urls=${clientUrl}`,
+      `--advertise-client-urls=${clientUrl}`,
+      `--listen-peer-urls=${peerUrls[number]}`,
+      `--initial-advertise-peer-urls=${peerUrls[number]}`,
+      `--initial-cluster=${cluster}`,
+    ],
+  }));
+}
+
+async function freePorts(count: number): Promise<number[]> {
+  const servers = Array.from({ length: count }, () => createServer().listen(0, "127.0.0.1"));
+  await Promise.all(servers.map((server) => once(server, "listening")));
+  const ports = servers.map((server) => {
+    const address = server.address();
+    return typeof address === "object" && address !== null ? address.port : 0;
+  });
+  await Promise.all(servers.map((server) => once(server.close(), "close")));
+  return ports;
+}
