@@ -1,6 +1,14 @@
-export type { CollectionDefinition, CollectionKey, KeyPrefix, KeyRange } from "@mosaik/keyspace";
+export type {
+  CollectionDefinition,
+  CollectionKey,
+  KeyPrefix,
+  KeyRange,
+  PriorityRange,
+} from "@mosaik/keyspace";
 export { type CellHandle, defineCell, type SharedCell } from "./cell/cell.ts";
 export type { CellChange, CellReplica, CellView } from "./cell/replica.ts";
+export { defineList, type ListHandle, type SharedList } from "./list/list.ts";
+export type { ListChange, ListReplica, ListView } from "./list/replica.ts";
 export type { ChangeStream } from "./local/feed.ts";
 export type { Replica } from "./local/replica.ts";
 export type { UnreadableChange, WatchEvent, WatchOptions } from "./local/watch.ts";
@@ -15,5 +23,18 @@ export type {
   TtlOptions,
   ValueOptions,
 } from "./options.ts";
+export {
+  definePriorityQueue,
+  type PriorityQueueHandle,
+  type PriorityQueueOptions,
+  type SharedPriorityQueue,
+} from "./priority-queue/priority-queue.ts";
+export type {
+  PriorityEntry,
+  PriorityQueueChange,
+  PriorityQueueReplica,
+  PriorityQueueView,
+  PriorityRangeOptions,
+} from "./priority-queue/replica.ts";
 export type { SetChange, SetReplica, SetView } from "./set/replica.ts";
 export { defineSet, type SetHandle, type SharedSet } from "./set/set.ts";

@@ -7,6 +7,8 @@ import {
   type Key,
   keyAfter,
   type Operation,
+  type Page,
+  type PageRequest,
   pageBytesMax,
   pageEntriesMax,
   type Range,
@@ -45,11 +47,12 @@ export class RemoteTable {
     limit: number,
     options: WaitOptions | undefined,
     read: (key: Key, entry: Entry) => Item,
+    operation: Operation<PageRequest, Page> = readPage,
   ): AsyncGenerator<Item, void> {
     let rest = range;
     for (let left = limit; left > 0; ) {
       const request = { ...rest, limit: Math.min(left, pageEntriesMax) };
-      const { entries, isLast } = await this.run(readPage, request, options);
+      const { entries, isLast } = await this.run(operation, request, options);
       for (const [key, entry] of entries) {
         options?.signal?.throwIfAborted();
         yield read(key, entry);
@@ -77,16 +80,46 @@ export class RemoteTable {
       try {
         sum += await write(part);
       } catch (error) {
-        if (written === 0 || !isMosaikError(error)) throw error;
-        // Most errors promise that nothing has changed, which is no longer true of the call as a whole.
-        const message = `the first ${written} of ${items.length} items were written to "${this.collection.name}", and then: ${error.message}`;
-        const data = { ...error.data, written };
-        throw new MosaikError(error.code, message, { detail: error.detail, cause: error, data });
+        throw afterParts(
+          error,
+          written,
+          `the first ${written} of ${items.length} items were written to "${this.collection.name}"`,
+        );
       }
       written += part.length;
     }
     return sum;
   }
+
+  /**
+   * Repeats a write that removes a page of entries at most, until it removes fewer, and returns the total.
+   *
+   * @throws the error of the step that failed, with the number of entries removed before it in `data.written`.
+   */
+  async removeInSteps(step: () => Promise<number>): Promise<number> {
+    for (let total = 0; ; ) {
+      const removed = await step().catch((error: unknown) => {
+        throw afterParts(
+          error,
+          total,
+          `${total} entries were removed from "${this.collection.name}"`,
+        );
+      });
+      total += removed;
+      if (removed < pageEntriesMax) return total;
+    }
+  }
+}
+
+/** Most errors promise that nothing has changed, which is not true of a call whose earlier parts were written. */
+function afterParts(error: unknown, written: number, what: string): unknown {
+  if (written === 0 || !isMosaikError(error)) return error;
+  const { code, detail, message, data } = error;
+  return new MosaikError(code, `${what}, and then: ${message}`, {
+    detail,
+    cause: error,
+    data: { ...data, written },
+  });
 }
 
 /** The items from an index on that fit into one request. There is at least one, however large it is. */

@@ -2,8 +2,10 @@ import {
   addEntries,
   type Bound,
   type CollectionKey,
+  type Comparison,
   decodeNumberValue,
   describePlace,
+  type Expected,
   encodeNumberValue,
   getEntry,
   incrementEntry,
@@ -18,6 +20,7 @@ import {
   checkOptions,
   checkType,
   equalBytes,
+  isMosaikError,
   MosaikError,
   type Schema,
   sha256,
@@ -60,13 +63,8 @@ export class RemoteValues<Value> {
   }
 
   /** Encodes a value, and checks that it fits into a write. @throws `INVALID_VALUE` or `TOO_LARGE`. */
-  encode({ encoded, key }: Slot, value: unknown): Uint8Array {
-    const bytes = this.#values.encode(value, key);
-    const bytesMax = writeBytesMax - requestOverheadBytes - keyBytes(encoded);
-    if (bytes.byteLength <= bytesMax) return bytes;
-    const place = { collection: this.#name, field: "value", key };
-    const message = `${describePlace(place)} has ${bytes.byteLength} bytes, but at most ${bytesMax} are allowed; store it elsewhere and keep a reference`;
-    throw new MosaikError("TOO_LARGE", message, { data: { ...place, bytes: bytes.byteLength } });
+  encode(slot: Slot, value: unknown): Uint8Array {
+    return encodeToFit(this.#name, this.#values, slot, value);
   }
 
   async get({ encoded, key }: Slot, options: WaitOptions | undefined): Promise<Value | undefined> {
@@ -97,20 +95,11 @@ export class RemoteValues<Value> {
     checkOptions("compareAndSet()", options, ttlOptions);
     const lifetime = lifetimeOf(this.#name, options, "keep");
     const next = nextValue === undefined ? null : this.encode(slot, nextValue);
-    const swap = (bytes: Uint8Array | null): Promise<boolean> => {
-      const isLarge = bytes !== null && bytes.byteLength > comparedBytesMax;
-      const expected = isLarge ? { sha256: sha256(bytes) } : bytes;
-      return this.#table.run(swapEntry, { key: slot.encoded, expected, next, lifetime }, options);
-    };
+    const swap = (expected: Comparison | null): Promise<boolean> =>
+      this.#table.run(swapEntry, { key: slot.encoded, expected, next, lifetime }, options);
     if (expectedValue === undefined) return swap(null);
-    const expected = this.#values.expect(expectedValue, slot.key);
-    // Data nodes compare bytes, but an equal value may be stored as other bytes. So after a mismatch this node
-    // compares the stored value itself, and tries again with exactly its bytes.
-    for (let bytes = expected.bytes; ; ) {
-      if (bytes !== undefined && (await swap(bytes))) return true;
-      bytes = (await this.#table.run(getEntry, slot.encoded, options))?.value;
-      if (bytes === undefined || !expected.matches(bytes)) return false;
-    }
+    const read = async () => (await this.#table.run(getEntry, slot.encoded, options))?.value;
+    return swapIfEqual(this.#values.expect(expectedValue, slot.key), swap, read);
   }
 
   async increment(slot: Slot, by: number, options: IncrementOptions = {}): Promise<number> {
@@ -168,5 +157,57 @@ export class RemoteValues<Value> {
     const place = { collection: this.#name, field: "value", key };
     const message = `cannot increment ${describePlace(place)}: ${problem}`;
     return new MosaikError("INVALID_VALUE", message, { detail: "schema", data: place });
+  }
+}
+
+/** Encodes a value, and checks that it fits into a write. @throws `INVALID_VALUE` or `TOO_LARGE`. */
+export function encodeToFit<Value>(
+  collection: string,
+  values: Values<Value>,
+  { encoded, key }: Slot,
+  value: unknown,
+): Uint8Array {
+  const bytes = values.encode(value, key);
+  const bytesMax = writeBytesMax - requestOverheadBytes - keyBytes(encoded);
+  if (bytes.byteLength <= bytesMax) return bytes;
+  const place = { collection, field: "value", key };
+  const message = `${describePlace(place)} has ${bytes.byteLength} bytes, but at most ${bytesMax} are allowed; store it elsewhere and keep a reference`;
+  throw new MosaikError("TOO_LARGE", message, { data: { ...place, bytes: bytes.byteLength } });
+}
+
+/**
+ * Carries out a compare-and-set. Data nodes compare bytes, but an equal value may be stored as other bytes. So after a
+ * mismatch this node compares the stored value itself, and tries again with exactly its bytes.
+ */
+export async function swapIfEqual(
+  expected: Expected,
+  swap: (expected: Comparison) => Promise<boolean>,
+  read: () => Promise<Uint8Array | undefined>,
+): Promise<boolean> {
+  const comparisonOf = (bytes: Uint8Array): Comparison =>
+    bytes.byteLength > comparedBytesMax ? { sha256: sha256(bytes) } : bytes;
+  for (let bytes = expected.bytes; ; ) {
+    if (bytes !== undefined && (await swap(comparisonOf(bytes)))) return true;
+    bytes = await read();
+    if (bytes === undefined || !expected.matches(bytes)) return false;
+  }
+}
+
+/** Decodes what a call has removed. If that fails, the error carries the bytes, because they are stored nowhere else. */
+export function decodeRemoved<Item>(
+  collection: string,
+  bytes: Uint8Array,
+  decode: () => Item,
+): Item {
+  try {
+    return decode();
+  } catch (error) {
+    if (!isMosaikError(error, "UNREADABLE_VALUE")) throw error;
+    const { cause, data } = error;
+    const reason = cause instanceof Error ? cause.message : error.message;
+    const message =
+      `an entry was removed from "${collection}", but this node cannot read it: ${reason}. Its encoded value is in ` +
+      "data.bytes of this error. Remove entries in a transaction to keep such an entry stored";
+    throw new MosaikError("UNREADABLE_VALUE", message, { cause, data: { ...data, bytes } });
   }
 }

@@ -23,6 +23,8 @@ export const resultBytesMax: number = 2 * MiB;
 /** A page of a range ends after this many bytes or entries, so that one read never blocks a data node for long. */
 export const pageBytesMax: number = 256 * KiB;
 export const pageEntriesMax = 1_000;
+/** The most values of a list that one operation walks past to find an index, for the same reason. */
+export const listStepsMax = 100_000;
 /** A message is sent once it holds this many bytes. Its last item may make it larger, up to `messageBytesMax`. */
 export const messageBytesTarget: number = 64 * KiB;
 export const messageBytesMax: number = 4 * MiB;

@@ -48,10 +48,18 @@ export {
 } from "./encoding/value-format.ts";
 export { type Expected, Values } from "./encoding/values.ts";
 export type { Keyspace } from "./keyspace.ts";
-export { countEntries, exists, getEntry, type Page, readPage } from "./kinds/common.ts";
+export {
+  countEntries,
+  exists,
+  getEntry,
+  type Page,
+  type PageRequest,
+  readPage,
+} from "./kinds/common.ts";
 export {
   addEntries,
   type Bound,
+  type Comparison,
   deleteEntries,
   expireEntry,
   getTtl,
@@ -62,7 +70,33 @@ export {
   setEntries,
   swapEntry,
 } from "./kinds/keyed.ts";
+export {
+  changeListItem,
+  insertListItems,
+  readListItem,
+  removeListItem,
+  setListItem,
+  sliceList,
+  swapListItems,
+  truncateList,
+} from "./kinds/list.ts";
 export { clearEntries, deleteEntry } from "./kinds/plain.ts";
+export {
+  changeRankedItem,
+  countItems,
+  decodeItem,
+  deleteRankedItems,
+  deleteRankedRange,
+  itemKeyBytesMax,
+  itemPrefix,
+  keyOfRank,
+  type PriorityRange,
+  popRankedItem,
+  putRankedItems,
+  ranksOf,
+  readRankedItems,
+  scanItems,
+} from "./kinds/priority-queue.ts";
 export type { Open } from "./open.ts";
 export {
   type Call,

@@ -253,6 +253,16 @@ describe("a transaction", () => {
       });
     }));
 
+  test("cannot make the data nodes check ranges of any length", () =>
+    withNode(async ({ data: { client } }) => {
+      const ranges = [["", null, 100_001] as const];
+      const reads = { version: client.epoch.value, present: [], absent: [], ranges };
+      await expect(client.run(call(Accounts, checkReads, reads))).rejects.toMatchObject({
+        code: "TOO_LARGE",
+        data: { collection: "accounts" },
+      });
+    }));
+
   test("counts a new TTL from the commit, and leaves a kept TTL as it is", () =>
     withNode(async (node, accounts, cluster) => {
       await accounts.set("kept", 1, 5_000);

@@ -35,8 +35,10 @@
 export {
   type CollectionDefinition,
   defineCell,
+  defineList,
   defineMap,
   defineOnce,
+  definePriorityQueue,
   defineSet,
   type SharedCell,
   type SharedMap,

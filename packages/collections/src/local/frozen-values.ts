@@ -9,11 +9,16 @@ export class FrozenValues<Value> {
     this.#values = values;
   }
 
-  /** If the value has a part that cannot be frozen, each caller gets a copy. @throws `UNREADABLE_VALUE`. */
-  read(entry: Entry, key?: CollectionKey): Value {
+  /**
+   * If the value has a part that cannot be frozen, each caller gets a copy.
+   *
+   * @param bytes - the value, if the entry holds more than that.
+   * @throws `UNREADABLE_VALUE`.
+   */
+  read(entry: Entry, key?: CollectionKey, bytes: Uint8Array = entry.value): Value {
     const known = this.#decoded.get(entry);
     if (known !== undefined) return known;
-    const value = this.#values.decode(entry.value, key);
+    const value = this.#values.decode(bytes, key);
     if (freezeDeep(value)) this.#decoded.set(entry, value);
     return value;
   }

@@ -45,12 +45,20 @@ export class Keys<K extends CollectionKey> {
   readonly #collection: string;
   readonly #schema: Schema<K> | undefined;
   readonly #field: string;
+  readonly #bytesMax: number;
 
   /**
    * @param schema - it may normalize keys, as `trim()` does, but not convert them. Default: any string.
    * @param field - what errors call a key.
+   * @param bytesMax - the longest encoded key, for a kind that puts something before it.
    */
-  constructor(collection: string, schema: Schema<K> | undefined, field = "key") {
+  constructor(
+    collection: string,
+    schema: Schema<K> | undefined,
+    field = "key",
+    bytesMax: number = keyBytesMax,
+  ) {
+    this.#bytesMax = bytesMax;
     this.#collection = collection;
     this.#schema = schema;
     this.#field = field;
@@ -59,9 +67,9 @@ export class Keys<K extends CollectionKey> {
   /** @throws `INVALID_VALUE` if the key does not fit the schema, or `TOO_LARGE`. */
   encode(key: K): Key {
     const encoded = encodeKey(this.#validate(key));
-    if (encoded.length <= keyBytesMax) return encoded;
+    if (encoded.length <= this.#bytesMax) return encoded;
     const place = this.#place();
-    const message = `${describePlace(place)} has ${encoded.length} bytes, but at most ${keyBytesMax} are allowed; use a hash of it instead`;
+    const message = `${describePlace(place)} has ${encoded.length} bytes, but at most ${this.#bytesMax} are allowed; use a hash of it instead`;
     throw new MosaikError("TOO_LARGE", message, { data: { ...place, bytes: encoded.length } });
   }
 

@@ -31,28 +31,36 @@ export interface Page {
   readonly isLast: boolean;
 }
 
-/** Reads the first entries of a range: at most `limit`, and no more than fit into a page. */
-export const readPage: ReadOperation<Range & { readonly limit?: number | undefined }, Page> =
-  defineRead(
-    "page",
-    v.object({
-      start: v.optional(keySchema),
-      end: v.optional(keySchema),
-      reverse: v.optional(v.boolean()),
-      limit: v.optional(v.pipe(counterSchema, v.minValue(1))),
-    }),
-    (table, { limit = pageEntriesMax, ...range }) => {
-      const entries: (readonly [Key, Entry])[] = [];
-      let bytes = 0;
-      for (const item of table.scan(range)) {
-        entries.push(item);
-        bytes += item[0].length + item[1].value.byteLength;
-        const isFull = bytes >= pageBytesMax || entries.length >= Math.min(limit, pageEntriesMax);
-        if (isFull) return { entries, isLast: false };
-      }
-      return { entries, isLast: true };
-    },
-  );
+/** A range, and the most entries that its page may have. */
+export type PageRequest = Range & { readonly limit?: number | undefined };
+
+/** The schema of a {@link PageRequest}. */
+export const pageRequestSchema: v.GenericSchema<unknown, PageRequest> = v.object({
+  start: v.optional(keySchema),
+  end: v.optional(keySchema),
+  reverse: v.optional(v.boolean()),
+  limit: v.optional(v.pipe(counterSchema, v.minValue(1))),
+});
+
+/** The first of some entries: at most `limit`, and no more than fit into a page. */
+export function pageOf(all: Iterable<readonly [Key, Entry]>, limit: number): Page {
+  const entries: (readonly [Key, Entry])[] = [];
+  let bytes = 0;
+  for (const item of all) {
+    entries.push(item);
+    bytes += item[0].length + item[1].value.byteLength;
+    const isFull = bytes >= pageBytesMax || entries.length >= Math.min(limit, pageEntriesMax);
+    if (isFull) return { entries, isLast: false };
+  }
+  return { entries, isLast: true };
+}
+
+/** Reads the first page of a range. */
+export const readPage: ReadOperation<PageRequest, Page> = defineRead(
+  "page",
+  pageRequestSchema,
+  (table, { limit = pageEntriesMax, ...range }) => pageOf(table.scan(range), limit),
+);
 
 /** Counts the entries of a collection. */
 export const countEntries: ReadOperation<null, number> = defineRead("count", v.null(), (table) =>

@@ -2,7 +2,9 @@ import type { Kind } from "../operation.ts";
 import { catalogKind } from "./common.ts";
 import { cellKind, mapKind, onceKind, setKind } from "./keyed.ts";
 import { leaseKind } from "./leases.ts";
+import { listKind } from "./list.ts";
 import { lockKind } from "./locks.ts";
+import { priorityQueueKind } from "./priority-queue.ts";
 import { queueKind } from "./queue/operations.ts";
 import { scheduleKind } from "./schedules.ts";
 
@@ -21,5 +23,7 @@ export const builtInKinds: readonly Kind[] = [
   setKind,
   cellKind,
   onceKind,
+  listKind,
+  priorityQueueKind,
   queueKind,
 ];

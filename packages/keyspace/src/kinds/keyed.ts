@@ -21,14 +21,16 @@ import { plainWrites } from "./plain.ts";
 /** What a write does to the TTL of an entry: start one of so many milliseconds, keep the present one, or remove it. */
 export type Lifetime = number | "keep" | "forever";
 
-const lifetimeSchema = v.union([
+/** The schema of a {@link Lifetime}. */
+export const lifetimeSchema: v.GenericSchema<unknown, Lifetime> = v.union([
   v.pipe(counterSchema, v.minValue(1), v.maxValue(ttlMsMax)),
   v.picklist(["keep", "forever"]),
 ]);
 const finiteSchema = v.pipe(v.number(), v.finite());
 const keysSchema = v.pipe(v.array(keySchema), v.maxLength(pageEntriesMax));
 
-function expiryOf(lifetime: Lifetime, before: Entry | undefined, now: number): number {
+/** When an entry expires after a write. */
+export function expiryOf(lifetime: Lifetime, before: Entry | undefined, now: number): number {
   if (lifetime === "keep") return before?.expiresAt ?? 0;
   return lifetime === "forever" ? 0 : now + lifetime;
 }
@@ -130,11 +132,19 @@ export const expireEntry: WriteOperation<
   },
 );
 
+/** An expected value. A large one is named by its hash, because it might not fit into one write with its successor. */
+export type Comparison = Uint8Array | { readonly sha256: Uint8Array };
+
+/** The schema of a {@link Comparison}. */
+export const comparisonSchema: v.GenericSchema<unknown, Comparison> = v.union([
+  bytesSchema,
+  v.object({ sha256: bytesSchema }),
+]);
+
 /** The input of {@link swapEntry}. `null` stands for a missing entry. */
 export interface Swap {
   readonly key: Key;
-  /** A large value is named by its hash, because it might not fit into one write together with its successor. */
-  readonly expected: Uint8Array | { readonly sha256: Uint8Array } | null;
+  readonly expected: Comparison | null;
   readonly next: Uint8Array | null;
   readonly lifetime: Lifetime;
 }
@@ -144,7 +154,7 @@ export const swapEntry: WriteOperation<Swap, boolean> = defineWrite(
   "swap",
   v.object({
     key: keySchema,
-    expected: v.union([bytesSchema, v.object({ sha256: bytesSchema }), v.null()]),
+    expected: v.nullable(comparisonSchema),
     next: v.nullable(bytesSchema),
     lifetime: lifetimeSchema,
   }),
@@ -157,7 +167,11 @@ export const swapEntry: WriteOperation<Swap, boolean> = defineWrite(
   },
 );
 
-function isExpected(entry: Entry | undefined, expected: Swap["expected"]): boolean {
+/** Whether an entry has the expected value, or is missing if `null` is expected. */
+export function isExpected(
+  entry: Pick<Entry, "value"> | undefined,
+  expected: Comparison | null,
+): boolean {
   if (entry === undefined || expected === null) return entry === undefined && expected === null;
   if ("sha256" in expected) return equalBytes(sha256(entry.value), expected.sha256);
   return equalBytes(entry.value, expected);
