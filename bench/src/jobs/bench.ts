@@ -1,7 +1,6 @@
 import { mkdir, mkdtemp } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { createGroupKey, formatGroupKey } from "@mosaik/groups";
 import { createProcessReaper } from "@mosaik/testing/processes";
 import { compareSides } from "../compare-sides.ts";
 import type { BenchOptions } from "../options.ts";
@@ -9,7 +8,7 @@ import type { Child } from "../processes/child.ts";
 import type { BenchCase, Figures, Seats } from "../run-cases.ts";
 import { selectSides } from "../select.ts";
 import { inTurns } from "../turns.ts";
-import type { Calls, SideName } from "./calls.ts";
+import { type Calls, dataNodesCount, type SideName } from "./calls.ts";
 import { hasRedis, startRedis } from "./redis.ts";
 
 /** The cases, in the order in which they run. */
@@ -45,21 +44,23 @@ async function startTeam(side: SideName, seats: Seats, slots: number): Promise<T
   const folder = await mkdtemp(join(diskFolder, "run-"));
   const reaper = createProcessReaper("bench jobs", folder);
   const isOurs = side === "ours";
-  const key = isOurs ? formatGroupKey(createGroupKey()) : "";
+  const dataNodes = Array.from({ length: isOurs ? dataNodesCount : 0 }, (_, index) =>
+    seats.start<Calls>(program, `${side}-data-${index + 1}`),
+  );
   const names = ["adder", "worker-1", "worker-2"].map((name) => `${side}-${name}`);
   const children = names.map((name) => seats.start<Calls>(program, name));
   const close = async (): Promise<void> => {
-    await Promise.all(children.map((child) => child.stop()));
+    await Promise.all([...children, ...dataNodes].map((child) => child.stop()));
     await reaper.close();
   };
   try {
     const sync = side === "bullmqAlways" ? "always" : "everysec";
     const addresses = isOurs ? [] : [await startRedis(folder, sync, reaper)];
-    for (const [index, child] of children.entries()) {
+    for (const [index, child] of dataNodes.entries()) {
       const directory = join(folder, String(index));
-      const address = await child.call("open", { addresses: [...addresses], directory, key });
-      if (isOurs) addresses.push(address);
+      addresses.push(await child.call("startDataNode", { addresses: [...addresses], directory }));
     }
+    for (const child of children) await child.call("open", { side, addresses });
     const [adder, ...workers] = children;
     if (adder === undefined) throw new Error("no process was started");
     await Promise.all(workers.map((worker) => worker.call("work", { concurrency: slots })));

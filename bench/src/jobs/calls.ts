@@ -1,7 +1,9 @@
 /** The calls of the processes in the jobs benchmark. */
 export interface Calls {
-  /** Opens the queue; answers where other processes find this one. */
-  readonly open: { readonly ask: Place; readonly answer: string };
+  /** Makes this process one of our data nodes, and answers with its address. */
+  readonly startDataNode: { readonly ask: DataNodePlace; readonly answer: string };
+  /** Opens the queue. */
+  readonly open: { readonly ask: Place; readonly answer: null };
   /** Starts to run jobs, so many at the same time. */
   readonly work: { readonly ask: { readonly concurrency: number }; readonly answer: null };
   /** Adds jobs for a while, with so many calls pending, and waits until all are completed. */
@@ -19,12 +21,19 @@ export interface Calls {
 
 /** Where a process opens the queue. */
 export interface Place {
-  /** Where the others are found: the nodes of ours that have started, or the socket of Redis. */
+  readonly side: SideName;
+  /** The addresses of our data nodes, or the socket of Redis. */
   readonly addresses: readonly string[];
-  /** Ours: the directory of this member. */
+}
+
+/** The number of our data nodes. */
+export const dataNodesCount = 3;
+
+/** Where one of our data nodes runs. */
+export interface DataNodePlace {
+  /** The addresses of the data nodes that have started before it. */
+  readonly addresses: readonly string[];
   readonly directory: string;
-  /** Ours: the key of the group. */
-  readonly key: string;
 }
 
 /** The jobs of one run. */
@@ -48,7 +57,6 @@ export const endless = -1;
 
 /** A job queue, opened in one process. */
 export interface JobSide {
-  readonly address: string;
   add(mail: Mail): Promise<void>;
   work(run: (mail: Mail) => Promise<void>, concurrency: number): Promise<void>;
   /** Number of jobs that are not completed; it includes all that this process has added. */

@@ -21,12 +21,13 @@ async function run({ number }: Mail): Promise<void> {
 }
 
 const answers: Answers<Calls> = {
+  startDataNode: async (place) => (await import("./sides/ours.ts")).startDataNode(place),
   open: async (place) => {
     side =
-      place.key === ""
+      place.side !== "ours"
         ? await (await import("./sides/bullmq.ts")).openBullmq(place)
         : await (await import("./sides/ours.ts")).openOurs(place);
-    return side.address;
+    return null;
   },
   work: async ({ concurrency }) => {
     await opened().work(run, concurrency);
@@ -56,4 +57,4 @@ async function load(queue: JobSide, pending: number, ms: number): Promise<Load> 
   return { jobs: timesUs.length, tookMs: performance.now() - begin };
 }
 
-serveCalls<Calls>(async () => answers, ["load", "work"]);
+serveCalls<Calls>(async () => answers, ["load", "startDataNode", "work"]);

@@ -11,7 +11,6 @@ export async function openBullmq({ addresses: [path = ""] }: Place): Promise<Job
   });
   await queue.waitUntilReady();
   return {
-    address: path,
     async add(mail) {
       await queue.add("mail", mail);
     },

@@ -1,45 +1,49 @@
-import { collections, defineQueue } from "@mosaik/collections";
 import { discovery } from "@mosaik/discovery";
-import { groups, parseGroupKey } from "@mosaik/groups";
+import { groups } from "@mosaik/groups";
 import { fileStorage } from "@mosaik/groups/node";
-import { condition } from "@mosaik/primitives";
+import { defineQueue } from "@mosaik/jobs";
+import { dataNode, keyspaceClient } from "@mosaik/keyspace";
 import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { z } from "zod";
-import type { JobSide, Place } from "../calls.ts";
+import { type DataNodePlace, dataNodesCount, type JobSide, type Place } from "../calls.ts";
 
-const Mails = defineQueue("mails", {
-  durability: "fsync",
-  schema: z.object({ to: z.string(), number: z.number() }),
-});
-const membersCount = 3;
+const Mails = defineQueue("mails", { schema: z.object({ to: z.string(), number: z.number() }) });
 
-/** A queue of `@mosaik/collections` on three nodes, each of which syncs what it confirms. */
-export async function openOurs({ addresses, directory, key }: Place): Promise<JobSide> {
+/** Starts a data node that syncs what it confirms, and returns its address. */
+export async function startDataNode({ addresses, directory }: DataNodePlace): Promise<string> {
   const node = await composeNode({
     network: "bench",
     seeds: addresses,
     transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),
-    services: { discovery: discovery(), groups: groups(), collections: collections() },
+    services: {
+      discovery: discovery(),
+      groups: groups(),
+      dataNode: dataNode({ founders: dataNodesCount, storage: fileStorage(directory) }),
+    },
   });
-  const queue = await node.collections.writer(Mails, {
-    key: parseGroupKey(key),
-    storage: fileStorage(directory),
-    founders: membersCount,
+  return node.addresses[0] ?? "";
+}
+
+/** Opens a queue of `@mosaik/jobs` on a client of the data nodes. */
+export async function openOurs({ addresses }: Place): Promise<JobSide> {
+  const node = await composeNode({
+    network: "bench",
+    seeds: addresses,
+    transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),
+    services: { discovery: discovery(), ...keyspaceClient() },
   });
-  let added = 0;
+  const queue = await node.open(Mails);
   return {
-    address: node.addresses[0] ?? "",
     async add(mail) {
-      added = Math.max(added, (await queue.add(mail)).version);
+      await queue.add(mail);
     },
     async work(run, concurrency) {
-      await condition(queue.status, ({ online, members }) => online && members.length === 3);
       queue.work(run, { concurrency });
     },
     async left() {
-      await queue.when.reaches(added);
-      return queue.size - queue.count("completed");
+      const { waiting, delayed, running, failed } = await queue.counts();
+      return waiting + delayed + running + failed;
     },
   };
 }
