@@ -505,16 +505,19 @@ importers:
       '@mosaik/primitives':
         specifier: workspace:^
         version: link:../primitives
-      '@mosaik/transport':
-        specifier: workspace:^
-        version: link:../transport
-      valibot:
-        specifier: ^1.5.0
-        version: 1.6.0(typescript@6.0.3)
     devDependencies:
+      '@mosaik/discovery':
+        specifier: workspace:^
+        version: link:../discovery
+      '@mosaik/groups':
+        specifier: workspace:^
+        version: link:../groups
       '@mosaik/testing':
         specifier: workspace:^
         version: link:../testing
+      '@mosaik/transport':
+        specifier: workspace:^
+        version: link:../transport
       zod:
         specifier: 4.6.7
         version: 4.6.7

@@ -1,6 +1,7 @@
 // `pnpm sim <what> …`: simulations by seed. Each has its own options; see the file's head.
 const simulations: Readonly<Record<string, string>> = {
   groups: "../packages/groups/test/sim/main.ts",
+  queue: "../packages/jobs/test/simulation/main.ts",
   streams: "../packages/store/test/model/main.ts",
   verdict: "../packages/cli/test/plant/main.ts",
 };

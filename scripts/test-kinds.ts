@@ -24,6 +24,7 @@ export const longTests: readonly string[] = globSync(
     "packages/cli/test/{faults,trials}.test.ts",
     "packages/operations/test/large-network.test.ts",
     "packages/keyspace/test/many-clients.test.ts",
+    "packages/jobs/test/{processes,simulation}/*.test.ts",
     "packages/discovery/test/simulation/{admission,clocks,large,many-offers}.test.ts",
     "packages/functions/test/simulation/at-most-once.test.ts",
     "packages/groups/test/{elections-faults,zones}.test.ts",
