@@ -1,5 +1,5 @@
 import { queueLimits } from "@mosaik/keyspace/queue";
-import { batchBytes } from "./config.ts";
+import { jobBatchBytes } from "./config.ts";
 
 /** Cuts items into batches that each fit into one write. */
 export function* inBatches<Item>(
@@ -10,7 +10,10 @@ export function* inBatches<Item>(
   let bytes = 0;
   for (const item of items) {
     const size = bytesOf(item);
-    if (batch.length >= queueLimits.batchJobs || (batch.length > 0 && bytes + size > batchBytes)) {
+    if (
+      batch.length >= queueLimits.batchJobs ||
+      (batch.length > 0 && bytes + size > jobBatchBytes)
+    ) {
       yield batch;
       batch = [];
       bytes = 0;

@@ -3,18 +3,18 @@ export const retryDefaults = { attempts: 5, backoffMs: 1_000, backoffMaxMs: 3_60
 /** The largest fraction that is taken off a retry delay, so that jobs that failed together do not return together. */
 export const retryJitter = 0.2;
 /** The defaults of `retain`. */
-export const retainDefaults = { jobs: 1_000, forMs: 86_400_000 } as const;
+export const jobRetainDefaults = { jobs: 1_000, forMs: 86_400_000 } as const;
 
 /**
  * How long a worker's lease lasts after its last renewal, in milliseconds. It is longer than the lease of a lock:
  * handlers often block the event loop for seconds, and repeating a job costs more than starting it late after a crash.
  */
-export const leaseMsDefault = 15_000;
+export const workerLeaseMsDefault = 15_000;
 /** The range of a worker's `leaseMs`. */
-export const leaseMsMin = 1_000;
-export const leaseMsMax = 86_400_000;
+export const workerLeaseMsMin = 1_000;
+export const workerLeaseMsMax = 86_400_000;
 /** The longest `timeoutMs`, which is the longest time that a timer of JavaScript can wait: almost 25 days. */
-export const timeoutMsMax: number = 2 ** 31 - 1;
+export const jobTimeoutMsMax: number = 2 ** 31 - 1;
 /** The pause before a worker repeats a request that has failed. */
 export const workerBackoff = { firstMs: 100, longestMs: 2_000 } as const;
 /** How long a closing worker waits for the data nodes to store its last outcomes, in milliseconds. */
@@ -23,8 +23,8 @@ export const closeReportsMs = 10_000;
 export const closeReleaseMs = 1_000;
 
 /** A write of several jobs or reports is complete at this size, in bytes. One larger item travels alone. */
-export const batchBytes: number = 64 * 1_024;
+export const jobBatchBytes: number = 64 * 1_024;
 /** The bytes of changes that may wait for the reader of a watch. A slower reader gets a `resync`. */
-export const watchBytesMax: number = 4 * 1_024 * 1_024;
+export const queueWatchBytesMax: number = 4 * 1_024 * 1_024;
 /** The memory that a waiting change needs beside its key and its value, in bytes. */
-export const changeOverheadBytes = 200;
+export const watchedChangeBytes = 200;

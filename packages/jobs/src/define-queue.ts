@@ -16,9 +16,9 @@ import {
   type Schema,
   type SchemaOption,
 } from "@mosaik/primitives";
-import { retainDefaults, retryDefaults, retryJitter, timeoutMsMax } from "./config.ts";
+import { jobRetainDefaults, jobTimeoutMsMax, retryDefaults, retryJitter } from "./config.ts";
 import type { JobOptions } from "./job.ts";
-import { decodeId, JobFormat, jobOptions } from "./job-format.ts";
+import { decodeJobId, JobFormat, jobOptions } from "./job-format.ts";
 import { Queue, type WorkerRules } from "./queue.ts";
 
 /** How often, and when, a job runs again after its handler has thrown. */
@@ -151,7 +151,7 @@ export function defineQueue<Value, Result = unknown, Input = Value, Returned = R
         checkOptions("add()", job, jobOptions);
         const added = format.newJob(value, job, client.context.random);
         transaction.defer(call(queue, addJobs, [added]));
-        return { id: decodeId(added.id) };
+        return { id: decodeJobId(added.id) };
       },
     }),
   };
@@ -165,20 +165,20 @@ function readRules({
 }: Omit<QueueOptions<never, never>, "schema" | "result">): WorkerRules {
   checkOptions("retry", retry, retryDefaults);
   checkOptions("rate", rate, { jobs: true, perMs: true });
-  checkOptions("retain", retain, retainDefaults);
+  checkOptions("retain", retain, jobRetainDefaults);
   const { durationMs } = queueLimits;
   const attempts = orEndless(retry?.attempts ?? retryDefaults.attempts, Number.MAX_SAFE_INTEGER);
   const firstMs = retry?.backoffMs ?? retryDefaults.backoffMs;
   // A first delay of more than the default limit is meant as it is written.
   const longestMs = retry?.backoffMaxMs ?? Math.max(firstMs, retryDefaults.backoffMaxMs);
-  const retainJobs = orEndless(retain?.jobs ?? retainDefaults.jobs, Number.MAX_SAFE_INTEGER);
-  const retainMs = orEndless(retain?.forMs ?? retainDefaults.forMs, durationMs);
+  const retainJobs = orEndless(retain?.jobs ?? jobRetainDefaults.jobs, Number.MAX_SAFE_INTEGER);
+  const retainMs = orEndless(retain?.forMs ?? jobRetainDefaults.forMs, durationMs);
   checkInteger("retry.attempts", attempts, 1);
   checkInteger("retry.backoffMs", firstMs, 0, durationMs);
   checkInteger("retry.backoffMaxMs", longestMs, 0, durationMs);
   checkInteger("retain.jobs", retainJobs, 0);
   checkInteger("retain.forMs", retainMs, 0, durationMs);
-  if (timeoutMs !== undefined) checkInteger("timeoutMs", timeoutMs, 1, timeoutMsMax);
+  if (timeoutMs !== undefined) checkInteger("timeoutMs", timeoutMs, 1, jobTimeoutMsMax);
   if (rate !== undefined) {
     checkInteger("rate.jobs", rate.jobs, 1);
     checkInteger("rate.perMs", rate.perMs, 1, durationMs);

@@ -16,6 +16,6 @@ export {
 } from "./define-queue.ts";
 export { PermanentError } from "./failure.ts";
 export type { AddedJob, Job, JobOptions, JobStatus } from "./job.ts";
-export type { ListJobsOptions, Queue } from "./queue.ts";
+export type { JobScheduleOptions, ListJobsOptions, Queue } from "./queue.ts";
 export type { QueueChange, QueueEvent, QueueWatchOptions } from "./watch.ts";
 export type { JobHandler, JobRun, JobWorker, WorkOptions } from "./worker.ts";

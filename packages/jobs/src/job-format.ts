@@ -45,7 +45,7 @@ export class JobFormat<Value, Result> {
   /** @throws `TypeError` or `RangeError` for a bad option; `INVALID_VALUE` or `TOO_LARGE` for a bad value. */
   newJob(value: unknown, options: JobOptions | undefined, random: Random): NewJob {
     const { id, priority, delayMs, at } = options ?? {};
-    const key = encodeId(id === undefined ? encodeHex(random.bytes(12)) : id);
+    const key = encodeJobId(id === undefined ? encodeHex(random.bytes(12)) : id);
     if (priority !== undefined) checkPriority(priority);
     if (delayMs !== undefined && !(Number.isFinite(delayMs) && delayMs <= queueLimits.durationMs)) {
       throw new RangeError(`delayMs must be a number of at most 100 years, got ${delayMs}`);
@@ -91,7 +91,7 @@ export class JobFormat<Value, Result> {
 
   /** Never fails for a result that cannot be read. */
   status({ id: key, record, version }: Omit<StoredJob, "value">): JobStatus<Result> {
-    const id = decodeId(key);
+    const id = decodeJobId(key);
     const { state, priority, attempt, failures, losses, error, output, atMs } = decodeJob(record);
     const status = {
       id,
@@ -147,7 +147,7 @@ export function checkPriority(priority: number): void {
 }
 
 /** @throws `TypeError` or `RangeError` if a value cannot be the id of a job. */
-export function encodeId(id: string): Key {
+export function encodeJobId(id: string): Key {
   checkType("the id of a job", "a string", id, typeof id === "string");
   if (id.length > 0 && id.length <= queueLimits.idLength) return encodeKey(id);
   throw new RangeError(
@@ -156,7 +156,7 @@ export function encodeId(id: string): Key {
 }
 
 /** Decodes the id of a job. */
-export function decodeId(key: Key): string {
+export function decodeJobId(key: Key): string {
   return decodeKey(key) as string; // data nodes accept no other ids
 }
 

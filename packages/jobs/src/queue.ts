@@ -3,31 +3,36 @@ import {
   call,
   type Key,
   type KeyspaceClient,
+  listSchedules,
   type Operation,
+  putSchedule,
+  removeSchedule,
+  type ScheduleInfo,
   type WaitOptions,
 } from "@mosaik/keyspace";
 import {
   addJob,
   addJobs,
+  addScheduledJob,
   getJob,
   getQueueStatus,
   type JobCounts,
   type JobPage,
   type JobState,
   jobStates,
-  listJobs,
   type QueueMode,
   type QueueStatus,
   queueLimits,
+  readJobPage,
   removeJobs,
   retryJobs,
   setQueueMode,
 } from "@mosaik/keyspace/queue";
 import { checkInteger, checkOptions, checkType, waitOptions } from "@mosaik/primitives";
 import { inBatches } from "./batches.ts";
-import { leaseMsDefault, leaseMsMax, leaseMsMin } from "./config.ts";
+import { workerLeaseMsDefault, workerLeaseMsMax, workerLeaseMsMin } from "./config.ts";
 import type { AddedJob, Job, JobOptions } from "./job.ts";
-import { encodeId, type JobFormat, jobOptions } from "./job-format.ts";
+import { checkPriority, encodeJobId, type JobFormat, jobOptions } from "./job-format.ts";
 import { type AwaitedJob, waitForOutput } from "./wait-for.ts";
 import { type QueueEvent, QueueWatch, type QueueWatchOptions } from "./watch.ts";
 import {
@@ -45,6 +50,14 @@ export type WorkerRules = Pick<WorkerInit<unknown>, "rules" | "attempts" | "back
 export interface ListJobsOptions extends WaitOptions {
   /** The most jobs to yield. Default: all. */
   readonly limit?: number | undefined;
+}
+
+/** Options of `queue.schedule()`. */
+export interface JobScheduleOptions extends WaitOptions {
+  /** The time zone of the cron expression as an IANA name, such as `Europe/Berlin`. Default: UTC. */
+  readonly timeZone?: string | undefined;
+  /** The priority of the jobs. Default: 0. */
+  readonly priority?: number | undefined;
 }
 
 const addOptions = { ...jobOptions, ...waitOptions };
@@ -149,9 +162,9 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   work(handler: JobHandler<Value, Returned>, options?: WorkOptions): JobWorker {
     checkType("the handler of work()", "a function", handler, typeof handler === "function");
     checkOptions("work()", options, { concurrency: true, leaseMs: true });
-    const { concurrency = 1, leaseMs = leaseMsDefault } = options ?? {};
+    const { concurrency = 1, leaseMs = workerLeaseMsDefault } = options ?? {};
     checkInteger("concurrency", concurrency, 1, queueLimits.concurrency);
-    checkInteger("leaseMs", leaseMs, leaseMsMin, leaseMsMax);
+    checkInteger("leaseMs", leaseMs, workerLeaseMsMin, workerLeaseMsMax);
     return new Worker({
       ...this.#rules,
       client: this.#client,
@@ -187,7 +200,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    */
   async get(id: string, options?: WaitOptions): Promise<Job<Value, Result> | undefined> {
     checkOptions("get()", options, waitOptions);
-    const stored = await this.#run(getJob, encodeId(id), options);
+    const stored = await this.#run(getJob, encodeJobId(id), options);
     return stored && this.#format.job(stored);
   }
 
@@ -270,6 +283,54 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     return this.#changeJobs("removeMany()", removeJobs, ids, options);
   }
 
+  /**
+   * Adds a job at each time of a cron expression, with an id such as `nightly@2030-01-31T03:00:00.000Z`. The data nodes
+   * add it exactly once, even while no other node runs, until {@link unschedule} is called.
+   *
+   * A call replaces the schedule with the same name, so every node may make it when it starts. If the data nodes were
+   * down, one job makes up for all the missed times. Times at which the queue is draining are skipped.
+   *
+   * @param name - 1 to 200 characters.
+   * @param cron - five fields, or six with the seconds first.
+   * @throws `RangeError` if the name, the expression or the time zone is not valid; `INVALID_VALUE` for the value.
+   * @example
+   * ```ts
+   * import { createNode, defineQueue } from "mosaik";
+   * import { z } from "zod";
+   *
+   * await using node = await createNode({ network: "shop", data: "memory" });
+   * const reports = await node.open(defineQueue("reports", { schema: z.string() }));
+   * await reports.schedule("nightly", "0 3 * * *", "sales", { timeZone: "Europe/Berlin" });
+   * ```
+   */
+  async schedule(
+    name: string,
+    cron: string,
+    value: Input,
+    options?: JobScheduleOptions,
+  ): Promise<void> {
+    checkOptions("schedule()", options, { timeZone: true, priority: true, ...waitOptions });
+    const { timeZone, priority = 0, signal } = options ?? {};
+    checkType("the name of a schedule", "a string", name, typeof name === "string");
+    checkInteger("the length of a schedule's name", name.length, 1, queueLimits.scheduleNameLength);
+    checkPriority(priority);
+    const job = { name, atMs: 0, value: this.#format.encodeValue(value, name), priority };
+    const action = call(this.#queue, addScheduledJob, job);
+    await putSchedule(this.#client, { name, cron, timeZone, action }, { signal });
+  }
+
+  /** Ends a schedule, and returns whether there was one. The jobs that it has added stay. */
+  async unschedule(name: string, options?: WaitOptions): Promise<boolean> {
+    checkOptions("unschedule()", options, waitOptions);
+    return removeSchedule(this.#client, this.#queue, name, options);
+  }
+
+  /** The schedules of this queue, sorted by name, with their next and last times. */
+  async schedules(options?: WaitOptions): Promise<ScheduleInfo[]> {
+    checkOptions("schedules()", options, waitOptions);
+    return listSchedules(this.#client, this.#queue, options);
+  }
+
   /** Stops starting jobs on all workers. Running jobs go on, and new jobs are accepted. Returns false if it was paused. */
   pause(options?: WaitOptions): Promise<boolean> {
     return this.#setMode("pause()", "paused", options);
@@ -295,7 +356,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   ): AsyncGenerator<Job<Value | undefined, Result>> {
     let start: Key | undefined = "";
     for (let left = limit; left > 0 && start !== undefined; ) {
-      const page: JobPage = await this.#run(listJobs, { state, start, limit: left }, options);
+      const page: JobPage = await this.#run(readJobPage, { state, start, limit: left }, options);
       for (const stored of page.jobs) yield this.#format.listedJob(stored);
       left -= page.jobs.length;
       start = page.next;
@@ -312,7 +373,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     // A string is iterable too, and would name a job with each of its characters.
     checkType(`the ids of ${owner}`, "a list", ids, typeof ids === "object");
     let changed = 0;
-    for (const batch of inBatches([...ids].map(encodeId), (id) => id.length)) {
+    for (const batch of inBatches([...ids].map(encodeJobId), (id) => id.length)) {
       changed += await this.#run(operation, batch, options);
     }
     return changed;

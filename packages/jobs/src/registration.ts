@@ -10,10 +10,10 @@ import {
   readPage,
 } from "@mosaik/keyspace";
 import {
-  type Assignment,
   assignmentPrefix,
   decodeAssignment,
   idInIndex,
+  type JobAssignment,
   tokenInAssignment,
 } from "@mosaik/keyspace/queue";
 import { sleep } from "@mosaik/primitives";
@@ -22,7 +22,7 @@ import { workerBackoff } from "./config.ts";
 /** What a {@link Registration} tells its worker. */
 export interface RegistrationListener {
   /** A run was assigned. It is called once for each token. `assignment` is missing if it was revoked meanwhile. */
-  assigned(token: number, id: Key, assignment: Assignment | undefined): void;
+  assigned(token: number, id: Key, assignment: JobAssignment | undefined): void;
   /** The job of an earlier assignment was removed. */
   revoked(token: number): void;
   /** An assignment is gone, because its run was reported or the lease has ended. */

@@ -2,7 +2,7 @@ import { type CollectionRef, call, type KeyspaceClient } from "@mosaik/keyspace"
 import { decodeJob, getJob, type JobRecord, queueKeys } from "@mosaik/keyspace/queue";
 import { abortable, isMosaikError, MosaikError, sleep } from "@mosaik/primitives";
 import { workerBackoff } from "./config.ts";
-import { encodeId } from "./job-format.ts";
+import { encodeJobId } from "./job-format.ts";
 
 /** The job to wait for. `version` is one at which it existed. */
 export interface AwaitedJob {
@@ -22,7 +22,7 @@ export async function waitForOutput(
   { id, version }: AwaitedJob,
   signal: AbortSignal | undefined,
 ): Promise<Uint8Array | null> {
-  const key = encodeId(id);
+  const key = encodeJobId(id);
   const data = { queue: queue.name, id };
 
   /** Follows the job after a version, until it ends or `until` is reached. */

@@ -1,9 +1,9 @@
 import type { Change, CollectionRef, KeyspaceClient } from "@mosaik/keyspace";
 import { decodeMode, type QueueMode, queueKeys } from "@mosaik/keyspace/queue";
 import { onAbort } from "@mosaik/primitives";
-import { changeOverheadBytes, watchBytesMax } from "./config.ts";
+import { queueWatchBytesMax, watchedChangeBytes } from "./config.ts";
 import type { JobStatus } from "./job.ts";
-import { decodeId, type JobFormat } from "./job-format.ts";
+import { decodeJobId, type JobFormat } from "./job-format.ts";
 
 /** A change of a queue. */
 export type QueueChange<Result = unknown> =
@@ -102,7 +102,7 @@ export class QueueWatch<Result> implements AsyncIterableIterator<QueueEvent<Resu
 
   #receive(changes: readonly Change[], version: number): void {
     if (changes.length === 0) return;
-    if (this.#bytes > watchBytesMax) return this.#resync(version);
+    if (this.#bytes > queueWatchBytesMax) return this.#resync(version);
     for (const change of changes) {
       const last = this.#pending.at(-1);
       if (last?.version === change.version) last.changes.push(change);
@@ -136,12 +136,12 @@ export class QueueWatch<Result> implements AsyncIterableIterator<QueueEvent<Resu
     const record = change.kind === "put" ? change.entry.value : undefined;
     if (key === queueKeys.mode) return { kind: "mode", mode: decodeMode(record) };
     const id = key.slice(queueKeys.job.length);
-    if (record === undefined) return { kind: "removed", id: decodeId(id) };
+    if (record === undefined) return { kind: "removed", id: decodeJobId(id) };
     return { kind: "set", job: this.#format.status({ id, record, version }) };
   }
 }
 
 function bytesOf(change: Change): number {
   const content = change.kind === "put" ? change.key.length + change.entry.value.byteLength : 0;
-  return changeOverheadBytes + content;
+  return watchedChangeBytes + content;
 }

@@ -1,9 +1,9 @@
 import { type CollectionRef, call, type Key, type KeyspaceClient } from "@mosaik/keyspace";
 import {
-  type Assignment,
-  joinQueue,
+  type JobAssignment,
   type QueueRules,
   type Report,
+  registerWorker,
   reportRuns,
 } from "@mosaik/keyspace/queue";
 import {
@@ -22,7 +22,7 @@ import {
 import { inBatches } from "./batches.ts";
 import { closeReleaseMs, closeReportsMs, workerBackoff } from "./config.ts";
 import { describeFailure, isPermanent } from "./failure.ts";
-import { decodeId, type JobFormat } from "./job-format.ts";
+import { decodeJobId, type JobFormat } from "./job-format.ts";
 import { Registration } from "./registration.ts";
 
 /** One run of a job, as its handler sees it. */
@@ -233,7 +233,7 @@ export class Worker<Value> implements JobWorker {
     const slots = this.#slots();
     const { lease, output: number } = await client.leases.grant(
       { leaseMs, collection: queue, key: "", isExclusive: false },
-      (id) => call(queue, joinQueue, { lease: id, slots, rules, isNew: !this.#hasJoined }),
+      (id) => call(queue, registerWorker, { lease: id, slots, rules, isNew: !this.#hasJoined }),
     );
     this.#hasJoined = true;
     if (this.#state === "closed") return lease.release();
@@ -299,7 +299,7 @@ export class Worker<Value> implements JobWorker {
     registration: Registration,
     token: number,
     key: Key,
-    assignment: Assignment | undefined,
+    assignment: JobAssignment | undefined,
   ): void {
     const run = { registration, key, token, controller: new AbortController(), timeout: undefined };
     this.#runs.set(token, run);
@@ -313,11 +313,11 @@ export class Worker<Value> implements JobWorker {
     });
   }
 
-  async #run(run: Run, { attempt, failures, value }: Assignment): Promise<void> {
+  async #run(run: Run, { attempt, failures, value }: JobAssignment): Promise<void> {
     const { client, format, handler, timeoutMs } = this.#init;
     const { key, token, registration } = run;
     const { signal } = run.controller;
-    const id = decodeId(key);
+    const id = decodeJobId(key);
     const fail = (thrown: unknown, isFinal: boolean): void =>
       this.#fail(run, attempt, failures + 1, thrown, isFinal);
     const progress = (progress: unknown): void => {
@@ -364,7 +364,7 @@ export class Worker<Value> implements JobWorker {
     const error = describeFailure(thrown);
     const retryInMs =
       isFinal || failures >= attempts ? null : Math.ceil(backoffMs(backoff, failures, random));
-    const facts = { queue: queue.name, id: decodeId(run.key), attempt, error };
+    const facts = { queue: queue.name, id: decodeJobId(run.key), attempt, error };
     if (retryInMs === null) log.warn("a job has failed, and is a dead letter now", facts);
     else log.warn("a job has failed, and will be retried", { ...facts, retryInMs });
     this.#decide(run, { kind: "failed", id: run.key, token: run.token, error, retryInMs });

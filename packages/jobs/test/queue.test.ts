@@ -86,6 +86,25 @@ it("more jobs than one write handles are added, listed, woken, started and remov
     expect(await queue.counts()).toMatchObject({ completed: 0 });
   }));
 
+it("a schedule adds one job at each of its times, however many nodes have stored it", () =>
+  withQueue({}, async (queue, cluster) => {
+    const node = await cluster.client();
+    for (const each of [queue, await node.open(numbers())]) {
+      await each.schedule("tick", "*/20 * * * * *", 1, { priority: 2 });
+    }
+    await node.close();
+    await cluster.sleep(50_000);
+    expect(await collect(queue.jobs("waiting"))).toMatchObject([
+      { id: "tick@2026-01-01T00:00:20.000Z", value: 1, priority: 2 },
+      { id: "tick@2026-01-01T00:00:40.000Z", value: 1, priority: 2 },
+    ]);
+    expect(await queue.schedules()).toMatchObject([{ name: "tick", queue: "jobs" }]);
+    expect([await queue.unschedule("tick"), await queue.unschedule("tick")]).toEqual([true, false]);
+    await cluster.sleep(20_000);
+    expect(await queue.counts()).toMatchObject({ waiting: 2 });
+    await expect(queue.schedule("bad", "61 * * * *", 1)).rejects.toThrow(RangeError);
+  }));
+
 it("a paused queue starts nothing, and a draining queue accepts nothing", () =>
   withQueue({}, async (queue, cluster) => {
     const ran: number[] = [];

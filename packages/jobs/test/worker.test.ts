@@ -197,7 +197,8 @@ it("a handler that outlives its lease keeps its slot, and the loss is counted al
     (await node.open(numbers())).work((_value, run) => runs.push(run) && cluster.sleep(5_000));
     const job = await queue.add(1);
     await cluster.until(() => runs.length === 1);
-    (await grant.mock.results[0]?.value).lease.lose("it could not be renewed in time");
+    const granted = await grant.mock.results[0]?.value;
+    granted.lease.lose("it could not be renewed in time");
     await cluster.sleep(2_000);
     expect([runs.length, runs[0]?.signal.reason.code]).toEqual([1, "LEASE_LOST"]);
     expect(await queue.get(job.id)).toMatchObject({ state: "waiting", attempt: 1, losses: 1 });

@@ -1,11 +1,11 @@
 // What `@mosaik/jobs` needs of the queue kind. It is exported as `@mosaik/keyspace/queue`.
 export {
-  type Assignment,
   assignmentPrefix,
   decodeAssignment,
   decodeJob,
   decodeMode,
   idInIndex,
+  type JobAssignment,
   type JobCounts,
   type JobRecord,
   type JobState,
@@ -24,8 +24,8 @@ export {
   getJob,
   getQueueStatus,
   type JobPage,
-  joinQueue,
-  listJobs,
+  readJobPage,
+  registerWorker,
   removeJobs,
   reportRuns,
   retryJobs,

@@ -3,13 +3,13 @@
  *
  * | key | value |
  * |---|---|
- * | `h` | the {@link Head} |
+ * | `h` | the {@link QueueHead} |
  * | `sm` | the mode, unless it is `running` |
  * | `sj` id | the {@link JobRecord}; watchers follow the prefix `s` |
  * | `v` id | the value of the job, which is written once |
  * | `w` rank, order, id | nothing: the index of waiting jobs |
  * | `d`, `c` or `f` time, order, id | nothing: the indexes of delayed, completed and failed jobs |
- * | `a` worker, token, id | an {@link Assignment}, or nothing if it was revoked; each worker follows its own prefix |
+ * | `a` worker, token, id | an {@link JobAssignment}, or nothing if it was revoked; each worker follows its own prefix |
  * | `k` worker | the {@link WorkerRecord} |
  * | `o` worker | nothing: the index of workers with a free slot |
  * | `l` lease id | the number of the worker that holds the lease |
@@ -75,7 +75,7 @@ export interface QueueRules {
 }
 
 /** The counters and rules of a queue. */
-export interface Head {
+export interface QueueHead {
   readonly counts: Record<JobState, number>;
   workers: number;
   /** The worker that was given a job last. Workers take turns. */
@@ -120,7 +120,7 @@ export interface WorkerRecord {
 }
 
 /** What a worker needs to run a job. */
-export interface Assignment {
+export interface JobAssignment {
   readonly attempt: number;
   readonly failures: number;
   readonly value: Uint8Array;
@@ -157,7 +157,7 @@ export const nothing: Uint8Array = new Uint8Array(0);
 export const firstUnsuspectedKey: Key = indexPrefixes.waiting + counterKey(1);
 
 /** Whether a job has lost so many runs that it may be what kills its workers. */
-export function isSuspect({ losses }: JobRecord): boolean {
+export function isSuspectJob({ losses }: JobRecord): boolean {
   return losses >= queueLimits.suspectLosses;
 }
 
@@ -166,7 +166,7 @@ export function indexKey(id: Key, job: JobRecord): Key {
   const { state, priority, order, atMs } = job;
   if (state === "running") return assignmentKey(job.worker, job.token, id);
   let rank = atMs;
-  if (state === "waiting") rank = isSuspect(job) ? 0 : 1 + queueLimits.priority - priority;
+  if (state === "waiting") rank = isSuspectJob(job) ? 0 : 1 + queueLimits.priority - priority;
   return indexPrefixes[state] + counterKey(rank) + counterKey(order) + id;
 }
 
@@ -191,12 +191,12 @@ export function tokenInAssignment(key: Key): number {
 }
 
 /** Encodes an assignment. */
-export function encodeAssignment({ attempt, failures, value }: Assignment): Uint8Array {
+export function encodeAssignment({ attempt, failures, value }: JobAssignment): Uint8Array {
   return encodeData([attempt, failures, value]);
 }
 
 /** Decodes an assignment, or returns `undefined` if it was revoked. */
-export function decodeAssignment(bytes: Uint8Array): Assignment | undefined {
+export function decodeAssignment(bytes: Uint8Array): JobAssignment | undefined {
   if (bytes.byteLength === 0) return undefined;
   const [attempt, failures, value] = decodeData<[number, number, Uint8Array]>(bytes);
   return { attempt, failures, value };
@@ -291,7 +291,7 @@ type PackedHead = [
 const emptyHead: PackedHead = [[0, 0, 0, 0, 0], 0, 0, 0, 0, null];
 
 /** Encodes the head of a queue. */
-export function encodeHead(head: Head): Uint8Array {
+export function encodeQueueHead(head: QueueHead): Uint8Array {
   const { counts, rules } = head;
   const packed: PackedHead = [
     [counts.waiting, counts.delayed, counts.running, counts.completed, counts.failed],
@@ -305,7 +305,7 @@ export function encodeHead(head: Head): Uint8Array {
 }
 
 /** Reads the head of a queue. The result is a copy that the caller may change. */
-export function readHead(table: ReadonlyTable): Head {
+export function readQueueHead(table: ReadonlyTable): QueueHead {
   const entry = table.get(queueKeys.head);
   const [counts, workers, lastWorker, recentStarts, wakeAt, rules] = entry
     ? decodeData<PackedHead>(entry.value)
@@ -330,6 +330,6 @@ export function decodeMode(bytes: Uint8Array | undefined): QueueMode {
 
 /** Reads the status of a queue, in constant time. */
 export function readQueueStatus(table: ReadonlyTable): QueueStatus {
-  const { counts, workers } = readHead(table);
+  const { counts, workers } = readQueueHead(table);
   return { mode: decodeMode(table.get(queueKeys.mode)?.value), workers, counts };
 }

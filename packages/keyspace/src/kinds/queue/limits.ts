@@ -4,6 +4,8 @@ const KiB = 1_024;
 export const queueLimits: {
   /** The longest id of a job, in characters. */
   readonly idLength: number;
+  /** The longest name of a schedule, in characters. With a time appended, it is the id of a job. */
+  readonly scheduleNameLength: number;
   /** The largest encoded value of a job, in bytes. It leaves room for the rest of the write that adds the job. */
   readonly valueBytes: number;
   /** The largest encoded result or progress, in bytes. */
@@ -26,6 +28,7 @@ export const queueLimits: {
   readonly suspectLosses: number;
 } = {
   idLength: 256,
+  scheduleNameLength: 200,
   valueBytes: 500 * KiB,
   outputBytes: 256 * KiB,
   errorLength: 4_096,

@@ -117,7 +117,7 @@ export const addScheduledJob: WriteOperation<
 > = defineWrite(
   "queue.add-scheduled",
   v.object({
-    name: v.pipe(v.string(), v.maxLength(queueLimits.idLength)),
+    name: v.pipe(v.string(), v.maxLength(queueLimits.scheduleNameLength)),
     atMs: timeSchema,
     value: valueSchema,
     priority: prioritySchema,
@@ -155,7 +155,7 @@ export const setQueueMode: WriteOperation<QueueMode, boolean> = defineWrite(
  * Registers a worker under its lease, and returns its number, which is the version of this write. Its rules replace
  * the stored ones only if it `isNew`: a worker of an old release that renews its registration must not undo a rollout.
  */
-export const joinQueue: WriteOperation<
+export const registerWorker: WriteOperation<
   {
     readonly lease: string;
     readonly slots: number;
@@ -164,7 +164,7 @@ export const joinQueue: WriteOperation<
   },
   number
 > = defineWrite(
-  "queue.join",
+  "queue.register",
   v.object({
     lease: leaseIdSchema,
     slots: slotsSchema,
@@ -226,7 +226,7 @@ export interface JobPage {
 }
 
 /** Reads a page of the jobs in a state, in the order of its index. */
-export const listJobs: ReadOperation<
+export const readJobPage: ReadOperation<
   { readonly state: JobState; readonly start?: Key | undefined; readonly limit: number },
   JobPage
 > = defineRead(
@@ -262,11 +262,11 @@ export const queueKind: Kind = {
     retryJobs,
     removeJobs,
     setQueueMode,
-    joinQueue,
+    registerWorker,
     reportRuns,
     getJob,
     getQueueStatus,
-    listJobs,
+    readJobPage,
   ],
   // The timer is the only entry that expires.
   expired: (table, _key, _entry, context) => change(table, context, (queue) => queue.wake()),

@@ -17,21 +17,21 @@ import {
   decodeMode,
   decodeWorker,
   encodeAssignment,
-  encodeHead,
   encodeJob,
+  encodeQueueHead,
   encodeWorker,
   firstUnsuspectedKey,
-  type Head,
   idInIndex,
   indexKey,
   indexPrefixes,
-  isSuspect,
+  isSuspectJob,
   type JobRecord,
   nothing,
+  type QueueHead,
   type QueueMode,
   type QueueRules,
   queueKeys,
-  readHead,
+  readQueueHead,
   tokenInAssignment,
   type WorkerRecord,
 } from "./layout.ts";
@@ -72,7 +72,7 @@ const withoutRun = { worker: 0, token: 0, output: null } as const;
 export class QueueWrite {
   readonly #table: Table;
   readonly #context: WriteContext;
-  readonly #head: Head;
+  readonly #head: QueueHead;
   readonly #changedJobs = new Map<Key, JobRecord>();
   readonly #workers = new Map<number, WorkerRecord>();
   #mode: QueueMode;
@@ -80,7 +80,7 @@ export class QueueWrite {
   constructor(table: Table, context: WriteContext) {
     this.#table = table;
     this.#context = context;
-    this.#head = readHead(table);
+    this.#head = readQueueHead(table);
     this.#mode = decodeMode(table.get(queueKeys.mode)?.value);
   }
 
@@ -238,7 +238,7 @@ export class QueueWrite {
     // A late report must not bring back a queue that was dropped.
     const exists =
       this.#changedJobs.size + this.#workers.size > 0 || table.get(queueKeys.head) !== undefined;
-    if (exists) table.put(queueKeys.head, encodeHead(this.#head));
+    if (exists) table.put(queueKeys.head, encodeQueueHead(this.#head));
   }
 
   #job(id: Key): JobRecord | undefined {
@@ -356,7 +356,7 @@ export class QueueWrite {
       assignmentKey(number, token, id),
       encodeAssignment({ attempt, failures: job.failures, value }),
     );
-    const suspectToken = isSuspect(job) ? token : worker.suspectToken;
+    const suspectToken = isSuspectJob(job) ? token : worker.suspectToken;
     this.#changeWorker(number, worker, { assigned: worker.assigned + 1, suspectToken });
     this.#head.lastWorker = number;
     return value.byteLength;
