@@ -150,3 +150,6 @@ export const scheduleRewindMs: number = 3 * 3_600_000;
 export const scheduleAttemptsMax = 3;
 /** The most schedules that the leading data node evaluates, and the most that it runs, for one command. */
 export const schedulesPerTickMax = 32;
+
+/** How often a data node updates its metrics, in milliseconds. Counting for each write would be too costly. */
+export const metricsIntervalMs = 5_000;

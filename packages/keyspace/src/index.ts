@@ -21,12 +21,33 @@ export {
   dataNode,
   keyspaceGroupKey,
   keyspaceMachine,
+  keyspaceMachineName,
 } from "./data-node/data-node.ts";
 export {
   type CollectionDefinition,
   checkCollectionName,
   type TransactionExecutor,
 } from "./definition.ts";
+export { type ClientReport, ClientSection } from "./diagnostics/client-section.ts";
+export { keyspaceMetrics, queueMetrics } from "./diagnostics/metrics.ts";
+export {
+  ChangeQueueAction,
+  type CollectionReport,
+  CollectionsSection,
+  type DataNodeReport,
+  DataNodeSection,
+  DropCollectionAction,
+  EditEntriesAction,
+  EntriesSection,
+  type EntryEdit,
+  type EntryReport,
+  type JobReport,
+  JobsSection,
+  type LockReport,
+  LocksSection,
+  type ScheduleReport,
+  SchedulesSection,
+} from "./diagnostics/sections.ts";
 export { describePlace } from "./encoding/errors.ts";
 export {
   type CollectionKey,
@@ -124,4 +145,4 @@ export {
   type Transaction,
   type TransactionOptions,
 } from "./transaction/transaction.ts";
-export type { Change, ReadPoint } from "./wire.ts";
+export { type Change, dataNodeOffer, type ReadPoint } from "./wire.ts";

@@ -3,6 +3,7 @@ import { checkOptions, checkType, MosaikError, waitOptions } from "@mosaik/primi
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import { KeyspaceClient, type WaitOptions } from "./client/client.ts";
 import { reservedPrefix } from "./config.ts";
+import { ClientSection } from "./diagnostics/client-section.ts";
 import { catalogCollection, dropCollection, listCollections } from "./kinds/common.ts";
 import { type CollectionInfo, call } from "./operation.ts";
 import { version } from "./version.ts";
@@ -39,6 +40,7 @@ export function keyspace(): ServiceFactory<Keyspace, { discovery: Discovery }> {
     dependencies: ["discovery"],
     create: (context, { discovery }) => {
       const client = new KeyspaceClient(context, discovery);
+      context.diagnostics.addSection(ClientSection, () => client.report());
       return {
         client,
         list: async (options) => {

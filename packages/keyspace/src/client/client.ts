@@ -16,6 +16,7 @@ import {
   reservedPrefix,
   writeBytesMax,
 } from "../config.ts";
+import type { ClientReport } from "../diagnostics/client-section.ts";
 import { catalogCollection, countEntries } from "../kinds/common.ts";
 import { type Call, type CollectionRef, call } from "../operation.ts";
 import {
@@ -152,6 +153,14 @@ export class KeyspaceClient implements Executor {
     if (known === undefined) return { now: clock.now(), wallMs: clock.now() };
     const elapsedMs = Math.floor(clock.monotonic() - known.monotonicMs);
     return { now: known.now + elapsedMs, wallMs: known.wallMs + elapsedMs };
+  }
+
+  /** How this client fares, for the diagnostics of its node. */
+  report(): ClientReport {
+    if (this.#loss !== undefined) return { state: "data-lost" };
+    if (this.#connection.isSearching)
+      return { state: "waiting", reason: this.#connection.explain().message };
+    return { state: this.#known === undefined ? "unused" : "served" };
   }
 
   /** Carries out one call, as a linearizable read or as a write, and resolves with its output. */

@@ -69,6 +69,11 @@ export class Connection {
     return this.#current?.link;
   }
 
+  /** Whether the client has looked for a data node for a while, and has not found a usable one since. */
+  get isSearching(): boolean {
+    return this.#pingsWithoutLink > missedPingsMax;
+  }
+
   /** Asks all linked data nodes for a sign of life. Call it at regular intervals while the client has work. */
   ping(): void {
     for (const candidate of this.#candidates.values()) {

@@ -145,7 +145,8 @@ export async function listSchedules(
     .map(toInfo);
 }
 
-function toInfo(record: ScheduleRecord): ScheduleInfo {
+/** What users are told about a schedule. */
+export function toInfo(record: ScheduleRecord): ScheduleInfo {
   const { name, queue, cron, timeZone, missed, lastMs } = record;
   const nextMs = nextTime(record);
   return {

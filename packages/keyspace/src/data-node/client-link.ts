@@ -72,6 +72,15 @@ export class ClientLink {
     });
   }
 
+  /** False for the links over which data nodes only compare their clocks. */
+  get isOfClient(): boolean {
+    return this.#wantsStatus;
+  }
+
+  get watchCount(): number {
+    return this.#watches.size;
+  }
+
   sendStatus(): void {
     // A full link carries enough to show that this node is alive, and gets the status when it has drained.
     if (!this.#wantsStatus || this.#link.full) return;

@@ -21,6 +21,7 @@ import {
   type OptionNames,
 } from "@mosaik/primitives";
 import type { Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
+import { type ReportedNode, Reporter } from "../diagnostics/reporter.ts";
 import { builtInKinds } from "../kinds/index.ts";
 import type { LoggedChange } from "../state/change-log.ts";
 import { memoryEngine } from "../state/engine.ts";
@@ -166,12 +167,15 @@ export function keyspaceGroupKey(network: NetworkId, isDurable: boolean): GroupK
   return GroupKey.of(encodeId(digest("mosaik/keyspace/group", network, storage)));
 }
 
+/** The name of the state machine, under which tools show the group of the key space. */
+export const keyspaceMachineName = "mosaik/keyspace";
+
 /** The definition of the state machine. Without a host it serves to read a backup. */
 export function keyspaceMachine(
   host: MachineHost = { changed: () => {}, settled: () => {}, failed: () => {} },
 ): MachineDefinition<Command, CommandResult, null, KeyspaceMachine> {
   const registry = new Registry(builtInKinds);
-  return defineMachine("mosaik/keyspace", {
+  return defineMachine(keyspaceMachineName, {
     // Only data nodes make commands and results, and those are plain data of these types.
     commandCodec: cborCodec as Codec<Command>,
     resultCodec: cborCodec as Codec<CommandResult>,
@@ -189,7 +193,7 @@ interface RunningInit {
   readonly remedy: string | undefined;
 }
 
-class RunningDataNode implements DataNode, Member, Server {
+class RunningDataNode implements DataNode, Member, Server, ReportedNode {
   readonly context: ServiceContext;
   readonly group: KeyspaceGroup;
   readonly clock: AgreedClock;
@@ -226,6 +230,7 @@ class RunningDataNode implements DataNode, Member, Server {
     const changed = (): void => this.#flush.schedule();
     this.#others = new OtherKeyspaces({ context, discovery, group, isDurable, changed });
     this.#resources = [
+      new Reporter(context, discovery, this),
       context.serve(KeyspaceProtocol, (link) => {
         const served: ClientLink = new ClientLink(link, this, () => this.#links.delete(served));
         this.#links.add(served);
@@ -250,6 +255,12 @@ class RunningDataNode implements DataNode, Member, Server {
   get hasBegun(): boolean {
     const { instance } = this.group.status.value;
     return instance !== "" && instance === this.machine.head.instance;
+  }
+
+  get load(): ReportedNode["load"] {
+    const clients = [...this.#links].filter(({ isOfClient }) => isOfClient);
+    const watches = clients.reduce((sum, { watchCount }) => sum + watchCount, 0);
+    return { clients: clients.length, watches };
   }
 
   stamp(): Stamp | undefined {

@@ -1,0 +1,48 @@
+import type { Infer } from "@mosaik/primitives";
+import { reservedPrefix } from "../config.ts";
+import { jobStates, readQueueStatus } from "../kinds/queue/layout.ts";
+import type { CollectionInfo } from "../operation.ts";
+import type { KeyspaceMachine } from "../state/machine.ts";
+import { layouts } from "./layouts.ts";
+import { browseLimits } from "./limits.ts";
+import type { CollectionReport, CollectionsSection } from "./sections.ts";
+
+/** The collections and queues of the application, sorted by name. */
+export function applicationCollections(machine: KeyspaceMachine): CollectionInfo[] {
+  return machine.store.list().filter(({ name }) => !name.startsWith(reservedPrefix));
+}
+
+/** The application's collection or queue with a name, if there is one. */
+export function findCollection(machine: KeyspaceMachine, name: string): CollectionInfo | undefined {
+  return applicationCollections(machine).find((collection) => collection.name === name);
+}
+
+/** @throws `RangeError` if the application has no collection or queue with this name. */
+export function getCollection(machine: KeyspaceMachine, name: string): CollectionInfo {
+  const found = findCollection(machine, name);
+  if (found === undefined) throw new RangeError(`there is no collection or queue "${name}"`);
+  return found;
+}
+
+/** A page of the application's collections and queues, from the name `start` on. */
+export function describeCollections(
+  machine: KeyspaceMachine,
+  start = "",
+): Infer<typeof CollectionsSection.value> {
+  const all = applicationCollections(machine).filter(({ name }) => name >= start);
+  const next = all[browseLimits.collections]?.name;
+  const collections = all.slice(0, browseLimits.collections).map((one) => reportOf(machine, one));
+  return { collections, ...(next !== undefined && { next }) };
+}
+
+function reportOf(machine: KeyspaceMachine, collection: CollectionInfo): CollectionReport {
+  const { name, kind, codec, bytes } = collection;
+  const table = machine.view(collection);
+  if (kind !== "queue") {
+    const size = layouts.get(kind)?.size(table) ?? table.count();
+    return { name, kind, codec, size, bytes };
+  }
+  const queue = readQueueStatus(table);
+  const size = jobStates.reduce((sum, state) => sum + queue.counts[state], 0);
+  return { name, kind, codec, size, bytes, queue };
+}

@@ -1,0 +1,131 @@
+import type { Discovery } from "@mosaik/discovery";
+import { every } from "@mosaik/primitives";
+import type { ServiceContext } from "@mosaik/transport";
+import { KeyspaceClient } from "../client/client.ts";
+import { metricsIntervalMs } from "../config.ts";
+import type { Member } from "../data-node/member.ts";
+import { dropCollection } from "../kinds/common.ts";
+import { leasesCollection } from "../kinds/leases.ts";
+import { jobStates, readQueueStatus } from "../kinds/queue/layout.ts";
+import { type Call, call } from "../operation.ts";
+import type { DataNodeStatus } from "../wire.ts";
+import { applicationCollections, describeCollections, getCollection } from "./collections.ts";
+import { describeLocks, describeSchedules } from "./coordination.ts";
+import { countChanged, describeEntries, editCalls } from "./entries.ts";
+import { describeJobs, queueCall } from "./jobs.ts";
+import { browseLimits } from "./limits.ts";
+import { keyspaceMetrics, queueMetrics } from "./metrics.ts";
+import {
+  ChangeQueueAction,
+  CollectionsSection,
+  type DataNodeReport,
+  DataNodeSection,
+  DropCollectionAction,
+  EditEntriesAction,
+  EntriesSection,
+  JobsSection,
+  LocksSection,
+  SchedulesSection,
+} from "./sections.ts";
+
+/** What the diagnostics need from their data node. */
+export interface ReportedNode extends Pick<Member, "group" | "machine"> {
+  /** The number of clients that are linked to it, and of their watches. */
+  readonly load: { readonly clients: number; readonly watches: number };
+  status(): Omit<DataNodeStatus, "areWatchesCurrent">;
+}
+
+/** Publishes the diagnostics sections, the actions and the metrics of a data node. */
+export class Reporter implements Disposable {
+  readonly #context: ServiceContext;
+  readonly #node: ReportedNode;
+  readonly #registered: Disposable[];
+  readonly #stopMeasuring: () => void;
+  /** The queues that had gauges at the last measurement. */
+  #queues = new Set<string>();
+
+  constructor(context: ServiceContext, discovery: Discovery, node: ReportedNode) {
+    this.#context = context;
+    this.#node = node;
+    const { diagnostics } = context;
+    // An action writes like any client, so it is checked in the same way and is applied at most once.
+    const write = async (calls: readonly Call[]) => {
+      const client = new KeyspaceClient(context, discovery);
+      try {
+        return await client.write(calls);
+      } finally {
+        await client.close();
+      }
+    };
+    this.#stopMeasuring = every(context.clock, metricsIntervalMs, () => this.#measure());
+    this.#registered = [
+      diagnostics.addSection(DataNodeSection, () => this.#report()),
+      diagnostics.addSection(CollectionsSection, (query) =>
+        describeCollections(node.machine, query?.start),
+      ),
+      diagnostics.addSection(EntriesSection, (query) => describeEntries(node.machine, query)),
+      diagnostics.addSection(JobsSection, (query) => describeJobs(node.machine, query)),
+      diagnostics.addSection(LocksSection, () => describeLocks(node.machine)),
+      diagnostics.addSection(SchedulesSection, () => describeSchedules(node.machine)),
+      diagnostics.addAction(EditEntriesAction, async (input) => {
+        const { version, outputs } = await write(editCalls(node.machine, input));
+        return { changed: countChanged(input.change, outputs), version };
+      }),
+      diagnostics.addAction(DropCollectionAction, async ({ collection }) => {
+        const dropping = call(getCollection(node.machine, collection), dropCollection, null);
+        return { version: (await write([dropping])).version };
+      }),
+      diagnostics.addAction(ChangeQueueAction, async (input) => {
+        const [output] = (await write([queueCall(node.machine, input)])).outputs;
+        return { changed: typeof output === "number" ? output : 0 };
+      }),
+    ];
+  }
+
+  [Symbol.dispose](): void {
+    this.#stopMeasuring();
+    for (const registered of this.#registered.splice(0)) registered[Symbol.dispose]();
+  }
+
+  #report(): DataNodeReport {
+    const { group, machine, load } = this.#node;
+    const { problem, isDurable, origin, epoch, version, now } = this.#node.status();
+    const { role, members } = group.status.value;
+    const isVoter = members.some(({ id, voting }) => id === group.me && voting);
+    const [, entries, bytes] = machine.store.totals;
+    return {
+      group: group.id,
+      role: role === "leader" ? "leader" : isVoter ? "voter" : "spare",
+      ...(problem !== undefined && { problem: problem.slice(0, browseLimits.textLength) }),
+      durable: isDurable,
+      origin,
+      epoch,
+      version,
+      now,
+      ...load,
+      collections: applicationCollections(machine).length,
+      entries,
+      bytes,
+      leases: machine.view(leasesCollection).count(),
+    };
+  }
+
+  #measure(): void {
+    const { meter } = this.#context;
+    const report = this.#report();
+    for (const name of ["collections", "entries", "bytes", "leases", "clients", "watches"] as const)
+      meter.gauge(keyspaceMetrics[name]).set(report[name]);
+
+    const { machine } = this.#node;
+    const queues = applicationCollections(machine).filter(({ kind }) => kind === "queue");
+    const counts = new Map(
+      queues.map((queue) => [queue.name, readQueueStatus(machine.view(queue)).counts]),
+    );
+    // A gauge cannot be removed, so those of a dropped queue go to zero.
+    for (const name of new Set([...this.#queues, ...counts.keys()])) {
+      for (const state of jobStates)
+        meter.gauge(queueMetrics[state], name).set(counts.get(name)?.[state] ?? 0);
+    }
+    this.#queues = new Set(counts.keys());
+  }
+}
