@@ -1,7 +1,7 @@
-import { collectionsMetrics, queuesMetrics } from "@mosaik/collections";
 import { discoveryMetrics } from "@mosaik/discovery";
 import { functionMetrics } from "@mosaik/functions";
 import { groupsMetrics } from "@mosaik/groups";
+import { keyspaceMetrics, queueMetrics } from "@mosaik/keyspace";
 import type { Infer, Metric } from "@mosaik/primitives";
 import { historyMetrics } from "@mosaik/store";
 import { streamsMetrics } from "@mosaik/streams";
@@ -16,8 +16,8 @@ export function metricsByArea(): Readonly<Record<string, readonly Metric[]>> {
     Streams: Object.values(streamsMetrics),
     Functions: Object.values(functionMetrics),
     Groups: Object.values(groupsMetrics),
-    Collections: Object.values(collectionsMetrics),
-    Queues: Object.values(queuesMetrics),
+    "Shared data": Object.values(keyspaceMetrics),
+    Queues: Object.values(queueMetrics),
     Histories: Object.values(historyMetrics),
   };
 }

@@ -1,6 +1,6 @@
-import { CollectionsSection } from "@mosaik/collections";
 import { CatalogSection, DisappearedSection } from "@mosaik/discovery";
 import { GroupsSection } from "@mosaik/groups";
+import { ClientSection, DataNodeSection } from "@mosaik/keyspace";
 import { type Clock, checkOptions, type Infer, type OptionNames } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
 import { RetainedStreamsSection } from "@mosaik/store";
@@ -36,7 +36,8 @@ export interface NodeReport {
   readonly disappeared?: Infer<typeof DisappearedSection.value> | undefined;
   readonly streams?: Infer<typeof StreamsSection.value> | undefined;
   readonly groups?: Infer<typeof GroupsSection.value> | undefined;
-  readonly collections?: Infer<typeof CollectionsSection.value> | undefined;
+  readonly dataNode?: Infer<typeof DataNodeSection.value> | undefined;
+  readonly dataClient?: Infer<typeof ClientSection.value> | undefined;
   readonly histories?: Infer<typeof RetainedStreamsSection.value> | undefined;
 }
 
@@ -98,7 +99,8 @@ export async function readBriefReport(
     streams: read(StreamsSection),
     groups: read(GroupsSection),
     relay: read(RelaySection),
-    collections: read(CollectionsSection),
+    dataNode: read(DataNodeSection),
+    dataClient: read(ClientSection),
     histories: read(RetainedStreamsSection),
   } satisfies { [Name in keyof NodeReport]?: Promise<NodeReport[Name]> | undefined };
   const sections = await Promise.all(

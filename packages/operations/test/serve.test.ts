@@ -48,7 +48,7 @@ test("a node is ready once it has joined and its groups are settled", async () =
   expect(await ask(probes, "/healthz")).toEqual([200, "ok\n"]);
   expect(await ask(probes, "/readyz")).toEqual([503, "no seed has been reached\n"]);
   joined.set(true);
-  expect(await ask(probes, "/readyz")).toEqual([503, "a group or collection is not settled\n"]);
+  expect(await ask(probes, "/readyz")).toEqual([503, "a group is not settled\n"]);
   groups.settled = true;
   expect(await ask(probes, "/readyz")).toEqual([200, "ready\n"]);
   expect(await ask(probes, "/readyz?verbose")).toEqual([200, "ready\n"]);

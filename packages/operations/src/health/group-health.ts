@@ -1,11 +1,12 @@
 import type { GroupMembership } from "@mosaik/groups";
+import { keyspaceMachineName } from "@mosaik/keyspace";
 import { type Look, type ObservedNode, withNames } from "./network-state.ts";
 import { countOf, type FoundProblem, found, listOf } from "./problem.ts";
 
 /** The health of a group, as its members report it. */
 export interface GroupHealth {
   readonly id: string;
-  /** The names of the collections in it, or else that of its state machine. */
+  /** The name of its state machine. The group of the shared data is `mosaik/keyspace`. */
   readonly name: string;
   /** The peer id of the leader. */
   readonly leader: string | undefined;
@@ -59,20 +60,14 @@ export function compareStates(
 /** The groups that nodes report, sorted by name. */
 export function findGroups(look: Look): ObservedGroup[] {
   const groups = new Map<string, Map<string, GroupMembership>>();
-  const names = new Map<string, Set<string>>();
-  for (const { peer, groups: joined = {}, collections = {} } of look.nodes) {
+  for (const { peer, groups: joined = {} } of look.nodes) {
     for (const [id, report] of Object.entries(joined)) {
       groups.set(id, (groups.get(id) ?? new Map<string, GroupMembership>()).set(peer, report));
-    }
-    for (const { group, name } of Object.values(collections)) {
-      names.set(group, (names.get(group) ?? new Set<string>()).add(name));
     }
   }
   const all = [...groups].flatMap(([id, reports]) => {
     const [best] = [...reports.values()].sort((a, b) => rank(b) - rank(a) || b.term - a.term);
-    const stored = [...(names.get(id) ?? [])].sort();
-    const name = stored.length > 0 ? `collection ${stored.join(", ")}` : (best?.machine ?? id);
-    return best === undefined ? [] : [groupOf(look, { id, name, reports, best })];
+    return best === undefined ? [] : [groupOf(look, { id, name: best.machine, reports, best })];
   });
   return all.sort((a, b) => (a.name + a.id < b.name + b.id ? -1 : 1));
 }
@@ -185,6 +180,10 @@ function alike(
 
 function membersOf({ best }: ObservedGroup): readonly string[] {
   return Object.values(best.members).map(({ peer }) => peer);
+}
+
+function isKeyspace({ name }: ObservedGroup): boolean {
+  return name === keyspaceMachineName;
 }
 
 const namesOf = (groups: Groups): string => listOf(groups.map(({ name }) => name));
@@ -343,7 +342,9 @@ function notStarted(look: Look, groups: Groups): FoundProblem {
     ...about("stopped", first, "error"),
     title: `${namesOf(groups)} ${groups.length === 1 ? "has" : "have"} not started`,
     evidence: withNames(look, reason),
-    remedy: "start the others",
+    remedy: groups.some(isKeyspace)
+      ? "start the other data nodes; a single data node needs `founders: 1` (or --founders 1)"
+      : "start the others",
     graceMs: bootstrapMs,
   });
 }
@@ -369,13 +370,16 @@ function withoutQuorum(look: Look, groups: Groups): FoundProblem {
   const wanted = missing.length === 1 ? "it" : `${-mayLose} of them`;
   const reset = missing.filter((peer) => reports.has(peer) && !gone.includes(peer));
   const without = `; ${listOf(reset.map(look.nameOf))} runs again, but without its data`;
+  const recover = groups.some(isKeyspace)
+    ? "mosaik data recover"
+    : `mosaik groups recover ${id.slice(0, 8)}`;
   return found({
     ...about("stopped", first, "error"),
     title: `${namesOf(groups)} cannot commit`,
     evidence:
       `${present} of ${voters} voters are present; missing: ${names}` +
       (reset.length > 0 ? without : ""),
-    remedy: `start ${wanted} again with its data; if it is lost for good: mosaik groups recover ${id.slice(0, 8)}`,
+    remedy: `start ${wanted} again with its data; if it is lost for good: ${recover}`,
     since: times.length === 0 ? undefined : Math.max(...times),
     causedBy: [...new Set([...missing, ...gone])],
   });

@@ -1,3 +1,4 @@
+import { dataProblems, isDataInMemory } from "./data-health.ts";
 import { diskProblems } from "./disk-health.ts";
 import { findGroups, formatMargin, type GroupHealth, groupProblems } from "./group-health.ts";
 import {
@@ -99,7 +100,7 @@ function findProblems(look: Look, groups: ReturnType<typeof findGroups>): FoundP
   const lost = lostReader(look);
   if (lost !== undefined) return [lost];
   const found: FoundProblem[] = [];
-  const steps = [nodeFaults, groupProblems, diskProblems, streamProblems, nodesAway];
+  const steps = [nodeFaults, groupProblems, dataProblems, diskProblems, streamProblems, nodesAway];
   for (const step of steps) {
     const blamed = new Set(found.flatMap(({ causedBy }) => causedBy));
     found.push(...step(look, groups, blamed));
@@ -154,7 +155,8 @@ function rolesOf({ nodes, gone }: Look): RoleHealth[] {
     .sort((a, b) => (a.role < b.role ? -1 : 1));
 }
 
-function summaryOf({ nodes }: Look, groups: readonly GroupHealth[], problems: number): string {
+function summaryOf(look: Look, groups: readonly GroupHealth[], problems: number): string {
+  const { nodes } = look;
   if (nodes.length === 0) return "You are the only node";
   const writable = groups.filter(({ canCommit }) => canCommit);
   const healthy = writable.length === groups.length ? "" : `${writable.length} of `;
@@ -168,6 +170,8 @@ function summaryOf({ nodes }: Look, groups: readonly GroupHealth[], problems: nu
     countOf(nodes.length, "node"),
     ...(groups.length > 0 ? [`${healthy}${countOf(groups.length, "group")} healthy`] : []),
     ...(active > 0 ? [`${countOf(active, "stream")} active`] : []),
+    // Someone has chosen this, so it is said but is not a problem, which would raise an alert for ever.
+    ...(isDataInMemory(look) ? ["shared data in memory only"] : []),
     problems === 0 ? "no problems" : countOf(problems, "problem"),
   ];
   const [weakest] = [...writable].sort((a, b) => a.mayLose - b.mayLose);

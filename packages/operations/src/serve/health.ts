@@ -31,7 +31,7 @@ const optionNames: OptionNames<ServeHealthOptions> = { listen: true };
  *
  * - `GET /healthz` answers 200 as long as the process runs.
  * - `GET /readyz` answers 200 if the node has joined its network, is not closing, and all its groups
- *   and collections are settled, which means that another member may be stopped now. A rolling
+ *   are settled, including that of the shared data on a data node, which means that another member may be stopped now. A rolling
  *   restart that waits for this after each node never takes a majority away.
  *
  * There is no authentication, since the answers reveal nothing else. Requests from web pages are
@@ -68,6 +68,6 @@ function readiness({ closing, discovery, groups, dataNode }: ProbedNode): HttpRe
   if (closing.aborted) return text(503, "the node is closing");
   if (!discovery.joined.value) return text(503, "no seed has been reached");
   if (dataNode?.settled === false) return text(503, "the data node is not settled");
-  if (groups?.settled === false) return text(503, "a group or collection is not settled");
+  if (groups?.settled === false) return text(503, "a group is not settled");
   return text(200, "ready");
 }

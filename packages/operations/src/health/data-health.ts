@@ -1,0 +1,106 @@
+import { dataNodeOffer } from "@mosaik/keyspace";
+import type { ObservedGroup } from "./group-health.ts";
+import type { Look, ObservedNode } from "./network-state.ts";
+import { type FoundProblem, found, listOf } from "./problem.ts";
+
+/** The time in which a data node that is starting or restarting appears in the catalog, in milliseconds. */
+const startMs = 5_000;
+
+/**
+ * The problems of the shared data that its group does not show. A missing quorum and a split brain are problems of the
+ * group `mosaik/keyspace`.
+ */
+export function dataProblems(look: Look, groups: readonly ObservedGroup[]): FoundProblem[] {
+  return [...withoutDataNode(look), ...mixed(look), ...lost(look), ...unserved(look, groups)];
+}
+
+/** True if the network has data nodes, and none of them has a disk. */
+export function isDataInMemory({ nodes }: Look): boolean {
+  const reports = nodes.flatMap(({ dataNode }) => dataNode ?? []);
+  return reports.length > 0 && reports.every(({ durable }) => !durable);
+}
+
+const network = { kind: "node", id: "" } as const;
+
+function isDataNode({ offers, dataNode }: ObservedNode): boolean {
+  return dataNode !== undefined || offers[dataNodeOffer.kind] !== undefined;
+}
+
+function namesOf({ nameOf }: Look, nodes: readonly Pick<ObservedNode, "peer">[]): string {
+  return listOf(nodes.map(({ peer }) => nameOf(peer)).sort());
+}
+
+function withoutDataNode(look: Look): FoundProblem[] {
+  const waiting = look.nodes.filter(({ dataClient }) => dataClient?.state === "waiting");
+  if (waiting.length === 0 || look.nodes.some(isDataNode)) return [];
+  const gone = look.gone.filter(({ offers }) => offers[dataNodeOffer.kind] !== undefined);
+  return [
+    found({
+      id: "no data node",
+      severity: "error",
+      subject: network,
+      title: "The network has no data node",
+      evidence:
+        `${namesOf(look, waiting)} cannot use collections, queues, locks or schedules` +
+        (gone.length > 0 ? `; ${namesOf(look, gone)} disappeared` : ""),
+      remedy:
+        gone.length > 0
+          ? `start ${namesOf(look, gone)} again`
+          : 'run `mosaik node --dir`, or pass `dir` or `data: "memory"` to createNode in one process',
+      causedBy: gone.map(({ peer }) => peer),
+      graceMs: startMs,
+    }),
+  ];
+}
+
+function mixed(look: Look): FoundProblem[] {
+  const onDisk = look.nodes.filter(({ dataNode }) => dataNode?.durable === true);
+  const inMemory = look.nodes.filter(({ dataNode }) => dataNode?.durable === false);
+  if (onDisk.length === 0 || inMemory.length === 0) return [];
+  return [
+    found({
+      id: "mixed data nodes",
+      severity: "error",
+      subject: network,
+      title: "Data nodes in memory and on disk run in one network",
+      evidence: `they never share their data; on disk: ${namesOf(look, onDisk)}; in memory: ${namesOf(look, inMemory)}`,
+      remedy: `restart ${namesOf(look, inMemory)} without \`data: "memory"\``,
+    }),
+  ];
+}
+
+function lost(look: Look): FoundProblem[] {
+  const clients = look.nodes.filter(({ dataClient }) => dataClient?.state === "data-lost");
+  if (clients.length === 0) return [];
+  return [
+    found({
+      id: "data lost",
+      severity: "error",
+      subject: network,
+      title: "The data nodes have lost the shared data",
+      evidence: `they hold a new key space, not the one that ${namesOf(look, clients)} used`,
+      remedy:
+        "bring the former data nodes back, or run mosaik data restore FILE; to continue without the data, restart these clients",
+    }),
+  ];
+}
+
+/** Data nodes whose group works, but which cannot serve requests for another reason. */
+function unserved(look: Look, groups: readonly ObservedGroup[]): FoundProblem[] {
+  const reports = look.nodes.flatMap(({ dataNode }) => dataNode ?? []);
+  const leader = reports.find(({ role }) => role === "leader");
+  const isWorking = groups.some(({ id, canCommit }) => id === leader?.group && canCommit);
+  if (leader?.problem === undefined || !isWorking) return [];
+  if (reports.some(({ problem }) => problem === undefined)) return [];
+  return [
+    found({
+      id: "data unserved",
+      severity: "error",
+      subject: { kind: "group", id: leader.group },
+      title: "No data node serves requests",
+      evidence: leader.problem,
+      remedy: "read the warnings in the logs of the data nodes",
+      graceMs: startMs,
+    }),
+  ];
+}
