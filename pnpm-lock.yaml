@@ -106,9 +106,6 @@ importers:
 
   apps/inspector:
     dependencies:
-      '@mosaik/collections':
-        specifier: workspace:*
-        version: link:../../packages/collections
       '@mosaik/discovery':
         specifier: workspace:*
         version: link:../../packages/discovery
@@ -118,9 +115,6 @@ importers:
       '@mosaik/groups':
         specifier: workspace:*
         version: link:../../packages/groups
-      '@mosaik/jobs':
-        specifier: workspace:*
-        version: link:../../packages/jobs
       '@mosaik/keyspace':
         specifier: workspace:*
         version: link:../../packages/keyspace
@@ -323,9 +317,6 @@ importers:
       '@commander-js/extra-typings':
         specifier: ^15.1.0
         version: 15.1.0(commander@15.1.0)
-      '@mosaik/collections':
-        specifier: workspace:^
-        version: link:../collections
       '@mosaik/discovery':
         specifier: workspace:^
         version: link:../discovery
@@ -335,9 +326,6 @@ importers:
       '@mosaik/groups':
         specifier: workspace:^
         version: link:../groups
-      '@mosaik/jobs':
-        specifier: workspace:^
-        version: link:../jobs
       '@mosaik/keyspace':
         specifier: workspace:^
         version: link:../keyspace
@@ -368,6 +356,9 @@ importers:
       jose:
         specifier: ^6.2.18
         version: 6.2.18
+      mosaik:
+        specifier: workspace:^
+        version: link:../mosaik
     devDependencies:
       '@lydell/node-pty':
         specifier: 1.1.0
@@ -378,9 +369,6 @@ importers:
       '@xterm/headless':
         specifier: 6.0.0
         version: 6.0.0
-      mosaik:
-        specifier: workspace:^
-        version: link:../mosaik
       yaml:
         specifier: 2.9.1
         version: 2.9.1
@@ -601,9 +589,6 @@ importers:
 
   packages/operations:
     dependencies:
-      '@mosaik/collections':
-        specifier: workspace:^
-        version: link:../collections
       '@mosaik/discovery':
         specifier: workspace:^
         version: link:../discovery
@@ -613,9 +598,6 @@ importers:
       '@mosaik/groups':
         specifier: workspace:^
         version: link:../groups
-      '@mosaik/jobs':
-        specifier: workspace:^
-        version: link:../jobs
       '@mosaik/keyspace':
         specifier: workspace:^
         version: link:../keyspace

@@ -18,7 +18,7 @@ export const longTests: readonly string[] = globSync(
     // clusters of real processes that play a whole story
     "apps/demo-cluster/test/dashboard.test.ts",
     "examples/*.test.ts",
-    "packages/cli/test/{operations,recover,security-guide,split-brain}.test.ts",
+    "packages/cli/test/{backup,operations,recover,security-guide,split-brain}.test.ts",
     "packages/mosaik/test/{problems,reach}.test.ts",
     // large simulations, and searches through many faults
     "packages/cli/test/{faults,trials}.test.ts",

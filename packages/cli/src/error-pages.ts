@@ -11,11 +11,12 @@ export interface ErrorPage {
 const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
   UNAVAILABLE: {
     meaning: "The request reached no node that could take it, so it was not carried out.",
-    hint: "retry later; for a call, see which nodes serve the function: mosaik functions ls",
+    hint: "retry later; see which nodes can take it: mosaik data status, or mosaik functions ls",
   },
   NO_QUORUM: {
-    meaning: "A majority of the group's voters is not available, so nothing was changed.",
-    hint: "check its members: mosaik groups status GROUP",
+    meaning:
+      "A majority of the data nodes, or of a group's voters, is not available, so nothing was changed.",
+    hint: "see which are missing: mosaik data status, or mosaik groups status GROUP",
   },
   OVERLOADED: {
     meaning: "Too many requests or connections are pending, so this request was not accepted.",
@@ -36,6 +37,16 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
   REJECTED: {
     meaning: "The state machine or the collection refused the change, and its state is unchanged.",
     hint: "read the reason in the message",
+  },
+  CONFLICT: {
+    meaning:
+      "A transaction kept conflicting with other writes until its deadline, and nothing was written.",
+    hint: "retry later, or let it read fewer of the keys that others change",
+  },
+  DATA_LOST: {
+    meaning:
+      "The data nodes hold another key space than the one that this node has used. This is data loss.",
+    hint: "bring the former data nodes back, or restore a backup: mosaik data restore FILE",
   },
   HANDLER_FAILED: {
     meaning: "The handler of a function, a query or a diagnostics action threw an error.",
@@ -166,6 +177,8 @@ const hintsByDetail: Readonly<Partial<Record<ErrorDetail, string>>> = {
   runtime: "install Node 22.18, 24.11, 26 or newer",
   protocol: "add the service to that node; inspection needs the diagnostics service",
   section: "run the same version of mosaik on both sides",
+  collection:
+    "use the definition that created the collection; mosaik collections ls shows its kind and codec",
   witness: "query another member",
   address: "use an address such as 192.0.2.1:4180 or /ip4/192.0.2.1/tcp/4180",
   invite: "copy the whole line, from 'mosaik:' to its end, and use the network that it is for",

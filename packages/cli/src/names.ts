@@ -1,5 +1,6 @@
-import { readCollectionViews } from "./collections/show.ts";
+import { readCollections } from "./collections/list.ts";
 import type { InspectFlags, namedThings } from "./config/options.ts";
+import { openToRead } from "./data/data-nodes.ts";
 import type { Environment } from "./environment.ts";
 import { readGroupViews } from "./groups/views.ts";
 import { withNode } from "./network/join.ts";
@@ -25,8 +26,10 @@ export async function printNames(
         const { produced, consumed } = await readStreams(environment, options, session);
         return [...produced, ...consumed].map(({ name }) => name);
       },
-      collections: async () =>
-        (await readCollectionViews(environment, options, session)).map(({ name }) => name),
+      collections: async () => {
+        await using dataNode = await openToRead(environment, options, session);
+        return (await readCollections(session, dataNode)).map(({ name }) => name);
+      },
     };
     // shells split at spaces, and peers choose these names
     const names = (await named[kind]()).filter((name) => /^[\w.:/-]+…?$/.test(name));

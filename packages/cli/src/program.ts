@@ -6,6 +6,7 @@ import {
 } from "@commander-js/extra-typings";
 import { benchCommand } from "./commands/bench.ts";
 import { collectionsCommand } from "./commands/collections.ts";
+import { dataCommand, lockCommand } from "./commands/data.ts";
 import {
   debugCommand,
   doctorCommand,
@@ -56,8 +57,10 @@ export function createProgram(environment: Environment): AnyCommand {
     streamsCommand,
     functionsCommand,
     groupsCommand,
+    dataCommand,
     collectionsCommand,
     queueCommand,
+    lockCommand,
     benchCommand,
     statusCommand,
     topCommand,

@@ -86,33 +86,12 @@ describe("continuous commands", () => {
 
   test("collections watch prints current items and changes", async () => {
     const watching = interrupted(["collections", "watch", "prices", "--prefix", "ki"], 1);
-    const put = ["collections", "put", "prices", "kiwi", "9", ...writing, ...cluster.join];
-    expect((await invoke(put, { env: key })).exitCode).toBe(0);
+    const set = ["collections", "set", "prices", "kiwi", "9", ...writing, ...cluster.join];
+    expect((await invoke(set, { env: key })).exitCode).toBe(0);
     const { exitCode, out } = await watching;
     expect(exitCode).toBe(130);
     const written = JSON.parse(out);
-    expect(written).toMatchObject({ change: "put", key: "kiwi", value: 9, by: expect.any(String) });
-  });
-
-  test("collections watch says which node removed an item", async () => {
-    const edit = async (...edited: readonly string[]): Promise<void> => {
-      const { exitCode } = await invoke([...edited, ...writing, ...cluster.join], { env: key });
-      expect(exitCode).toBe(0);
-    };
-    await edit("collections", "put", "prices", "lime", "3");
-    const seen = Promise.withResolvers<void>();
-    const onOut = () => seen.resolve();
-    const watching = interrupted(["collections", "watch", "prices", "--prefix", "li"], 2, {
-      onOut,
-    });
-    await seen.promise;
-    await edit("collections", "del", "prices", "lime", "--yes");
-    const [put, removed] = (await watching).out
-      .trim()
-      .split("\n")
-      .map((line) => JSON.parse(line));
-    expect(put).toMatchObject({ change: "put", key: "lime" });
-    expect(removed).toMatchObject({ change: "remove", key: "lime", by: expect.any(String) });
+    expect(written).toMatchObject({ change: "set", key: "kiwi", value: 9 });
   });
 
   test("collections watch runs a command for each item and change, one after the other", async () => {
@@ -128,10 +107,10 @@ describe("continuous commands", () => {
       expect((await invoke([...edited, ...writing, ...cluster.join], { env: key })).exitCode).toBe(
         0,
       );
-    await edit("collections", "put", "prices", "fig", "7");
-    await vi.waitUntil(() => written() === 'put "fig" 7\n', 20_000);
-    await edit("collections", "del", "prices", "fig", "--yes");
-    await vi.waitUntil(() => written() === 'put "fig" 7\nremove "fig" \n', 20_000);
+    await edit("collections", "set", "prices", "fig", "7");
+    await vi.waitUntil(() => written() === 'set "fig" 7\n', 20_000);
+    await edit("collections", "delete", "prices", "fig", "--yes");
+    await vi.waitUntil(() => written() === 'set "fig" 7\ndelete "fig" \n', 20_000);
     stop.abort(new Interrupted("SIGINT", 130));
     const { exitCode, out, err } = await watching;
     expect({ exitCode, out }).toEqual({ exitCode: 130, out: "" });
@@ -207,16 +186,16 @@ describe("commands that change something", () => {
   });
 });
 
-describe("groups lock", () => {
+describe("lock", () => {
   const file = join(mkdtempSync(join(tmpdir(), "mosaik-lock-")), "token");
 
-  test("runs a command while holding the lock, with the term, and returns its exit code", async () => {
+  test("runs a command while holding the lock, with the fencing token, and returns its exit code", async () => {
     const script = `require("fs").writeFileSync(${JSON.stringify(file)}, process.env.MOSAIK_FENCING_TOKEN); process.exit(9)`;
-    const args = ["groups", "lock", "nightly", ...cluster.join];
+    const args = ["lock", "nightly", ...cluster.join];
     const { exitCode, err } = await invoke([...args, "--", process.execPath, "-e", script]);
     expect({ exitCode, err }).toMatchObject({ exitCode: 9 });
     expect(readFileSync(file, "utf8")).toMatch(/^[1-9]\d*$/);
-    expect(err).toContain("holding the lock 'nightly' in term");
+    expect(err).toContain("holding the lock 'nightly' with token");
   });
 });
 

@@ -1,4 +1,4 @@
-// A node of the test cluster: joins a group, shares a map, produces or consumes readings.
+// A node of the test cluster: joins a group, keeps the shared data, produces or consumes readings.
 
 import { flushCompileCache } from "node:module";
 import { decodeHex } from "@mosaik/primitives";
@@ -16,10 +16,9 @@ const Quote = defineFunction("pricing.quote", {
   output: z.object({ cents: z.number() }),
   errors: { UnknownSku: z.object({ sku: z.string() }) },
 });
-const Prices = defineMap("prices", {
-  durability: "memory",
-  schema: z.number(),
-});
+const Prices = defineMap("prices", { schema: z.number() });
+// founders elect at once; on a busy machine, another election would change the log or the leader
+const timings = { ...groupTimings, electionMinMs: 60_000, electionMaxMs: 90_000 };
 
 const node = await createNode({
   network: "golden",
@@ -28,6 +27,9 @@ const node = await createNode({
   listen: ["127.0.0.1:0"],
   secretKey: decodeHex(secretKey),
   diagnostics: { writeKey: "218ba46e5312d3b5c0a70bace4b41922" },
+  data: "memory",
+  founders: 3,
+  tuning: { data: { timings } },
 });
 const key = parseGroupKey(groupKey);
 // the others lead only if the first cannot, so that the leader is always the same
@@ -37,11 +39,9 @@ const joined = {
   storage: memoryStorage(),
   founders: 3,
   preference,
-  // founders elect at once; on a busy machine, another election would change the log or the leader
-  timings: { ...groupTimings, electionMinMs: 60_000, electionMaxMs: 90_000 },
+  timings,
 } as const;
 const group = await node.groups.join({ ...joined, machine: Counter });
-const prices = await node.collections.writer(Prices, joined);
 const isProducer = name === "member-1";
 const filter = name === "member-3" ? { filter: { celsius: { $gt: 20 } } } : {};
 const readings = isProducer ? node.streams.produce(Reading) : node.streams.consume(Reading, filter);
@@ -66,23 +66,29 @@ if (isProducer) {
 }
 process.send?.({ kind: "listening", peer: node.peer, address: node.addresses[0] });
 await group.when.online();
-await prices.when.online();
+const prices = await node.open(Prices);
 for await (const { version } of group.status.changes()) if (version > 0) break; // an entry of the log
 if (isProducer) {
   await group.executeMany([{ add: 1 }, { add: 2 }]);
-  await prices.when.reaches(3); // the same entry
   await prices.set("apple", 3);
   await prices.set("pear", 4);
+  await node.lock("stocktaking", { leaseMs: 600_000 });
+  void node.schedule("cleanup", "0 3 29 2 *", () => {}, {
+    timeZone: "Europe/Berlin",
+    leaseMs: 600_000,
+  });
 }
 // wait until every node has everything that commands print: state, subscriptions and offers
 for await (const _ of group.status.changes()) {
   if ((await group.query("total", { consistency: "weak" })).value === 3) break;
 }
-while (prices.size < 2) await prices.when.updated();
+for await (const _ of node.dataNode?.group.status.changes() ?? []) {
+  if ((await node.schedule.list()).length === 1) break;
+}
 await readings.when.subscribed({ atLeast: isProducer ? 2 : 1 });
 for await (const { me, peers } of node.discovery.catalog.changes()) {
   const offers = [me, ...peers.values()].flatMap((entry) => [...entry.offers.values()]);
-  if (offers.reduce((count, ids) => count + ids.size, 0) === 11) break; // two groups each, four streams, a function
+  if (offers.reduce((count, ids) => count + ids.size, 0) === 14) break; // two groups and a data node each, four streams, a function
 }
 process.send?.({ kind: "settled" });
 flushCompileCache(); // the process is killed at the end; later ones load the compiled code

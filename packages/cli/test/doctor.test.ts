@@ -85,7 +85,7 @@ test("a healthy node has no findings", async () => {
     ...ward(second),
     "--listen",
     "127.0.0.1:0",
-    "--data",
+    "--dir",
     data,
   ]);
   expect(broken).toEqual([]);
@@ -172,7 +172,7 @@ describe("problems are reported", () => {
     const data = mkdtempSync(join(tmpdir(), "mosaik-doctor-"));
     symlinkSync("/dev/full", join(data, ".mosaik-doctor"));
     const first = await node();
-    const args = [...ward(first), "--data", data];
+    const args = [...ward(first), "--dir", data];
     await names(args, { check: "disk", level: "fail" }, /the disk of .* is full/);
   });
 

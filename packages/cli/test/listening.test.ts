@@ -53,18 +53,14 @@ async function joined(command: string, { hasSecret = false } = {}) {
 
 const isLoopback = (address: string): boolean => address.startsWith("/ip4/127.0.0.1/");
 
-test.each([
-  "node",
-  "relay",
-  "functions serve echo -- cat",
-  "streams pub notes",
-  "groups lock nightly --founders 2 -- true",
-  "bench stream",
-])("without a secret, `%s` listens on this machine only, and says so", async (command) => {
-  const { addresses, stderr } = await joined(command);
-  expect(addresses.filter((address) => !isLoopback(address))).toEqual([]);
-  expect(stderr).toContain("only programs on this machine can connect");
-});
+test.each(["node", "relay", "functions serve echo -- cat", "streams pub notes", "bench stream"])(
+  "without a secret, `%s` listens on this machine only, and says so",
+  async (command) => {
+    const { addresses, stderr } = await joined(command);
+    expect(addresses.filter((address) => !isLoopback(address))).toEqual([]);
+    expect(stderr).toContain("only programs on this machine can connect");
+  },
+);
 
 test.each(["relay", "streams pub notes"])(
   "with a secret, `%s` listens on all interfaces",

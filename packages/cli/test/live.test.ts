@@ -98,11 +98,39 @@ describe("peers", () => {
   });
 });
 
+describe("data", () => {
+  test("status", () =>
+    golden("data-status", ["data", "status"], ["data", "status", "--timeout", "1ms"]));
+  test("locks", () =>
+    golden("data-locks", ["data", "locks"], ["data", "locks", "--timeout", "1ms"]));
+  test("schedules", () =>
+    golden("data-schedules", ["data", "schedules"], ["data", "schedules", "--timeout", "1ms"]));
+  test("backup", () =>
+    golden(
+      "data-backup",
+      ["data", "backup", "golden.backup"],
+      ["data", "backup", "golden.backup"],
+      ["data", "backup", "other.backup", "--json"],
+    ));
+  // A restore that succeeds is in backup.test.ts, and a recovery in operations.test.ts.
+  test("restore", () =>
+    golden(
+      "data-restore-refused",
+      ["data", "restore", "golden.backup", ...writing],
+      ["data", "restore", "none.backup", ...writing],
+    ));
+  test("lock", () =>
+    golden(
+      "lock",
+      ["lock", "nightly", "--", "true"],
+      ["lock", "stocktaking", "--wait", "0", "--", "true"],
+      ["lock", "nightly"],
+    ));
+});
+
 describe("collections", () => {
   test("ls", () =>
     golden("collections-ls", ["collections", "ls"], ["collections", "ls", "--timeout", "1ms"]));
-  test("info", () =>
-    golden("collections-info", ["collections", "info", "prices"], ["collections", "info", "none"]));
   test("get", () =>
     golden(
       "collections-get",
@@ -123,18 +151,20 @@ describe("collections", () => {
       ["collections", "watch", "none"],
       ["collections", "watch", "prices", "apple", "pear"],
     ));
-  test("put and del", () => {
-    const put = ["collections", "put", "prices", "plum"];
-    const del = ["collections", "del", "prices", "plum"];
+  test("set and delete", () => {
+    const set = ["collections", "set", "prices", "plum"];
+    const del = ["collections", "delete", "prices", "plum"];
     return golden(
-      "collections-put-del",
-      [...put, "5", ...writing],
-      [...put, "5"],
-      [...put, "none", ...writing],
+      "collections-set-delete",
+      [...set, "5", ...writing],
+      [...set, "5"],
+      [...set, "none", ...writing],
+      [...set, "5", "--ttl", "1h", ...writing],
+      ["collections", "get", "prices", "plum"],
       [...del, ...writing],
       [...del, "--yes", ...writing],
       [...del, "--yes", ...writing],
-      [...put, "5", ...writing, "--json"],
+      [...set, "5", ...writing, "--json"],
       [...del, "--yes", ...writing, "--json"],
     );
   });
@@ -237,10 +267,6 @@ describe("groups", () => {
     const { head, machine } = await readSnapshot(Counter, [readFileSync(join(cwd, "again.state"))]);
     expect(head).toMatchObject({ machine: "counter", position: 4 });
     expect(machine.query("total")).toBe(3);
-  });
-  test("lock", () => {
-    const lock = ["groups", "lock", "nightly", "--"];
-    return golden("groups-lock", [...lock, "true"], ["groups", "lock", "nightly"]);
   });
 });
 

@@ -1,10 +1,12 @@
 import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { createNode } from "mosaik";
 import { afterAll, expect, test, vi } from "vitest";
 import { invoke } from "./invoke.ts";
+import { golden } from "./transcript.ts";
 
 const handbook = new URL("../../../docs/operations/", import.meta.url);
 const folder = mkdtempSync(join(tmpdir(), "mosaik-operations-"));
@@ -15,12 +17,13 @@ afterAll(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test("a collection survives the loss of two of three disks, as the handbook says", async () => {
+test("the data survives the loss of two of three disks, as the handbook says", async () => {
   const page = readFileSync(new URL("three-machines.md", handbook), "utf8");
   const [, code = ""] = /^ *```ts\n(.*?)^ *```/ms.exec(page) ?? [];
+  const [, command = ""] = /^ *mosaik (node .*?)^ *```/ms.exec(page) ?? [];
   mkdirSync(join(folder, "keys"));
   install();
-  writeFileSync(join(folder, "member.mts"), code);
+  writeFileSync(join(folder, "client.mts"), code);
   const mosaik = async (...args: string[]): Promise<string> => {
     const { exitCode, out, err } = await invoke([...args, "--timeout", "1m"], { cwd: folder });
     expect(exitCode, err).toBe(0);
@@ -29,7 +32,6 @@ test("a collection survives the loss of two of three disks, as the handbook says
   for (const name of ["secret", "admin"]) {
     await invoke(["keygen", "--network-secret", "--out", `keys/${name}`], { cwd: folder });
   }
-  await invoke(["keygen", "--group", "--out", "keys/group"], { cwd: folder });
 
   const secret = readFileSync(join(folder, "keys/secret"), "utf8").trim();
   await using seed = await createNode({ network: "shop", secret, listen: ["127.0.0.1:0"] });
@@ -37,29 +39,40 @@ test("a collection survives the loss of two of three disks, as the handbook says
   const joining = ["--network", "shop", "--seed", address, "--secret-file", "keys/secret"];
   const read = [...joining, "--read-key-file", "keys/admin"];
   const write = [...read, "--write-key-file", "keys/admin", "--yes"];
-  /** Starts a member with a disk of its own, and waits until it is online. */
-  const start = async (disk: string): Promise<ChildProcess> => {
-    const child = spawn(process.execPath, ["--conditions=mosaik-source", "member.mts"], {
+  /** Starts a process, and waits for its first output. */
+  const run = async (args: readonly string[]): Promise<[ChildProcess, string]> => {
+    const child = spawn(process.execPath, ["--conditions=mosaik-source", ...args], {
       cwd: folder,
-      env: {
-        ...process.env,
-        STATE_DIRECTORY: disk,
-        SEEDS: address,
-        LISTEN: "127.0.0.1:0",
-        HEALTH: ":0",
-        METRICS: ":0",
-      },
+      env: { ...process.env, XDG_CONFIG_HOME: folder, SEEDS: address },
       stdio: ["ignore", "pipe", "inherit"],
     });
     running.push(child);
-    let text = "";
-    child.stdout.on("data", (part: Buffer) => (text += part.toString()));
-    await vi.waitUntil(() => text.includes("online"), { timeout: 60_000 });
+    const [output] = await once(child.stdout, "data");
+    return [child, String(output)];
+  };
+  /** Starts a data node with the handbook's command, but with a folder and ports of its own. */
+  const start = async (disk: string): Promise<ChildProcess> => {
+    const adapted = command
+      .replaceAll("\\\n", "")
+      .replace("--dir data", `--dir ${disk}`)
+      .replace('"name=$(hostname)"', `name=${disk}`)
+      .replaceAll(/db-\d:4180/g, address)
+      .replaceAll(/[\d.]+:(4180|8080|9464)\b/g, "127.0.0.1:0");
+    const [child] = await run([
+      resolve(import.meta.dirname, "../src/bin.ts"),
+      ...adapted.trim().split(/\s+/),
+    ]);
     return child;
+  };
+  const areThreeReady = async (): Promise<boolean> => {
+    const { out } = await invoke(["data", "status", "--json", ...read], { cwd: folder });
+    return out.match(/"state":"ready","group":"\w+","role":"(leader|voter)"/g)?.length === 3;
   };
 
   const [, ...lost] = await Promise.all(["one", "two", "three"].map(start));
-  await mosaik("collections", "put", "prices", "nail", "3", ...write);
+  await vi.waitUntil(areThreeReady, { timeout: 60_000, interval: 500 });
+  const [, printed] = await run(["client.mts"]);
+  expect(printed).toBe("3\n");
   for (const child of lost) child.kill("SIGKILL");
   for (const disk of ["two", "three"]) rmSync(join(folder, disk), { recursive: true });
 
@@ -68,8 +81,12 @@ test("a collection survives the loss of two of three disks, as the handbook says
     return out.includes("cannot commit");
   };
   await vi.waitUntil(hasLostQuorum, { timeout: 60_000, interval: 500 });
-  await mosaik("groups", "recover", "collection prices", ...write);
+  const site = { nodes: [], join: [...write, "--timeout", "1m"] };
+  const show = (out: string): string => out.replace(/position \d+/, "position LAST");
+  const recover = { args: ["data", "recover"], cwd: folder, show };
+  await golden(site, "data-recover", recover); // and again as JSON, which is refused
   await Promise.all(["four", "five"].map(start));
+  await vi.waitUntil(areThreeReady, { timeout: 60_000, interval: 500 });
   expect(await mosaik("collections", "export", "prices", ...read)).toBe(
     '{"v":1,"key":"nail","value":3}\n',
   );

@@ -1,10 +1,9 @@
-import { createGroupKey, createNode, defineQueue, lanTimings, type Node } from "mosaik";
+import { createNode, defineQueue, type Node } from "mosaik";
 import { afterAll, beforeAll, test } from "vitest";
 import { z } from "zod";
-import { golden as goldenAt } from "./transcript.ts";
+import { golden as goldenAt, type Site } from "./transcript.ts";
 
-const Mails = defineQueue<string, string>("mails", {
-  durability: "memory",
+const Mails = defineQueue("mails", {
   schema: z.string(),
   retry: { attempts: 1 },
 });
@@ -12,32 +11,32 @@ const Mails = defineQueue<string, string>("mails", {
 let node: Node;
 let isBroken = true;
 
+const env = { KEY: "87d6aa4ff919cf108a73684c7fafb231" };
+const site = (): Site => ({
+  nodes: [{ name: "post", peer: node.peer }],
+  join: ["--network", "mails", "--seed", node.addresses[0] ?? ""],
+});
+
 /** Compares the transcripts of a command with its golden file. */
 const golden = (name: string, ...runs: readonly (readonly string[])[]): Promise<void> => {
-  const join = ["--network", "mails", "--seed", node.addresses[0] ?? ""];
-  const site = { nodes: [{ name: "post", peer: node.peer }], join };
   const acting = name === "ls" || name === "jobs" ? [] : ["--write-key-env", "KEY", "--yes"];
-  const env = { KEY: "87d6aa4ff919cf108a73684c7fafb231" };
   const all = runs.map((args) => ({ args: ["queue", name, ...args, ...acting], env }));
-  return goldenAt(site, `queue-${name}`, ...all);
+  return goldenAt(site(), `queue-${name}`, ...all);
 };
 
 beforeAll(async () => {
   node = await createNode({
     network: "mails",
+    data: "memory",
     listen: ["127.0.0.1:0"],
     diagnostics: { writeKey: "87d6aa4ff919cf108a73684c7fafb231" },
   });
-  const mails = await node.collections.writer(Mails, {
-    key: createGroupKey(),
-    timings: lanTimings,
-  });
-  await mails.when.online();
+  const mails = await node.open(Mails);
   mails.work((to) => {
     if (isBroken && to !== "ann") throw `no such mailbox: ${to}`; // without a stack, which has paths
     return "sent";
   });
-  const jobs = await Promise.all(["ann", "bob", "eve"].map((to) => mails.add(to, { key: to })));
+  const jobs = await Promise.all(["ann", "bob", "eve"].map((to) => mails.add(to, { id: to })));
   await Promise.allSettled(jobs.map((job) => mails.waitFor(job)));
 });
 afterAll(() => node.close());
@@ -51,4 +50,10 @@ test("queues and their failed jobs are listed, and jobs are sent back", async ()
   await golden("pause", ["mails"], ["letters"]);
   await golden("drain", ["mails"], ["letters"]);
   await golden("resume", ["mails"], ["letters"]);
+});
+
+test("a queue is dropped like a collection", () => {
+  const drop = ["collections", "drop", "mails", "--write-key-env", "KEY"];
+  const runs = [drop, [...drop, "--yes"], ["collections", "ls"]];
+  return goldenAt(site(), "collections-drop", ...runs.map((args) => ({ args, env })));
 });

@@ -3,10 +3,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { MemoryDisk } from "@mosaik/groups/memory";
 import type { ProbedNode } from "@mosaik/operations";
-import { createGroupKey, createNode, lanTimings } from "mosaik";
+import { createGroupKey, createNode, defineMap, lanTimings } from "mosaik";
 import { memoryStorage, noMachine } from "mosaik/advanced";
 import { serveHealth } from "mosaik/operations";
 import { expect, test, vi } from "vitest";
+import { z } from "zod";
 import { invoke } from "./invoke.ts";
 import { golden, nowhere } from "./transcript.ts";
 
@@ -37,7 +38,18 @@ test("a node with a folder has the same key after a restart", async () => {
   const cwd = mkdtempSync(join(tmpdir(), "mosaik-cli-"));
   const peers = [];
   for (const name of ["first", "second"]) {
-    const args = ["node", "--network", name, "--listen", "127.0.0.1:0", "--dir", "data", "--json"];
+    const args = [
+      "node",
+      "--network",
+      name,
+      "--listen",
+      "127.0.0.1:0",
+      "--dir",
+      "data",
+      "--data",
+      "none",
+      "--json",
+    ];
     const { exitCode, out, err } = await invoke(args, { cwd, until: /\n/, by: "SIGTERM" });
     expect(exitCode, err).toBe(0);
     peers.push(JSON.parse(out).peer);
@@ -45,6 +57,46 @@ test("a node with a folder has the same key after a restart", async () => {
   const { out } = await invoke(["id", "peer", "data/node.key", "--json"], { cwd });
   expect(peers).toEqual([JSON.parse(out).id, JSON.parse(out).id]);
   rmSync(cwd, { recursive: true });
+});
+
+test("a node with a folder is a data node, which has the data after a restart", async () => {
+  const cwd = mkdtempSync(join(tmpdir(), "mosaik-cli-"));
+  const Visits = defineMap("visits", { schema: z.number() });
+  for (const expected of [1, 2]) {
+    const stop = new AbortController();
+    const announced = Promise.withResolvers<string>();
+    const args = [
+      "node",
+      "--network",
+      "kept",
+      "--listen",
+      "127.0.0.1:0",
+      "--dir",
+      "data",
+      "--founders",
+      "1",
+    ];
+    const running = invoke(args, { cwd, signal: stop.signal, onOut: announced.resolve });
+    const { addresses, data } = JSON.parse(await announced.promise);
+    expect(data).toBe("disk");
+    {
+      await using client = await createNode({ network: "kept", listen: [], seeds: addresses });
+      expect(await (await client.open(Visits)).increment("home")).toBe(expected);
+    }
+    stop.abort();
+    await running;
+  }
+  rmSync(cwd, { recursive: true });
+});
+
+test.each([
+  ["--data disk", "--data disk needs a folder"],
+  ["--founders 3", "--founders has no effect on a node that keeps no shared data"],
+  ["--data memory --founders 0", "expected an integer of at least 1"],
+])("node %s is refused", async (options, message) => {
+  const { exitCode, err } = await invoke(["node", "--network", "field", ...options.split(" ")]);
+  expect(err).toContain(message);
+  expect(exitCode).toBe(2);
 });
 
 /** Status and text of the answer to a probe of a node. */
@@ -79,5 +131,5 @@ test("a member of a group is ready while another member may be stopped", async (
   expect(await probe(first, "/readyz")).toEqual(ready);
   await second.close();
   await vi.waitUntil(() => !group.status.value.settled, 10_000);
-  expect(await probe(first, "/readyz")).toEqual([503, "a group or collection is not settled\n"]);
+  expect(await probe(first, "/readyz")).toEqual([503, "a group is not settled\n"]);
 });

@@ -1,52 +1,44 @@
-import { mkdirSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { fileStorage } from "@mosaik/groups/node";
-import { createGroupKey, createNode, defineMap, lanTimings } from "mosaik";
+import { createNode, defineMap } from "mosaik";
 import { expect, test, vi } from "vitest";
 import { z } from "zod";
 import { emptyFolder, invoke } from "./invoke.ts";
 import { golden, type Site } from "./transcript.ts";
 
-const Prices = defineMap("prices", {
-  durability: "fsync",
-  schema: z.number(),
-});
+const Prices = defineMap("prices", { schema: z.number() });
 
 const writeKey = "4759594e1cd7d8c0ddded044e50ce393";
 
 test("doctor explains a split brain, and groups keep ends it", async () => {
   const folder = join(emptyFolder, "split");
   mkdirSync(folder);
-  const key = createGroupKey();
   await using closing = new AsyncDisposableStack();
-  /** Two nodes that know only each other, with a collection of their own. */
-  const start = async (name: string) => {
-    const options = { network: "shop", listen: ["127.0.0.1:0"], diagnostics: { writeKey } };
-    const first = closing.use(await createNode(options));
-    const second = closing.use(await createNode({ ...options, seeds: first.addresses }));
-    const collections = await Promise.all(
-      [first, second].map((node, at) => {
-        const storage = fileStorage(join(folder, `${name}-${at + 1}`));
-        return node.collections.writer(Prices, { key, storage, founders: 2, timings: lanTimings });
-      }),
+  /** Two data nodes that know only each other, and so start a key space of their own. */
+  const start = async (name: string, apple: number) => {
+    const options = {
+      network: "shop",
+      listen: ["127.0.0.1:0"],
+      founders: 2,
+      diagnostics: { writeKey },
+    };
+    const first = closing.use(await createNode({ ...options, dir: join(folder, `${name}-1`) }));
+    const second = closing.use(
+      await createNode({ ...options, dir: join(folder, `${name}-2`), seeds: first.addresses }),
     );
-    await Promise.all(collections.map(({ when }) => when.settled()));
-    return { nodes: [first, second], collections };
+    const nodes = [first, second];
+    await vi.waitUntil(() => nodes.every(({ dataNode }) => dataNode?.settled), { timeout: 30_000 });
+    await (await first.open(Prices)).set("apple", apple);
+    return { nodes, instance: first.dataNode?.group.status.value.instance ?? "" };
   };
-  const [north, south] = [await start("north"), await start("south")];
-  const all = [...north.collections, ...south.collections];
-  await north.collections[0]?.set("apple", 3);
-  await south.collections[0]?.setMany([
-    ["apple", 4],
-    ["pear", 5],
-  ]);
+  const [north, south] = [await start("north", 3), await start("south", 4)];
+  const all = [...north.nodes, ...south.nodes];
   const [met] = north.nodes;
   if (met) south.nodes[0]?.discovery.addEntry(met.discovery.signedEntry);
-  const isSplit = () => all.every(({ status }) => status.value.conflicts.length === 1);
+  const isSplit = () =>
+    all.every(({ dataNode }) => dataNode?.group.status.value.conflicts.length === 1);
   await vi.waitUntil(isSplit, { timeout: 20_000 });
-  const instances = [south, north].map(
-    ({ collections }) => collections[0]?.status.value.conflicts[0] ?? "",
-  );
+  const instances = [north.instance, south.instance];
 
   const [kept = "", other = ""] = instances;
   const site: Site = {
@@ -69,8 +61,8 @@ test("doctor explains a split brain, and groups keep ends it", async () => {
   for (const instance of instances) expect(found.text).toContain(instance);
   expect(found.remedy).toContain("mosaik groups keep");
 
-  const file = join(folder, "south.ndjson");
-  const keep = ["groups", "keep", "collection prices"];
+  const file = join(folder, "south.backup");
+  const keep = ["groups", "keep", "mosaik/keyspace"];
   const save = ["--save", file, "--yes"];
   const env = { SHOP_KEY: writeKey };
   const writing = ["--write-key-env", "SHOP_KEY"];
@@ -82,15 +74,15 @@ test("doctor explains a split brain, and groups keep ends it", async () => {
     [...keep, kept, ...save],
     { args: [...keep, kept, ...save, ...writing], env, sorted: true },
   );
-  expect(readFileSync(file, "utf8")).toBe('{"key":"apple","value":4}\n{"key":"pear","value":5}\n');
+  expect(existsSync(file)).toBe(true);
   for (const name of ["south-1", "south-2"]) {
-    expect(readdirSync(join(folder, name)).filter((log) => log.endsWith(other))).toHaveLength(1);
+    const paths = readdirSync(join(folder, name), { recursive: true, encoding: "utf8" });
+    expect(paths.filter((path) => path.endsWith(other))).toHaveLength(1);
   }
 
-  await Promise.all(all.map(({ when }) => when.settled()));
-  for (const collection of all) expect([...collection]).toEqual([["apple", 3]]);
-  await south.collections[1]?.set("pear", 6);
-  await vi.waitUntil(() => all.every((collection) => collection.get("pear") === 6), {
-    timeout: 10_000,
-  });
+  await vi.waitUntil(() => all.every(({ dataNode }) => dataNode?.settled), { timeout: 30_000 });
+  // The node that wrote to the abandoned key space is told of its loss, and the other node there has used none.
+  const [writer, bystander] = south.nodes;
+  await expect(writer?.open(Prices)).rejects.toMatchObject({ code: "DATA_LOST" });
+  expect(await (await bystander?.open(Prices))?.get("apple")).toBe(3);
 });

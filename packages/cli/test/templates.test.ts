@@ -62,10 +62,10 @@ test("group: three processes elect a leader and count", async () => {
   expect(totals.sort()).toEqual([1, 2, 3]);
 });
 
-test("collection: a reader sees the changes of a writer", async () => {
+test("collection: a client sees the changes of a data node", async () => {
   void line("collection", ["shop.ts"], /never/).catch(() => {});
-  const [, key = "", invite = ""] = await lineOfLast(/shop.ts (\S+) (\S+)/);
-  expect(await line("collection", ["shop.ts", key, invite], /nail/)).toHaveLength(1);
+  const [, invite = ""] = await lineOfLast(/shop.ts (\S+)/);
+  expect(await line("collection", ["shop.ts", invite], /nail/)).toHaveLength(1);
 });
 
 test("browser: the server starts and prints its URL", async () => {

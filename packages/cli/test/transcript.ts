@@ -6,7 +6,8 @@ import { emptyFolder, type Invoked, type InvokeOptions, invoke } from "./invoke.
 
 const times =
   "rttMs|uptimeMs|signedAt|clockAheadMs|at|atMs|tookMs|epoch|minMs|meanMs|maxMs|items|filtered|bytes|itemsPerSecond|term|commit|" +
-  "commitsPerSecond|sequence|celsius|calls|callsPerSecond|commands|commandsPerSecond|bytesPerSecond|p50Ms|p99Ms|startedMs|convergedMs|exp|iat|expiresAt";
+  "commitsPerSecond|sequence|celsius|calls|callsPerSecond|commands|commandsPerSecond|bytesPerSecond|p50Ms|p99Ms|startedMs|convergedMs|exp|iat|expiresAt|" +
+  "token|now|nextAt|watches|leases";
 
 /** Numbers in table cells. */
 const cells = /(?<= {2})\d+( [kM]?B)?(?= {2}|$)/gm;
@@ -102,6 +103,10 @@ export function normalised(text: string, nodes: readonly Named[]): string {
     .replaceAll(/\b\d\d:\d\d:\d\d\.\d{3}\b/g, "CLOCK")
     .replaceAll(/\b\d+ [kM]?B\/s/g, "N B/s")
     .replaceAll(/\b\d+( items| commands| calls)\/s/g, "N$1/s")
+    .replaceAll(/\btoken \d+/g, "token N")
+    .replaceAll(/"version":\d{13,}/g, '"version":0')
+    .replaceAll(/"clients":\d+,"watches"/g, '"clients":0,"watches"')
+    .replaceAll(/"origin":"[^"]+"/g, '"origin":"<instance>"')
     .replaceAll(/\bterm \d+/g, "term N")
     .replaceAll(/\b\d+ times\b/g, "N times")
     .replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, "DATE")

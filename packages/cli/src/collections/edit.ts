@@ -1,105 +1,163 @@
 import { createInterface } from "node:readline";
-import { EditCollectionAction } from "@mosaik/collections";
+import { DropCollectionAction, EditEntriesAction, type EntryEdit } from "@mosaik/keyspace";
 import type { ActFlags } from "../config/options.ts";
 import { readInput } from "../config/secrets.ts";
+import { openToWrite } from "../data/data-nodes.ts";
+import { paced } from "../data/paced.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 import { withNode } from "../network/join.ts";
 import { confirm } from "../output/confirm.ts";
-import { Printer } from "../output/printer.ts";
-import { findCollection, openToWrite, readCollectionViews } from "./show.ts";
+import { notice, Printer } from "../output/printer.ts";
+import { parseLine } from "./lines.ts";
+import { findCollection, getCollection, noCollection } from "./list.ts";
 
-/** A change of an item. */
-export interface EditRequest {
-  readonly kind: "put" | "remove";
-  readonly key?: string | undefined;
-  readonly value?: string | undefined;
-  readonly priority?: number | undefined;
-}
+/** An import sends its lines in writes of at most this many entries and characters. A longer line goes alone. */
+const batchEntries = 256;
+const batchLength = 64 * 1_024;
 
-/** Writes or removes an item of a collection and prints the result. */
-export async function editItem(
+/** Sets one entry. For a cell, and to append to a list, `first` is the value and there is no `second`. */
+export async function setEntry(
   environment: Environment,
   name: string,
-  edit: EditRequest,
-  options: ActFlags,
-): Promise<void> {
-  const printer = new Printer(environment, options);
-  const value = edit.value === "-" ? (await readInput(environment)).trim() : edit.value;
-  await withNode(environment, options, async (session) => {
-    const collection = findCollection(
-      await readCollectionViews(environment, options, session),
-      name,
-    );
-    if (edit.kind === "remove")
-      await confirm(environment, options, `remove '${edit.key}' from '${name}'?`);
-    await using inspection = await openToWrite(environment, options, session, collection);
-    const input = inputOf(collection.id, fitting(collection.kind, { ...edit, value }));
-    const done = await inspection.act(EditCollectionAction, input, { signal: session.deadline });
-    const facts = { collection: collection.id, ...done };
-    printer.one(facts, () => [
-      [{ text: `${done.applied ? "applied" : "not applied"}, version ${done.version}` }],
-    ]);
-    if (edit.kind === "remove" && !done.applied) {
-      throw new CliError("NOT_FOUND", `'${name}' has no item '${edit.key}'`);
-    }
-  });
-}
-
-/** Writes the items on standard input, one per line, as printed by `export`. */
-export async function importItems(
-  environment: Environment,
-  name: string,
-  options: ActFlags,
+  [first, second]: readonly [string, string | undefined],
+  options: ActFlags & { readonly ttl?: number | undefined; readonly priority?: number | undefined },
 ): Promise<void> {
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
-    const collection = findCollection(
-      await readCollectionViews(environment, options, session),
-      name,
-    );
-    await using inspection = await openToWrite(environment, options, session, collection);
-    let count = 0;
-    for await (const line of createInterface({ input: environment.stdin })) {
-      if (line.trim() === "") continue;
-      const input = inputOf(collection.id, editOf(line, count + 1));
-      await inspection.act(EditCollectionAction, input, { signal: session.deadline });
-      count += 1;
-    }
-    printer.one({ collection: collection.id, items: count }, () => [
-      [{ text: `${count} items written` }],
-    ]);
-  });
-}
-
-/** For collections without keys, the first argument is the value. Sets have keys only. */
-function fitting(collectionKind: string, edit: EditRequest): EditRequest {
-  const { kind, key, value } = edit;
-  const hasKeys = ["map", "set", "priority-queue", "queue"].includes(collectionKind);
-  if (kind === "remove" || value !== undefined || hasKeys) return edit;
-  return { ...edit, key: undefined, value: key };
-}
-
-function editOf(line: string, number: number): EditRequest {
-  try {
-    const { key, value, priority }: Record<string, unknown> = JSON.parse(line);
-    return {
-      kind: "put",
-      ...(key === undefined ? {} : { key: JSON.stringify(key) }),
-      ...(value === undefined ? {} : { value: JSON.stringify(value) }),
-      ...(typeof priority === "number" ? { priority } : {}),
+    await using dataNode = await openToWrite(environment, options, session);
+    const { kind } = await getCollection(session, dataNode, name);
+    const isValueOnly = second === undefined && ["cell", "once", "list"].includes(kind);
+    const given = isValueOnly ? first : second;
+    const value = given === "-" ? (await readInput(environment)).trim() : given;
+    const entry: EntryEdit = {
+      ...(!isValueOnly && { key: first }),
+      ...(value !== undefined && { value }),
+      ...(options.priority !== undefined && { priority: options.priority }),
+      ...(options.ttl !== undefined && { ttlMs: options.ttl }),
     };
-  } catch (cause) {
-    throw new CliError("USAGE", `line ${number} is not a JSON item`, { cause });
-  }
+    const input = { collection: name, change: "set" as const, entries: [entry] };
+    const { changed, version } = await dataNode.act(EditEntriesAction, input, {
+      signal: session.deadline,
+    });
+    if (changed === 0)
+      throw new CliError("ALREADY_EXISTS", `'${name}' can be set only once, and has a value`);
+    printer.one({ collection: name, version }, () => [[{ text: "set" }]]);
+  });
 }
 
-function inputOf(collection: string, { kind, key, value, priority }: EditRequest) {
-  return {
-    collection,
-    kind,
-    ...(key === undefined ? {} : { key }),
-    ...(value === undefined ? {} : { value }),
-    ...(priority === undefined ? {} : { priority }),
-  };
+/** Deletes one entry. */
+export async function deleteEntry(
+  environment: Environment,
+  name: string,
+  key: string | undefined,
+  options: ActFlags,
+): Promise<void> {
+  const printer = new Printer(environment, options);
+  await withNode(environment, options, async (session) => {
+    await using dataNode = await openToWrite(environment, options, session);
+    await getCollection(session, dataNode, name);
+    const what = key === undefined ? "the value" : `'${key}'`;
+    await confirm(environment, options, `delete ${what} from '${name}'?`);
+    const input = {
+      collection: name,
+      change: "delete" as const,
+      entries: [key === undefined ? {} : { key }],
+    };
+    const { changed, version } = await dataNode.act(EditEntriesAction, input, {
+      signal: session.deadline,
+    });
+    if (changed === 0)
+      throw new CliError(
+        "NOT_FOUND",
+        `'${name}' ${key === undefined ? "is empty" : `has no entry ${what}`}`,
+      );
+    printer.one({ collection: name, version }, () => [[{ text: "deleted" }]]);
+  });
+}
+
+/** Removes a collection or a job queue with everything in it. */
+export async function dropCollection(
+  environment: Environment,
+  name: string,
+  options: ActFlags,
+): Promise<void> {
+  const printer = new Printer(environment, options);
+  await withNode(environment, options, async (session) => {
+    await using dataNode = await openToWrite(environment, options, session);
+    const found = await findCollection(session, dataNode, name);
+    if (found === undefined) throw noCollection(name);
+    const { kind, size } = found;
+    await confirm(
+      environment,
+      options,
+      `drop the ${kind} '${name}' with all it holds (${size})? This cannot be undone`,
+    );
+    const { version } = await dataNode.act(
+      DropCollectionAction,
+      { collection: name },
+      { signal: session.deadline },
+    );
+    printer.one({ collection: name, version }, () => [[{ text: `dropped ${name}` }]]);
+  });
+}
+
+/** Writes the entries on standard input, one on each line, as `export` prints them. A list gets them appended. */
+export async function importEntries(
+  environment: Environment,
+  name: string,
+  options: ActFlags,
+): Promise<void> {
+  const printer = new Printer(environment, options);
+  await withNode(environment, options, async (session) => {
+    await using dataNode = await openToWrite(environment, options, session);
+    const { kind } = await getCollection(session, dataNode, name);
+    let written = 0;
+    let expired = 0;
+    try {
+      for await (const batch of batchesOf(
+        createInterface({ input: environment.stdin }),
+        () => expired++,
+      )) {
+        const entries = kind === "list" ? batch.map(({ key: _index, ...entry }) => entry) : batch;
+        const input = { collection: name, change: "set" as const, entries };
+        const { changed } = await paced(session.deadline, (signal) =>
+          dataNode.act(EditEntriesAction, input, { signal }),
+        );
+        written += changed;
+      }
+    } catch (error) {
+      if (written > 0)
+        notice(environment, options, `${written} entries were written before the error`);
+      throw error;
+    }
+    const text = `${written} ${written === 1 ? "entry" : "entries"} written${expired > 0 ? `, ${expired} had expired` : ""}`;
+    printer.one({ collection: name, entries: written, expired }, () => [[{ text }]]);
+  });
+}
+
+async function* batchesOf(
+  lines: AsyncIterable<string>,
+  expired: () => void,
+): AsyncGenerator<EntryEdit[]> {
+  let batch: EntryEdit[] = [];
+  let length = 0;
+  let number = 0;
+  for await (const line of lines) {
+    number++;
+    if (line.trim() === "") continue;
+    const entry = parseLine(line, number, Date.now());
+    if (entry === undefined) {
+      expired();
+      continue;
+    }
+    if (batch.length === batchEntries || (batch.length > 0 && length + line.length > batchLength)) {
+      yield batch;
+      batch = [];
+      length = 0;
+    }
+    batch.push(entry);
+    length += line.length;
+  }
+  if (batch.length > 0) yield batch;
 }

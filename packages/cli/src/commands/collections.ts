@@ -1,53 +1,43 @@
 import { type CommandUnknownOpts, createCommand } from "@commander-js/extra-typings";
-import { acting, inspecting, listing, parseCount } from "../config/options.ts";
+import { acting, inspecting, listing, parseCount, parseDuration } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 
 /** The `collections` command. */
 export function collectionsCommand(environment: Environment) {
   return createCommand("collections")
-    .description("inspect and edit the collections that nodes share")
+    .description("inspect and edit the shared collections")
     .addCommand(ls(environment))
-    .addCommand(info(environment))
     .addCommand(get(environment))
     .addCommand(keys(environment))
     .addCommand(exporting(environment))
     .addCommand(watch(environment))
-    .addCommand(put(environment))
-    .addCommand(del(environment))
-    .addCommand(importing(environment));
+    .addCommand(set(environment))
+    .addCommand(deleting(environment))
+    .addCommand(importing(environment))
+    .addCommand(drop(environment));
 }
 
-const nameText = "name of the collection, or the start of its id";
+const nameText = "name of the collection";
 const keyText = "key as JSON or plain text; for a list the index";
 
 function ls(environment: Environment) {
   return listing(createCommand("ls"))
-    .description("list the collections and whether their replicas agree")
+    .description("list the collections and queues with their sizes")
     .action(async (options) => {
-      const { listCollections } = await import("../collections/show.ts");
+      const { listCollections } = await import("../collections/list.ts");
       await listCollections(environment, options);
-    });
-}
-
-function info(environment: Environment) {
-  return inspecting(createCommand("info"))
-    .description("print the replicas of a collection with their versions and hashes")
-    .argument("<name>", nameText)
-    .action(async (name, options) => {
-      const { collectionInfo } = await import("../collections/show.ts");
-      await collectionInfo(environment, name, options);
     });
 }
 
 function get(environment: Environment) {
   return inspecting(createCommand("get"))
-    .description("print a value from the leader's replica; exits with 3 if there is none")
+    .description("print a value; exits with 3 if there is none")
     .argument("<name>", nameText)
     .argument("[key]", keyText)
     .action(async (name, key, options) => {
-      const { getItem } = await import("../collections/read.ts");
-      await getItem(environment, { name, key }, options);
+      const { getEntry } = await import("../collections/read.ts");
+      await getEntry(environment, { name, key }, options);
     });
 }
 
@@ -56,28 +46,28 @@ function keys(environment: Environment) {
     .description("print the keys of a collection")
     .argument("<name>", nameText)
     .option("--prefix <text>", "only keys that start with this")
-    .option("--limit <number>", "largest number of items to print", parseCount)
+    .option("--limit <number>", "largest number of entries to print", parseCount)
     .action(async (name, options) => {
-      const { listKeys } = await import("../collections/read.ts");
-      await listKeys(environment, name, options);
+      const { printEntries } = await import("../collections/read.ts");
+      await printEntries(environment, name, "keys", options);
     });
 }
 
 function exporting(environment: Environment) {
   return inspecting(createCommand("export"))
-    .description("print the items of a collection, one per line, for import")
+    .description("print the entries of a collection, one per line, for import")
     .argument("<name>", nameText)
     .option("--prefix <text>", "only keys that start with this")
-    .option("--limit <number>", "largest number of items to print", parseCount)
+    .option("--limit <number>", "largest number of entries to print", parseCount)
     .action(async (name, options) => {
-      const { exportItems } = await import("../collections/read.ts");
-      await exportItems(environment, name, options);
+      const { printEntries } = await import("../collections/read.ts");
+      await printEntries(environment, name, "entries", options);
     });
 }
 
 function watch(environment: Environment) {
   return inspecting(createCommand("watch"))
-    .description("print the items of a collection and every change (Ctrl-C to stop)")
+    .description("print the entries of a collection and every change (Ctrl-C to stop)")
     .usage("[options] <name> [key] [-- command...]")
     .argument("<name>", nameText)
     .argument("[rest...]", `${keyText}; after --: a command to run for each change instead`)
@@ -100,41 +90,51 @@ function behindDashes(command: CommandUnknownOpts): readonly string[] {
   return at < 0 ? [] : rawArgs.slice(at + 1);
 }
 
-function put(environment: Environment) {
-  return acting(createCommand("put"))
-    .description("write an item to a collection")
+function set(environment: Environment) {
+  return acting(createCommand("set"))
+    .description("write an entry, without checking it against any schema")
     .argument("<name>", nameText)
-    .argument("<key>", `${keyText}; for a cell the value`)
-    .argument("[value]", "value as JSON or plain text; - for standard input")
-    .option("--priority <number>", "priority of the item, in a priority queue", Number)
+    .argument("<key>", `${keyText}; for a cell, or to append to a list, the value`)
+    .argument("[value]", "value as JSON; - for standard input")
+    .option(
+      "--ttl <duration>",
+      "time after which the entry expires (default: never)",
+      parseDuration,
+    )
+    .option("--priority <number>", "priority of the entry, in a priority queue", Number)
     .action(async (name, key, value, options) => {
-      const { editItem } = await import("../collections/edit.ts");
-      await editItem(
-        environment,
-        name,
-        { kind: "put", key, value, priority: options.priority },
-        options,
-      );
+      const { setEntry } = await import("../collections/edit.ts");
+      await setEntry(environment, name, [key, value], options);
     });
 }
 
-function del(environment: Environment) {
-  return acting(createCommand("del"))
-    .description("remove an item from a collection")
+function deleting(environment: Environment) {
+  return acting(createCommand("delete"))
+    .description("delete an entry")
     .argument("<name>", nameText)
     .argument("[key]", keyText)
     .action(async (name, key, options) => {
-      const { editItem } = await import("../collections/edit.ts");
-      await editItem(environment, name, { kind: "remove", key }, options);
+      const { deleteEntry } = await import("../collections/edit.ts");
+      await deleteEntry(environment, name, key, options);
+    });
+}
+
+function drop(environment: Environment) {
+  return acting(createCommand("drop"))
+    .description("remove a collection or a queue with everything in it")
+    .argument("<name>", nameText)
+    .action(async (name, options) => {
+      const { dropCollection } = await import("../collections/edit.ts");
+      await dropCollection(environment, name, options);
     });
 }
 
 function importing(environment: Environment) {
   return acting(createCommand("import"))
-    .description("write the items on standard input, one per line, as printed by export")
+    .description("write the entries on standard input, one per line, as printed by export")
     .argument("<name>", nameText)
     .action(async (name, options) => {
-      const { importItems } = await import("../collections/edit.ts");
-      await importItems(environment, name, options);
+      const { importEntries } = await import("../collections/edit.ts");
+      await importEntries(environment, name, options);
     });
 }

@@ -47,7 +47,7 @@ export function eventsCommand(environment: Environment) {
 export function doctorCommand(environment: Environment) {
   return inspecting(createCommand("doctor"))
     .description("check this machine and the network for problems; exits with 7 if there are any")
-    .option("--data <folder>", "also check that data can be stored in this folder")
+    .option("--dir <path>", "also check that data can be stored in this folder")
     .action(async (options) => {
       const { doctor } = await import("../doctor/doctor.ts");
       await doctor(environment, options);

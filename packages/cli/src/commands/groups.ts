@@ -1,5 +1,5 @@
 import { createCommand, Option } from "@commander-js/extra-typings";
-import { acting, inspecting, joining, listing, parseCount } from "../config/options.ts";
+import { acting, inspecting, listing, parseCount } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 
 /** The `groups` command. */
@@ -15,11 +15,10 @@ export function groupsCommand(environment: Environment) {
     .addCommand(snapshot(environment))
     .addCommand(keep(environment))
     .addCommand(recover(environment))
-    .addCommand(restore(environment))
-    .addCommand(lock(environment));
+    .addCommand(restore(environment));
 }
 
-const groupText = "id of the group, the start of it, its name, or the name of its state machine";
+const groupText = "name of the group's state machine, or the start of the group's id";
 
 function ls(environment: Environment) {
   return listing(createCommand("ls"))
@@ -142,24 +141,5 @@ function restore(environment: Environment) {
     .action(async (group, file, options) => {
       const { restoreGroup } = await import("../groups/recover.ts");
       await restoreGroup(environment, group, file, options);
-    });
-}
-
-function lock(environment: Environment) {
-  return joining(createCommand("lock"))
-    .description("run a command on one node at a time, under a distributed lock")
-    .argument("<name>", "name of the lock")
-    .argument("<command...>", "command and its arguments, after --")
-    .option("--group-key <text>", "group key of the lock (prefer --group-key-file; default: none)")
-    .option("--group-key-file <path>", "file with the key; - for standard input")
-    .option("--group-key-env <name>", "environment variable with the key")
-    .option(
-      "--founders <number>",
-      "number of nodes that must be present to create the lock (default: 1)",
-      parseCount,
-    )
-    .action(async (name, command, options) => {
-      const { lock } = await import("../groups/lock.ts");
-      await lock(environment, name, command, options);
     });
 }

@@ -1,4 +1,4 @@
-import { createCommand } from "@commander-js/extra-typings";
+import { createCommand, InvalidArgumentError, Option } from "@commander-js/extra-typings";
 import { joining, nodeOptions, parseCount, parseDuration, parseSize } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 
@@ -6,12 +6,31 @@ import type { Environment } from "../environment.ts";
 export function nodeCommand(environment: Environment) {
   return nodeOptions("node")
     .aliases(["bootstrap", "beacon"])
-    .description("run a node that others can use as a seed (Ctrl-C to stop)")
+    .description("run a seed node, which with --dir is also a data node (Ctrl-C to stop)")
+    .addOption(
+      new Option(
+        "--data <where>",
+        "where it keeps the shared data (default: disk with --dir, otherwise none)",
+      ).choices(["disk", "memory", "none"] as const),
+    )
+    .option(
+      "--founders <number or tags>",
+      "data nodes that start the key space together, such as 3 or db-1,db-2,db-3 (default: 3, or 1 without a secret and seeds)",
+      parseFounders,
+    )
     .option("--relay", "also relay for nodes that cannot accept connections")
     .action(async (options) => {
       const { runNode } = await import("../node/run-node.ts");
       await runNode(environment, { ...options, relay: options.relay ?? false });
     });
+}
+
+function parseFounders(text: string): number | string[] {
+  if (/^[-+\d.]+$/.test(text)) return parseCount(text);
+  const tags = text.split(",");
+  if (tags.includes(""))
+    throw new InvalidArgumentError("expected a number, or tags with commas between them.");
+  return tags;
 }
 
 /** The `relay` command. */

@@ -15,7 +15,7 @@ export function queueCommand(environment: Environment) {
     .addCommand(mode(environment, "resume", "accept and start jobs again"));
 }
 
-const nameText = "name of the queue, or the start of its id";
+const nameText = "name of the queue";
 
 function ls(environment: Environment) {
   return listing(createCommand("ls"))
@@ -39,7 +39,7 @@ function jobs(environment: Environment) {
         "failed",
       ] as const),
     )
-    .option("--limit <number>", "largest number of jobs to print, up to 256", parseCount)
+    .option("--limit <number>", "largest number of jobs to print (default: 64)", parseCount)
     .action(async (name, options) => {
       const { listJobs } = await import("../queues/show.ts");
       await listJobs(environment, name, options);
@@ -50,10 +50,10 @@ function retry(environment: Environment) {
   return acting(createCommand("retry"))
     .description("send failed jobs back to their queue, with all their attempts")
     .argument("<name>", nameText)
-    .argument("[jobs...]", "keys of the jobs; without any, all failed ones")
-    .action(async (name, keys, options) => {
+    .argument("[jobs...]", "ids of the jobs; without any, all failed ones")
+    .action(async (name, ids, options) => {
       const { changeQueue } = await import("../queues/change.ts");
-      await changeQueue(environment, name, { kind: "retry", keys }, options);
+      await changeQueue(environment, name, { change: "retry", ids }, options);
     });
 }
 
@@ -61,10 +61,10 @@ function remove(environment: Environment) {
   return acting(createCommand("remove"))
     .description("remove jobs from a queue; running ones are aborted")
     .argument("<name>", nameText)
-    .argument("<jobs...>", "keys of the jobs")
-    .action(async (name, keys, options) => {
+    .argument("<jobs...>", "ids of the jobs")
+    .action(async (name, ids, options) => {
       const { changeQueue } = await import("../queues/change.ts");
-      await changeQueue(environment, name, { kind: "remove", keys }, options);
+      await changeQueue(environment, name, { change: "remove", ids }, options);
     });
 }
 
@@ -74,6 +74,6 @@ function mode(environment: Environment, kind: "pause" | "drain" | "resume", desc
     .argument("<name>", nameText)
     .action(async (name, options) => {
       const { changeQueue } = await import("../queues/change.ts");
-      await changeQueue(environment, name, { kind, keys: [] }, options);
+      await changeQueue(environment, name, { change: kind, ids: [] }, options);
     });
 }

@@ -129,7 +129,10 @@ const units: Readonly<Record<string, number>> = {
 /** A command that runs a node, with the options that all such commands share. */
 export function nodeOptions(name: string) {
   return joining(createCommand(name))
-    .option("--dir <path>", "folder that keeps the node's key, created if it does not exist")
+    .option(
+      "--dir <path>",
+      "folder that keeps the node's key and data, created if it does not exist",
+    )
     .option("--read-key <text>", "key that allows inspecting this node (prefer --read-key-file)")
     .option("--read-key-file <path>", "file with the key; - for standard input")
     .option("--read-key-env <name>", "environment variable with the key")
@@ -217,7 +220,7 @@ export function collect(text: string, before: readonly string[] | undefined): st
  * Secrets that options can give. Each has three options: the text, a file and an environment
  * variable.
  */
-const secretNames = ["secret", "read-key", "write-key", "group-key"] as const;
+const secretNames = ["secret", "read-key", "write-key"] as const;
 
 /** The name of such a secret. */
 export type SecretName = (typeof secretNames)[number];

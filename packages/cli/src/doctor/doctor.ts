@@ -19,7 +19,7 @@ import {
 } from "./local-checks.ts";
 
 /** Options of `doctor`. */
-export type DoctorOptions = InspectFlags & { readonly data?: string | undefined };
+export type DoctorOptions = InspectFlags & { readonly dir?: string | undefined };
 
 /** Checks this machine and the network for problems; exits with 7 if there are any. */
 export async function doctor(environment: Environment, options: DoctorOptions): Promise<void> {
@@ -30,7 +30,7 @@ export async function doctor(environment: Environment, options: DoctorOptions): 
     await webrtcCheck(),
     filesCheck(),
     ...(await Promise.all((options.listen ?? []).map(listenCheck))),
-    ...(options.data === undefined ? [] : [folderCheck(resolve(environment.cwd, options.data))]),
+    ...(options.dir === undefined ? [] : [folderCheck(resolve(environment.cwd, options.dir))]),
   ];
   const canListen = findings.every(({ check, level }) => check !== "listen" || level === "ok");
   const { listen: _, ...dialling } = options;

@@ -1,13 +1,7 @@
 import { resolve } from "node:path";
-import {
-  type CollectionItem,
-  CollectionItemsSection,
-  CollectionsSection,
-} from "@mosaik/collections";
-import { downloadSnapshot, GroupsSection, JoinInstanceAction } from "@mosaik/groups";
-import { encodeUtf8, type GroupId, type PeerId } from "@mosaik/primitives";
+import { downloadSnapshot, JoinInstanceAction } from "@mosaik/groups";
+import type { GroupId, PeerId } from "@mosaik/primitives";
 import type { DiagnosticsClient } from "@mosaik/transport/advanced";
-import { factsOf, itemPages } from "../collections/read.ts";
 import { type ActFlags, requireOption } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
@@ -86,9 +80,6 @@ export async function keepInstance(
       const ended = await endInstance(session, { group, other, open }, kept.id, target);
       saved.push(ended.saved);
       moved.push(...ended.moved);
-      if (ended.saved.cut === 0) continue;
-      const text = `${ended.saved.cut} values have no whole text, and are only in the archived logs`;
-      notice(environment, options, text);
     }
     printer.one({ group: group.id, instance: kept.id, saved, moved }, () => [
       ...saved.map((one) => [{ text: `${formatBytes(one.bytes)} saved to ${one.file}` }]),
@@ -155,7 +146,7 @@ async function endInstance(
   kept: string,
   file: string,
 ): Promise<{
-  readonly saved: SavedState & { readonly cut: number };
+  readonly saved: SavedState;
   readonly moved: MovedMember[];
 }> {
   const { group, other, open } = ending;
@@ -214,58 +205,15 @@ async function askToJoin(
   });
 }
 
-/** Saves a collection as lines of JSON, which `collections import` takes, and any other group as a snapshot. */
+/** Saves the state of an instance as a snapshot. */
 async function saveState(
   session: NodeSession<CliNode>,
   source: DiagnosticsClient,
   { id }: GroupView,
   file: string,
   replaces: boolean,
-): Promise<Omit<SavedState, "file" | "instance"> & { readonly cut: number }> {
-  const collections = source.sections.has(CollectionsSection.name)
-    ? Object.entries(await source.read(CollectionsSection, { signal: session.deadline }))
-    : [];
-  const [collection, ...more] = collections.filter(([, { group }]) => group === id);
-  if (collection === undefined || more.length > 0) {
-    const download = downloadSnapshot(source, id as GroupId, { signal: session.signal });
-    const { result, size } = await saveFile(file, download, session, replaces);
-    return { bytes: size, position: result.position, cut: 0 };
-  }
-  const groups = await source.read(GroupsSection, { signal: session.deadline });
-  const lines = linesOf(source, collection[0], () => session.deadline);
-  const { result, size } = await saveFile(file, lines, session, replaces);
-  return { bytes: size, position: groups[id]?.applied ?? 0, cut: result };
-}
-
-/** The items of a collection as lines of JSON; returns how many of them have no whole text. */
-async function* linesOf(
-  source: DiagnosticsClient,
-  collection: string,
-  deadline: () => AbortSignal,
-): AsyncGenerator<Uint8Array, number> {
-  let cut = 0;
-  for await (const page of itemPages(source, collection, undefined, deadline)) {
-    let text = "";
-    for (const item of page) {
-      const whole =
-        item.shown === "cut" ? await wholeItem(source, collection, item, deadline()) : item;
-      if (whole.shown !== undefined) cut++;
-      text += `${JSON.stringify(factsOf(whole))}\n`;
-    }
-    yield encodeUtf8(text);
-  }
-  return cut;
-}
-
-/** An item whose value was shortened among others, asked for by its key. */
-async function wholeItem(
-  source: DiagnosticsClient,
-  collection: string,
-  item: CollectionItem,
-  signal: AbortSignal,
-): Promise<CollectionItem> {
-  if (item.key === undefined) return item;
-  const query = { collection, key: item.key };
-  const { items } = await source.read(CollectionItemsSection, { query, signal });
-  return items[0] ?? item;
+): Promise<Omit<SavedState, "file" | "instance">> {
+  const download = downloadSnapshot(source, id as GroupId, { signal: session.signal });
+  const { result, size } = await saveFile(file, download, session, replaces);
+  return { bytes: size, position: result.position };
 }

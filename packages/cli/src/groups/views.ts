@@ -1,4 +1,3 @@
-import { CollectionsSection } from "@mosaik/collections";
 import { type GroupMembership, GroupsSection } from "@mosaik/groups";
 import type { NodeReport } from "@mosaik/operations";
 import {
@@ -11,14 +10,15 @@ import type { PeerId } from "@mosaik/primitives";
 import type { DiagnosticsClient } from "@mosaik/transport/advanced";
 import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
-import { inspectablePeers, inspectNodes, onlyMatch, readKeyOf } from "../network/inspect.ts";
+import { CliError } from "../errors.ts";
+import { inspectablePeers, inspectNodes, readKeyOf } from "../network/inspect.ts";
 import type { CliNode, NodeSession } from "../network/join.ts";
 
 /** A group, as reported by its members that allow inspection. */
 export interface GroupView {
   readonly id: string;
   readonly machine: string;
-  /** The name of its state machine, or the names of the collections in it. */
+  /** The name of its state machine. */
   readonly name: string;
   /** The reports, by peer id. */
   readonly views: ReadonlyMap<PeerId, GroupMembership>;
@@ -55,15 +55,9 @@ export async function readGroupViews(
 async function readGroups(
   inspection: DiagnosticsClient,
   init: { readonly signal: AbortSignal },
-): Promise<Pick<NodeReport, "groups" | "collections">> {
-  const { sections } = inspection;
-  if (!sections.has(GroupsSection.name)) return {};
-  const groups = await inspection.read(GroupsSection, { signal: init.signal });
-  if (!sections.has(CollectionsSection.name)) return { groups };
-  return {
-    groups,
-    collections: await inspection.read(CollectionsSection, { signal: init.signal }),
-  };
+): Promise<Pick<NodeReport, "groups">> {
+  if (!inspection.sections.has(GroupsSection.name)) return {};
+  return { groups: await inspection.read(GroupsSection, { signal: init.signal }) };
 }
 
 /** The groups in the reports of nodes, sorted by name, with the health that follows from them. */
@@ -118,14 +112,20 @@ export function leaderOf({ health }: GroupView): PeerId | undefined {
 }
 
 /**
- * Finds a group by its id, the start of it, its name, or the name of its state machine.
+ * Finds a group by the name of its state machine, or by the start of its id.
  *
  * @throws `NOT_FOUND` or `USAGE`.
  */
 export function findGroup(groups: readonly GroupView[], nameOrId: string): GroupView {
   const digits = nameOrId.replace(/…$/, "");
-  const found = groups.filter(
-    ({ id, name, machine }) => name === nameOrId || machine === nameOrId || id.startsWith(digits),
-  );
-  return onlyMatch(digits === "" ? [] : found, nameOrId, "group");
+  const found = groups.filter(({ id, name }) => name === nameOrId || id.startsWith(digits));
+  const [first, second] = digits === "" ? [] : found;
+  if (first === undefined) {
+    const message = `no group '${nameOrId}' on any node that allows inspection`;
+    throw new CliError("NOT_FOUND", message, { hint: "mosaik groups ls" });
+  }
+  if (second === undefined) return first;
+  throw new CliError("USAGE", `${found.length} groups match '${nameOrId}'`, {
+    hint: "use more digits of the id",
+  });
 }

@@ -101,7 +101,7 @@ const templates = {
       "prices.ts": prices,
       ...containerFiles("shop.ts"),
     },
-    run: ["node shop.ts", "node shop.ts KEY INVITE   # with the values that the first one printed"],
+    run: ["node shop.ts", "node shop.ts INVITE   # with the invite that the first one printed"],
   }),
   browser: (name: string): TemplateFiles => ({
     files: {
@@ -159,7 +159,7 @@ function ownDevelopment(test: string): Readonly<Record<string, string>> {
 
 const simulation = `import { World } from "@mosaik/testing";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
-import { createNode, type Node } from "mosaik";
+import { createNode, type Node, type NodeOptions } from "mosaik";
 
 /**
  * Runs a test with two connected nodes on virtual time: a day takes a moment, and the same seed gives the same run.
@@ -168,13 +168,13 @@ export function simulated(test: (one: Node, other: Node) => Promise<void>, seed 
   const world = new World({ seed });
   const clock = world.clock();
   const network = createMemoryNetwork({ clock, random: world.random("network"), latencyMs: [1, 20] });
-  const start = (name: string, ...seeds: string[]): Promise<Node> => {
+  const start = (name: string, options: Partial<NodeOptions>): Promise<Node> => {
     const system = { clock, random: world.random(name) };
-    return createNode({ network: "test", transport: network.transport(), seeds, tuning: { system } });
+    return createNode({ network: "test", transport: network.transport(), tuning: { system }, ...options });
   };
   const run = async (): Promise<void> => {
-    const one = await start("one");
-    const other = await start("other", one.invite());
+    const one = await start("one", { data: "memory", founders: 1 }); // keeps the shared data
+    const other = await start("other", { seeds: [one.invite()] });
     await Promise.all([one, other].map((node) => node.discovery.when.discovered()));
     await test(one, other);
     await Promise.all([one.close(), other.close()]);
@@ -216,15 +216,11 @@ const groupTest = testOf(
 );
 
 const collectionTest = testOf(
-  "a reader has the price that was written",
-  'import { createGroupKey } from "mosaik";\nimport { Prices } from "./prices.ts";',
-  `  const key = createGroupKey();
-  const prices = await one.collections.writer(Prices, { key });
-  await prices.when.online();
-  await prices.set("nail", 3);
-  const reader = await other.collections.reader(Prices, { key });
-  await reader.when.online();
-  assert.equal((await reader.read({ consistency: "strong" })).view.get("nail"), 3);`,
+  "another node reads the price that was written",
+  'import { Prices } from "./prices.ts";',
+  `  const [here, there] = await Promise.all([one.open(Prices), other.open(Prices)]);
+  await here.set("nail", 3);
+  assert.equal(await there.get("nail"), 3);`,
 );
 
 const reading = `import { defineStream } from "mosaik";
@@ -307,38 +303,30 @@ const prices = `import { defineMap } from "mosaik";
 import { z } from "zod";
 
 // Shared by all programs of the network.
-export const Prices = defineMap("prices", {
-  durability: "memory", // "fsync" survives restarts, with dir: "data" for createNode
-  schema: z.number(),
-});
+export const Prices = defineMap("prices", { schema: z.number() });
 `;
 
-const collection = `import {
-  createGroupKey,
-  createNode,
-  formatGroupKey,
-  lanTimings,
-  parseGroupKey,
-} from "mosaik";
+const collection = `import { createNode } from "mosaik";
 import { Prices } from "./prices.ts";
 
-const [keyText, ...seeds] = process.argv.slice(2);
-const key = keyText === undefined ? createGroupKey() : parseGroupKey(keyText);
-const node = await createNode({ network: "shopping", seeds });
-const options = { key, timings: lanTimings };
+const seeds = process.argv.slice(2);
 
-if (keyText === undefined) {
-  const prices = await node.collections.writer(Prices, options);
-  await prices.when.online();
-  await prices.set("nail", 3);
-  console.log(\`now run: node shop.ts \${formatGroupKey(key)} \${node.invite()}\`);
-  for (let price = 4; ; price++) {
+if (seeds.length === 0) {
+  // A data node keeps the shared data. With dir: "data" in place of data: "memory", it survives a restart.
+  const node = await createNode({ network: "shopping", data: "memory" });
+  const prices = await node.open(Prices);
+  console.log(\`now run: node shop.ts \${node.invite()}\`);
+  for (;;) {
+    await prices.increment("nail");
     await new Promise((resolve) => setTimeout(resolve, 1_000));
-    await prices.set("nail", price);
   }
 } else {
-  const prices = await node.collections.reader(Prices, options);
-  for await (const change of prices.watch()) console.log(change);
+  // A client keeps nothing, and makes the same calls.
+  const node = await createNode({ network: "shopping", seeds });
+  const prices = await node.open(Prices);
+  for await (const event of prices.watch()) {
+    if (event.kind === "changed") console.log(event.changes);
+  }
 }
 `;
 

@@ -4,7 +4,6 @@ import type { DiagnosticsClient } from "@mosaik/transport/advanced";
 import type { ActFlags, InspectFlags } from "../config/options.ts";
 import { readSecret } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";
-import { CliError } from "../errors.ts";
 import type { CliNode, NodeSession } from "./join.ts";
 
 /** Most concurrent inspections. */
@@ -78,29 +77,6 @@ async function inspectNode<Value>(
     return { ok: false, error };
   }
 }
-
-/**
- * The only one of the groups, collections or queues that match a name or the start of an id.
- *
- * @throws `NOT_FOUND` or `USAGE`.
- */
-export function onlyMatch<Found>(
-  found: readonly Found[],
-  nameOrId: string,
-  noun: "group" | "collection" | "queue",
-): Found {
-  const [first, second] = found;
-  if (first === undefined) {
-    const message = `no ${noun} '${nameOrId}' on any node that allows inspection`;
-    throw new CliError("NOT_FOUND", message, { hint: `mosaik ${listedBy[noun]} ls` });
-  }
-  if (second === undefined) return first;
-  throw new CliError("USAGE", `${found.length} ${noun}s match '${nameOrId}'`, {
-    hint: "use more digits of the id",
-  });
-}
-
-const listedBy = { group: "groups", collection: "collections", queue: "queue" } as const;
 
 /** Connects to a node to read its diagnostics: with the read key, where one is configured. */
 export async function inspectToRead(

@@ -1,19 +1,24 @@
 import { resolve } from "node:path";
-import { discovery } from "@mosaik/discovery";
 import { jwtTickets } from "@mosaik/discovery/tickets";
 import { serveHealth, serveMetrics } from "@mosaik/operations";
-import { openIdentity } from "@mosaik/storage/node";
-import { composeNode, diagnostics } from "@mosaik/transport";
 import type { Libp2pTransportOptions } from "@mosaik/transport/libp2p";
+import { createNode } from "mosaik";
 import type { NodeFlags } from "../config/options.ts";
 import { readSecret } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";
-import type { CliNode } from "../network/join.ts";
-import { baseInit, findLocalKey } from "../network/join.ts";
+import { CliError } from "../errors.ts";
+import { baseInit, type CliNode } from "../network/join.ts";
 import { notice, Printer } from "../output/printer.ts";
 import type { Line } from "../terminal/text.ts";
 
 type Relay = NonNullable<Libp2pTransportOptions["relay"]>;
+
+/** Options of `node`. */
+type RunFlags = NodeFlags & {
+  readonly relay: Relay;
+  readonly data?: "disk" | "memory" | "none" | undefined;
+  readonly founders?: number | readonly string[] | undefined;
+};
 
 /** Options of `relay`. */
 export type RelayFlags = NodeFlags & {
@@ -34,16 +39,18 @@ export async function runRelay(environment: Environment, options: RelayFlags): P
   };
   const reservations = maxReservations ?? 1024;
   const limits = { reservations, bytes: limitBytes, ms: limitDuration, hourlyBytes: limitHourly };
-  await runNode(environment, { ...options, tag: options.tag ?? ["relay"], relay, limits });
+  const tag = options.tag ?? ["relay"];
+  await runNode(environment, { ...options, tag, relay, limits, data: "none" });
 }
 
 /** Runs a node until interrupted; then it leaves the network and closes. */
 export async function runNode(
   environment: Environment,
-  options: NodeFlags & { readonly relay: Relay; readonly limits?: object },
+  options: RunFlags & { readonly limits?: object },
 ): Promise<void> {
   const printer = new Printer(environment, options, "ndjson");
-  const node = await startNode(environment, options);
+  const data = placeOfData(options);
+  const node = await startNode(environment, options, data);
   try {
     const { health, metrics } = options;
     await using healthy =
@@ -54,6 +61,7 @@ export async function runNode(
       health: healthy && `${healthy.url}/readyz`,
       metrics: measured && `${measured.url}/metrics`,
       limits: options.limits,
+      data: data === "none" ? undefined : data,
     });
     await ended(environment.signal);
   } finally {
@@ -63,11 +71,25 @@ export async function runNode(
   environment.signal.throwIfAborted();
 }
 
+/** Where the node keeps the shared data. @throws `USAGE` if the options contradict each other. */
+function placeOfData({ dir, data, founders }: RunFlags): NonNullable<RunFlags["data"]> {
+  const place = data ?? (dir === undefined ? "none" : "disk");
+  if (place === "disk" && dir === undefined)
+    throw new CliError("USAGE", "--data disk needs a folder", { hint: "add --dir FOLDER" });
+  if (place === "none" && founders !== undefined) {
+    throw new CliError("USAGE", "--founders has no effect on a node that keeps no shared data", {
+      hint: "add --dir FOLDER or --data memory, or leave --founders out",
+    });
+  }
+  return place;
+}
+
 async function startNode(
   environment: Environment,
-  options: NodeFlags & { readonly relay: Relay },
+  options: RunFlags,
+  data: NonNullable<RunFlags["data"]>,
 ): Promise<CliNode> {
-  const { dir, relay, readKey, readKeyFile, readKeyEnv } = options;
+  const { dir, founders, relay, readKey, readKeyFile, readKeyEnv } = options;
   const { writeKey, writeKeyFile, writeKeyEnv } = options;
   const listen = relay === false ? "for-peers" : "for-peers-and-pages";
   const init = await baseInit(
@@ -85,33 +107,21 @@ async function startNode(
     file: writeKeyFile,
     env: writeKeyEnv,
   });
-  const identity =
-    dir === undefined
-      ? undefined
-      : await openIdentity(resolve(environment.cwd, dir), init.secretKey);
-  const services = {
-    discovery: discovery(),
-    diagnostics: diagnostics({
-      localKey: findLocalKey,
+  return createNode({
+    ...init,
+    ...(dir !== undefined && { dir: resolve(environment.cwd, dir) }),
+    ...(data !== "disk" && { data: data === "memory" ? data : false }),
+    ...(founders !== undefined && { founders }),
+    ...(options.admit !== undefined && {
+      admit: jwtTickets({ issuer: options.admit, class: "join" }),
+    }),
+    authorities: options.authority ?? [],
+    diagnostics: {
       loopback: options.behindProxy === undefined,
       ...(reading === undefined ? {} : { readKey: reading }),
       ...(writing === undefined ? {} : { writeKey: writing }),
-    }),
-  };
-  try {
-    return await composeNode({
-      ...init,
-      ...(identity && { identity }),
-      ...(options.admit !== undefined && {
-        admit: jwtTickets({ issuer: options.admit, class: "join" }),
-      }),
-      authorities: options.authority ?? [],
-      services,
-    });
-  } catch (error) {
-    await identity?.close(); // also if it failed before there was anything to close
-    throw error;
-  }
+    },
+  });
 }
 
 /** Additional endpoints and limits of the node. */
@@ -119,10 +129,12 @@ interface Service {
   readonly health: string | undefined;
   readonly metrics: string | undefined;
   readonly limits: object | undefined;
+  /** Where it keeps the shared data, if it is a data node. */
+  readonly data: "disk" | "memory" | undefined;
 }
 
 function announce(printer: Printer, node: CliNode, service: Service): void {
-  const { health, metrics, limits } = service;
+  const { health, metrics, limits, data } = service;
   const { name: network, peer, addresses } = node;
   const invite = addresses.length > 0 ? node.invite() : undefined;
   const facts = {
@@ -139,6 +151,7 @@ function announce(printer: Printer, node: CliNode, service: Service): void {
     [{ text: `network  ${network}` }],
     [{ text: `peer     ${peer}` }],
     ...addresses.map((address) => [{ text: `address  ${address}` }]),
+    ...(data === undefined ? [] : [[{ text: `data     ${data}` }]]),
     ...(health === undefined ? [] : [[{ text: `health   ${health}` }]]),
     ...(metrics === undefined ? [] : [[{ text: `metrics  ${metrics}` }]]),
     ...(limits === undefined ? [] : [[{ text: `limits   ${limited.join(", ")}` }]]),

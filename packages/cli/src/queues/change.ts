@@ -1,52 +1,63 @@
-import { ChangeQueueAction } from "@mosaik/collections";
+import { ChangeQueueAction } from "@mosaik/keyspace";
 import type { ActFlags } from "../config/options.ts";
+import { openToWrite } from "../data/data-nodes.ts";
+import { paced } from "../data/paced.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
-import { inspectToWrite } from "../network/inspect.ts";
 import { withNode } from "../network/join.ts";
 import { confirm } from "../output/confirm.ts";
 import { Printer } from "../output/printer.ts";
-import { findQueue, readQueues } from "./show.ts";
+import { getQueue } from "./show.ts";
 
-/** A change of a queue. Without keys, `retry` means all failed jobs. */
+/** A change of a queue. Without ids, `retry` means all failed jobs. */
 export interface QueueChange {
-  readonly kind: "retry" | "remove" | "pause" | "drain" | "resume";
-  readonly keys: readonly string[];
+  readonly change: "retry" | "remove" | "pause" | "drain" | "resume";
+  readonly ids: readonly string[];
 }
+
+/** The most jobs that one action changes. */
+const batchJobs = 256;
+
+const modes = { pause: "paused", drain: "draining", resume: "running" } as const;
+const countOf = (count: number): string => `${count} ${count === 1 ? "job" : "jobs"}`;
 
 /** Changes a queue or some of its jobs, and prints the number of changed jobs. */
 export async function changeQueue(
   environment: Environment,
-  name: string,
-  { kind, keys }: QueueChange,
+  queue: string,
+  { change, ids }: QueueChange,
   options: ActFlags,
 ): Promise<void> {
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
-    const queue = findQueue(await readQueues(environment, options, session), name);
-    if (kind === "remove")
-      await confirm(environment, options, `remove ${countOf(keys.length)} from '${queue.name}'?`);
-    await using inspection = await inspectToWrite(environment, options, session, queue.peer);
-    const input = { queue: queue.id, kind, ...(keys.length > 0 && { keys: [...keys] }) };
-    let total = 0;
-    for (;;) {
-      const { count } = await inspection.act(ChangeQueueAction, input, {
-        signal: session.deadline,
-      });
-      total += count;
-      // Dead letters are sent back in parts. Those that fail again meanwhile are left for the next time.
-      if (kind !== "retry" || keys.length > 0 || count === 0 || total >= queue.failed) break;
+    await using dataNode = await openToWrite(environment, options, session);
+    const { counts } = await getQueue(session, dataNode, queue);
+    const act = async (some?: string[]): Promise<number> => {
+      const input = { queue, change, ...(some && { ids: some }) };
+      return (
+        await paced(session.deadline, (signal) =>
+          dataNode.act(ChangeQueueAction, input, { signal }),
+        )
+      ).changed;
+    };
+    if (change !== "retry" && change !== "remove") {
+      await act();
+      const mode = modes[change];
+      return printer.one({ queue, mode }, () => [[{ text: `${queue}: ${mode}` }]]);
     }
-    const isMode = kind !== "retry" && kind !== "remove";
-    const text = isMode ? `${queue.name}: ${modes[kind]}` : `${countOf(total)} ${changed[kind]}`;
-    const facts = isMode ? { mode: modes[kind] } : { count: total };
-    printer.one({ queue: queue.id, ...facts }, () => [[{ text }]]);
-    if (!isMode && keys.length > 0 && total === 0)
-      throw new CliError("NOT_FOUND", `'${queue.name}' has no ${nouns[kind]} with these keys`);
+    if (change === "remove")
+      await confirm(environment, options, `remove ${countOf(ids.length)} from '${queue}'?`);
+    let count = 0;
+    // The number of batches is fixed in advance, so jobs that fail again at once cannot keep this running.
+    const wanted = ids.length > 0 ? ids.length : counts.failed;
+    for (let at = 0; at < wanted; at += batchJobs) {
+      count += await act(ids.length > 0 ? ids.slice(at, at + batchJobs) : undefined);
+    }
+    const text = `${countOf(count)} ${change === "retry" ? "sent back" : "removed"}`;
+    printer.one({ queue, count }, () => [[{ text }]]);
+    if (ids.length > 0 && count === 0) {
+      const jobs = change === "retry" ? "failed jobs" : "jobs";
+      throw new CliError("NOT_FOUND", `'${queue}' has no ${jobs} with these ids`);
+    }
   });
 }
-
-const countOf = (count: number): string => `${count} ${count === 1 ? "job" : "jobs"}`;
-const modes = { pause: "paused", drain: "draining", resume: "running" } as const;
-const changed = { retry: "sent back", remove: "removed" } as const;
-const nouns = { retry: "failed jobs", remove: "jobs" } as const;

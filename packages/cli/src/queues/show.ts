@@ -1,63 +1,30 @@
-import {
-  JobsSection,
-  type QueueMode,
-  QueuesSection,
-  type ReportedJob,
-  type ReportedQueue,
-} from "@mosaik/collections";
-import type { PeerId } from "@mosaik/primitives";
+import { type CollectionReport, type JobReport, JobsSection } from "@mosaik/keyspace";
+import type { DiagnosticsClient } from "@mosaik/transport/advanced";
+import { findCollection, readCollections } from "../collections/list.ts";
 import type { InspectFlags, ListFlags } from "../config/options.ts";
+import { openToRead } from "../data/data-nodes.ts";
+import { pagesOf } from "../data/paced.ts";
 import type { Environment } from "../environment.ts";
-import {
-  inspectablePeers,
-  inspectNodes,
-  inspectToRead,
-  onlyMatch,
-  readKeyOf,
-} from "../network/inspect.ts";
+import { CliError } from "../errors.ts";
 import { type CliNode, type NodeSession, withNode } from "../network/join.ts";
-import { type Column, Printer, shortenId } from "../output/printer.ts";
+import { type Column, notice, Printer } from "../output/printer.ts";
 import { repeat } from "../output/repeat.ts";
 
-/** A queue as its leader reports it, or another node if that allows no inspection. */
-export interface QueueReport extends ReportedQueue {
-  readonly [name: string]: unknown;
-  readonly id: string;
-  readonly peer: PeerId;
-}
+type QueueStatus = NonNullable<CollectionReport["queue"]>;
+type QueueRow = QueueStatus["counts"] & Omit<QueueStatus, "counts"> & { readonly name: string };
 
-/** All queues that nodes report, sorted by name. */
-export async function readQueues(
-  environment: Environment,
-  options: InspectFlags,
-  { node, deadline }: NodeSession<CliNode>,
-): Promise<QueueReport[]> {
-  const peers = inspectablePeers(node);
-  const init = { key: await readKeyOf(environment, options), signal: deadline };
-  type Told = Readonly<Record<string, ReportedQueue>>;
-  const results = await inspectNodes<Told>(node, peers, init, async (inspection) =>
-    inspection.sections.has(QueuesSection.name)
-      ? inspection.read(QueuesSection, { signal: deadline })
-      : {},
-  );
-  const queues = new Map<string, QueueReport>();
-  for (const [peer, result] of results) {
-    for (const [id, reported] of Object.entries(result.ok ? result.value : {})) {
-      if (reported.leads || !queues.has(id)) queues.set(id, { id, peer, ...reported });
-    }
-  }
-  return [...queues.values()].sort((a, b) => (a.name + a.id < b.name + b.id ? -1 : 1));
-}
+/** The number of jobs that are listed without `--limit`. */
+const jobsDefault = 64;
 
-/**
- * Finds a queue by its name or the start of its id.
- *
- * @throws `NOT_FOUND` or `USAGE`.
- */
-export function findQueue(queues: readonly QueueReport[], nameOrId: string): QueueReport {
-  const named = queues.filter(({ name }) => name === nameOrId);
-  const found = named.length > 0 ? named : queues.filter(({ id }) => id.startsWith(nameOrId));
-  return onlyMatch(found, nameOrId, "queue");
+/** The status of a job queue. @throws `NOT_FOUND`. */
+export async function getQueue(
+  session: NodeSession<CliNode>,
+  dataNode: DiagnosticsClient,
+  name: string,
+): Promise<QueueStatus> {
+  const queue = (await findCollection(session, dataNode, name))?.queue;
+  if (queue !== undefined) return queue;
+  throw new CliError("NOT_FOUND", `there is no job queue '${name}'`, { hint: "mosaik queue ls" });
 }
 
 /** Lists the queues of the network. */
@@ -65,29 +32,32 @@ export async function listQueues(environment: Environment, options: ListFlags): 
   const printer = new Printer(environment, options);
   await withNode(environment, options, (session) =>
     repeat(environment, printer, options.watch, async () => {
-      printer.list("queues", await readQueues(environment, options, session), queueColumns);
+      await using dataNode = await openToRead(environment, options, session);
+      const rows = (await readCollections(session, dataNode)).flatMap(({ name, queue }) =>
+        queue === undefined
+          ? []
+          : [{ name, mode: queue.mode, workers: queue.workers, ...queue.counts }],
+      );
+      printer.list("queues", rows, queueColumns);
     }),
   );
 }
 
-const modeStyles: Readonly<Record<QueueMode, "green" | "yellow">> = {
-  running: "green",
-  paused: "yellow",
-  draining: "yellow",
-};
-
 const countColumn = (
   state: "workers" | "waiting" | "delayed" | "running" | "completed",
-): Column<QueueReport> => ({
+): Column<QueueRow> => ({
   title: state.toUpperCase(),
   of: (queue) => String(queue[state]),
   align: "right",
 });
 
-const queueColumns: readonly Column<QueueReport>[] = [
+const queueColumns: readonly Column<QueueRow>[] = [
   { title: "NAME", of: ({ name }) => name, style: () => "cyan" },
-  { title: "ID", of: ({ id }) => shortenId(id), full: ({ id }) => id },
-  { title: "MODE", of: ({ mode }) => mode, style: ({ mode }) => modeStyles[mode] },
+  {
+    title: "MODE",
+    of: ({ mode }) => mode,
+    style: ({ mode }) => (mode === "running" ? "green" : "yellow"),
+  },
   ...(["workers", "waiting", "delayed", "running", "completed"] as const).map(countColumn),
   {
     title: "FAILED",
@@ -106,20 +76,22 @@ export async function listJobs(
     readonly limit?: number | undefined;
   },
 ): Promise<void> {
-  const { state = "failed", limit } = options;
+  const { state = "failed", limit = jobsDefault } = options;
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
-    const { id, peer } = findQueue(await readQueues(environment, options, session), name);
-    const signal = session.deadline;
-    await using inspection = await inspectToRead(environment, options, session, peer);
-    const query = { queue: id, state, ...(limit === undefined ? {} : { limit }) };
-    const { jobs } = await inspection.read(JobsSection, { query, signal });
-    printer.list<ReportedJob & { readonly [name: string]: unknown }>("jobs", jobs, jobColumns);
+    await using dataNode = await openToRead(environment, options, session);
+    const total = (await getQueue(session, dataNode, name)).counts[state];
+    const jobs: JobReport[] = [];
+    const read = (start: string, signal: AbortSignal) =>
+      dataNode.read(JobsSection, { query: { queue: name, state, start }, signal });
+    for await (const page of pagesOf(session, read)) if (jobs.push(...page.jobs) >= limit) break;
+    printer.list("jobs", jobs.slice(0, limit), jobColumns);
+    if (total > limit) notice(environment, options, `${limit} of ${total} are shown; see --limit`);
   });
 }
 
-const jobColumns: readonly Column<ReportedJob>[] = [
-  { title: "JOB", of: ({ key }) => key, style: () => "cyan" },
+const jobColumns: readonly Column<JobReport>[] = [
+  { title: "JOB", of: ({ id }) => id, style: () => "cyan" },
   { title: "SINCE", of: ({ atMs }) => new Date(atMs).toISOString() },
   { title: "ATTEMPT", of: ({ attempt }) => String(attempt), align: "right" },
   { title: "VALUE", of: ({ value = "" }) => value.slice(0, 40), full: ({ value = "" }) => value },

@@ -1,0 +1,72 @@
+import { type CollectionReport, CollectionsSection } from "@mosaik/keyspace";
+import type { DiagnosticsClient } from "@mosaik/transport/advanced";
+import type { ListFlags } from "../config/options.ts";
+import { openToRead } from "../data/data-nodes.ts";
+import { pagesOf } from "../data/paced.ts";
+import type { Environment } from "../environment.ts";
+import { CliError } from "../errors.ts";
+import { type CliNode, type NodeSession, withNode } from "../network/join.ts";
+import { type Column, formatBytes, Printer } from "../output/printer.ts";
+import { repeat } from "../output/repeat.ts";
+
+/** All collections and job queues of a data node, sorted by name. */
+export async function readCollections(
+  session: NodeSession<CliNode>,
+  dataNode: DiagnosticsClient,
+): Promise<CollectionReport[]> {
+  const all: CollectionReport[] = [];
+  const read = (start: string, signal: AbortSignal) =>
+    dataNode.read(CollectionsSection, { query: { start }, signal });
+  for await (const page of pagesOf(session, read)) all.push(...page.collections);
+  return all;
+}
+
+/** The collection or job queue with a name, if there is one. */
+export async function findCollection(
+  session: NodeSession<CliNode>,
+  dataNode: DiagnosticsClient,
+  name: string,
+): Promise<CollectionReport | undefined> {
+  const query = { start: name };
+  const {
+    collections: [first],
+  } = await dataNode.read(CollectionsSection, { query, signal: session.deadline });
+  return first?.name === name ? first : undefined;
+}
+
+/** A collection that has entries. @throws `NOT_FOUND`, or `USAGE` for a job queue. */
+export async function getCollection(
+  session: NodeSession<CliNode>,
+  dataNode: DiagnosticsClient,
+  name: string,
+): Promise<CollectionReport> {
+  const found = await findCollection(session, dataNode, name);
+  if (found === undefined) throw noCollection(name);
+  if (found.queue === undefined) return found;
+  throw new CliError("USAGE", `'${name}' is a job queue`, { hint: `mosaik queue jobs ${name}` });
+}
+
+/** The error for a name that no collection has. */
+export function noCollection(name: string): CliError {
+  const message = `there is no collection '${name}'; a program creates it with node.open()`;
+  return new CliError("NOT_FOUND", message, { hint: "mosaik collections ls" });
+}
+
+/** Lists the collections and job queues of the network. */
+export async function listCollections(environment: Environment, options: ListFlags): Promise<void> {
+  const printer = new Printer(environment, options);
+  await withNode(environment, options, (session) =>
+    repeat(environment, printer, options.watch, async () => {
+      await using dataNode = await openToRead(environment, options, session);
+      printer.list("collections", await readCollections(session, dataNode), columns);
+    }),
+  );
+}
+
+const columns: readonly Column<CollectionReport>[] = [
+  { title: "NAME", of: ({ name }) => name, style: () => "cyan" },
+  { title: "KIND", of: ({ kind }) => kind },
+  { title: "CODEC", of: ({ codec }) => codec },
+  { title: "ENTRIES", of: ({ size }) => String(size), align: "right" },
+  { title: "SIZE", of: ({ bytes }) => formatBytes(bytes), align: "right" },
+];

@@ -1,0 +1,54 @@
+import { discovery } from "@mosaik/discovery";
+import { keyspaceClient } from "@mosaik/keyspace";
+import { onAbort } from "@mosaik/primitives";
+import { composeNode, diagnostics } from "@mosaik/transport";
+import type { JoinFlags } from "../config/options.ts";
+import type { Environment } from "../environment.ts";
+import { CliError, Exit } from "../errors.ts";
+import { type BaseInit, withCustomNode } from "../network/join.ts";
+import { startCommand } from "../node/child-command.ts";
+import { notice } from "../output/printer.ts";
+
+/** Options of `lock`. Both are in milliseconds. */
+export type LockFlags = JoinFlags & {
+  readonly wait?: number | undefined;
+  readonly lease?: number | undefined;
+};
+
+/**
+ * Runs a command while this process holds a lock, and exits with the command's exit code. The fencing token is in
+ * `MOSAIK_FENCING_TOKEN`. If the lock is lost, the command is stopped.
+ */
+export async function runLocked(
+  environment: Environment,
+  name: string,
+  command: readonly string[],
+  options: LockFlags,
+): Promise<void> {
+  const { wait: waitMs = Number.POSITIVE_INFINITY, lease: leaseMs } = options;
+  await withCustomNode(environment, options, startClient, async ({ node, signal }) => {
+    notice(environment, options, `waiting for the lock '${name}'`);
+    const lock = await node.lock(name, { waitMs, leaseMs, signal });
+    try {
+      notice(environment, options, `holding the lock '${name}' with token ${lock.token}`);
+      const variables = { MOSAIK_FENCING_TOKEN: String(lock.token) };
+      const running = startCommand(environment, command, variables);
+      // After Ctrl-C the lock stays held until the command has really ended.
+      using _stopping = onAbort(AbortSignal.any([lock.signal, signal]), running.end);
+      const exitCode = await running.exit;
+      if (!lock.signal.aborted) throw new Exit(exitCode);
+      throw new CliError("LEASE_LOST", "the lock was lost while the command was running", {
+        hint: "check the data nodes with mosaik data status, then run this again",
+      });
+    } finally {
+      await lock.release();
+    }
+  });
+}
+
+function startClient(init: BaseInit) {
+  return composeNode({
+    ...init,
+    services: { discovery: discovery(), diagnostics: diagnostics(), ...keyspaceClient() },
+  });
+}

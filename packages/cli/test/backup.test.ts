@@ -1,0 +1,179 @@
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createNode, defineMap, type Node } from "mosaik";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { z } from "zod";
+import { type Invoked, invoke } from "./invoke.ts";
+import { golden } from "./transcript.ts";
+
+// The tests share three data nodes on disk and one client, and run in order.
+const Accounts = defineMap("accounts", { schema: z.number() });
+const writeKey = "4759594e1cd7d8c0ddded044e50ce393";
+const folder = mkdtempSync(join(tmpdir(), "mosaik-backup-"));
+const common = { network: "bank", listen: ["127.0.0.1:0"] };
+const patience = { timeout: 60_000 };
+
+let seed: Node;
+let client: Node;
+let dataNodes: Node[];
+
+/** Only the first data node has the write key, as the others must follow a restore without being asked. */
+async function startDataNodes(names: readonly string[]): Promise<Node[]> {
+  const nodes = await Promise.all(
+    names.map((name, at) =>
+      createNode({
+        ...common,
+        seeds: seed.addresses,
+        dir: join(folder, name),
+        founders: 3,
+        ...(at === 0 && { diagnostics: { writeKey } }),
+      }),
+    ),
+  );
+  await vi.waitUntil(() => nodes.every(({ dataNode }) => dataNode?.settled), patience);
+  return nodes;
+}
+
+const joining = (): string[] => [
+  "--network",
+  "bank",
+  "--seed",
+  seed.addresses[0] ?? "",
+  "--timeout",
+  "1m",
+];
+const writing = ["--write-key-env", "KEY", "--yes"];
+const where = { cwd: folder, env: { KEY: writeKey } };
+const mosaik = (...args: string[]): Promise<Invoked> => invoke([...args, ...joining()], where);
+
+async function succeeds(...args: string[]): Promise<string> {
+  const { exitCode, out, err } = await mosaik(...args);
+  expect(exitCode, err).toBe(0);
+  return out;
+}
+
+beforeAll(async () => {
+  seed = await createNode(common);
+  client = await createNode({ ...common, seeds: seed.addresses });
+  dataNodes = await startDataNodes(["one", "two", "three"]);
+});
+
+afterAll(async () => {
+  await client.close();
+  await Promise.all([...dataNodes, seed].map((node) => node.close()));
+  rmSync(folder, { recursive: true });
+});
+
+/** Keeps moving money from ann to bob, and returns a function that stops it. */
+function transferAllTheTime(): () => Promise<void> {
+  let isStopped = false;
+  const running = (async () => {
+    while (!isStopped) {
+      await client
+        .transaction(async (tx) => {
+          await tx.open(Accounts).increment("ann", -1);
+          await tx.open(Accounts).increment("bob", 1);
+        })
+        .catch((error: { code?: string }) => expect(error.code).toBe("UNKNOWN_OUTCOME"));
+    }
+  })();
+  return () => {
+    isStopped = true;
+    return running;
+  };
+}
+
+test("a backup under writes holds whole transactions, and a restore under writes brings it back", async () => {
+  const accounts = await client.open(Accounts);
+  await accounts.setMany([
+    ["ann", 1_000_000],
+    ["bob", 0],
+    ["nail", 9],
+  ]);
+  const stop = transferAllTheTime();
+  await succeeds("data", "backup", "bank.backup");
+  await accounts.set("nail", 19);
+  // The command runs twice, as text and as JSON.
+  const site = { nodes: dataNodes.map(({ peer }) => ({ name: "one", peer })), join: joining() };
+  const show = (out: string): string => out.replaceAll(folder, "<folder>");
+  await golden(site, "data-restore", {
+    args: ["data", "restore", "bank.backup", ...writing],
+    ...where,
+    show,
+  });
+  await stop();
+
+  const [ann = 0, bob = 0, nail] = await accounts.getMany(["ann", "bob", "nail"]);
+  expect({ sum: ann + bob, nail }).toEqual({ sum: 1_000_000, nail: 9 });
+  expect(bob).toBeGreaterThan(0);
+});
+
+test("after a restore, watchers resync, locks end, and the next token is higher than all before", async () => {
+  const accounts = await client.open(Accounts);
+  await accounts.set("nail", 199);
+  await using copy = await accounts.replica();
+  const watch = accounts.watch()[Symbol.asyncIterator]();
+  const held = await client.lock("report");
+  const [started, ended] = [join(folder, "started"), join(folder, "ended")];
+  const script = `
+    const { writeFileSync } = require("node:fs");
+    process.on("SIGTERM", () => { writeFileSync("ended", "SIGTERM"); process.exit(0); });
+    writeFileSync("started", process.env.MOSAIK_FENCING_TOKEN);
+    setInterval(() => {}, 1_000);`;
+  const locked = invoke(
+    ["lock", "nightly", ...joining(), "--", process.execPath, "-e", script],
+    where,
+  );
+  await vi.waitUntil(() => existsSync(started), patience);
+
+  // The files that the earlier restores have left do not block this restore.
+  const { saved } = JSON.parse(await succeeds("data", "restore", "bank.backup", ...writing));
+  expect(saved).toBe(join(folder, "bank.backup.before.3"));
+
+  const { value: event } = await watch.next();
+  expect(event).toMatchObject({ kind: "resync" });
+  expect(event.view.get("nail")).toBe(9);
+  await watch.return?.();
+  await accounts.set("screw", 5);
+  await vi.waitUntil(() => copy.get("screw") === 5, patience);
+  expect(copy.get("nail")).toBe(9);
+
+  expect(held.signal.reason).toMatchObject({ code: "LEASE_LOST" });
+  const { exitCode, err } = await locked;
+  expect(readFileSync(ended, "utf8")).toBe("SIGTERM");
+  expect(err).toContain("error[LEASE_LOST]: the lock was lost while the command was running");
+  expect(exitCode).toBe(5);
+  await using next = await client.lock("report");
+  expect(next.token).toBeGreaterThan(Math.max(held.token, Number(readFileSync(started, "utf8"))));
+});
+
+test("a restore that is refused changes nothing, and leaves no file", async () => {
+  const whole = readFileSync(join(folder, "bank.backup"));
+  writeFileSync(join(folder, "cut.backup"), whole.subarray(0, -10));
+  const files = readdirSync(folder);
+  const cut = await mosaik("data", "restore", "cut.backup", ...writing);
+  expect(cut.err).toContain("cannot be restored");
+  expect((await mosaik("data", "restore", "bank.backup", "--yes")).exitCode).toBe(6);
+  expect((await mosaik("data", "restore", "bank.backup", "--write-key-env", "KEY")).exitCode).toBe(
+    2,
+  );
+  expect(readdirSync(folder)).toEqual(files);
+  expect(await (await client.open(Accounts)).get("screw")).toBe(5);
+});
+
+test("a backup is restored into new data nodes, and a client that kept running continues", async () => {
+  const accounts = await client.open(Accounts);
+  const before = await client.lock("report");
+  await before.release();
+  await Promise.all(dataNodes.map((node) => node.close()));
+  dataNodes = await startDataNodes(["four", "five", "six"]);
+  await expect(accounts.get("nail")).rejects.toMatchObject({ code: "DATA_LOST" });
+  expect((await mosaik("status")).out).toContain("The data nodes have lost the shared data");
+
+  await succeeds("data", "restore", "bank.backup", ...writing);
+  await vi.waitUntil(() => client.status.value.problems.length === 0, patience);
+  expect(await accounts.get("nail")).toBe(9);
+  await using next = await client.lock("report");
+  expect(next.token).toBeGreaterThan(before.token);
+});
