@@ -1,6 +1,5 @@
 import { type GroupMembership, GroupsSection } from "@mosaik/groups";
 import { compareStates } from "@mosaik/operations";
-import { collectionsOf } from "./collections.ts";
 import { type Snapshot, sectionOf } from "./snapshot.ts";
 
 /** A member or observer of a group, as reported by itself and by others. */
@@ -21,7 +20,7 @@ export interface Member {
 /** A group of the network. */
 export interface Group {
   readonly id: string;
-  /** The name of its state machine, or the names of the collections in it. */
+  /** The name of its state machine. */
   readonly name: string;
   /** The newest term of any member. */
   readonly term: number;
@@ -47,19 +46,11 @@ export function groupsOf(snapshot: Snapshot): Group[] {
       reports.set(id, group.set(peer.id, membership));
     }
   }
-  const stored = new Map<string, string[]>();
-  for (const { group, name } of collectionsOf(snapshot)) {
-    stored.set(group, [...(stored.get(group) ?? []), name]);
-  }
-  const groups = [...reports].map(([id, group]) => groupOf(id, group, stored.get(id) ?? []));
+  const groups = [...reports].map(([id, group]) => groupOf(id, group));
   return groups.sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : a.id < b.id ? -1 : 1));
 }
 
-function groupOf(
-  id: string,
-  reports: ReadonlyMap<string, GroupMembership>,
-  stored: readonly string[],
-): Group {
+function groupOf(id: string, reports: ReadonlyMap<string, GroupMembership>): Group {
   const all = [...reports.values()];
   const newest = all.reduce<GroupMembership | undefined>(
     (best, report) =>
@@ -77,7 +68,7 @@ function groupOf(
   const voters = members.filter(({ voting }) => voting);
   return {
     id,
-    name: stored.length > 0 ? `collection ${stored.join(", ")}` : (newest?.machine ?? ""),
+    name: newest?.machine ?? "",
     term: newest?.term ?? 0,
     leader: leader && { id: leader.id, peer: leader.peer },
     members,

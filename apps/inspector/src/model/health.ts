@@ -1,6 +1,6 @@
-import { CollectionsSection } from "@mosaik/collections";
 import { DisappearedSection, discoveryMetrics } from "@mosaik/discovery";
 import { GroupsSection } from "@mosaik/groups";
+import { ClientSection, DataNodeSection } from "@mosaik/keyspace";
 import { accessAfter, type NetworkState, type ObservedNode } from "@mosaik/operations";
 import { RetainedStreamsSection } from "@mosaik/store";
 import { StreamsSection } from "@mosaik/streams";
@@ -28,7 +28,8 @@ function observedNode(peer: Peer): ObservedNode {
     access: accessOf(peer),
     failure: access?.state === "failed" ? access.why : undefined,
     ...promptReport(peer),
-    collections: sectionOf(peer, CollectionsSection),
+    dataNode: sectionOf(peer, DataNodeSection),
+    dataClient: sectionOf(peer, ClientSection),
     disappeared: sectionOf(peer, DisappearedSection),
     connections: sectionOf(peer, ConnectionsSection),
     dials: sectionOf(peer, DialsSection),

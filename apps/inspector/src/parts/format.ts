@@ -54,3 +54,9 @@ export function formatClock(at: number): string {
 export function formatMoment(at: number): string {
   return new Date(at).toISOString();
 }
+
+/** Formats a time that may be far from now, in the viewer's time zone, or a dash if there is none. */
+export function formatDateTime(at: number | undefined): string {
+  // The Swedish form is ISO 8601 without the T. Unlike `toISOString`, this does not throw for a time out of range.
+  return at === undefined ? "–" : new Date(at).toLocaleString("sv-SE");
+}

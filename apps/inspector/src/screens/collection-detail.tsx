@@ -1,121 +1,65 @@
 import {
-  type CollectionItem,
-  CollectionItemsSection,
-  EditCollectionAction,
-  type ReportedCollection,
-} from "@mosaik/collections";
-import { useSignal } from "@preact/signals";
-import type { ComponentChildren } from "preact";
+  type CollectionReport,
+  DropCollectionAction,
+  EditEntriesAction,
+  EntriesSection,
+  type EntryEdit,
+  type EntryReport,
+} from "@mosaik/keyspace";
+import { type Signal, useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
-import type { Collection } from "../model/collections.ts";
-import { nameIn, writerIn } from "../model/identity.ts";
 import { sanitize } from "../model/sanitize.ts";
 import { ActionButton } from "../parts/action-button.tsx";
 import { type Column, DataTable } from "../parts/data-table.tsx";
-import { formatClock, formatCount } from "../parts/format.ts";
-import { Link, PeerLink, peerColumn } from "../parts/peer.tsx";
+import { formatBytes, formatClock, formatDateTime } from "../parts/format.ts";
+import { Pager } from "../parts/pager.tsx";
+import { Link } from "../parts/peer.tsx";
 import { ScreenFrame, SectionStatus } from "../parts/states.tsx";
 import { SafeText } from "../parts/text.tsx";
 import { useSection } from "../parts/use-section.ts";
-import { view } from "../shell/app.ts";
-import { lazy } from "./lazy.tsx";
+import { QueueJobs } from "./queue-jobs.tsx";
 
-const QueueJobs = lazy(async () => (await import("./queue-jobs.tsx")).QueueJobs);
+/** A collection, and the data node that it is read from and written through. */
+interface Props {
+  readonly collection: CollectionReport;
+  readonly peer: string;
+}
 
-type Copy = ReportedCollection & { readonly peer: string };
-
-const columns: readonly Column<Copy>[] = [
-  peerColumn("peer", "Replica"),
-  {
-    name: "role",
-    title: "Role",
-    by: ({ role }) => role,
-    cell: ({ role, state, online }) =>
-      `${state === "running" ? role : state}${online ? "" : ", offline"}`,
-  },
-  {
-    name: "version",
-    title: "Version",
-    numeric: true,
-    by: ({ version }) => version,
-    cell: ({ version }) => formatCount(version),
-  },
-  {
-    name: "size",
-    title: "Items",
-    numeric: true,
-    by: ({ size }) => size,
-    cell: ({ size }) => formatCount(size),
-  },
-  {
-    name: "lag",
-    title: "Behind",
-    numeric: true,
-    by: ({ lag }) => lag,
-    cell: ({ lag }) => formatCount(lag),
-  },
-  {
-    name: "durability",
-    title: "Durability",
-    by: ({ durability }) => durability,
-    cell: ({ durability }) => durability,
-  },
-  {
-    name: "hash",
-    title: "Hash",
-    by: ({ hash }) => hash,
-    cell: ({ hash }) => <code title={sanitize(hash)}>{sanitize(hash.slice(0, 12))}</code>,
-  },
-];
-
-/** The details of a collection: its replicas and items. */
-export function CollectionDetail({ collection }: { readonly collection: Collection }) {
-  const through = useSignal("");
-  const rows = [...collection.copies].map(([peer, reported]) => ({ peer, ...reported }));
-  const peers = rows.map(({ peer }) => peer);
-  const peer = peers.includes(through.value) ? through.value : (peers[0] ?? "");
-  const writers = rows.filter(({ role }) => role !== "reader");
-  const writer = (writers.find(({ role }) => role === "leader") ?? writers[0])?.peer ?? "";
+/** The entries of a collection with a form to edit them, or the jobs of a queue. */
+export function CollectionDetail({ collection, peer }: Props) {
+  const { name, kind, codec, bytes, queue } = collection;
+  const title = sanitize(name, 60) || "A collection";
   return (
-    <ScreenFrame
-      title={sanitize(collection.name, 60) || "A collection"}
-      tools={<Link screen="collections">All collections</Link>}
-    >
-      <DataTable
-        name="copies"
-        caption="Replicas"
-        columns={columns}
-        rows={rows}
-        keyOf={(row) => row.peer}
-      />
-      {collection.kind === "queue" && writer !== "" && (
-        <QueueJobs queue={collection.id} peer={writer} />
+    <ScreenFrame title={title} tools={<Link screen="data">All shared data</Link>}>
+      <p class="hint">
+        <SafeText
+          text={`A ${kind} of ${formatBytes(bytes)}${codec === "" ? "" : `, with the codec ${codec}`}.`}
+          max={120}
+        />
+      </p>
+      {queue === undefined ? (
+        <>
+          <Entries collection={collection} peer={peer} />
+          <Edit collection={collection} peer={peer} />
+        </>
+      ) : (
+        <QueueJobs queue={name} status={queue} peer={peer} />
       )}
-      <Items
-        collection={collection.id}
-        peer={peer}
-        picker={
-          <label>
-            Read from{" "}
-            <select
-              value={peer}
-              onChange={(event) => {
-                through.value = event.currentTarget.value;
-              }}
-            >
-              {peers.map((id) => (
-                <option key={id} value={id}>
-                  {nameIn(view.value.snapshot, id)}
-                </option>
-              ))}
-            </select>
-          </label>
-        }
-      />
-      {writer !== "" && <Edit collection={collection} writer={writer} />}
+      <div class="act">
+        <ActionButton
+          peer={peer}
+          action={DropCollectionAction}
+          input={() => ({ collection: name })}
+          label={queue === undefined ? "Drop collection" : "Drop queue"}
+          question={`${title} will be removed with everything in it. This cannot be undone. Continue?`}
+          describe={() => "dropped"}
+        />
+      </div>
     </ScreenFrame>
   );
 }
+
+const hasKeys = (kind: string): boolean => kind !== "cell" && kind !== "once";
 
 /** Most previous values that are shown per key. */
 const valuesMax = 20;
@@ -127,9 +71,9 @@ interface Seen {
   readonly at: number;
 }
 
-type ItemRow = CollectionItem & { readonly values: readonly Seen[] };
+type EntryRow = EntryReport & { readonly values: readonly Seen[] };
 
-const itemColumns: readonly Column<ItemRow>[] = [
+const entryColumns: readonly Column<EntryRow>[] = [
   {
     name: "key",
     title: "Key",
@@ -157,13 +101,10 @@ const itemColumns: readonly Column<ItemRow>[] = [
     ),
   },
   {
-    name: "by",
-    title: "Written by",
-    by: ({ by = "" }) => by,
-    cell: ({ by }) => {
-      const { snapshot } = view.value;
-      return by === undefined ? "" : <PeerLink id={writerIn(snapshot, by)} snapshot={snapshot} />;
-    },
+    name: "expires",
+    title: "Expires",
+    by: ({ expiresAt = Number.MAX_SAFE_INTEGER }) => expiresAt,
+    cell: ({ expiresAt }) => formatDateTime(expiresAt),
   },
   {
     name: "changes",
@@ -190,78 +131,54 @@ const itemColumns: readonly Column<ItemRow>[] = [
   },
 ];
 
-/** The items of a collection by key, in pages. Changed values flash. */
-function Items({
-  collection,
-  peer,
-  picker,
-}: {
-  readonly collection: string;
-  readonly peer: string;
-  readonly picker: ComponentChildren;
-}) {
+/** The entries of a collection in the order of their keys, a page at a time. Changed values flash. */
+function Entries({ collection: { name, kind, size }, peer }: Props) {
   const prefix = useSignal("");
-  const after = useSignal("");
+  const start = useSignal("");
   const history = useRef(new Map<string, Seen[]>());
   const query = {
-    collection,
-    ...(prefix.value === "" ? {} : { prefix: prefix.value }),
-    ...(after.value === "" ? {} : { after: after.value }),
+    collection: name,
+    start: start.value,
+    ...(prefix.value !== "" && { prefix: prefix.value }),
   };
-  const section = useSection(peer, CollectionItemsSection, query, 500);
-  const reported = section.state === "ready" ? section.value : undefined;
-  const rows = (reported?.items ?? []).map((item, at) => {
-    return { ...item, values: remember(history.current, item.key ?? String(at), item.value ?? "") };
+  const section = useSection(peer, EntriesSection, query, 500);
+  const page = section.state === "ready" ? section.value : undefined;
+  const rows = (page?.entries ?? []).map((entry) => {
+    return { ...entry, values: remember(history.current, entry.key ?? "", entry.value ?? "") };
   });
   return (
-    <section class="stack" aria-labelledby="items">
+    <section class="stack" aria-labelledby="entries">
       <header class="screen-head">
-        <h2 id="items">Items</h2>
-        <div class="tools">
-          {picker}
-          <input
-            aria-label="Keys that start with"
-            placeholder="Keys that start with …"
-            value={prefix.value}
-            onInput={(event) => {
-              prefix.value = event.currentTarget.value;
-              after.value = "";
-            }}
-          />
-        </div>
+        <h2 id="entries">Entries</h2>
+        {hasKeys(kind) && kind !== "list" && (
+          <div class="tools">
+            <input
+              aria-label="Keys that start with"
+              placeholder="Keys that start with …"
+              value={prefix.value}
+              onInput={(event) => {
+                prefix.value = event.currentTarget.value;
+                start.value = "";
+              }}
+            />
+          </div>
+        )}
       </header>
       <SectionStatus section={section} />
-      {reported !== undefined && (
+      {page !== undefined && (
         <>
           <DataTable
-            name="items"
-            caption="Items"
-            columns={itemColumns}
+            name="entries"
+            caption="Table of entries"
+            columns={entryColumns}
             rows={rows}
             keyOf={({ key = "" }) => key}
           />
-          <p class="hint">
-            {formatCount(rows.length)} of {formatCount(reported.size)}, at version{" "}
-            {formatCount(reported.version)}{" "}
-            {after.value !== "" && (
-              <button type="button" onClick={() => page(after, "")}>
-                First page
-              </button>
-            )}{" "}
-            {reported.next !== undefined && (
-              <button type="button" onClick={() => page(after, reported.next ?? "")}>
-                Next page
-              </button>
-            )}
-          </p>
+          <Pager shown={rows.length} total={size} start={start} next={page.next} />
         </>
       )}
     </section>
   );
-}
-
-function page(after: { value: string }, to: string): void {
-  after.value = to;
 }
 
 /** The values of a key since the screen was opened, the newest last. */
@@ -273,73 +190,72 @@ function remember(history: Map<string, Seen[]>, key: string, value: string): rea
   return next;
 }
 
-/** A form that writes or removes an item through a writer of the collection. */
-function Edit({
-  collection,
-  writer,
-}: {
-  readonly collection: Collection;
-  readonly writer: string;
-}) {
+/** A form that sets or deletes an entry. It has only the fields that the kind of the collection has. */
+function Edit({ collection: { name, kind }, peer }: Props) {
   const key = useSignal("");
   const value = useSignal("");
-  const who = nameIn(view.value.snapshot, writer);
-  const keyed = (): { readonly key?: string } => (key.value === "" ? {} : { key: key.value });
+  const priority = useSignal("");
+  const ttl = useSignal("");
+  const keyed = (): EntryEdit => (key.value === "" ? {} : { key: key.value });
+  const filled = (): EntryEdit => ({
+    ...keyed(),
+    ...(kind !== "set" && { value: value.value }),
+    ...(priority.value !== "" && { priority: Number(priority.value) }),
+    ...(ttl.value !== "" && { ttlMs: Math.round(Number(ttl.value) * 1_000) }),
+  });
   const what = sanitize(key.value, 60) || "the value";
-  const reported = ({
-    applied,
-    version,
-  }: {
-    readonly applied: boolean;
-    readonly version: number;
-  }): string => (applied ? `done, version ${version}` : "no change");
+  const setting = kind === "set" ? "added" : `set to ${sanitize(value.value, 120)}`;
+  const expiry =
+    ttl.value === "" ? "never expires" : `expires in ${sanitize(ttl.value, 20)} seconds`;
+  const describe = ({ changed }: { readonly changed: number }): string =>
+    changed > 0 ? "done" : "no change";
   return (
     <section class="card" aria-labelledby="edit">
       <h2 id="edit">Edit</h2>
       <div class="act">
-        <label>
-          Key{" "}
-          <input
-            value={key.value}
-            onInput={(event) => {
-              key.value = event.currentTarget.value;
-            }}
-          />
-        </label>
-        <label>
-          Value{" "}
-          <input
-            class="json"
-            value={value.value}
-            onInput={(event) => {
-              value.value = event.currentTarget.value;
-            }}
-          />
-        </label>
+        {hasKeys(kind) && <Field label={kind === "list" ? "Index" : "Key"} text={key} />}
+        {kind !== "set" && <Field label="Value as JSON" text={value} class="json" />}
+        {kind === "priority-queue" && <Field label="Priority" text={priority} />}
+        <Field label="TTL in seconds" text={ttl} />
       </div>
       <div class="act">
         <ActionButton
-          peer={writer}
-          action={EditCollectionAction}
-          input={() => ({
-            collection: collection.id,
-            kind: "put" as const,
-            ...keyed(),
-            value: value.value,
-          })}
-          label="Put"
-          question={`${who} will set ${what} to ${sanitize(value.value, 120)}. Continue?`}
-          describe={reported}
+          peer={peer}
+          action={EditEntriesAction}
+          input={() => ({ collection: name, change: "set" as const, entries: [filled()] })}
+          label="Set"
+          question={`${what} will be ${setting}, and ${expiry}. No schema checks it. Continue?`}
+          describe={describe}
         />
         <ActionButton
-          peer={writer}
-          action={EditCollectionAction}
-          input={() => ({ collection: collection.id, kind: "remove" as const, ...keyed() })}
-          label="Remove"
-          question={`${who} will remove ${what}. Continue?`}
-          describe={reported}
+          peer={peer}
+          action={EditEntriesAction}
+          input={() => ({ collection: name, change: "delete" as const, entries: [keyed()] })}
+          label="Delete"
+          question={`${what} will be deleted. Continue?`}
+          describe={describe}
         />
       </div>
     </section>
+  );
+}
+
+function Field(props: {
+  readonly label: string;
+  readonly text: Signal<string>;
+  readonly class?: string;
+}) {
+  const { label, text } = props;
+  return (
+    <label>
+      {label}{" "}
+      <input
+        class={props.class}
+        value={text.value}
+        onInput={(event) => {
+          text.value = event.currentTarget.value;
+        }}
+      />
+    </label>
   );
 }

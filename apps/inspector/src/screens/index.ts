@@ -1,6 +1,6 @@
 import type { ComponentType } from "preact";
-import { Collections } from "./collections.tsx";
 import { Connect } from "./connect.tsx";
+import { Data } from "./data.tsx";
 import { Events } from "./events.tsx";
 import { Functions } from "./functions.tsx";
 import { Groups } from "./groups.tsx";
@@ -90,13 +90,13 @@ const functionsScreen: Screen = {
   component: Functions,
 };
 
-/** The collections that nodes share, their items and replicas. */
-const collectionsScreen: Screen = {
-  id: "collections",
-  title: "Collections",
+/** The data nodes, and the collections, queues, locks and schedules that they keep. */
+const dataScreen: Screen = {
+  id: "data",
+  title: "Data",
   key: "k",
   icon: "M2.5 4c0-1.2 2.5-2 5.5-2s5.5.8 5.5 2-2.5 2-5.5 2-5.5-.8-5.5-2zM2.5 4v8c0 1.2 2.5 2 5.5 2s5.5-.8 5.5-2V4M2.5 8c0 1.2 2.5 2 5.5 2s5.5-.8 5.5-2",
-  component: Collections,
+  component: Data,
 };
 
 /** All events on a timeline; recordings can be saved and opened. */
@@ -145,7 +145,7 @@ export const screens: readonly Screen[] = [
   groupsScreen,
   streamsScreen,
   functionsScreen,
-  collectionsScreen,
+  dataScreen,
   eventsScreen,
   latencyScreen,
   metricsScreen,

@@ -1,31 +1,43 @@
 import {
   ChangeQueueAction,
+  type CollectionReport,
+  type JobReport,
   JobsSection,
-  QueuesSection,
-  type ReportedJob,
-} from "@mosaik/collections";
+} from "@mosaik/keyspace";
 import { useSignal } from "@preact/signals";
 import { ActionButton } from "../parts/action-button.tsx";
 import { type Column, DataTable } from "../parts/data-table.tsx";
-import { formatClock, formatCount } from "../parts/format.ts";
+import { formatCount, formatDateTime } from "../parts/format.ts";
+import { Pager } from "../parts/pager.tsx";
 import { SectionStatus } from "../parts/states.tsx";
 import { SafeText } from "../parts/text.tsx";
 import { useSection } from "../parts/use-section.ts";
 
 const states = ["failed", "running", "waiting", "delayed", "completed"] as const;
 
-const columns: readonly Column<ReportedJob>[] = [
+const columns: readonly Column<JobReport>[] = [
   {
     name: "job",
     title: "Job",
-    by: ({ key }) => key,
-    cell: ({ key, value = "" }) => (
-      <span title={value.slice(0, 200)}>
-        <SafeText text={key} max={60} />
-      </span>
+    by: ({ id }) => id,
+    cell: ({ id }) => <SafeText text={id} max={60} />,
+  },
+  {
+    name: "value",
+    title: "Value",
+    by: ({ value = "" }) => value,
+    cell: ({ value = "–" }) => (
+      <code>
+        <SafeText text={value} max={120} />
+      </code>
     ),
   },
-  { name: "since", title: "Since", by: ({ atMs }) => atMs, cell: ({ atMs }) => formatClock(atMs) },
+  {
+    name: "since",
+    title: "Since",
+    by: ({ atMs }) => atMs,
+    cell: ({ atMs }) => formatDateTime(atMs),
+  },
   {
     name: "attempt",
     title: "Attempt",
@@ -41,13 +53,26 @@ const columns: readonly Column<ReportedJob>[] = [
   },
 ];
 
-/** The jobs of a queue by state, as one of its writers reports them, with the failed ones first. */
-export function QueueJobs({ queue, peer }: { readonly queue: string; readonly peer: string }) {
+/** The jobs of a queue by state, as a data node reports them. It opens with the failed jobs. */
+export function QueueJobs(props: {
+  readonly queue: string;
+  readonly status: NonNullable<CollectionReport["queue"]>;
+  readonly peer: string;
+}) {
+  const {
+    queue,
+    peer,
+    status: { mode, workers, counts },
+  } = props;
   const state = useSignal<(typeof states)[number]>("failed");
-  const all = useSection(peer, QueuesSection, undefined, 1_000);
-  const listed = useSection(peer, JobsSection, { queue, state: state.value }, 1_000);
-  const counts = all.state === "ready" ? all.value[queue] : undefined;
-  const change = (kind: "retry" | "pause" | "resume") => () => ({ queue, kind });
+  const start = useSignal("");
+  const listed = useSection(
+    peer,
+    JobsSection,
+    { queue, state: state.value, start: start.value },
+    1_000,
+  );
+  const change = (change: "retry" | "pause" | "resume") => () => ({ queue, change });
   return (
     <section class="stack" aria-labelledby="jobs">
       <header class="screen-head">
@@ -59,31 +84,38 @@ export function QueueJobs({ queue, peer }: { readonly queue: string; readonly pe
               value={state.value}
               onChange={({ currentTarget }) => {
                 state.value = states.find((each) => each === currentTarget.value) ?? "failed";
+                start.value = "";
               }}
             >
               {states.map((each) => (
                 <option key={each} value={each}>
-                  {each} ({formatCount(counts?.[each] ?? 0)})
+                  {each} ({formatCount(counts[each])})
                 </option>
               ))}
             </select>
           </label>
         </div>
       </header>
-      {counts !== undefined && (
-        <p class="hint">
-          The queue is {counts.mode} and has {formatCount(counts.workers)} workers.
-        </p>
-      )}
+      <p class="hint">
+        The queue is {mode} and has {formatCount(workers)} {workers === 1 ? "worker" : "workers"}.
+      </p>
       <SectionStatus section={listed} />
       {listed.state === "ready" && (
-        <DataTable
-          name="jobs"
-          caption="Jobs"
-          columns={columns}
-          rows={listed.value.jobs}
-          keyOf={({ key }) => key}
-        />
+        <>
+          <DataTable
+            name="jobs"
+            caption="Jobs"
+            columns={columns}
+            rows={listed.value.jobs}
+            keyOf={({ id }) => id}
+          />
+          <Pager
+            shown={listed.value.jobs.length}
+            total={counts[state.value]}
+            start={start}
+            next={listed.value.next}
+          />
+        </>
       )}
       <div class="act">
         <ActionButton
@@ -91,16 +123,16 @@ export function QueueJobs({ queue, peer }: { readonly queue: string; readonly pe
           action={ChangeQueueAction}
           input={change("retry")}
           label="Retry failed jobs"
-          question="Up to 1,000 failed jobs will run again, with all their attempts. Continue?"
-          describe={({ count }) => `${formatCount(count)} sent back`}
+          question="Up to 256 failed jobs will run again, with all their attempts. Continue?"
+          describe={({ changed }) => `${formatCount(changed)} sent back`}
         />
         <ActionButton
           peer={peer}
           action={ChangeQueueAction}
-          input={change(counts?.mode === "running" ? "pause" : "resume")}
-          label={counts?.mode === "running" ? "Pause" : "Resume"}
+          input={change(mode === "running" ? "pause" : "resume")}
+          label={mode === "running" ? "Pause" : "Resume"}
           question={
-            counts?.mode === "running"
+            mode === "running"
               ? "No more jobs will start until the queue is resumed. Continue?"
               : "The queue will accept and start jobs again. Continue?"
           }

@@ -1,7 +1,7 @@
-import { CollectionsSection } from "@mosaik/collections";
 import { DisappearedSection } from "@mosaik/discovery";
 import { FunctionsSection } from "@mosaik/functions";
 import { GroupsSection } from "@mosaik/groups";
+import { ClientSection, CollectionsSection, DataNodeSection } from "@mosaik/keyspace";
 import type { Schema } from "@mosaik/primitives";
 import { RetainedStreamsSection } from "@mosaik/store";
 import { StreamsSection } from "@mosaik/streams";
@@ -45,7 +45,9 @@ export const followed: readonly {
   { section: loose(DialsSection), everyMs: 3_000 },
   { section: loose(RefusalsSection), everyMs: 3_000 },
   { section: loose(ReachabilitySection), everyMs: 5_000 },
-  { section: loose(CollectionsSection), everyMs: 1_000 },
+  { section: loose(DataNodeSection), everyMs: 1_000 },
+  { section: loose(ClientSection), everyMs: 2_000 },
+  { section: CollectionsSection, everyMs: 1_000 },
   { section: loose(RetainedStreamsSection), everyMs: 5_000 },
   { section: loose(MetricsSection), everyMs: 5_000 },
   { section: loose(DisappearedSection), everyMs: 1_000 },

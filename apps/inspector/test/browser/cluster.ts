@@ -1,6 +1,7 @@
 // A network in a process of its own, for pages to look into: a seed, sensors, aggregators that agree
-// on a ledger and share a map, a recorder, a reader that is too slow. It writes a line with an invite
+// on a ledger and keep the shared data, a recorder, a reader that is too slow. It writes a line with an invite
 // once all is well; then it obeys lines: `close <name>`, `start <name>`, `start all` who are not there.
+import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
@@ -22,7 +23,6 @@ const Readings = defineStream("readings", {
 });
 const Summaries = defineStream("summaries", { schema: z.object({ mean: z.number() }) });
 const Latest = defineMap("latest", {
-  durability: "memory",
   schema: z.number(),
 });
 const Forecast = defineFunction("weather.forecast", {
@@ -30,8 +30,7 @@ const Forecast = defineFunction("weather.forecast", {
   output: z.number(),
   errors: { TooFar: z.object({ days: z.number() }) },
 });
-const Chores = defineQueue<string, void>("chores", {
-  durability: "memory",
+const Chores = defineQueue("chores", {
   schema: z.string(),
   retry: { attempts: 1 },
 });
@@ -67,6 +66,7 @@ async function start(name: string): Promise<void> {
     listen: ["127.0.0.1:0", "ws://127.0.0.1:0"],
     seeds: seed === undefined ? [] : [seed.invite()],
     diagnostics: { writeKey },
+    ...(roleOf(name) === "aggregator" && { data: "memory", founders: 3 }),
   });
   nodes.set(name, node);
   await work[roleOf(name)]?.(node, name);
@@ -86,7 +86,9 @@ const work: Readonly<Record<string, (node: Node, name: string) => Promise<void>>
   async aggregator(node, name) {
     const out = node.streams.produce(Summaries);
     const group = await node.groups.join({ ...options, machine: Ledger, storage: memoryStorage() });
-    const latest = await node.collections.writer(Latest, { ...options, storage: memoryStorage() });
+    const latest = await node.open(Latest);
+    const untilAborted = ({ signal }: { readonly signal: AbortSignal }) => once(signal, "abort");
+    node.elect("compactor", untilAborted).catch(() => {}); // it ends with the node
     const callers = new Set<string>(); // the first call of each fails: one that starts again has failures too
     node.functions.serve(Forecast, async (days, { caller }) => {
       if (!callers.has(caller.peer)) {
@@ -111,15 +113,15 @@ const work: Readonly<Record<string, (node: Node, name: string) => Promise<void>>
     });
   },
   async recorder(node) {
-    const chores = await node.collections.writer(Chores, { key: options.key });
-    await chores.when.online();
+    const chores = await node.open(Chores);
     chores.work((_, { attempt }) => {
       if (attempt === 1) throw new Error("the paint is empty");
     });
-    await chores.add("the fence", { key: "paint" });
+    await chores.add("the fence", { id: "paint" });
     void each(node.streams.consume(Summaries), () => {});
     node.streams.work(Readings, () => {}, { group: "climate" });
-    await node.collections.reader(Latest, { ...options, storage: memoryStorage() });
+    await (await node.open(Latest)).replica();
+    node.schedule("cleanup", "0 3 * * *", () => {}, { timeZone: "Europe/Berlin" }).catch(() => {});
   },
   async "slow-reader"(node) {
     const filter = { celsius: { $gt: 0 } };

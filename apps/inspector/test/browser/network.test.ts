@@ -38,7 +38,7 @@ describe("what happens in the network", () => {
   });
 
   it("a failed job is shown with its error, and completes after it was sent back", async () => {
-    const { page, faults } = await network.join("?s=collections");
+    const { page, faults } = await network.join("?s=data");
     await page.getByRole("link", { name: "chores" }).click();
     await page.getByText("Error: the paint is empty").waitFor();
     await page.getByRole("button", { name: "Retry failed jobs" }).click();
@@ -46,6 +46,25 @@ describe("what happens in the network", () => {
     await page.getByRole("status").filter({ hasText: "1 sent back" }).waitFor();
     await page.getByRole("combobox", { name: "In the state" }).selectOption("completed");
     await page.getByRole("cell", { name: "paint" }).first().waitFor();
+    expect(faults).toEqual([]);
+    await page.context().close();
+  });
+
+  it("an entry is set with a TTL, and deleted", async () => {
+    const { page, faults } = await network.join("?s=data");
+    await page.getByRole("link", { name: "latest" }).click();
+    const act = async (name: string): Promise<void> => {
+      await page.getByRole("button", { name, exact: true }).first().click();
+      await page.getByRole("dialog").getByRole("button", { name, exact: true }).click();
+    };
+    await page.getByRole("textbox", { name: "Key", exact: true }).fill("by-hand");
+    await page.getByRole("textbox", { name: "Value as JSON" }).fill("4242");
+    await page.getByRole("textbox", { name: "TTL in seconds" }).fill("3600");
+    await act("Set");
+    const row = page.getByRole("row", { name: /"by-hand" 4242 \d{4}-/ });
+    await row.waitFor();
+    await act("Delete");
+    await row.waitFor({ state: "detached" });
     expect(faults).toEqual([]);
     await page.context().close();
   });

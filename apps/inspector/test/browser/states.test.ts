@@ -14,7 +14,7 @@ const screens = [
   { letter: "n", none: "Up for" },
   { letter: "g", none: "No groups" },
   { letter: "s", none: "No streams" },
-  { letter: "k", none: "No collections" },
+  { letter: "k", none: "No data nodes" },
   { letter: "e", none: "No events" },
   { letter: "l", none: "No measurements yet" },
   { letter: "m", none: "No metrics" },

@@ -26,7 +26,7 @@ const stops: readonly Stop[] = [
     "node",
     "Signed entry",
     "summaries",
-    "collection latest",
+    "mosaik/keyspace",
     "Attempts to connect",
   ),
   at("g", "groups", "ledger", "3 of 3"),
@@ -35,8 +35,8 @@ const stops: readonly Stop[] = [
   one("readings", "stream", "climate", "drops the oldest", "left out", "celsius", "As JSON"),
   at("f", "functions", "weather.forecast", "Served by", "/s"),
   one("weather.forecast", "function", "aggregator-2", "sensor-1", "HANDLER_FAILED", "declared"),
-  at("k", "collections", "latest", "map", "identical"),
-  one("latest", "collection", "Replica", "aggregator-2", "Changes seen", "Put"),
+  at("k", "collections", "memory only", "latest", "1 failed", "compactor", "Europe/Berlin"),
+  one("latest", "collection", "aggregator-2", "Changes seen", "TTL in seconds"),
   at("e", "events", "joined the network", "Save recording"),
   at("l", "latency", "Round trip", "slow-reader"),
   at("m", "metrics", "Copy PromQL", "by node"),
@@ -66,7 +66,7 @@ describe("the tour by keyboard", () => {
   it("shows what every screen is for in full width, and axe finds nothing serious in either theme", async () => {
     const { page, faults } = await network.join();
     await page.getByTestId("verdict").filter({ hasText: "9 nodes" }).waitFor();
-    await page.getByText(/nodes, 3 groups healthy/).waitFor();
+    await page.getByText(/nodes, 2 groups healthy/).waitFor();
     const wrong: string[] = [];
     for (const { name, by, shows } of stops) {
       if ("letter" in by) {
