@@ -580,6 +580,9 @@ importers:
         specifier: workspace:^
         version: link:../zones
     devDependencies:
+      '@mosaik/testing':
+        specifier: workspace:^
+        version: link:../testing
       bittorrent-dht:
         specifier: 11.0.12
         version: 11.0.12(supports-color@10.2.2)

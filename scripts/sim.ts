@@ -1,5 +1,6 @@
 // `pnpm sim <what> …`: simulations by seed. Each has its own options; see the file's head.
 const simulations: Readonly<Record<string, string>> = {
+  data: "../packages/mosaik/test/model/main.ts",
   groups: "../packages/groups/test/sim/main.ts",
   queue: "../packages/jobs/test/simulation/main.ts",
   streams: "../packages/store/test/model/main.ts",

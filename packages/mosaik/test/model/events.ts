@@ -1,0 +1,55 @@
+/** The content of some keys, by `collection/key`. A key that has no value is `null`. */
+export type Values = Readonly<Record<string, string | number | null>>;
+
+/** One call of a program, or one attempt of a transaction, with what it saw and did. */
+export interface Operation {
+  readonly name: string;
+  readonly calledAt: number;
+  readonly returnedAt: number;
+  /** `failed`: it promised that nothing was written. `unknown`: it made no promise, or its process died. */
+  readonly outcome: "ok" | "failed" | "unknown";
+  readonly error?: string;
+  /** Values that it read, which must all have been there at one moment. */
+  readonly reads: Values;
+  /** Prefixes of which it has read every key, so that no key beside `reads` existed. */
+  readonly ranges?: readonly string[];
+  /** Values that a failed comparison has ruled out. */
+  readonly excluded?: Values;
+  /** What it wrote or tried to write. One of the values is a text that no other operation writes. */
+  readonly writes: Values;
+  /** The TTL of what it wrote. */
+  readonly ttlMs?: number;
+  /** The id of a job that it added or tried to add. */
+  readonly job?: string;
+}
+
+/** Something that a program has seen. Times are those of the one clock that the checker trusts, in milliseconds. */
+export type Event = {
+  readonly process: number;
+} /** A write begins. If its process dies, this is all that is known of it. */ & (
+  | { readonly kind: "call"; readonly id: string; readonly operation: Operation }
+  | { readonly kind: "return"; readonly id: string; readonly operation: Operation }
+  /** A lock, a leadership or a scheduled run begins. It was asked for at `askedAt`. */
+  | {
+      readonly kind: "held";
+      readonly id: string;
+      readonly name: string;
+      readonly token: number;
+      readonly askedAt: number;
+      readonly at: number;
+      /** The time of the schedule that it runs for. */
+      readonly scheduledFor?: number;
+    }
+  /** Its signal has aborted, or its holder has stopped relying on it. */
+  | { readonly kind: "ended"; readonly id: string; readonly at: number; readonly isLost: boolean }
+  /** The content of a watcher's copy or of a replica. */
+  | {
+      readonly kind: "copy";
+      readonly of: "watch" | "replica";
+      readonly version: number;
+      readonly values: Values;
+    }
+  | { readonly kind: "job-ran"; readonly job: string; readonly at: number }
+  /** Something that must never happen, such as an error that the API does not document. */
+  | { readonly kind: "violation"; readonly message: string }
+);

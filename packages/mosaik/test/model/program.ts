@@ -1,0 +1,416 @@
+import { type Clock, type Random, randomInteger, sleep } from "@mosaik/primitives";
+import { defineMap, defineQueue, isMosaikError, type Node } from "mosaik";
+import { z } from "zod";
+import type { Event, Operation, Values } from "./events.ts";
+
+/** Entries without a TTL: registers, accounts, a counter, and the last fencing token. */
+export const Book = defineMap("book", { schema: z.union([z.string(), z.number()]) });
+/** Entries with a TTL: cached texts, and seats. */
+export const Cache = defineMap("cache", { schema: z.string() });
+export const Receipts = defineQueue("receipts", { schema: z.string() });
+
+export const accounts = ["account-a", "account-b", "account-c"] as const;
+/** What an account holds before its first transfer. */
+export const openingCents = 100;
+export const seatsMax = 2;
+export const scheduleEveryMs = 2_000;
+
+export const roles = [
+  "registers",
+  "counter",
+  "transfers",
+  "seats",
+  "cache",
+  "lock",
+  "elect",
+  "schedule",
+  "watch",
+  "replica",
+  "worker",
+] as const;
+export type Role = (typeof roles)[number];
+
+/** The part of a node that the program uses. */
+export type Client = Pick<Node, "open" | "transaction" | "lock" | "elect" | "schedule">;
+
+/** What one life of a process needs. */
+export interface Setting {
+  readonly process: number;
+  readonly life: number;
+  readonly node: Client;
+  /** The timers of the process, which stop when it is paused. */
+  readonly clock: Clock;
+  readonly random: Random;
+  /** The checker's time. */
+  now(): number;
+  /** The mean pause between two operations of a role, in milliseconds. */
+  readonly pauseMs: number;
+  report(event: Event): void;
+}
+
+/** The errors after which nothing was written. */
+const refusals = ["UNAVAILABLE", "NO_QUORUM", "CONFLICT", "TIMEOUT", "LEASE_LOST", "CLOSED"];
+
+/** What an operation knows so far. The code of the operation fills it in. */
+type Draft = { -readonly [Field in keyof Operation]: Operation[Field] };
+
+/** Thrown by a transaction on purpose. */
+class ChangedMyMind extends Error {}
+
+/** An application that uses the shared data through the public API, and reports everything that it sees. */
+export class Program {
+  readonly #setting: Setting;
+  readonly #node: Client;
+  readonly #stopping = new AbortController();
+  readonly #resting = new AbortController();
+  readonly #loops: Promise<void>[] = [];
+  #count = 0;
+
+  constructor(setting: Setting, played: readonly Role[]) {
+    this.#setting = setting;
+    this.#node = setting.node;
+    const steps: Record<Role, () => Promise<unknown>> = {
+      registers: () => this.#registers(),
+      counter: () => this.#counter(),
+      transfers: () => this.#transfer(),
+      seats: () => this.#seats(),
+      cache: () => this.#cache(),
+      lock: () => this.#lock(),
+      elect: () => this.#elect(),
+      schedule: () => this.#schedule(),
+      watch: () => this.#watch(),
+      replica: () => this.#replica(),
+      worker: () => this.#work(),
+    };
+    for (const role of played) {
+      const isStanding = roles.indexOf(role) >= roles.indexOf("elect");
+      const loop = this.#repeat(
+        steps[role],
+        isStanding ? this.#stopping.signal : this.#resting.signal,
+      );
+      if (!isStanding) this.#loops.push(loop);
+    }
+  }
+
+  /** Stops writing, and resolves when the last operations have ended. Watchers, workers and leaders go on. */
+  async rest(): Promise<void> {
+    this.#resting.abort();
+    await Promise.all(this.#loops);
+  }
+
+  /** Starts nothing new. What is under way is ended by closing the node, as in a careless application. */
+  stop(): void {
+    this.#resting.abort();
+    this.#stopping.abort();
+  }
+
+  async #repeat(step: () => Promise<unknown>, until: AbortSignal): Promise<void> {
+    while (!until.aborted) {
+      await this.#pause(2 * this.#setting.pauseMs);
+      if (until.aborted) return;
+      await step().catch((error: unknown) => {
+        if (!isMosaikError(error) || !refusals.includes(error.code)) this.#unexpected(error);
+      });
+    }
+  }
+
+  async #registers(): Promise<void> {
+    const book = await this.#node.open(Book);
+    const key = `register-${this.#upTo(1)}`;
+    const name = `book/${key}`;
+    let seen: string | number | undefined;
+    await this.#record("get", {}, async (draft) => {
+      seen = await book.get(key);
+      draft.reads = { [name]: seen ?? null };
+    });
+    const value = this.#tag();
+    if (this.#chance(0.5)) {
+      // Writes that are not awaited one by one share frames, and are in flight together.
+      const values = [value, ...(this.#chance(0.3) ? [this.#tag(), this.#tag()] : [])];
+      await Promise.all(
+        values.map((one) => this.#record("set", { [name]: one }, () => book.set(key, one))),
+      );
+      return;
+    }
+    await this.#record("compareAndSet", { [name]: value }, async (draft) => {
+      const expected = { [name]: seen ?? null };
+      if (await book.compareAndSet(key, seen, value)) draft.reads = expected;
+      else Object.assign(draft, { excluded: expected, outcome: "failed" });
+    });
+  }
+
+  async #counter(): Promise<void> {
+    const book = await this.#node.open(Book);
+    await this.#record("increment", {}, async (draft) => {
+      const count = await book.increment("counter", 1);
+      draft.reads = { "book/counter": count === 1 ? null : count - 1 };
+      draft.writes = { "book/counter": count };
+    });
+  }
+
+  /** Moves money and adds a receipt, or only looks at all accounts, with pauses between the reads. */
+  #transfer(): Promise<void> {
+    const first = this.#upTo(2);
+    const [from = "", to = "", other = ""] = [0, 1, 2].map((step) => accounts[(first + step) % 3]);
+    return this.#transaction("transfer", async (tx, draft) => {
+      const book = tx.open(Book);
+      const read = async (account: string): Promise<number> => {
+        const value = await book.get(account);
+        draft.reads = { ...draft.reads, [`book/${account}`]: value ?? null };
+        if (this.#chance(0.3)) await this.#pause(200);
+        return centsOf(value ?? null);
+      };
+      const [ofFrom, ofTo] = this.#chance(0.5)
+        ? await Promise.all([read(from), read(to)])
+        : [await read(from), await read(to)];
+      if (this.#chance(0.25)) return void (await read(other));
+      const [tag, cents] = [this.#tag(), 1 + this.#upTo(20)];
+      const [paid, received] = [`${ofFrom - cents} ${tag}`, `${ofTo + cents} ${tag}`];
+      draft.writes = { [`book/${from}`]: paid, [`book/${to}`]: received };
+      draft.job = tag;
+      await book.set(from, paid);
+      await book.set(to, received);
+      await tx.open(Receipts).add(tag, { id: tag });
+      if (this.#chance(0.15)) throw new ChangedMyMind();
+    });
+  }
+
+  /** Books a seat if one is free. Only a conflict over the whole range keeps two from taking the last one. */
+  #seats(): Promise<void> {
+    return this.#transaction("seats", async (tx, draft) => {
+      const cache = tx.open(Cache);
+      const taken: Record<string, string> = {};
+      for await (const [key, value] of cache.entries({ prefix: "seat-" }))
+        taken[`cache/${key}`] = value;
+      Object.assign(draft, { reads: taken, ranges: ["cache/seat-"] });
+      await this.#pause(300);
+      if (Object.keys(taken).length >= seatsMax) return;
+      const tag = this.#tag();
+      const ttlMs = 300 + this.#upTo(1_500);
+      Object.assign(draft, { writes: { [`cache/seat-${tag}`]: tag }, ttlMs });
+      await cache.set(`seat-${tag}`, tag, { ttlMs });
+    });
+  }
+
+  async #cache(): Promise<void> {
+    const cache = await this.#node.open(Cache);
+    const key = `text-${this.#setting.process % 2}`;
+    const name = `cache/${key}`;
+    const [value, ttlMs] = [this.#tag(), this.#chance(0.3) ? 8_000 : 200 + this.#upTo(2_000)];
+    await this.#record("set with a TTL", { [name]: value }, (draft) => {
+      draft.ttlMs = ttlMs;
+      return cache.set(key, value, { ttlMs });
+    });
+    for (let reads = 0; reads < 3 && !this.#resting.signal.aborted; reads++) {
+      await this.#pause(1_500);
+      await this.#record("get", {}, async (draft) => {
+        draft.reads = { [name]: (await cache.get(key)) ?? null };
+      });
+    }
+  }
+
+  /** Holds a lock for a while, and writes under it without looking at its signal. */
+  async #lock(): Promise<void> {
+    const askedAt = this.#setting.now();
+    const lock = await this.#node.lock("door", { waitMs: 3_000 });
+    const end = this.#hold("lock", lock, askedAt);
+    await this.#pause(this.#chance(0.3) ? 7_000 : 500);
+    await this.#transaction(
+      "fenced write",
+      async (tx, draft) => {
+        const value = `${lock.token} ${this.#tag()}`;
+        draft.writes = { "book/fence": value };
+        await tx.open(Book).set("fence", value);
+      },
+      { lock },
+    );
+    end();
+    await lock.release();
+  }
+
+  #elect(): Promise<unknown> {
+    const askedAt = this.#setting.now();
+    return this.#node.elect("importer", async (leadership) => {
+      const end = this.#hold("election", leadership, askedAt);
+      // Some leaders end by themselves, and some of those by throwing.
+      const forMs = this.#chance(0.3) ? this.#upTo(3_000) : Number.POSITIVE_INFINITY;
+      await sleep(this.#setting.clock, forMs, leadership.signal).catch(() => {});
+      end();
+      if (this.#chance(0.3)) throw new ChangedMyMind();
+    });
+  }
+
+  #schedule(): Promise<void> {
+    const askedAt = this.#setting.now();
+    return this.#node.schedule("report", `*/${scheduleEveryMs / 1_000} * * * * *`, async (run) => {
+      const end = this.#hold("schedule", run, askedAt, run.at.getTime());
+      await this.#pause(600);
+      end();
+    });
+  }
+
+  async #watch(): Promise<void> {
+    const book = await this.#node.open(Book);
+    let copy = new Map<string, string | number>();
+    for await (const event of book.watch({ after: 0 })) {
+      if (event.kind === "resync") copy = new Map(event.view.entries());
+      else {
+        for (const change of event.changes) {
+          if (change.kind === "set") copy.set(change.key, change.value);
+          else this.#unexpected(`a watcher got "${change.kind}", although nothing is ever removed`);
+        }
+      }
+      this.#reportCopy("watch", event.version, copy);
+      if (this.#chance(0.05)) await this.#pause(1_000);
+    }
+  }
+
+  async #replica(): Promise<void> {
+    await using replica = await (await this.#node.open(Book)).replica();
+    this.#reportCopy("replica", replica.version, replica.entries());
+    for await (const _ of replica.changes())
+      this.#reportCopy("replica", replica.version, replica.entries());
+  }
+
+  async #work(): Promise<void> {
+    const { process, report, now, clock } = this.#setting;
+    const receipts = await this.#node.open(Receipts);
+    receipts.work((job) => report({ kind: "job-ran", process, job, at: now() }), {
+      concurrency: 4,
+    });
+    await sleep(clock, Number.POSITIVE_INFINITY, this.#stopping.signal).catch(() => {});
+  }
+
+  #reportCopy(
+    of: "watch" | "replica",
+    version: number,
+    entries: Iterable<readonly [string, string | number]>,
+  ): void {
+    const values = Object.fromEntries([...entries].map(([key, value]) => [`book/${key}`, value]));
+    this.#setting.report({ kind: "copy", process: this.#setting.process, of, version, values });
+  }
+
+  /** Reports that something exclusive is held until its signal aborts, or until the returned function is called. */
+  #hold(
+    name: string,
+    { token, signal }: { readonly token: number; readonly signal: AbortSignal },
+    askedAt: number,
+    scheduledFor?: number,
+  ): () => void {
+    const { process, report, now } = this.#setting;
+    if (signal.aborted) return () => {};
+    const id = this.#tag();
+    const extra = scheduledFor === undefined ? {} : { scheduledFor };
+    report({ kind: "held", process, id, name, token, askedAt, at: now(), ...extra });
+    const end = (): void =>
+      report({
+        kind: "ended",
+        process,
+        id,
+        at: now(),
+        isLost: isMosaikError(signal.reason, "LEASE_LOST"),
+      });
+    signal.addEventListener("abort", end);
+    return end;
+  }
+
+  /** Runs a transaction. Each attempt counts as an operation, and all but the last have promised to write nothing. */
+  async #transaction(
+    name: string,
+    body: (tx: Parameters<Parameters<Client["transaction"]>[0]>[0], draft: Draft) => Promise<void>,
+    options: Parameters<Client["transaction"]>[1] = {},
+  ): Promise<void> {
+    const calledAt = this.#setting.now();
+    let attempt: { id: string; draft: Draft } | undefined;
+    const finish = (outcome: Operation["outcome"], error?: unknown): void => {
+      if (attempt !== undefined) this.#finish(attempt.id, attempt.draft, outcome, error);
+    };
+    try {
+      await this.#node.transaction(async (tx) => {
+        finish("failed");
+        const current = { id: this.#tag(), draft: this.#draft(name, calledAt, {}) };
+        attempt = current;
+        await body(tx, current.draft);
+        this.#begin(current.id, current.draft);
+      }, options);
+      finish("ok");
+    } catch (error) {
+      finish(this.#outcomeOf(error), error);
+    }
+  }
+
+  async #record(
+    name: string,
+    writes: Values,
+    run: (draft: Draft) => Promise<unknown>,
+  ): Promise<void> {
+    const id = this.#tag();
+    const draft = this.#draft(name, this.#setting.now(), writes);
+    const running = run(draft);
+    this.#begin(id, draft);
+    try {
+      await running;
+      this.#finish(id, draft, draft.outcome === "failed" ? "failed" : "ok");
+    } catch (error) {
+      this.#finish(id, draft, this.#outcomeOf(error), error);
+    }
+  }
+
+  #draft(name: string, calledAt: number, writes: Values): Draft {
+    return { name, calledAt, returnedAt: Number.MAX_VALUE, outcome: "unknown", reads: {}, writes };
+  }
+
+  #begin(id: string, draft: Draft): void {
+    this.#setting.report({
+      kind: "call",
+      process: this.#setting.process,
+      id,
+      operation: { ...draft },
+    });
+  }
+
+  #finish(id: string, draft: Draft, outcome: Operation["outcome"], error?: unknown): void {
+    const { process, report, now } = this.#setting;
+    const code = isMosaikError(error) ? { error: error.code } : {};
+    report({
+      kind: "return",
+      process,
+      id,
+      operation: { ...draft, ...code, outcome, returnedAt: now() },
+    });
+  }
+
+  #outcomeOf(error: unknown): Operation["outcome"] {
+    if (error instanceof ChangedMyMind || (isMosaikError(error) && refusals.includes(error.code)))
+      return "failed";
+    if (!isMosaikError(error, "UNKNOWN_OUTCOME")) this.#unexpected(error);
+    return "unknown";
+  }
+
+  #unexpected(error: unknown): void {
+    const message = `unexpected: ${error instanceof Error ? error.stack : error}`;
+    this.#setting.report({ kind: "violation", process: this.#setting.process, message });
+  }
+
+  /** A text that is used once in the whole run. */
+  #tag(): string {
+    return `${this.#setting.process}.${this.#setting.life}.${++this.#count}`;
+  }
+
+  #pause(msMax: number): Promise<void> {
+    return sleep(this.#setting.clock, this.#upTo(msMax));
+  }
+
+  #upTo(max: number): number {
+    return randomInteger(this.#setting.random, 0, max);
+  }
+
+  #chance(probability: number): boolean {
+    return this.#setting.random.next() < probability;
+  }
+}
+
+/** The number at the start of the value of an account. */
+export function centsOf(value: Values[string]): number {
+  return value === null ? openingCents : Number.parseInt(String(value), 10);
+}
