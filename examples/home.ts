@@ -2,29 +2,30 @@
 import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { createInterface } from "node:readline";
-import { createNode, defineSet, stretchGroupKey } from "mosaik";
+import { createNode, defineSet } from "mosaik";
 import { z } from "zod";
 
-const ShoppingList = defineSet("shopping", { durability: "fsync", schema: z.string() });
+const ShoppingList = defineSet("shopping", { schema: z.string() });
 const [dir = "data", ...seeds] = process.argv.slice(2);
 // The first machine makes the secret of the network: copy the file to the others before they start.
 try {
   writeFileSync("secret", randomBytes(32).toString("hex"), { flag: "wx", mode: 0o600 });
 } catch {} // it is there
 const secret = readFileSync("secret", "utf8").trim();
-const node = await createNode({ network: "home", secret, dir, seeds, mdns: true });
-const list = await node.collections.writer(ShoppingList, {
-  key: stretchGroupKey(secret, node.name),
-  founders: 3, // begins with three machines, and needs two
-});
+// The three founders start the list together. From then on, two of them must be on.
+const node = await createNode({ network: "home", secret, seeds, mdns: true, dir, founders: 3 });
 console.log(`if the others do not find this machine: node home.mts data ${node.invite()}`);
-await list.when.online();
+await node.dataNode?.group.when.online(); // however long the others take
+const list = await node.open(ShoppingList);
 
 createInterface({ input: process.stdin })
-  .on("line", (line) => (line.startsWith("-") ? list.remove(line.slice(1)) : list.add(line)))
+  .on("line", (line) => {
+    const change = line.startsWith("-") ? list.delete(line.slice(1)) : list.add(line);
+    change.catch((error: Error) => console.log(error.message));
+  })
   .on("close", () => node.close());
 
-const changes = list.watch();
-const show = () => console.log(`to buy: ${[...list].sort().join(", ") || "nothing"}`);
+const copy = await list.replica();
+const show = () => console.log(`to buy: ${[...copy.values()].join(", ") || "nothing"}`);
 show();
-for await (const _ of changes) show();
+for await (const _ of copy.changes()) show();

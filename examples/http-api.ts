@@ -2,39 +2,36 @@
 import { setTimeout } from "node:timers/promises";
 import { serve } from "@hono/node-server";
 import { Hono } from "hono";
-import { createNode, defineQueue, stretchGroupKey } from "mosaik";
+import { createNode, defineQueue } from "mosaik";
 import { z } from "zod";
 
 const Order = z.object({ month: z.string() });
-const Reports = defineQueue("reports", {
-  durability: "memory",
-  schema: Order,
-  result: z.string(),
-});
+const Reports = defineQueue("reports", { schema: Order, result: z.string() });
 const [role = "api", ...seeds] = process.argv.slice(2);
-const node = await createNode({ network: "reports-api", tags: [role], seeds });
-const reports = await node.collections.writer(Reports, {
-  key: stretchGroupKey("a passphrase of your own", node.name),
-  preference: role === "worker" ? "observer" : "normal",
-});
+// The API is the data node, which keeps the queue. Workers are clients.
+const data = role === "worker" ? false : "memory";
+const node = await createNode({ network: "reports-api", tags: [role], seeds, data });
+const reports = await node.open(Reports);
 
 if (role === "worker") {
-  reports.work(async ({ month }, { signal }) => {
-    console.log(`writing the report for ${month}`);
-    await setTimeout(1_000, undefined, { signal }); // the work
-    return `the report for ${month}`;
-  });
+  reports.work(
+    async ({ month }, { signal }) => {
+      console.log(`writing the report for ${month}`);
+      await setTimeout(1_000, undefined, { signal }); // the work
+      return `the report for ${month}`;
+    },
+    { leaseMs: 3_000 }, // if this process dies, its job runs elsewhere after three seconds
+  );
 } else {
-  await reports.when.online();
   const api = new Hono();
   api.post("/reports", async (request) => {
     const order = Order.safeParse(await request.req.json().catch(() => undefined));
     if (!order.success) return request.json({ error: order.error.message }, 400);
-    const { key } = await reports.add(order.data, { key: `report-${order.data.month}` });
-    return request.json({ url: `/reports/${key}` }, 202);
+    const { id } = await reports.add(order.data, { id: `report-${order.data.month}` });
+    return request.json({ url: `/reports/${id}` }, 202);
   });
-  api.get("/reports/:key", (request) => {
-    const job = reports.get(request.req.param("key"));
+  api.get("/reports/:id", async (request) => {
+    const job = await reports.get(request.req.param("id"));
     if (job === undefined) return request.json({ error: "there is no such report" }, 404);
     return request.json({ state: job.state, result: job.result });
   });

@@ -7,10 +7,15 @@ const start = (...args: readonly string[]) => startExample(file, args);
 
 afterEach(killExamples);
 
-test("scores of several players are sorted, the best first", async () => {
+test("each player keeps the best score, and the best player comes first", async () => {
   const board = start();
   const [, invite = ""] = await board.said(/scores\.mts ann 120 (.+)\n/);
-  const players = [start("ann", "120", invite), start("bob", "150", invite)];
+  const players = [
+    start("ann", "120", invite),
+    start("ann", "90", invite),
+    start("bob", "150", invite),
+  ];
   await board.said(/^bob 150, ann 120$/m);
   for (const player of players) expect(await player.ended, player.output()).toBe(0);
+  expect(board.output()).toMatch(/bob 150, ann 120\n$/);
 });

@@ -1,29 +1,29 @@
 // scores.mts — npm install mosaik zod
-import { createNode, definePriorityQueue, lanTimings, stretchGroupKey } from "mosaik";
+import { createNode, definePriorityQueue } from "mosaik";
 import { z } from "zod";
 
 const Scores = definePriorityQueue("scores", {
-  durability: "memory",
   schema: z.object({ at: z.date() }),
   capacity: 10, // the lowest score makes room
 });
 const [player, score, ...seeds] = process.argv.slice(2);
-const node = await createNode({ network: "game", seeds });
-const scores = await node.collections.writer(Scores, {
-  key: stretchGroupKey("a passphrase of your own", node.name),
-  preference: player === undefined ? "normal" : "observer",
-  timings: lanTimings,
-});
-await scores.when.online();
+const data = player === undefined ? "memory" : false; // the board keeps the scores
+const node = await createNode({ network: "game", seeds, data });
 
 if (player === undefined) {
-  const changes = scores.watch();
+  const board = await (await node.open(Scores)).replica();
   console.log(`now run: node scores.mts ann 120 ${node.invite()}`);
-  for await (const _ of changes) {
-    const best = [...scores.entries({ reverse: true })];
+  for await (const _ of board.changes()) {
+    const best = [...board.entries({ reverse: true })];
     console.log(best.map(({ key, priority }) => `${key} ${priority}`).join(", "));
   }
 } else {
-  await scores.set(Number(score), player, { at: new Date() });
+  // If another game of this player ends at the same moment, the transaction runs again.
+  await node.transaction(async (tx) => {
+    const scores = tx.open(Scores);
+    const record = await scores.get(player);
+    if (record !== undefined && record.priority >= Number(score)) return;
+    await scores.set(Number(score), player, { at: new Date() });
+  });
   await node.close();
 }

@@ -1,26 +1,20 @@
 // settings.mts — npm install mosaik zod
-import { createNode, defineCell, lanTimings, stretchGroupKey } from "mosaik";
+import { createNode, defineCell } from "mosaik";
 import { z } from "zod";
 
 const level = z.enum(["debug", "info", "error"]);
-const LogLevel = defineCell("log-level", {
-  durability: "memory", // "fsync" and a `dir` of the node keep it over restarts of all nodes
-  schema: level,
-});
+const LogLevel = defineCell("log-level", { schema: level });
 const [command = "service", ...seeds] = process.argv.slice(2);
-const node = await createNode({ network: "settings", seeds });
-const logLevel = await node.collections.writer(LogLevel, {
-  key: stretchGroupKey("a passphrase of your own", node.name),
-  preference: command === "service" ? "normal" : "observer",
-  timings: lanTimings,
-});
-await logLevel.when.online();
+const data = command === "service" ? "memory" : false; // with `dir`, it would survive a restart
+const node = await createNode({ network: "settings", seeds, data });
+const logLevel = await node.open(LogLevel);
 
 if (command === "service") {
-  const changes = logLevel.watch();
+  const copy = await logLevel.replica();
   console.log(`now run: node settings.mts debug ${node.invite()}`);
-  for await (const _ of changes) console.log(`the log level is ${logLevel.value}`);
+  for await (const _ of copy.changes()) console.log(`the log level is ${copy.get() ?? "info"}`);
 } else {
-  await logLevel.set(level.parse(command));
+  // A forgotten "debug" would fill the disks, so it ends by itself after ten minutes.
+  await logLevel.set(level.parse(command), command === "debug" ? { ttlMs: 600_000 } : {});
   await node.close();
 }

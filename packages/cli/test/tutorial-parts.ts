@@ -11,11 +11,8 @@ export interface TutorialParts {
 type TestText = readonly [title: string, from: string, lines: string];
 
 const jobs = `
-  const key = createGroupKey();
-  const office = await one.collections.writer(Reports, { key });
-  const worker = await other.collections.writer(Reports, { key, preference: "observer" });
+  const [office, worker] = [await one.open(Reports), await other.open(Reports)];
   worker.work(async ({ month }) => \`the report for \${month}\`);
-  await office.when.online();
   const job = await office.add({ month: "May" });
   assert.equal(await office.waitFor(job), "the report for May");`;
 
@@ -42,53 +39,38 @@ const texts: Readonly<Record<string, TestText>> = {
   }`,
   ],
   home: [
-    "a machine that restarts has the list",
-    "createGroupKey",
+    "what one machine adds is on the other's list",
+    "",
     `
-  const [key, disk] = [createGroupKey(), new MemoryDisk()];
-  const storage = memoryStorage({ disk });
-  const open = () => one.collections.writer(ShoppingList, { key, storage, founders: 1 });
-  const before = await open();
-  await before.when.online();
-  await before.add("milk");
-  await before.close();
-  const after = await open();
-  await after.when.online();
-  assert.deepEqual([...after], ["milk"]);`,
+  await (await one.open(ShoppingList)).add("milk");
+  assert.equal(await (await other.open(ShoppingList)).has("milk"), true);`,
   ],
-  "http-api": ["a worker on another node runs the job", "createGroupKey", jobs],
-  "http-api-fastify": ["a worker on another node runs the job", "createGroupKey", jobs],
-  "job-queue": ["a worker on another node runs the job", "createGroupKey", jobs],
+  "http-api": ["a worker on another node runs the job", "", jobs],
+  "http-api-fastify": ["a worker on another node runs the job", "", jobs],
+  "job-queue": ["a worker on another node runs the job", "", jobs],
   leaderboard: [
     "the best score is the first",
-    "createGroupKey",
+    "",
     `
-  const scores = await one.collections.writer(Scores, { key: createGroupKey() });
-  await scores.when.online();
+  const scores = await other.open(Scores);
   for (const [player, score] of [["ann", 120], ["bob", 150]] as const)
     await scores.set(score, player, { at: new Date(0) });
-  const best = [...scores.entries({ reverse: true })];
+  const best = [...(await scores.replica()).entries({ reverse: true })];
   assert.deepEqual(best.map(({ key }) => key), ["bob", "ann"]);`,
   ],
   "live-configuration": [
     "a setting reaches the other node",
-    "createGroupKey",
+    "",
     `
-  const key = createGroupKey();
-  const service = await one.collections.writer(LogLevel, { key });
-  const command = await other.collections.writer(LogLevel, { key, preference: "observer" });
-  await service.when.online();
-  const changes = service.watch();
-  await command.set("debug");
-  for await (const _ of changes) break;
-  assert.equal(service.value, "debug");`,
+  await (await other.open(LogLevel)).set("debug");
+  assert.equal(await (await one.open(LogLevel)).get(), "debug");`,
   ],
   "nightly-job": [
     "the job runs at its time",
     "",
     `
   const at = await new Promise<Date>((resolve) => {
-    void one.schedule("cleanup", "5 * * * *", async (run) => resolve(run.at));
+    void other.schedule("cleanup", "5 * * * *", async (run) => resolve(run.at));
   });
   assert.equal(at.getMinutes(), 5);`,
   ],
@@ -120,13 +102,12 @@ const texts: Readonly<Record<string, TestText>> = {
   assert.equal(isThere(), false);`,
   ],
   "rate-limiter": [
-    "the sixth request within a minute is counted as the sixth",
-    "createGroupKey",
+    "two servers count the requests of a client together",
+    "",
     `
-  const used = await one.collections.writer(Used, { key: createGroupKey() });
-  await used.when.online();
-  for (let request = 1; request <= 6; request++) await used.update("ann", "take", 1_000);
-  assert.equal(used.get("ann")?.requests, 6);`,
+  const [here, there] = [await one.open(Requests), await other.open(Requests)];
+  assert.equal(await here.increment("ann", 1, { ttlMs: 60_000 }), 1);
+  assert.equal(await there.increment("ann", 1, { ttlMs: 60_000 }), 2);`,
   ],
   telemetry: [
     "a chart that starts later gets the history",
@@ -159,16 +140,13 @@ export function partsOf(name: string, text: string): TutorialParts {
     const used = names.filter((one) => isUsed(one, code));
     return used.length === 0 ? "" : `import { ${used.join(", ")} } from "./definitions.ts";\n`;
   };
-  const memory = lines?.includes("MemoryDisk")
-    ? 'import { MemoryDisk, memoryStorage } from "@mosaik/groups/memory";\n'
-    : "";
   const fromMosaik = from === "" ? "" : `import { ${from} } from "mosaik";\n`;
   return {
     program: `${importsFor(imports, program)}${fromDefinitions(program)}\n${program}`,
     definitions: defined === "" ? "" : `${importsFor(imports, exported, false)}\n${exported}\n`,
     test: `import assert from "node:assert/strict";
 import { test } from "node:test";
-${memory}${fromMosaik}${fromDefinitions(lines ?? "")}import { simulated } from "./simulation.ts";
+${fromMosaik}${fromDefinitions(lines ?? "")}import { simulated } from "./simulation.ts";
 
 test("${title}", () =>
   simulated(async (one, other) => {${lines?.replaceAll(/\n(?=.)/g, "\n  ")}
