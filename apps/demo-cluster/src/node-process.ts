@@ -10,6 +10,7 @@ import { Command, keyVariable, type Notice } from "./messages.ts";
 import { Partition } from "./partition.ts";
 import { Reporter } from "./reporter.ts";
 import { type Work, work } from "./roles/role.ts";
+import { dataFounders } from "./shared-data.ts";
 
 /** Leaving takes at most this long, on a busy machine too; then the process just ends. */
 const leaveTimeoutMs = 4_000;
@@ -42,6 +43,8 @@ async function run(): Promise<void> {
     seeds: values.seed,
     tags: values.tag,
     ...(values.data === undefined ? {} : { dir: values.data }),
+    // Aggregators are the data nodes. Recorders have a folder only for their identity and their history.
+    ...(role === "aggregator" ? { founders: dataFounders } : { data: false }),
     transport: partition.wrap(libp2pTransport({ listen: [values.listen, forPages] })),
     log: stderrLog(values.log),
   });

@@ -4,15 +4,13 @@ import {
   type Logger,
   type Node,
   type PeerEntry,
-  type QueueReader,
   type View,
 } from "mosaik";
 import { ClusterView } from "./cluster-view.ts";
 import { anyOf, flowOf, Statuses, Summaries, tagsOf } from "./contract.ts";
-import { readLatest } from "./latest.ts";
+import { followLatest } from "./latest.ts";
 import { joinLedger, type LedgerGroup } from "./ledger.ts";
 import { Reporter } from "./reporter.ts";
-import { type Report, readReports, type Span } from "./reports.ts";
 import { stateOf, type Total, Totals } from "./totals.ts";
 
 /** The name of the dashboard's node. */
@@ -24,8 +22,6 @@ export interface Observer {
   readonly view: ClusterView;
   /** Its own membership of the aggregators' group: an observer, with a copy of the ledger. */
   readonly ledger: LedgerGroup;
-  /** Its copy of the queue of reports. */
-  readonly reports: QueueReader<Span, Report>;
   /** Leaves the network. Idempotent. */
   close(): Promise<void>;
 }
@@ -56,10 +52,10 @@ export async function createObserver(init: {
   const ledger = await joinLedger(node, init.key, "observer");
   reporter.keeps(ledger);
   followLedger(ledger, view);
-  const latest = await readLatest(node, init.key);
-  reporter.shares(latest);
-  latest.status.subscribe(({ version, size, hash }) => view.shared({ version, size, hash }));
-  const reports = await readReports(node, init.key);
+  followLatest(node, (latest) => {
+    reporter.shares(latest);
+    view.shared(latest);
+  });
   const totals = node.views.read(Totals);
   void followTotals(totals, view);
   // Its own status needs no network to reach it.
@@ -68,7 +64,6 @@ export async function createObserver(init: {
     node,
     view,
     ledger,
-    reports,
     async close() {
       reporting[Symbol.dispose]();
       await node.close();

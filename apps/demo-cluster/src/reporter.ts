@@ -1,7 +1,8 @@
-import type { Consumer, MapReader, Node, StreamDefinition, StreamWorker, View } from "mosaik";
-import type { Catalog, CollectionStatus, PeerPredicate, SubscriptionInfo } from "mosaik/advanced";
+import type { Consumer, Node, StreamDefinition, StreamWorker, View } from "mosaik";
+import type { Catalog, PeerPredicate, SubscriptionInfo } from "mosaik/advanced";
 import { Audit, sumOf } from "./audit.ts";
-import type { Status, Summary } from "./contract.ts";
+import type { Status } from "./contract.ts";
+import type { LatestState } from "./latest.ts";
 import type { LedgerGroup } from "./ledger.ts";
 import { stateOf, type Total } from "./totals.ts";
 
@@ -37,7 +38,7 @@ export class Reporter {
   #offered = 0;
   #totals: View<Total> | undefined;
   #ledger: (() => Status["ledger"]) | undefined;
-  #latest: Pick<MapReader<string, Summary>, "status"> | undefined;
+  #latest: LatestState | undefined;
 
   constructor(node: Node) {
     this.#node = node;
@@ -60,8 +61,8 @@ export class Reporter {
     };
   }
 
-  /** Reports on the map of newest summaries from now on. */
-  shares(latest: Pick<MapReader<string, Summary>, "status">): void {
+  /** Reports this state of the map of newest summaries from now on. */
+  shares(latest: LatestState): void {
     this.#latest = latest;
   }
 
@@ -147,7 +148,7 @@ export class Reporter {
     );
     this.#lags.clear();
     const ledger = this.#ledger?.();
-    const latest = this.#latest?.status.value;
+    const latest = this.#latest;
     return {
       at: Date.now(),
       pid: process.pid,
@@ -162,7 +163,7 @@ export class Reporter {
       audit: sumOf([...this.#consumers.values()].map((audit) => audit.figures)),
       ...(this.#recorded.size === 0 ? {} : { recorded: Object.fromEntries(this.#recorded) }),
       ...(ledger === undefined ? {} : { ledger }),
-      ...(latest === undefined ? {} : { latest: shareOf(latest) }),
+      ...(latest === undefined ? {} : { latest }),
       ...(this.#totals === undefined ? {} : { totals: stateOf(this.#totals) }),
     };
   }
@@ -191,13 +192,9 @@ export class Reporter {
       for (const one of producer.consumers) facts.push(one.peer);
     }
     const ledger = this.#ledger?.();
-    facts.push(ledger?.role, ledger?.term, this.#latest?.status.value.size);
+    facts.push(ledger?.role, ledger?.term, this.#latest?.size);
     return facts;
   }
-}
-
-function shareOf({ version, size, hash }: CollectionStatus): NonNullable<Status["latest"]> {
-  return { version, size, hash };
 }
 
 function figures(stream: string, of: SubscriptionInfo): Status["outputs"][number] {

@@ -1,13 +1,5 @@
-import {
-  defineQueue,
-  type GroupKey,
-  lanTimings,
-  type Node,
-  type QueueReader,
-  type QueueWriter,
-} from "mosaik";
+import { defineQueue } from "mosaik";
 import { z } from "zod";
-import { founders } from "./ledger.ts";
 
 /** A report: the number of readings that a recorder has kept of a span of time. */
 export const Report = z.object({ recorder: z.string(), readings: z.number().int() });
@@ -20,27 +12,4 @@ export const Span = z.object({ from: z.number(), to: z.number() });
 export type Span = z.infer<typeof Span>;
 
 /** Reports to write. The aggregators order them, the recorders write them. */
-export const Reports = defineQueue("demo.reports", {
-  durability: "fsync",
-  schema: Span,
-  result: Report,
-});
-
-const shared = { founders, timings: lanTimings } as const;
-
-/** Opens the queue to order reports, or as an observer to write them. */
-export function openReports(
-  { collections }: Node,
-  key: GroupKey,
-  preference: "normal" | "observer",
-): Promise<QueueWriter<Span, Report>> {
-  return collections.writer(Reports, { ...shared, key, preference });
-}
-
-/** Opens the queue to read it. */
-export function readReports(
-  { collections }: Node,
-  key: GroupKey,
-): Promise<QueueReader<Span, Report>> {
-  return collections.reader(Reports, { ...shared, key });
-}
+export const Reports = defineQueue("demo.reports", { schema: Span, result: Report });

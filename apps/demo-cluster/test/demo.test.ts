@@ -32,6 +32,7 @@ test("the story without a terminal: all checks hold, and it ends with one line o
   expect(demo.stderr()).toContain("pass  its data flows again after its restart");
   expect(demo.stderr()).toContain("pass  another leads, and entries are committed again");
   expect(demo.stderr()).toContain("pass  no acknowledged entry of the ledger is lost");
+  expect(demo.stderr()).toContain("pass  no transaction was applied in part");
   expect(demo.stderr()).toContain("pass  it is completed exactly once");
   expect(code).toBe(0);
   expect(processesOf(demo.network)).toEqual([]);

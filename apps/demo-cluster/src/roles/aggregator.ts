@@ -1,10 +1,12 @@
-import { isMosaikError, type MapWriter, type QueueWriter } from "mosaik";
+import { isMosaikError, type Queue, type SharedMap } from "mosaik";
 import { Calibrate } from "../calibration.ts";
 import { anyOf, flowOf, Summaries, type Summary, Telemetry } from "../contract.ts";
-import { writeLatest } from "../latest.ts";
+import { takeCredit } from "../credits.ts";
+import { Latest } from "../latest.ts";
 import { joinLedger, type LedgerGroup } from "../ledger.ts";
 import { add, type Ranges } from "../ranges.ts";
-import { openReports, type Report, type Span } from "../reports.ts";
+import { type Report, Reports, type Span } from "../reports.ts";
+import { whenOpen } from "../shared-data.ts";
 import { SummaryWindow } from "../window.ts";
 import type { RoleContext, Work } from "./role.ts";
 
@@ -14,12 +16,14 @@ const windowMs = 1_000;
 const reportMs = 2_000;
 /** Readings are entered into the ledger this often. */
 const entryMs = 100;
+/** A credit is taken this often. */
+const creditMs = 250;
 /** Largest number of entries in flight; later readings are added to the next entry. */
 const entriesMax = 256;
 
 /**
- * Consumes all readings and produces a summary of each window of time. Replicates a ledger and the newest
- * summaries with the other aggregators. Orders reports, and tells sensors the time.
+ * Consumes all readings and produces a summary of each window of time. Replicates a ledger with the other
+ * aggregators, and is a data node. Shares its newest summary, takes credits, orders reports, and tells sensors the time.
  */
 export function aggregator({ node, name, reporter, key }: RoleContext): Work {
   const window = new SummaryWindow();
@@ -32,8 +36,8 @@ export function aggregator({ node, name, reporter, key }: RoleContext): Work {
   const summaries = node.streams.produce(Summaries, { allow: anyOf(flowOf(Summaries).to) });
   reporter.produces(summaries);
   void node.history.retain(Summaries, { peers: "own" });
-  let latest: MapWriter<string, Summary> | undefined;
-  let reports: QueueWriter<Span, Report> | undefined;
+  let latest: SharedMap<string, Summary> | undefined;
+  let reports: Queue<Span, Report> | undefined;
   const timers = [
     setInterval(() => {
       const summary = window.close(Date.now(), windowMs);
@@ -41,16 +45,17 @@ export function aggregator({ node, name, reporter, key }: RoleContext): Work {
       summaries.trySend(summary);
       // A failed write is not repeated: the next summary is newer.
       latest?.set(name, summary).catch(() => {});
-      // All aggregators order the same report, so one that fails does not matter: the key makes it one job.
+      // All aggregators order the same report, so one that fails does not matter: the id makes it one job.
       const to = Math.floor(Date.now() / reportMs) * reportMs;
-      reports?.add({ from: to - reportMs, to }, { key: `report ${to}` }).catch(() => {});
+      reports?.add({ from: to - reportMs, to }, { id: `report ${to}` }).catch(() => {});
     }, windowMs),
   ];
-  void writeLatest(node, key).then((opened) => {
+  whenOpen(node, Latest, (opened) => {
     latest = opened;
-    reporter.shares(opened);
+    // A transfer that fails has happened completely or not at all, which is what the story checks.
+    timers.push(setInterval(() => void takeCredit(node, name).catch(() => {}), creditMs));
   });
-  void openReports(node, key, "normal").then((opened) => {
+  whenOpen(node, Reports, (opened) => {
     reports = opened;
   });
   node.functions.serve(Calibrate, () => Date.now());

@@ -1,8 +1,9 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { anyOf, flowOf, type Reading, Summaries, type Summary, Telemetry } from "../contract.ts";
-import { readLatest } from "../latest.ts";
+import { followLatest } from "../latest.ts";
 import { joinLedger } from "../ledger.ts";
-import { openReports } from "../reports.ts";
+import { Reports } from "../reports.ts";
+import { whenOpen } from "../shared-data.ts";
 import { Totals } from "../totals.ts";
 import type { RoleContext, Work } from "./role.ts";
 
@@ -11,6 +12,8 @@ const keptMax = 10_000;
 
 /** Writing a report takes this long. */
 const writingMs = 1_500;
+/** The job of a recorder that has died runs elsewhere after this time. */
+const leaseMs = 2_000;
 
 /** Stores the newest readings, its share of the summaries, and copies of the aggregators' replicated state. Writes reports. */
 export function recorder({ node, name, reporter, key }: RoleContext): Work {
@@ -25,16 +28,19 @@ export function recorder({ node, name, reporter, key }: RoleContext): Work {
   void node.history.retain(Summaries, { peers: { produce: anyOf(flowOf(Summaries).from) } });
   reporter.folds(node.views.fold(Totals));
   void joinLedger(node, key, "observer").then((group) => reporter.keeps(group));
-  void readLatest(node, key).then((latest) => reporter.shares(latest));
-  void openReports(node, key, "observer").then((reports) =>
-    reports.work(async ({ from, to }, { progress, signal }) => {
-      progress(name);
-      await pause(writingMs, undefined, { signal });
-      return {
-        recorder: name,
-        readings: readings.filter(({ at }) => at >= from && at < to).length,
-      };
-    }),
+  followLatest(node, (latest) => reporter.shares(latest));
+  whenOpen(node, Reports, (reports) =>
+    reports.work(
+      async ({ from, to }, { progress, signal }) => {
+        progress(name);
+        await pause(writingMs, undefined, { signal });
+        return {
+          recorder: name,
+          readings: readings.filter(({ at }) => at >= from && at < to).length,
+        };
+      },
+      { leaseMs },
+    ),
   );
   return { close: () => {} };
 }

@@ -13,7 +13,7 @@ export interface RoleContext {
   readonly reporter: Reporter;
   /** The name of the node, unique among the nodes of its role. */
   readonly name: string;
-  /** The key of the aggregators' groups. */
+  /** The key of the aggregators' group. */
   readonly key: GroupKey;
 }
 

@@ -38,8 +38,8 @@ export const lateReader: Act = {
       detail: () => {
         const { view } = stage.cluster.observer;
         const node = view.nodes.get(late.state.peer);
-        const { version, size, hash } = (node && statusOf(node)?.latest) ?? {};
-        return `${size} of them, version ${version}, ${hash}; ${sinceUp(late)}`;
+        const { size, hash } = (node && statusOf(node)?.latest) ?? {};
+        return `${size} of them, ${hash}; ${sinceUp(late)}`;
       },
     });
     await stage.checks.holds({

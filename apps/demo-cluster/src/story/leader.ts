@@ -1,7 +1,10 @@
 import { isMosaikError } from "mosaik";
 import { statusOf } from "../cluster-view.ts";
+import { readBooks } from "../credits.ts";
 import { discrepancies, type LedgerGroup, type LedgerState } from "../ledger.ts";
+import { patiently } from "../shared-data.ts";
 import { type Act, memberOf, type Stage, sinceUp } from "./act.ts";
+import { poll } from "./polling.ts";
 
 /** The aggregator that leads the group, by its name. */
 function leaderOf({ cluster }: Stage): string | undefined {
@@ -71,6 +74,12 @@ export const leaderDies: Act = {
       },
       detail: () => `${leaderOf(stage)} leads ${view.ledger?.status.members.length} members`,
     });
+    using books = poll(() => readBooks(observer.node));
+    await stage.checks.holds({
+      name: "they are data nodes, and move credits in transactions",
+      targetMs: 1_000,
+      missing: () => ((books.value?.transfers ?? 0) > 0 ? [] : ["no credit was moved"]),
+    });
     const victim = memberOf(stage, leaderOf(stage) ?? "");
     const term = view.ledger?.status.term ?? 0;
     const killedAt = performance.now();
@@ -91,6 +100,20 @@ export const leaderDies: Act = {
       detail: () => `${leaderOf(stage)} after ${victim.name}, of term ${view.ledger?.status.term}`,
     });
     await compareLedger(stage);
+    const before = await patiently(() => readBooks(observer.node));
+    await stage.checks.holds({
+      name: "transactions go on without that data node",
+      since: killedAt,
+      targetMs: 3_000,
+      missing: () =>
+        (books.value?.transfers ?? 0) > before.transfers ? [] : ["nothing was moved since"],
+    });
+    const { transfers, given, taken } = books.value ?? before;
+    stage.checks.note({
+      name: "no transaction was applied in part",
+      ok: given === transfers && taken === transfers,
+      detail: `${transfers} transfers, ${given} credits given, ${taken} taken`,
+    });
     const again = await supervisor.start(victim.role, victim.name);
     const position = view.ledger?.status.applied ?? 0;
     await stage.checks.holds({

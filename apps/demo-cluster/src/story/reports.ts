@@ -1,5 +1,8 @@
 import { statusOf } from "../cluster-view.ts";
+import { Reports } from "../reports.ts";
+import { patiently } from "../shared-data.ts";
 import { type Act, memberOf, type Stage } from "./act.ts";
+import { poll } from "./polling.ts";
 
 /** Summaries of each aggregator, made after the death of a recorder, that others must have recorded. */
 const summariesMin = 2;
@@ -38,14 +41,19 @@ export const workerDies: Act = {
   optional: false,
   async play(stage) {
     const { supervisor, observer } = stage.cluster;
-    const { reports } = observer;
-    const running = () => [...reports.jobs("running")].find(({ progress }) => progress);
+    const reports = await patiently(() => observer.node.open(Reports));
+    using running = poll(async () => {
+      for await (const job of reports.jobs("running")) if (job.progress) return job;
+      return undefined;
+    });
     await stage.checks.holds({
       name: "a recorder writes a report, which is a job",
       targetMs: 2_000,
-      missing: () => (running() ? [] : ["no report is being written"]),
+      missing: () => (running.value ? [] : ["no report is being written"]),
     });
-    const { key = "", attempt = 0, progress } = running() ?? {};
+    const { id = "", attempt = 0, progress } = running.value ?? {};
+    running[Symbol.dispose]();
+    using followed = poll(() => reports.get(id));
     const victim = memberOf(stage, String(progress));
     const killedAt = performance.now();
     await supervisor.kill(victim.name);
@@ -56,7 +64,7 @@ export const workerDies: Act = {
       since: killedAt,
       targetMs: 5_000,
       missing: () => {
-        const job = reports.get(key);
+        const job = followed.value;
         const isBack = job?.state === "completed" || (job?.attempt ?? 0) > attempt;
         return isBack ? [] : [`it is ${job?.state}`];
       },
@@ -77,13 +85,13 @@ export const workerDies: Act = {
       name: "it is completed exactly once",
       targetMs: 3_000,
       missing: () => {
-        const job = reports.get(key);
+        const job = followed.value;
         if (job?.state !== "completed") return [`it is ${job?.state}`];
         const completed = job.attempt - job.losses - job.failures;
         return completed === 1 ? [] : [`it was completed ${completed} times`];
       },
       detail: () => {
-        const { attempt: last, result } = reports.get(key) ?? {};
+        const { attempt: last, result } = followed.value ?? {};
         return `by ${result?.recorder} in attempt ${last}, after ${victim.name} in attempt ${attempt}`;
       },
     });

@@ -1,0 +1,31 @@
+import { type CollectionDefinition, isMosaikError, type Node } from "mosaik";
+
+/**
+ * The data nodes that start the key space. They are named, because up to seven aggregators start at once, and a mere
+ * number of three founders is safe only for up to five.
+ */
+export const dataFounders = ["name=aggregator-1", "name=aggregator-2", "name=aggregator-3"];
+
+/** Makes a request again until the data nodes carry it out: they start together with all other nodes, and get killed. */
+export async function patiently<Result>(request: () => Promise<Result>): Promise<Result> {
+  for (;;) {
+    try {
+      return await request();
+    } catch (error) {
+      if (!isMosaikError(error) || !error.retryable) throw error;
+    }
+  }
+}
+
+/** Opens a collection or a queue as soon as the data nodes have started, and uses it unless the node closes first. */
+export function whenOpen<Handle>(
+  node: Node,
+  definition: CollectionDefinition<Handle>,
+  use: (handle: Handle) => unknown,
+): void {
+  patiently(() => node.open(definition))
+    .then(use)
+    .catch((error: unknown) => {
+      if (!node.closing.aborted) throw error;
+    });
+}
