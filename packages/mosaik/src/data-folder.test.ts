@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { ed25519 } from "@mosaik/primitives/system";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { z } from "zod";
+import { noMachine } from "./advanced.ts";
 import {
   createGroupKey,
   createNode,
@@ -19,10 +20,7 @@ import { fileStorage } from "./node/index.ts";
 import { issueRevocation } from "./tickets.ts";
 
 const Price = defineStream<number>("price");
-const Prices = defineMap("prices", {
-  durability: "fsync",
-  schema: z.number(),
-});
+const Prices = defineMap("prices", { schema: z.number() });
 const Latest = defineView("latest", {
   from: Price,
   key: () => "price",
@@ -42,6 +40,7 @@ const start = (secretKey?: Uint8Array): Promise<Node> =>
     network: "data",
     listen: ["127.0.0.1:0"],
     dir: join(dir, "new", "data"),
+    founders: 1,
     ...(secretKey && { secretKey }),
   });
 
@@ -49,7 +48,7 @@ test("a node with a folder still refuses a peer that was shut out before a resta
   const secretKey = new Uint8Array(32).fill(3);
   const authorities = [ed25519.identity(secretKey).peer];
   const options = { network: "data", listen: ["127.0.0.1:0"], authorities };
-  const open = () => createNode({ ...options, dir: join(dir, "data") });
+  const open = () => createNode({ ...options, dir: join(dir, "data"), data: false });
   const shutOut = new Uint8Array(32).fill(4);
   const before = await open();
   const { peer } = ed25519.identity(shutOut);
@@ -64,12 +63,8 @@ test("a node with a folder still refuses a peer that was shut out before a resta
 });
 
 test("a node with a folder is the same one after a restart, with its collections, history and views", async () => {
-  const open = (node: Node) =>
-    node.collections.writer(Prices, { key, founders: 1, timings: lanTimings });
   const before = await start();
-  const written = await open(before);
-  await written.when.online();
-  await written.set("nail", 3);
+  await (await before.open(Prices)).set("nail", 3);
   await before.history.retain(Price);
   const view = before.views.fold(Latest, { tuning: { snapshotWaitMs: 0 } });
   const producer = before.streams.produce(Price);
@@ -79,9 +74,7 @@ test("a node with a folder is the same one after a restart, with its collections
 
   const after = await start();
   expect(after.peer).toBe(before.peer);
-  const read = await open(after);
-  await read.when.online();
-  expect((await read.read({ consistency: "strong" })).view.get("nail")).toBe(3);
+  expect(await (await after.open(Prices)).get("nail")).toBe(3);
   const history = await after.history.retain(Price);
   expect(history.status.value).toMatchObject({ items: 1, durability: "fsync" });
   const again = after.views.fold(Latest, { tuning: { snapshotWaitMs: 0 } });
@@ -117,33 +110,32 @@ test("a folder whose key file is damaged is refused, and the file stays", async 
   expect(await readFile(file, "utf8")).toBe("garbage");
 });
 
-test("a collection on disk is refused to a node with another identity, and is there for its own", async () => {
+test("a group on disk is refused to a node with another identity, and is there for its own", async () => {
   const open = async (secretKey?: Uint8Array) => {
     const identity = secretKey && { secretKey };
     const node = await createNode({ network: "data", listen: ["127.0.0.1:0"], ...identity });
-    const storage = fileStorage(dir);
-    const options = { key, storage, founders: [node.peer], timings: lanTimings };
-    const collection = node.collections.writer(Prices, options);
-    collection.catch(() => {}); // the test awaits it later
-    return { node, collection };
+    const options = { key, storage: fileStorage(dir), founders: [node.peer], timings: lanTimings };
+    const group = node.groups.join({ ...options, machine: noMachine });
+    group.catch(() => {}); // the test awaits it later
+    return { node, group };
   };
   const secretKey = new Uint8Array(32).fill(7);
   const before = await open(secretKey);
-  const prices = await before.collection;
-  await prices.when.online();
-  await prices.set("nail", 3);
+  const group = await before.group;
+  await group.when.online();
+  const { instance } = group.status.value;
   await before.node.close();
 
   const other = await open();
-  await expect(other.collection).rejects.toMatchObject({ code: "STORAGE_FAILED" });
-  await expect(other.collection).rejects.toThrow(before.node.peer);
-  await expect(other.collection).rejects.toThrow(other.node.peer);
+  await expect(other.group).rejects.toMatchObject({ code: "STORAGE_FAILED" });
+  await expect(other.group).rejects.toThrow(before.node.peer);
+  await expect(other.group).rejects.toThrow(other.node.peer);
   await other.node.close();
 
   const after = await open(secretKey);
-  const again = await after.collection;
+  const again = await after.group;
   await again.when.online();
-  expect((await again.read({ consistency: "strong" })).view.get("nail")).toBe(3);
+  expect(again.status.value.instance).toBe(instance);
   await after.node.close();
 });
 
@@ -176,7 +168,13 @@ test.each([
     const lines: string[] = [];
     const log: Logger = { ...silentLogger, error: (line) => lines.push(line), child: () => log };
     const path = join(dir, "new", "data");
-    const node = await createNode({ network: "data", listen: ["127.0.0.1:0"], dir: path, log });
+    const node = await createNode({
+      network: "data",
+      listen: ["127.0.0.1:0"],
+      dir: path,
+      data: false,
+      log,
+    });
     await act(path);
     await expect.poll(() => lines, { timeout: 10_000 }).toHaveLength(1);
     expect(lines[0]).toContain(`the data folder ${path} was ${how} while this node runs`);

@@ -34,7 +34,7 @@ test("no callback runs in the context of a request, and each request keeps its o
   const Remote = defineFunction<string, boolean>("remote", {
     allow: { serve: () => note("rule about handlers") },
   });
-  const Mails = defineQueue("mails", { durability: "memory", schema: z.string() });
+  const Mails = defineQueue("mails", { schema: z.string() });
   const Sales = defineStream<string>("sales");
   const Count = defineView("count", {
     from: Sales,
@@ -53,24 +53,23 @@ test("no callback runs in the context of a request, and each request keeps its o
 
   // The first request creates the nodes and registers all callbacks, as lazy initialisation does.
   const { node, other, mails, tally, sales, count } = await tenant.run("first", async () => {
-    const start = (seeds: string[]): Promise<Node> =>
+    const start = (data: "memory" | false): Promise<Node> =>
       createNode({
         network: "contexts",
         listen: ["127.0.0.1:0"],
         mdns: false,
-        seeds,
+        data,
         log: createLogger(() => note("logger")),
       });
-    const node = await start([]);
-    const other = await start([]);
+    const node = await start("memory");
+    const other = await start(false);
     await node.connect(other.invite());
     node.functions.serve(Local, () => note("local handler"), {
       allow: () => note("second rule about callers"),
     });
     other.functions.serve(Remote, () => note("remote handler"));
     node.discovery.catalog.subscribe(() => note("watch listener"));
-    const mails = await node.collections.writer(Mails, { key: createGroupKey(), founders: 1 });
-    await mails.when.online();
+    const mails = await node.open(Mails);
     mails.work(() => void note("job handler"), { concurrency: 3 });
     const tally = await node.groups.join({ key: createGroupKey(), machine: Tally, founders: 1 });
     await tally.when.online();

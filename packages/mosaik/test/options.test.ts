@@ -2,19 +2,19 @@ import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { SimulatedNetwork } from "../../discovery/test/simulated-network.ts";
 import {
-  collections,
+  dataNode,
   defineProtocol,
   discovery,
   functions,
   groups,
   history,
+  keyspaceClient,
   streams,
   views,
 } from "../src/advanced.ts";
 import {
   createGroupKey,
   defineCell,
-  defineCollections,
   defineFunction,
   defineList,
   defineMachine,
@@ -29,7 +29,7 @@ import {
 } from "../src/index.ts";
 import { defineZone, zones } from "../src/zones.ts";
 
-const values = { durability: "memory", schema: z.number() } as const;
+const values = { schema: z.number() };
 const Numbers = defineStream<number>("numbers");
 const Other = defineStream<number>("other");
 const Double = defineFunction<number, number>("double");
@@ -47,7 +47,7 @@ const services = () => ({
   streams: streams(),
   functions: functions(),
   groups: groups(),
-  collections: collections(),
+  ...keyspaceClient(),
   history: history(),
   views: views(),
   zones: zones(),
@@ -60,9 +60,11 @@ function simulate(test: (network: SimulatedNetwork) => Promise<void>): Promise<v
 
 /** A node with one of everything that has methods with options. */
 async function openEverything(network: SimulatedNetwork) {
-  const node = await network.start(services());
+  const node = await network.start({
+    dataNode: dataNode({ founders: "this-node" }),
+    ...services(),
+  });
   const key = createGroupKey();
-  const open = node.collections;
   return {
     node,
     key,
@@ -72,17 +74,13 @@ async function openEverything(network: SimulatedNetwork) {
     replay: node.history.consume(Numbers),
     view: node.views.fold(Sum),
     zone: await node.zones.join(Everyone),
-    map: await open.writer(Counts, { key }),
-    set: await open.writer(defineSet("set", values), { key }),
-    list: await open.writer(defineList("list", values), { key }),
-    cell: await open.writer(defineCell("cell", values), { key }),
-    once: await open.writer(defineOnce("once", values), { key }),
-    ranking: await open.writer(definePriorityQueue("ranking", values), { key }),
-    queue: await open.writer(defineQueue("queue", values), { key }),
-    several: await open.writer(
-      defineCollections("several", { durability: "memory", collections: { counts: Counts } }),
-      { key },
-    ),
+    map: await node.open(Counts),
+    set: await node.open(defineSet("set", values)),
+    list: await node.open(defineList("list", values)),
+    cell: await node.open(defineCell("cell", values)),
+    once: await node.open(defineOnce("once", values)),
+    ranking: await node.open(definePriorityQueue("ranking", values)),
+    queue: await node.open(defineQueue("queue", values)),
   };
 }
 
@@ -112,8 +110,8 @@ const plus = <Options>(options: Options, wrong: object): Options => ({ ...option
 it("every function refuses an option that it does not have", () =>
   simulate(async (network) => {
     const everything = await openEverything(network);
-    const { node, key, producer, consumer, retained, replay, view, zone } = everything;
-    const { map, set, list, cell, once, ranking, queue, several } = everything;
+    const { node, producer, consumer, retained, replay, view, zone } = everything;
+    const { map, set, list, cell, once, ranking, queue } = everything;
     const throwing: Calls = [
       (wrong) => defineStream("a", wrong),
       (wrong) => defineStream("a", { allow: wrong }),
@@ -126,7 +124,6 @@ it("every function refuses an option that it does not have", () =>
       (wrong) => defineMachine("a", { ...machine, allow: wrong }),
       (wrong) => defineProtocol("a", wrong),
       (wrong) => defineMap("a", plus(values, wrong)),
-      (wrong) => defineMap("a", { ...values, allow: wrong }),
       (wrong) => defineSet("a", plus(values, wrong)),
       (wrong) => defineList("a", plus(values, wrong)),
       (wrong) => defineCell("a", plus(values, wrong)),
@@ -136,7 +133,6 @@ it("every function refuses an option that it does not have", () =>
       (wrong) => defineQueue("a", { ...values, retry: wrong }),
       (wrong) => defineQueue("a", { ...values, rate: wrong }),
       (wrong) => defineQueue("a", { ...values, retain: wrong }),
-      (wrong) => defineCollections("a", wrong),
 
       (wrong) => streams(wrong),
       (wrong) => streams({ tuning: wrong }),
@@ -144,7 +140,6 @@ it("every function refuses an option that it does not have", () =>
       (wrong) => functions({ tuning: wrong }),
       (wrong) => history(wrong),
       (wrong) => views(wrong),
-      (wrong) => collections(wrong),
       (wrong) => zones(wrong),
 
       (wrong) => node.streams.produce(Other, wrong),
@@ -188,15 +183,10 @@ it("every function refuses an option that it does not have", () =>
       (wrong) => zone.consume(Other, wrong),
       (wrong) => zone.serve(Double, (n) => 2 * n, wrong),
 
-      (wrong) => map.when.online(wrong),
-      (wrong) => map.when.offline(wrong),
-      (wrong) => map.when.settled(wrong),
-      (wrong) => map.when.updated(wrong),
-      (wrong) => map.when.reaches(1, wrong),
       (wrong) => map.watch(wrong),
       (wrong) => map.entries(wrong),
       (wrong) => map.keys(wrong),
-      (wrong) => map.view().values(wrong),
+      (wrong) => map.values(wrong),
       (wrong) => set.values(wrong),
       (wrong) => ranking.entries(wrong),
       (wrong) => queue.work(() => {}, wrong),
@@ -213,21 +203,18 @@ it("every function refuses an option that it does not have", () =>
       (wrong) => node.zones.join(Everyone, wrong),
       (wrong) => zone.call(Double, 1, wrong),
 
-      (wrong) => node.collections.writer(Counts, plus({ key }, wrong)),
-      (wrong) => node.collections.reader(Counts, plus({ key }, wrong)),
-      (wrong) => map.read(wrong),
-      (wrong) => map.configure({}, wrong),
+      (wrong) => node.open(Counts, wrong),
+      (wrong) => map.get("a", wrong),
+      (wrong) => map.replica(wrong),
+      (wrong) => map.increment("a", 1, wrong),
       (wrong) => map.set("a", 1, wrong),
       (wrong) => map.setMany([["a", 1]], wrong),
-      (wrong) => map.batch((to) => [to.set("a", 1)], wrong),
-      (wrong) => several.batch((to) => [to.counts.set("a", 1)], wrong),
       (wrong) => set.add(1, wrong),
       (wrong) => list.push(1, wrong),
       (wrong) => cell.set(1, wrong),
       (wrong) => once.settled(wrong),
-      (wrong) => ranking.removeRange(wrong),
+      (wrong) => ranking.deleteRange(wrong),
       (wrong) => queue.add(1, wrong),
-      (wrong) => queue.add(1, {}, wrong),
       (wrong) => queue.addMany([plus({ value: 1 }, wrong)]),
       (wrong) => queue.schedule("a", "* * * * *", 1, wrong),
       (wrong) => queue.pause(wrong),
@@ -240,7 +227,7 @@ it("every function refuses an option that it does not have", () =>
     node.functions.serve(Double, (n) => 2 * n);
     node.views.fold(OtherSum);
     await node.history.retain(Other);
-    expect([map.size, queue.size]).toEqual([0, 0]);
+    expect([await map.size(), (await queue.counts()).waiting]).toEqual([0, 0]);
   }));
 
 it("an option under the name that it has elsewhere is refused with the right name", () =>
@@ -270,25 +257,22 @@ it("an option under the name that it has elsewhere is refused with the right nam
 describe("a definition", () => {
   it("that is given one object is refused with the right call", () => {
     const define = defineMap as unknown as (options: object) => unknown;
-    expect(() => define({ name: "counts", durability: "memory", value: z.number() })).toThrow(
-      'defineMap() takes the name as its first argument: write defineMap("counts", { durability, schema })',
+    expect(() => define({ name: "counts", value: z.number() })).toThrow(
+      'defineMap() takes the name as its first argument: write defineMap("counts", { schema })',
     );
   });
 
   it("of a collection needs a schema", () => {
-    expect(() => defineMap("counts", { durability: "memory" } as never)).toThrow(
-      '`schema` of "counts" must be a schema',
-    );
+    expect(() => defineMap("counts", {} as never)).toThrow('`schema` of "counts" must be a schema');
   });
 
   it("of a map without `key` has strings as its keys", () =>
     simulate(async (network) => {
-      const node = await network.start(services());
-      const counts = await node.collections.writer(Counts, { key: createGroupKey() });
+      const { map: counts } = await openEverything(network);
       await counts.set("a", 1);
       // @ts-expect-error: the key is not a string
       await expect(counts.set(1, 1)).rejects.toThrow(/key/);
-      expect([...counts.keys()]).toEqual(["a"]);
+      expect([...(await counts.replica()).keys()]).toEqual(["a"]);
     }));
 });
 
@@ -313,7 +297,6 @@ describe("a rule of the wrong shape never means everyone", () => {
         (peers) => node.views.read(OtherSum, { peers }),
         (consume) => defineStream("a", { allow: { consume } }),
         (call) => defineFunction("a", { allow: { call } }),
-        (write) => defineMap("a", { ...values, allow: { write } }),
         (call) => defineZone("a", { join: () => true, call }),
       ];
       const rejecting: Calls = [
@@ -322,7 +305,6 @@ describe("a rule of the wrong shape never means everyone", () => {
         (allow) => node.history.retain(Other, { allow }),
         (peers) => node.history.retain(Other, { peers }),
         (allow) => node.groups.join({ key, machine: defineMachine("a", machine), allow }),
-        (allow) => node.collections.writer(Counts, { key, allow }),
       ];
       for (const shape of shapes) {
         await expectRefusals({ throwing, rejecting }, shape, /allow|peers|call/);
@@ -334,7 +316,6 @@ describe("a rule of the wrong shape never means everyone", () => {
       (allow) => defineStream("a", { allow }),
       (allow) => defineFunction("a", { allow }),
       (allow) => defineMachine("a", { ...machine, allow }),
-      (allow) => defineQueue("a", { ...values, allow }),
     ];
     const notAwaited = Promise.resolve({ call: () => false });
     for (const shape of [...shapes, false, () => false, notAwaited]) {
@@ -391,10 +372,8 @@ it("`peers` of a history applies to producers and to retaining nodes, unless it 
     ]);
   }));
 
-it("a part of defineCollections cannot have a rule of its own, which would be dropped", () => {
-  const durability = "memory";
-  const part = defineMap("part", { durability, schema: z.number(), allow: { write: () => false } });
-  expect(() => defineCollections("all", { durability, collections: { part } })).toThrow(
-    'give "allow" to defineCollections() instead',
-  );
+it("a collection refuses a rule, which nobody would enforce", () => {
+  const allow = { write: () => false };
+  expect(() => defineMap("a", plus(values, { allow }))).toThrow('has no option "allow"');
+  expect(() => defineQueue("a", plus(values, { allow }))).toThrow('has no option "allow"');
 });

@@ -1,10 +1,17 @@
 import { expect, it } from "vitest";
 import { z } from "zod";
 import { SimulatedNetwork } from "../../discovery/test/simulated-network.ts";
-import { collections, discovery, functions, groups, history, streams } from "../src/advanced.ts";
+import {
+  dataNode,
+  discovery,
+  functions,
+  groups,
+  history,
+  keyspaceClient,
+  streams,
+} from "../src/advanced.ts";
 import {
   type Consumer,
-  createGroupKey,
   createNode,
   defineFunction,
   defineMap,
@@ -13,35 +20,37 @@ import {
 
 const Ticks = defineStream<number>("ticks");
 const Double = defineFunction<number, number>("double");
-const Notes = defineMap("notes", {
-  durability: "memory",
-  schema: z.string(),
-});
+const Notes = defineMap("notes", { schema: z.string() });
 
 const services = (catalog: "full" | "partial") => ({
-  ...{ discovery: discovery({ catalog }), streams: streams(), functions: functions() },
-  ...{ groups: groups(), collections: collections(), history: history() },
+  discovery: discovery({ catalog }),
+  streams: streams(),
+  functions: functions(),
+  groups: groups(),
+  history: history(),
+  ...keyspaceClient(),
 });
 
-it("a node with a partial catalog joins the collection that exists, however slow its source is", async () => {
+it("nodes with partial catalogs find the key space that exists, however slow their source is", async () => {
   const network = new SimulatedNetwork();
   await network.run(async () => {
-    const key = createGroupKey();
+    const start = () =>
+      network.start({ ...services("partial"), dataNode: dataNode({ founders: 1 }) });
     const hub = await network.start(services("full"));
-    const [first, second] = [
-      await network.start(services("partial")),
-      await network.start(services("partial")),
-    ];
-    await (await first.collections.writer(Notes, { key })).set("first", "here");
-    await network.until(() => second.discovery.joined.value);
+    const first = await start();
+    await (await first.open(Notes)).set("first", "here");
 
+    const second = await network.start(services("partial"));
+    await network.until(() => second.discovery.joined.value);
     const cut = network.memory.partition([hub.peer], [second.peer]);
-    const notes = await second.collections.writer(Notes, { key });
-    await network.sleep(60_000);
-    expect(notes.when.online().met).toBe(false);
+    await expect(second.open(Notes)).rejects.toMatchObject({ code: "UNAVAILABLE" });
     cut[Symbol.dispose]();
-    await network.within(20_000, notes.when.online());
-    expect(notes.get("first")).toBe("here");
+    await network.sleep(20_000);
+    expect(await (await second.open(Notes)).get("first")).toBe("here");
+
+    const spare = await start();
+    await network.until(() => spare.dataNode.settled, 20_000);
+    expect(await (await spare.open(Notes)).get("first")).toBe("here");
   });
 });
 

@@ -3,14 +3,7 @@ import { createServer } from "node:net";
 import { condition, type LogFacts, type Logger } from "@mosaik/primitives";
 import { expect, test } from "vitest";
 import { z } from "zod";
-import {
-  createGroupKey,
-  createNode,
-  defineFunction,
-  defineMap,
-  defineStream,
-  type Node,
-} from "../src/index.ts";
+import { createNode, defineFunction, defineStream, type Node } from "../src/index.ts";
 
 const loopback = { network: "problems", listen: ["127.0.0.1:0"] };
 const addressOf = (node: Node) => node.addresses[0] ?? "";
@@ -104,11 +97,9 @@ test("a producer with another version of a stream is a problem of the consumer w
   await condition(reader.status, ({ problems }) => problems.length === 0);
 });
 
-test("a group whose members are not all there yet says for how many it waits", async () => {
+test("a data node whose founders are not all there yet says for how many it waits", async () => {
   const { log, lines } = warningsOf();
-  await using node = await createNode({ ...loopback, log });
-  const Names = defineMap("x", { durability: "memory", schema: z.string() });
-  await node.collections.writer(Names, { key: createGroupKey(), founders: 3 });
+  await using node = await createNode({ ...loopback, log, data: "memory", founders: 3 });
   await whenProblem(node, "group.offline");
   expect(lines).toEqual([expect.stringContaining("1 of 3 founders are present; start the other")]);
 }, 30_000);
@@ -117,7 +108,6 @@ test("misuse is a sentence that says what is allowed", async () => {
   await using node = await createNode(loopback);
   // biome-ignore lint/suspicious/noExplicitAny: programs without type checks
   const [create, any] = [createNode as any, node as any];
-  const Names = defineMap("x", { durability: "memory", schema: z.string() });
   const Double = defineFunction("double", { input: z.number(), output: z.number() });
   const mistakes: readonly (readonly [() => unknown, string])[] = [
     [
@@ -165,12 +155,8 @@ test("misuse is a sentence that says what is allowed", async () => {
       "the first argument must be a definition made by defineFunction(), got a string",
     ],
     [
-      () => any.collections.writer(Names),
-      "the second argument must be an object with the `key` of the group, got undefined",
-    ],
-    [
-      () => any.collections.writer(Names, { key: "x" }),
-      "key must be a GroupKey: createGroupKey() makes one, parseGroupKey() reads one, got a string",
+      () => any.open("x"),
+      "the first argument must be a definition made by defineMap(), got a string",
     ],
     [() => any.elect("x"), "the second argument of elect must be a function, got undefined"],
     [

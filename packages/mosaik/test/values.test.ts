@@ -3,11 +3,12 @@ import { expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
 import { SimulatedNetwork } from "../../discovery/test/simulated-network.ts";
 import {
-  collections,
+  dataNode,
   discovery,
   functions,
   groups,
   history,
+  keyspaceClient,
   streams,
   views,
 } from "../src/advanced.ts";
@@ -30,9 +31,8 @@ import { defineZone, zones } from "../src/zones.ts";
 const cents = z.number().transform((euros) => euros * 100);
 /** Its input and output have different types, so the compiler checks which one each side has. */
 const Price = z.object({ price: z.string().transform(Number).pipe(cents) });
-const durability = "memory";
 
-const start = (network: SimulatedNetwork) =>
+const start = (network: SimulatedNetwork, founders: "this-node" | "another-node") =>
   network.start({
     discovery: discovery(),
     streams: streams(),
@@ -40,7 +40,8 @@ const start = (network: SimulatedNetwork) =>
     history: history(),
     views: views(),
     groups: groups(),
-    collections: collections(),
+    dataNode: dataNode({ founders }),
+    ...keyspaceClient(),
     zones: zones(),
   });
 type TestNode = Awaited<ReturnType<typeof start>>;
@@ -49,7 +50,9 @@ function withTwoNodes(
   test: (one: TestNode, other: TestNode, network: SimulatedNetwork) => Promise<void>,
 ): Promise<void> {
   const network = new SimulatedNetwork();
-  return network.run(async () => test(await start(network), await start(network), network));
+  return network.run(async () =>
+    test(await start(network, "this-node"), await start(network, "another-node"), network),
+  );
 }
 
 async function take<Item>(items: AsyncIterable<Item>, count: number): Promise<Item[]> {
@@ -171,101 +174,76 @@ it("a machine gets commands that are converted once", () =>
   }));
 
 it("values of collections are converted once, and compareAndSet expects what was read", () =>
-  withTwoNodes(async (shop, bank, network) => {
-    const options = { key: createGroupKey(), founders: 1 };
-    const Prices = defineMap("prices", { durability, schema: cents });
-    const prices = await shop.collections.writer(Prices, options);
-    const copy = await bank.collections.reader(Prices, options);
+  withTwoNodes(async (shop, bank) => {
+    const Prices = defineMap("prices", { schema: cents });
+    const prices = await shop.open(Prices);
     await prices.setMany([
       ["nail", 5],
       ["house", 500],
     ]);
-    expect(await prices.compareAndSet("nail", 5, 6)).toMatchObject({
-      applied: false,
-      previous: 500,
-    });
-    expect((await prices.compareAndSet("house", 500, 6)).applied).toBe(false);
-    expect((await prices.compareAndSet("nail", 500, 6)).applied).toBe(true);
-    await network.sleep(5_000);
-    expect(Object.fromEntries(copy)).toEqual({ nail: 600, house: 50_000 });
+    expect(await prices.compareAndSet("nail", 5, 6)).toBe(false);
+    expect(await prices.compareAndSet("house", 500, 6)).toBe(false);
+    expect(await prices.compareAndSet("nail", 500, 6)).toBe(true);
+    await shop.transaction((tx) => tx.open(Prices).set("saw", 7));
+    const copy = await (await bank.open(Prices)).replica();
+    expect(Object.fromEntries(copy.entries())).toEqual({ nail: 600, house: 50_000, saw: 700 });
 
-    const init = { durability, schema: Price } as const;
+    const init = { schema: Price };
     const [five, six, read] = [{ price: "5" }, { price: "6" }, { price: 500 }];
-    const cell = await shop.collections.writer(defineCell("cell", init), options);
+    const cell = await shop.open(defineCell("cell", init));
     await cell.set(five);
     await cell.compareAndSet(read, six);
-    const list = await shop.collections.writer(defineList("list", init), options);
+    const list = await shop.open(defineList("list", init));
     await list.push(five);
     await list.compareAndSet(0, read, six);
-    const ranking = await shop.collections.writer(definePriorityQueue("ranking", init), options);
+    const ranking = await shop.open(definePriorityQueue("ranking", init));
     await ranking.set(1, "a", five);
     await ranking.compareAndSet("a", read, six);
-    const values = [cell.value, ...list, (await ranking.popMin()).previous?.value];
+    const values = [await cell.get(), await list.get(0), (await ranking.popMin())?.value];
     expect(values).toEqual([{ price: 600 }, { price: 600 }, { price: 600 }]);
   }));
 
 it("jobs and their results are converted once", () =>
   withTwoNodes(async (shop) => {
-    const Orders = defineQueue("orders", { durability, schema: Price, result: Price });
-    const orders = await shop.collections.writer(Orders, { key: createGroupKey(), founders: 1 });
+    const orders = await shop.open(defineQueue("orders", { schema: Price, result: Price }));
     orders.work(({ price }) => ({ price: String(price + 1) }));
     expect(await orders.waitFor(await orders.add({ price: "5" }))).toEqual({ price: 50_100 });
   }));
 
-it("keys and updates that would be converted twice are refused", () =>
+it("keys that would be converted twice are refused", () =>
   withTwoNodes(async (shop) => {
-    const options = { key: createGroupKey(), founders: 1 };
-    const ByPrice = defineMap("by-price", { durability, key: cents, schema: z.string() });
-    const byPrice = await shop.collections.writer(ByPrice, options);
-    await expect(byPrice.set(5, "nail")).rejects.toThrow("the schema converts this key");
-    const Seen = defineSet("seen", { durability, schema: cents });
-    const seen = await shop.collections.writer(Seen, options);
-    await expect(seen.add(5)).rejects.toThrow("the schema converts this key");
-
-    const updates = { raise: (price = 0, by: number) => price + by };
-    const Prices = defineMap("prices", { durability, schema: cents, updates });
-    const prices = await shop.collections.writer(Prices, options);
-    await expect(prices.set("nail", 5)).rejects.toThrow("a collection with `updates`");
-    await prices.update("nail", "raise", 100);
-    expect(() => prices.get("nail")).toThrow("a collection with `updates`");
+    const byPrice = await shop.open(defineMap("by-price", { key: cents, schema: z.string() }));
+    await expect(byPrice.set(5, "nail")).rejects.toThrow("converts");
+    const seen = await shop.open(defineSet("seen", { schema: cents }));
+    await expect(seen.add(5)).rejects.toThrow("converts");
   }));
 
 it("a value with 200 KiB of bytes is stored, and readers cannot change what was committed", () =>
   withTwoNodes(async (shop) => {
-    const options = { key: createGroupKey(), founders: 1 };
-    const schema = z.instanceof(Buffer);
-    const Photos = defineMap("photos", { durability, schema: z.object({ data: schema }) });
-    const photos = await shop.collections.writer(Photos, options);
+    const schema = z.object({ data: z.instanceof(Buffer) });
+    const photos = await shop.open(defineMap("photos", { schema }));
     const data = Buffer.alloc(200 * 1_024, 200);
     await photos.set("cat", { data });
-    expect(photos.get("cat")?.data.equals(data)).toBe(true);
-    photos.get("cat")?.data.fill(0);
-    expect((await photos.remove("cat")).previous?.data.equals(data)).toBe(true);
+    (await photos.get("cat"))?.data.fill(0);
+    expect((await photos.get("cat"))?.data.equals(data)).toBe(true);
 
-    const Raw = defineCell("raw", {
-      durability,
-      schema: z.instanceof(Uint8Array),
-      codec: rawCodec,
-    });
-    const raw = await shop.collections.writer(Raw, options);
+    const raw = await shop.open(
+      defineCell("raw", { schema: z.custom<Uint8Array>(), codec: rawCodec }),
+    );
     await raw.set(data);
-    raw.value?.fill(0);
-    expect((await raw.clear()).previous?.[0]).toBe(200);
+    (await raw.get())?.fill(0);
+    expect((await raw.get())?.[0]).toBe(200);
   }));
 
-it("changing a date, a map or bytes in a value that was read does not affect later reads", () =>
+it("changing a date, a map or bytes in a value from a replica does not affect later reads", () =>
   withTwoNodes(async (shop) => {
-    const Things = defineMap("things", { durability, schema: z.any() });
-    const things = await shop.collections.writer(Things, { key: createGroupKey(), founders: 1 });
+    const things = await shop.open(defineMap("things", { schema: z.any() }));
     const create = () => ({ at: [new Date(1)], seen: new Map(), bytes: Uint8Array.of(1) });
     await things.set("mutable", create());
-    const read = things.get("mutable");
+    const copy = await things.replica();
+    const read = copy.get("mutable");
     read.at[0].setTime(9);
     read.seen.set(1, 1);
     read.bytes.fill(9);
-    expect(things.get("mutable")).toEqual(create());
-
-    await things.set("frozen", { tags: ["a"] });
-    expect(things.get("frozen")).toBe(things.get("frozen"));
-    expect(Object.isFrozen(things.get("frozen").tags)).toBe(true);
+    expect(copy.get("mutable")).toEqual(create());
   }));

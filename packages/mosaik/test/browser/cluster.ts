@@ -3,7 +3,7 @@ import { memoryStorage } from "mosaik/advanced";
 import { Double, DoubleAtCaller, Notes, resign, Seen, Sum, Ticks, Words } from "./definitions.ts";
 
 // Three nodes of a network in a process of their own: one counts, all agree on a sum. They write a
-// line once they do: an invite and the keys of the group and of the notes. What the page says is
+// line once they do: an invite and the key of the group. All three are data nodes. What the page says is
 // echoed as the sum; they tell what they see.
 const key = createGroupKey();
 const nodes: Node[] = [];
@@ -12,6 +12,8 @@ for (const tag of ["one", "two", "three"]) {
     network: "browser",
     tags: [tag],
     listen: ["ws://127.0.0.1:0"],
+    data: "memory",
+    founders: 3,
     seeds: nodes.slice(0, 1).map((first) => first.invite()),
   });
   nodes.push(node);
@@ -52,11 +54,16 @@ first.functions.serve(DoubleAtCaller, (number, { caller, call }) =>
   call(Double, number, { peers: ({ peer }) => peer === caller.peer }),
 );
 
-const notesKey = createGroupKey();
-const notes = await first.collections.writer(Notes, { key: notesKey, storage: memoryStorage() });
-await notes.when.online();
+const notes = await first.open(Notes);
+// It answers each question of a page under a lock, which the page may hold.
 void (async () => {
-  for await (const _ of notes.watch()) for (const [key, text] of notes) tell(`${key}: ${text}`);
+  const copy = await notes.replica();
+  for await (const _ of copy.changes()) {
+    const question = copy.get("question");
+    if (question === undefined || copy.has("answer")) continue;
+    await using _lock = await first.lock("notes");
+    await notes.setIfAbsent("answer", `${question} ${await notes.get("addendum")}`);
+  }
 })();
 
 void (async () => {
@@ -72,7 +79,6 @@ void (async () => {
 const found = {
   invite: first.invite(),
   key: formatGroupKey(key),
-  notes: formatGroupKey(notesKey),
   peers: nodes.map((node) => node.peer),
 };
 process.stdout.write(`${JSON.stringify(found)}\n`);

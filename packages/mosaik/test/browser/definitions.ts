@@ -17,10 +17,7 @@ export const Seen = defineStream("seen", {
   schema: z.object({ what: z.string(), at: z.number() }),
 });
 /** Notes that pages and processes share. */
-export const Notes = defineMap("notes", {
-  durability: "memory",
-  schema: z.string(),
-});
+export const Notes = defineMap("notes", { schema: z.string() });
 /** The word at which the leader of the group goes. */
 export const resign = "the leader goes";
 

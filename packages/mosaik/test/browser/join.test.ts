@@ -1,6 +1,5 @@
 import { indexedDbStorage } from "@mosaik/groups/browser";
 import { createNode, lanTimings, type Node, parseGroupKey } from "mosaik";
-import { memoryStorage } from "mosaik/advanced";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { commands } from "vitest/browser";
 import { Double, DoubleAtCaller, Notes, resign, Seen, Sum, Ticks, Words } from "./definitions.ts";
@@ -8,7 +7,6 @@ import { Double, DoubleAtCaller, Notes, resign, Seen, Sum, Ticks, Words } from "
 interface Cluster {
   readonly invite: string;
   readonly key: string;
-  readonly notes: string;
   readonly peers: readonly string[];
 }
 
@@ -86,15 +84,25 @@ describe("a page in a network of processes", () => {
     await expect.poll(total, { timeout: 10_000 }).toBe(before + 7);
   });
 
-  it("writes to a collection, and a process has it", async () => {
-    const key = parseGroupKey(cluster.notes);
-    const notes = await page.collections.writer(Notes, { key, storage: memoryStorage() });
-    await using seen = page.streams.consume(Seen);
-    await notes.when.online();
-    await seen.when.subscribed();
-    expect(await notes.set("page", "hello")).toMatchObject({ applied: true });
-    for await (const { what } of seen) if (what === "page: hello") break;
-    await notes.close();
+  it("is a client of the data nodes: it reads, writes, watches, locks and commits", async () => {
+    expect(page.dataNode).toBeUndefined();
+    const notes = await page.open(Notes);
+    const lock = await page.lock("notes");
+    await notes.set("question", "hello");
+    await page.transaction((tx) => tx.open(Notes).set("addendum", "again"), { lock });
+    expect(await notes.get("answer")).toBeUndefined(); // the process waits for the lock
+    const changes = notes.watch({ prefix: "answer" });
+    await lock.release();
+    for await (const _ of changes) break;
+    expect(await notes.get("answer")).toBe("hello again");
+  });
+
+  it("can keep data in memory on its own, but has no folder", async () => {
+    await using alone = await createNode({ network: "alone", data: "memory" });
+    const notes = await alone.open(Notes);
+    await notes.set("page", "hello");
+    expect(await notes.get("page")).toBe("hello");
+    await expect(createNode({ network: "alone", dir: "data" })).rejects.toThrow("dir needs files");
   });
 
   it("sees within a second that another leads the group it observes", async () => {

@@ -5,14 +5,16 @@ import { z } from "zod";
 import {
   createNode,
   defineFunction,
-  defineOnce,
+  defineMachine,
   defineStream,
   parseGroupKey,
 } from "../../src/index.ts";
 
 const Greetings = defineStream<string>("greetings");
 const Greet = defineFunction("greet", { input: z.string(), output: z.string() });
-const Server = defineOnce("server", { durability: "memory", schema: z.string() });
+const machine = defineMachine("nothing", {
+  create: () => ({ apply: () => {}, query: () => {}, snapshot: () => [], restore: () => {} }),
+});
 
 const [role = "seed", ...seeds] = process.argv.slice(2);
 const secret = "d7a2ae7e412253728c0c5f8440269682";
@@ -23,11 +25,9 @@ const print = (facts: object): void => void process.stdout.write(`${JSON.stringi
 
 async function serve(): Promise<void> {
   node.functions.serve(Greet, (name) => `hello ${name}`);
-  const server = await node.collections.writer(Server, { key, founders: 2 });
+  await node.groups.join({ key, machine, founders: 2 });
   const producer = node.streams.produce(Greetings);
   setInterval(() => void producer.trySend("hello"), 100);
-  await server.when.online();
-  await server.set(node.peer);
 }
 
 /** Prints when each kind of exchange with the node that serves has worked, and when there is a direct connection. */
@@ -50,8 +50,7 @@ async function ask(): Promise<void> {
     for await (const _ of node.streams.consume(Greetings)) return;
   };
   const group = async (): Promise<void> => {
-    const server = await node.collections.writer(Server, { key, founders: 2 });
-    await server.settled();
+    await (await node.groups.join({ key, machine, founders: 2 })).when.online();
   };
   await Promise.all([
     stream().then(report("stream")),
