@@ -99,6 +99,7 @@ async function start() {
   const node = await createNode({
     network: "paths",
     seeds: [...seeds],
+    data: seeds.length === 0 && "memory",
     transport: network.transport(),
   });
   seeds.push(...node.addresses);
@@ -157,23 +158,12 @@ const leader = members.find(({ status }) => status.value.role === "leader");
 if (leader === undefined) throw new Error("the group has no leader");
 await measure("execute", "group.execute() at the leader of three members", () => leader.execute(1));
 
-const Prices = defineMap("prices", {
-  durability: "memory",
-  key: anything<string>(),
-  schema: anything<number>(),
-});
-const collectionKey = createGroupKey();
-const writer = await a.collections.writer(Prices, { ...common, key: collectionKey });
-await writer.when.online();
-const reader = await b.collections.reader(Prices, {
-  ...common,
-  storage: memoryStorage(),
-  key: collectionKey,
-});
-await reader.when.online();
+const Prices = defineMap("prices", { schema: anything<number>() });
+const [writer, reader] = await Promise.all([b.open(Prices), c.open(Prices)]);
 const changes = reader.watch()[Symbol.asyncIterator]();
+await reader.size(); // by now the watch has reached the data node
 let price = 0;
-await measure("map.set", "map.set() to a watcher on another node", async () => {
+await measure("map.set", "map.set() of a client to a watcher on another client", async () => {
   const next = changes.next();
   await writer.set("apple", ++price);
   await next;

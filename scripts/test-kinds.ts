@@ -27,7 +27,7 @@ export const longTests: readonly string[] = globSync(
     "packages/jobs/test/{processes,simulation}/*.test.ts",
     "packages/discovery/test/simulation/{admission,clocks,large,many-offers}.test.ts",
     "packages/functions/test/simulation/at-most-once.test.ts",
-    "packages/groups/test/{elections-faults,zones}.test.ts",
+    "packages/groups/test/zones.test.ts",
     "packages/streams/test/{tree,processes/tree}.test.ts",
     // an upgrade of real processes, and the build of the site
     "tooling/release/upgrade/upgrade.test.ts",

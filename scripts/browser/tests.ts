@@ -14,6 +14,7 @@ const ofBrowsers = [
   "packages/functions/test/calls.test.ts",
   "packages/zones/test/zones.test.ts",
   "packages/groups/test/basics.test.ts",
+  "packages/keyspace/test/client.test.ts",
   "packages/collections/test/map.test.ts",
   "packages/store/test/replay/replay.test.ts",
 ];
@@ -24,7 +25,7 @@ const ofBrowsers = [
  * what reads files, or starts processes.
  */
 const unchanged = [
-  "packages/{transport,discovery,streams,functions,zones,groups,collections,store}/src/**/*.test.ts",
+  "packages/{transport,discovery,streams,functions,zones,groups,keyspace,collections,store}/src/**/*.test.ts",
   "packages/transport/test/{conformance-memory,diagnostics,memory-simulation,move}.test.ts",
   "packages/discovery/test/simulation/{hostile,scenarios}.test.ts",
   "packages/streams/test/*.test.ts",

@@ -25,10 +25,10 @@ describe("bundled for browsers", () => {
     ["@mosaik/storage", 2],
     ["@mosaik/storage/browser", 2],
     ["@mosaik/storage/memory", 4],
-    ["@mosaik/store", 73],
+    ["@mosaik/store", 77],
     ["@mosaik/store/browser", 9],
-    ["mosaik", 410],
-    ["mosaik/advanced", 395],
+    ["mosaik", 445],
+    ["mosaik/advanced", 430],
   ])("%s asks for nothing of Node, and is below %i kB compressed", async (entry, kilobytes) => {
     const { ofNode, gzipped } = await bundle(entry);
     expect(ofNode).toEqual([]);
@@ -47,6 +47,17 @@ describe("bundled for browsers", () => {
     const { gzipped, later } = await firstLoad(config, isLater);
     expect(later.map((module) => basename(module))).toEqual(["circuits.ts"]);
     expect(gzipped).toBeLessThan(231_000);
+  });
+
+  it("a page that is a client of the key space has no code of groups or data nodes", async () => {
+    const { ofNode, modules, gzipped } = await bundle(
+      join(import.meta.dirname, "src/data-client.ts"),
+    );
+    expect(ofNode).toEqual([]);
+    expect(modules.filter((path) => path.endsWith("/client/client.ts"))).toHaveLength(1);
+    const ofDataNodes = /\/packages\/(groups\/|keyspace\/src\/(data-node|state)\/)/;
+    expect(modules.filter((path) => ofDataNodes.test(path))).toEqual([]);
+    expect(gzipped).toBeLessThan(250_000);
   });
 
   it("the inspector loads less than 284 kB compressed before it shows a network", async () => {

@@ -104,9 +104,9 @@ test.skipIf(executablePath === undefined)(
 );
 
 test.each([
-  ["leader election", /groups|elections/],
+  ["leader election", /locks|keyspace/],
   ["pub/sub", /streams|index/],
-  ["job queue", /job-queue|collections/],
+  ["job queue", /job-queue|jobs/],
   ["service discovery", /functions|presence|discovery|index/],
 ])("the search finds %s", async (query, expected) => {
   const [file = ""] = globSync("assets/chunks/@localSearchIndexroot.*.js", { cwd: folder });

@@ -9,6 +9,8 @@ export interface Bundle {
   readonly ofNode: readonly string[];
   /** Compressed size of all its minified code, lazily loaded parts included; bytes. */
   readonly gzipped: number;
+  /** The paths of the modules of which code is left in the bundle. */
+  readonly modules: readonly string[];
 }
 
 const virtual = "\0entry";
@@ -28,7 +30,10 @@ export async function bundle(entry: string): Promise<Bundle> {
   const built = await build(configOf(entry, watch));
   if (!("output" in built)) throw new Error("vite built something else");
   const code = built.output.map((part) => (part.type === "chunk" ? part.code : ""));
-  return { ofNode: [...ofNode], gzipped: gzipSync(code.join("\n")).byteLength };
+  const modules = built.output
+    .flatMap((part) => (part.type === "chunk" ? Object.entries(part.modules) : []))
+    .flatMap(([path, { renderedLength }]) => (renderedLength > 0 ? [path] : []));
+  return { ofNode: [...ofNode], modules, gzipped: gzipSync(code.join("\n")).byteLength };
 }
 
 /** The configuration of Vite for a page with all that a module exports. */

@@ -4,14 +4,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import {
-  createGroupKey,
-  createNode,
-  defineFunction,
-  defineMap,
-  defineStream,
-  MosaikError,
-} from "mosaik";
+import { createNode, defineFunction, defineMap, defineStream, MosaikError } from "mosaik";
 import { serveHealth } from "mosaik/operations";
 import { z } from "zod";
 
@@ -19,7 +12,7 @@ const Upload = z.object({ at: z.date(), data: z.instanceof(Buffer), tags: z.set(
 const Echo = defineFunction("echo", { input: Upload, output: Upload });
 const Tenant = defineFunction("tenant", { input: z.null(), output: z.string().optional() });
 const Words = defineStream("words", { schema: z.object({ word: z.string() }) });
-const Stock = defineMap("stock", { schema: z.number(), durability: "fsync" });
+const Stock = defineMap("stock", { schema: z.number() });
 
 /** Starts three nodes, uses them, and describes what arrived. */
 export async function runScenario(): Promise<string> {
@@ -54,16 +47,15 @@ export async function runScenario(): Promise<string> {
     await server.streams.produce(Words).send({ word: "hello" });
     const item = await words.receive();
 
-    const stock = await server.collections.writer(Stock, { key: createGroupKey(), founders: 1 });
-    await stock.when.online();
-    await stock.set("nails", 7);
+    const stock = await byWebSocket.open(Stock);
+    await server.transaction((tx) => tx.open(Stock).set("nails", 7));
 
     // This error comes from code that is loaded on first use.
     const refusal = await createNode({ network, dir }).catch((error: unknown) => error);
     if (!(refusal instanceof MosaikError))
       throw new Error(`expected a MosaikError, got ${refusal}`);
 
-    return `${at.getUTCFullYear()} ${data.toString()} ${tags.has("tag")} ${item?.word} ${stock.get("nails")}`;
+    return `${at.getUTCFullYear()} ${data.toString()} ${tags.has("tag")} ${item?.word} ${await stock.get("nails")}`;
   } finally {
     await health.close();
     await Promise.all([byWebSocket.close(), byMdns.close(), server.close()]);

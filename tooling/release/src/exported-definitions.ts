@@ -4,7 +4,6 @@ import {
   createGroupKey,
   createNode,
   defineCell,
-  defineCollections,
   defineFunction,
   defineList,
   defineMachine,
@@ -22,12 +21,9 @@ import { jwtTickets } from "mosaik/tickets";
 import { defineZone, zones } from "mosaik/zones";
 import { z } from "zod";
 
-const numbers = { durability: "memory", schema: z.number() } as const;
+const numbers = { schema: z.number() };
 
-export const Prices = defineMap("prices", {
-  ...numbers,
-  updates: { raise: (price = 0, by: number) => price + by },
-});
+export const Prices = defineMap("prices", numbers);
 export const Stock = defineMap("stock", numbers);
 export const Tags = defineSet("tags", numbers);
 export const Log = defineList("log", numbers);
@@ -35,10 +31,6 @@ export const Limit = defineCell("limit", numbers);
 export const Owner = defineOnce("owner", numbers);
 export const Ranking = definePriorityQueue("ranking", numbers);
 export const Mails = defineQueue("mails", numbers);
-export const Shop = defineCollections("shop", {
-  durability: "memory",
-  collections: { stock: Stock, log: Log },
-});
 export const Sales = defineStream("sales", { schema: z.object({ cents: z.number() }) });
 export const Total = defineView("total", {
   from: Sales,
@@ -66,8 +58,8 @@ export const timings = lanTimings;
 export async function start() {
   const key = createGroupKey();
   const node = await createNode({ network: "shop", services: { zones: zones() } });
-  const mails = await node.collections.writer(Mails, { key });
-  const prices = await node.collections.writer(Prices, { key });
+  const mails = await node.open(Mails);
+  const prices = await node.open(Prices);
   const group = await node.groups.join({ key, machine: Echo });
   const producer = node.streams.produce(Sales);
   return {
@@ -89,9 +81,21 @@ export async function start() {
     group,
     answer: await group.query("?"),
     prices,
-    read: await prices.read(),
+    replica: await prices.replica(),
     changes: prices.watch(),
-    shop: await node.collections.writer(Shop, { key }),
+    tags: await node.open(Tags),
+    log: await node.open(Log),
+    limit: await node.open(Limit),
+    owner: await node.open(Owner),
+    ranking: await node.open(Ranking),
+    inTransaction: await node.transaction((tx) => ({
+      stock: tx.open(Stock),
+      mails: tx.open(Mails),
+    })),
+    collections: await node.data.list(),
+    lock: await node.lock("shop"),
+    schedules: await node.schedule.list(),
+    dataNode: node.dataNode,
     mails,
     job: await mails.add(1),
     jobs: mails.watch(),

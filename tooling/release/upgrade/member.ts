@@ -3,7 +3,6 @@
 import {
   createNode,
   defineCell,
-  defineCollections,
   defineList,
   defineMachine,
   defineMap,
@@ -45,26 +44,12 @@ export type Notice =
       readonly collections: Readonly<Record<string, readonly string[]>> | string;
     };
 
-const durability = "fsync";
 const value = z.string();
-const parts = {
-  map: defineMap("map", { durability, key: value, schema: z.number() }),
-  set: defineSet("set", { durability, schema: value }),
-  list: defineList("list", { durability, schema: value }),
-  queue: definePriorityQueue("queue", { durability, key: value, schema: z.number() }),
-  cell: defineCell("cell", {
-    durability,
-    schema: z.record(z.string(), z.number()),
-    updates: {
-      raise: (last: Record<string, number> = {}, [writer, number]: [string, number]) => ({
-        ...last,
-        [writer]: number,
-      }),
-    },
-  }),
-};
-const All = defineCollections("all", { durability, collections: parts });
-const Alone = defineMap("alone", { durability, key: value, schema: z.number() });
+const Items = defineMap("map", { schema: z.number() });
+const Members = defineSet("set", { schema: value });
+const Log = defineList("list", { schema: value });
+const Ranking = definePriorityQueue("queue", { schema: z.number() });
+const Last = defineCell("cell", { schema: z.record(z.string(), z.number()) });
 const Written = defineMachine("written", {
   command: value,
   create: () => {
@@ -101,6 +86,7 @@ const node = await createNode({
   network: "upgraded",
   secret,
   dir,
+  founders: 3,
   listen: [`127.0.0.1:${port}`],
   seeds,
 });
@@ -110,30 +96,33 @@ await node.history.retain(Tick, { items: 100_000 });
 const history = node.history.consume(Tick, { start: "first", own: false });
 const replayed = new Set<string>();
 const view = node.views.fold(Ticks);
-const options = { key, founders: 3, timings: lanTimings };
-const [{ collections }, alone, written] = await Promise.all([
-  node.collections.writer(All, options),
-  node.collections.writer(Alone, options),
-  node.groups.join({ ...options, machine: Written }),
+const written = await node.groups.join({ key, founders: 3, timings: lanTimings, machine: Written });
+await node.dataNode?.group.when.online();
+const [map, set, list, queue, cell] = await Promise.all([
+  node.open(Items),
+  node.open(Members),
+  node.open(Log),
+  node.open(Ranking),
+  node.open(Last),
 ]);
-const groups = [collections.map, alone, written];
-const tellStatus = (): void =>
-  say({
-    kind: "status",
-    isSettled: groups.every(({ status }) => status.value.settled),
-    level: written.status.value.version,
-  });
-for (const { status } of groups) status.subscribe(tellStatus);
+// As a readiness probe does.
+setInterval(() => {
+  const isSettled = node.groups.settled && node.dataNode?.settled === true;
+  say({ kind: "status", isSettled, level: written.status.value.version });
+}, 20);
 
 const ending = new AbortController();
 const { signal } = ending;
 const write: Record<string, (item: string, number: number) => Promise<unknown>> = {
-  map: (item, number) => collections.map.set(item, number),
-  set: (item) => collections.set.add(item),
-  list: (item) => collections.list.push(item),
-  queue: (item, number) => collections.queue.set(number, item, number),
-  cell: (_, number) => collections.cell.update("raise", [name, number]),
-  alone: (item, number) => alone.set(item, number),
+  map: (item, number) => map.set(item, number),
+  set: (item) => set.add(item),
+  list: (item) => list.push(item),
+  queue: (item, number) => queue.set(number, item, number),
+  cell: (_, number) =>
+    node.transaction(async (tx) => {
+      const last = tx.open(Last);
+      await last.set({ ...(await last.get()), [name]: number });
+    }),
   machine: (item) => written.execute(item),
 };
 const writing = [...Object.keys(write).map(writeTo), tick()];
@@ -179,17 +168,20 @@ async function replay(): Promise<void> {
   for await (const { from, number } of history) replayed.add(`${from}:${number}`);
 }
 
+async function all<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
+  const found: Item[] = [];
+  for await (const item of items) found.push(item);
+  return found;
+}
+
 async function contents(): Promise<Record<string, string[]>> {
-  const strong = { consistency: "strong" } as const;
-  await collections.map.read(strong); // and with it all that share its group
   return {
-    map: [...collections.map].map(([item]) => item),
-    set: [...collections.set],
-    list: [...collections.list],
-    queue: [...collections.queue].map(({ key: item }) => item),
-    cell: Object.entries(collections.cell.value ?? {}).map(([writer, last]) => `${writer}:${last}`),
-    alone: [...(await alone.read(strong)).view].map(([item]) => item),
-    machine: (await written.query("all", strong)).value,
+    map: await all(map.keys()),
+    set: await all(set.values()),
+    list: await all(list.values()),
+    queue: (await all(queue.entries())).map(({ key: item }) => item),
+    cell: Object.entries((await cell.get()) ?? {}).map(([writer, last]) => `${writer}:${last}`),
+    machine: (await written.query("all", { consistency: "strong" })).value,
     stream: [...replayed],
     view: [...view.entries()].map(([from, last]) => `${from}:${last}`),
   };

@@ -22,14 +22,23 @@ function pagesOf(folder: string): { text: string; link: string }[] {
   return [...new Map(pages.map((page) => [page.link, page])).values()];
 }
 
-const packages = ["mosaik", "streams", "functions", "collections", "groups", "store"];
+const packages = [
+  "mosaik",
+  "streams",
+  "functions",
+  "collections",
+  "jobs",
+  "keyspace",
+  "groups",
+  "store",
+];
 const more = ["discovery", "transport", "storage", "primitives", "testing", "cli"];
 
 // biome-ignore lint/style/noDefaultExport: VitePress reads it
 export default defineConfig({
   title: "mosaik",
   description:
-    "Pub/sub, calls, job queues and replicated state for TypeScript processes that find each other",
+    "Pub/sub, calls, job queues and shared data for TypeScript processes that find each other",
   srcDir: "../../docs",
   srcExclude: ["texts/**", "reference/generated/{errors,metrics}.md"],
   rewrites: {

@@ -34,6 +34,12 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/groups/src/raft/": ["@mosaik/primitives"],
   "packages/groups/src/storage/records.ts": ["@mosaik/primitives"],
   "packages/groups/src/storage/recovery.ts": ["@mosaik/primitives"],
+  "packages/keyspace/src/kinds/": ["@mosaik/primitives", "valibot"],
+  "packages/keyspace/src/state/": [
+    "@mosaik/primitives",
+    "@mosaik/primitives/sorted-tree",
+    "valibot",
+  ],
   "packages/operations/src/connectivity.ts": ["@mosaik/primitives"],
   "packages/operations/src/health/": [],
   "packages/store/src/frames.ts": ["@mosaik/streams/advanced", "@mosaik/transport/advanced"],
@@ -98,7 +104,6 @@ export const adapters: readonly string[] = [
 
 /** Code that may choose adapters, as defaults for instance. All other code takes ports as parameters. */
 export const choosers: readonly string[] = [
-  "packages/groups/src/elections.ts",
   "packages/groups/src/service.ts",
   "packages/groups/src/snapshot.ts",
   "packages/mosaik/",
