@@ -1,7 +1,7 @@
 import type { Infer } from "@mosaik/primitives";
 import { decodeKey, encodeKey } from "../encoding/key-format.ts";
 import { decodeJob, idInIndex, indexPrefixes } from "../kinds/queue/layout.ts";
-import { listJobs, removeJobs, retryJobs, setQueueMode } from "../kinds/queue/operations.ts";
+import { readJobPage, removeJobs, retryJobs, setQueueMode } from "../kinds/queue/operations.ts";
 import { type Call, call } from "../operation.ts";
 import type { KeyspaceMachine } from "../state/machine.ts";
 import { prefixRange, take } from "../table.ts";
@@ -23,7 +23,7 @@ export function describeJobs(
   const { store, head } = machine;
   const context = { now: head.now, collections: () => store.list(), has: store.has.bind(store) };
   const request = { state, start, limit: Math.min(limit, jobsPerPage) };
-  const page = listJobs.run(machine.view(queue), request, context, queue);
+  const page = readJobPage.run(machine.view(queue), request, context, queue);
   const jobs = page.jobs.map(({ id, record, value }): JobReport => {
     const { priority, attempt, failures, losses, atMs, error } = decodeJob(record);
     const facts = { state, priority, attempt, failures, losses, atMs, error };
