@@ -171,7 +171,7 @@ export class SharedCell<Value = unknown, Input = Value> extends CellHandle<Value
     this.#parts = parts;
   }
 
-  /** Yields every change from this call on, as `watch` of a map does. */
+  /** Yields every change once and in order, as `watch` of a map does. */
   watch(options?: WatchOptions): ChangeStream<WatchEvent<CellView<Value>, CellChange<Value>>> {
     checkOptions("watch()", options, watchOptions);
     return watchCollection(this.#client, this.#parts.collection, this.#parts.tracking, options);

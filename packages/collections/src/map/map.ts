@@ -370,8 +370,11 @@ export class SharedMap<
   }
 
   /**
-   * Yields every change from this call on, once and in order, with the changes of one write in one event. If changes
-   * were missed, a `resync` with the whole content takes their place. With `after: 0` it begins with such a `resync`.
+   * Yields every change once and in order, with the changes of one write in one event. If changes were missed, a
+   * `resync` with the whole content takes their place.
+   *
+   * It starts when its request reaches a data node, which is before any later write of this node does. To miss no write
+   * of other nodes either, pass the `version` of a replica as `after`, or 0 to begin with a `resync`.
    *
    * It waits while the data nodes are away, and ends when you leave the loop, the signal aborts or the node closes.
    *

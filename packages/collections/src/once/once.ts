@@ -117,7 +117,7 @@ export class SharedOnce<Value = unknown, Input = Value> extends OnceHandle<Value
     throw new MosaikError("CLOSED", `the node was closed before "${this.name}" had a value`);
   }
 
-  /** Yields every change from this call on, as `watch` of a map does. */
+  /** Yields every change once and in order, as `watch` of a map does. */
   watch(options?: WatchOptions): ChangeStream<WatchEvent<CellView<Value>, CellChange<Value>>> {
     checkOptions("watch()", options, watchOptions);
     return watchCollection(this.#client, this.#parts.collection, this.#parts.tracking, options);

@@ -190,7 +190,7 @@ export class SharedSet<Value extends CollectionKey = string> extends SetHandle<V
     this.#members = members;
   }
 
-  /** Yields every change from this call on, as `watch` of a map does. `prefix` selects the members that begin with it. */
+  /** Yields every change once and in order, as `watch` of a map does. `prefix` selects the members that begin with it. */
   watch(
     options?: WatchOptions & { readonly prefix?: KeyPrefix<Value> | undefined },
   ): ChangeStream<WatchEvent<SetView<Value>, SetChange<Value>>> {
