@@ -5,7 +5,7 @@ const KiB = 1_024;
 /** Bytes of changes that wait for one watcher. A watcher that falls further behind gets a `resync`. */
 export const watchBufferBytesMax: number = 8_192 * KiB;
 /** The memory that a waiting change needs beside its key and value. */
-export const changeOverheadBytes = 200;
+export const bufferedChangeBytes = 200;
 /** The pause before a page of a local copy is requested again. */
 export const loadBackoff: BackoffPolicy = { firstMs: 100, longestMs: 2_000 };
 /** How often `replica()` checks that the data nodes still answer while it waits for its copy, in milliseconds. */

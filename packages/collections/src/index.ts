@@ -2,7 +2,7 @@ export type {
   CollectionDefinition,
   CollectionKey,
   KeyPrefix,
-  KeyRange,
+  KeySelection,
   PriorityRange,
 } from "@mosaik/keyspace";
 export { type CellHandle, defineCell, type SharedCell } from "./cell/cell.ts";
@@ -10,7 +10,7 @@ export type { CellChange, CellReplica, CellView } from "./cell/replica.ts";
 export { defineList, type ListHandle, type SharedList } from "./list/list.ts";
 export type { ListChange, ListReplica, ListView } from "./list/replica.ts";
 export type { ChangeStream } from "./local/feed.ts";
-export type { Replica } from "./local/replica.ts";
+export type { CollectionReplica } from "./local/replica.ts";
 export type { UnreadableChange, WatchEvent, WatchOptions } from "./local/watch.ts";
 export { defineMap, type MapHandle, type MapOptions, type SharedMap } from "./map/map.ts";
 export type { MapChange, MapReplica, MapView } from "./map/replica.ts";

@@ -1,7 +1,7 @@
 import {
   type CollectionKey,
   checkCollectionName,
-  type KeyRange,
+  type KeySelection,
   type Lifetime,
   ttlMsMax,
   type WaitOptions,
@@ -65,7 +65,7 @@ export const incrementOptions: OptionNames<IncrementOptions> = {
 };
 
 /** Selects entries of a local copy. */
-export interface RangeOptions<K> extends KeyRange<K> {
+export interface RangeOptions<K> extends KeySelection<K> {
   /** The most entries to return. Default: all. */
   readonly limit?: number | undefined;
 }
@@ -129,7 +129,7 @@ export function limitOf(collection: string, limit: number = Number.POSITIVE_INFI
 }
 
 /** The items of an iterable. A string is refused, because it would be taken apart into characters. @throws `TypeError`. */
-export function listOf<Item>(name: string, items: Iterable<Item>): Item[] {
+export function arrayFrom<Item>(name: string, items: Iterable<Item>): Item[] {
   const isIterable = typeof items === "object" && items !== null && Symbol.iterator in items;
   checkType(name, "an array or another iterable", items, isIterable);
   return [...items];

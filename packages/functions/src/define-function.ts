@@ -210,7 +210,7 @@ type ValueErrorCode = "INVALID_VALUE" | "UNREADABLE_VALUE";
  * @throws MosaikError with `code` if it does not fit the schema or the codec, or with
  * `TOO_LARGE`.
  */
-export function encodeValue(
+export function encodeCallValue(
   definition: Pick<AnyFunction, "name" | "codec">,
   schema: Schema | undefined,
   value: unknown,
@@ -307,7 +307,7 @@ export function itemsIn(
  *
  * @throws MosaikError with `code` if it does not fit the schema or the codec.
  */
-export function decodeValue(
+export function decodeCallValue(
   { name, codec }: Pick<AnyFunction, "name" | "codec">,
   schema: Schema | undefined,
   bytes: Uint8Array,
@@ -337,7 +337,7 @@ export function decodeError(
   bytes: Uint8Array,
 ): DeclaredError {
   const decode = (schema: Schema | undefined, from: Uint8Array): unknown =>
-    decodeValue(definition, schema, from, "UNREADABLE_VALUE");
+    decodeCallValue(definition, schema, from, "UNREADABLE_VALUE");
   const data = decode(definition.errors[code], bytes) as ErrorData; // by its schema
   const error = new DeclaredError(definition.name, code, data);
   const sent = new Uint8Array(bytes); // a view would keep all that arrived with it in memory
@@ -354,7 +354,7 @@ export function encodeError(definition: AnyFunction, error: DeclaredError): Uint
   // A handler that forwards its call may let the error of the next handler pass. Its `data` has been through
   // the schema already, and must not be transformed again.
   const data = receivedErrors.get(error)?.() ?? error.data;
-  return encodeValue(definition, definition.errors[error.code], data, "UNREADABLE_VALUE");
+  return encodeCallValue(definition, definition.errors[error.code], data, "UNREADABLE_VALUE");
 }
 
 function parse(schema: Schema, value: unknown): unknown {

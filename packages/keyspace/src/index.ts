@@ -57,7 +57,7 @@ export {
   encodeKeyPrefix,
   isCollectionKey,
 } from "./encoding/key-format.ts";
-export { type KeyPrefix, type KeyRange, Keys } from "./encoding/keys.ts";
+export { type KeyPrefix, type KeySelection, Keys } from "./encoding/keys.ts";
 export { formatKey, formatValue, parseKey, parseValue } from "./encoding/text.ts";
 export {
   decodeNumberValue,

@@ -16,7 +16,7 @@ import {
   type Tracking,
   type WatchEvent,
   type WatchOptions,
-  watchCollection,
+  watchChanges,
   watchOptions,
 } from "../local/watch.ts";
 import {
@@ -174,7 +174,7 @@ export class SharedCell<Value = unknown, Input = Value> extends CellHandle<Value
   /** Yields every change once and in order, as `watch` of a map does. */
   watch(options?: WatchOptions): ChangeStream<WatchEvent<CellView<Value>, CellChange<Value>>> {
     checkOptions("watch()", options, watchOptions);
-    return watchCollection(this.#client, this.#parts.collection, this.#parts.tracking, options);
+    return watchChanges(this.#client, this.#parts.collection, this.#parts.tracking, options);
   }
 
   /**

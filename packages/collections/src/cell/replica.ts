@@ -1,5 +1,5 @@
 import type { FrozenValues } from "../local/frozen-values.ts";
-import { Replica, type ReplicaSource } from "../local/replica.ts";
+import { CollectionReplica, type ReplicaSource } from "../local/replica.ts";
 import type { Tracking } from "../local/watch.ts";
 import { onlySlot } from "../remote-values.ts";
 
@@ -9,10 +9,10 @@ export type CellChange<Value> =
   | { readonly kind: "deleted" | "expired" };
 
 /** The content of a cell or a write-once value at one version. */
-export type CellView<Value> = Omit<CellReplica<Value>, keyof Replica>;
+export type CellView<Value> = Omit<CellReplica<Value>, keyof CollectionReplica>;
 
 /** A local copy of a cell or a write-once value. */
-export class CellReplica<Value> extends Replica {
+export class CellReplica<Value> extends CollectionReplica {
   readonly #values: FrozenValues<Value>;
 
   constructor(source: ReplicaSource, values: FrozenValues<Value>) {

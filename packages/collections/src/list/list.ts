@@ -25,13 +25,13 @@ import {
   type Tracking,
   type WatchEvent,
   type WatchOptions,
-  watchCollection,
+  watchChanges,
   watchOptions,
 } from "../local/watch.ts";
 import {
+  arrayFrom,
   checkDefinitionOptions,
   lifetimeOf,
-  listOf,
   type SetOptions,
   setOptions,
   type TtlOptions,
@@ -155,7 +155,7 @@ export class ListHandle<Value = unknown, Input = Value> {
     checkOptions("pushMany()", options, ttlOptions);
     const lifetime = lifetimeOf(this.name, options);
     await this.#table.writeInParts(
-      listOf("the values of pushMany()", values).map((value) => this.#encode(value)),
+      arrayFrom("the values of pushMany()", values).map((value) => this.#encode(value)),
       (bytes) => bytes.byteLength,
       async (part) => {
         await this.#table.run(insertListItems, { index: null, values: part, lifetime }, options);
@@ -326,7 +326,7 @@ export class SharedList<Value = unknown, Input = Value> extends ListHandle<Value
   /** Yields every change from this call on, or a `resync` if changes were missed, as the `watch()` of a map does. */
   watch(options?: WatchOptions): ChangeStream<WatchEvent<ListView<Value>, ListChange<Value>>> {
     checkOptions("watch()", options, watchOptions);
-    return watchCollection(this.#client, this.#parts.collection, this.#parts.tracking, options);
+    return watchChanges(this.#client, this.#parts.collection, this.#parts.tracking, options);
   }
 
   /**

@@ -1,8 +1,8 @@
 import type { Change, Entry, Key } from "@mosaik/keyspace";
 import { checkType } from "@mosaik/primitives";
 import type { FrozenValues } from "../local/frozen-values.ts";
-import { type LocalTable, readEntries } from "../local/local-table.ts";
-import { Replica, type ReplicaSource } from "../local/replica.ts";
+import { CollectionReplica, type ReplicaSource } from "../local/replica.ts";
+import { firstItems, type ReplicaTable } from "../local/replica-table.ts";
 import type { Tracking } from "../local/watch.ts";
 
 /**
@@ -16,16 +16,16 @@ export type ListChange<Value> =
   | { readonly kind: "cleared" };
 
 /** The values of a list at one version. */
-export type ListView<Value> = Omit<ListReplica<Value>, keyof Replica>;
+export type ListView<Value> = Omit<ListReplica<Value>, keyof CollectionReplica>;
 
 /** An index that is at most this far from an end is found by walking there, and any other in an array of all entries. */
 const walkStepsMax = 32;
 
 /** A local copy of a list. Reads throw `UNREADABLE_VALUE` for a value that the schema does not accept. */
-export class ListReplica<Value> extends Replica {
+export class ListReplica<Value> extends CollectionReplica {
   readonly #name: string;
   readonly #values: FrozenValues<Value>;
-  #array: { table: LocalTable; version: number; entries: Entry[] } | undefined;
+  #array: { table: ReplicaTable; version: number; entries: Entry[] } | undefined;
 
   constructor(source: ReplicaSource, values: FrozenValues<Value>) {
     super(source);
@@ -54,14 +54,14 @@ export class ListReplica<Value> extends Replica {
     if (to !== undefined) checkIndex(this.#name, to);
     if (from === 0 && (to === undefined || to >= 0)) {
       const limit = to ?? Number.POSITIVE_INFINITY;
-      return readEntries(this.table.scan({}), limit, (_key, entry) => this.#values.read(entry));
+      return firstItems(this.table.scan({}), limit, (_key, entry) => this.#values.read(entry));
     }
     return this.#read(this.#entries().slice(from, to));
   }
 
   /** The values with the positions by which `watch()` names them. */
   entries(): IterableIterator<[position: string, value: Value]> {
-    return readEntries(this.table.scan({}), Number.POSITIVE_INFINITY, (key, entry) => [
+    return firstItems(this.table.scan({}), Number.POSITIVE_INFINITY, (key, entry) => [
       positionOf(key),
       this.#values.read(entry),
     ]);

@@ -10,8 +10,8 @@ import {
   readPage,
 } from "@mosaik/keyspace";
 import { backoffMs, isMosaikError, onAbort, sleep } from "@mosaik/primitives";
-import { changeOverheadBytes, loadBackoff } from "../config.ts";
-import { LocalTable } from "./local-table.ts";
+import { bufferedChangeBytes, loadBackoff } from "../config.ts";
+import { ReplicaTable } from "./replica-table.ts";
 
 /** The changes of one write. */
 export interface Commit {
@@ -32,7 +32,7 @@ export interface Follower {
 
 /** A copy that is being loaded while changes arrive. */
 interface Load {
-  readonly table: LocalTable;
+  readonly table: ReplicaTable;
   readonly cancel: AbortController;
   /** The keys that have changed since the load began. The subscription is the authority on them, not the pages. */
   readonly changedKeys: Set<Key>;
@@ -54,7 +54,7 @@ const sharedFeeds = new WeakMap<KeyspaceClient, Map<string, Feed>>();
  */
 export class Feed {
   /** The latest complete copy. After missed changes it stays as it was until its successor has been loaded. */
-  table: LocalTable | undefined;
+  table: ReplicaTable | undefined;
   /** Whether `table` has all the changes that have arrived. */
   isCurrent = false;
   /** Counts the changes of `table`. */
@@ -210,7 +210,7 @@ export class Feed {
     if (this.failure !== undefined) return;
     const client = this.#client;
     const load: Load = {
-      table: new LocalTable(() => client.time().now),
+      table: new ReplicaTable(() => client.time().now),
       cancel: new AbortController(),
       changedKeys: new Set(),
       wasCleared: false,
@@ -285,7 +285,7 @@ function commitsOf(changes: readonly Change[]): Commit[] {
       commits.push(commit);
     }
     commit.changes.push(change);
-    commit.bytes += changeOverheadBytes;
+    commit.bytes += bufferedChangeBytes;
     if (change.kind !== "cleared") commit.bytes += change.key.length;
     if (change.kind === "put") commit.bytes += change.entry.value.byteLength;
   }

@@ -16,12 +16,12 @@ import {
 } from "@mosaik/primitives";
 import { loadCheckMs } from "../config.ts";
 import { type ChangeStream, changeStream, Feed, type Follower, throwUnlessClosed } from "./feed.ts";
-import type { LocalTable } from "./local-table.ts";
+import type { ReplicaTable } from "./replica-table.ts";
 
 /** Where a replica gets its entries from: a feed, or the snapshot of a `resync`, which never changes. */
 export interface ReplicaSource {
   readonly collection: CollectionRef;
-  table(): LocalTable;
+  table(): ReplicaTable;
   staleMs(): number;
   changes(signal: AbortSignal | undefined): ChangeStream<number>;
   close(): void;
@@ -34,7 +34,7 @@ export interface ReplicaSource {
  * entries are hidden. While the data nodes are away it keeps answering, and `staleMs` grows. Values are frozen. Reads
  * throw `CLOSED` once the replica or its node is closed, and `DATA_LOST` if the data nodes have lost the key space.
  */
-export abstract class Replica implements Disposable {
+export abstract class CollectionReplica implements Disposable {
   readonly #source: ReplicaSource;
 
   constructor(source: ReplicaSource) {
@@ -74,7 +74,7 @@ export abstract class Replica implements Disposable {
     this.close();
   }
 
-  protected get table(): LocalTable {
+  protected get table(): ReplicaTable {
     return this.#source.table();
   }
 
@@ -90,7 +90,7 @@ export abstract class Replica implements Disposable {
 }
 
 /** The source of a view that never changes. */
-export function snapshotSource(collection: CollectionRef, table: LocalTable): ReplicaSource {
+export function snapshotSource(collection: CollectionRef, table: ReplicaTable): ReplicaSource {
   const snapshot = table.snapshot();
   const nothing = async function* () {};
   return {
@@ -152,7 +152,7 @@ class FeedSource implements ReplicaSource {
     }
   }
 
-  table(): LocalTable {
+  table(): ReplicaTable {
     if (this.#isClosed) {
       throw new MosaikError("CLOSED", `the replica of "${this.collection.name}" is closed`);
     }

@@ -71,7 +71,7 @@ export interface Tracking<View, Event> {
  *
  * @throws `RangeError` for an invalid `after`; `OVERLOADED`, `DATA_LOST` or `CLOSED`.
  */
-export function watchCollection<View, Event>(
+export function watchChanges<View, Event>(
   client: KeyspaceClient,
   collection: CollectionRef,
   tracking: Tracking<View, Event>,

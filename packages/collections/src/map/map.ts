@@ -35,15 +35,15 @@ import {
   type Tracking,
   type WatchEvent,
   type WatchOptions,
-  watchCollection,
+  watchChanges,
   watchOptions,
 } from "../local/watch.ts";
 import {
+  arrayFrom,
   checkDefinitionOptions,
   type IncrementOptions,
   lifetimeOf,
   limitOf,
-  listOf,
   type ScanOptions,
   type SetOptions,
   scanOptions,
@@ -167,7 +167,7 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
    */
   async getMany(keys: Iterable<K>, options?: WaitOptions): Promise<(Value | undefined)[]> {
     checkOptions("getMany()", options, waitOptions);
-    const given = listOf("the keys of getMany()", keys);
+    const given = arrayFrom("the keys of getMany()", keys);
     const encoded = given.map((key) => this.#keys.encode(key));
     const found: (Value | undefined)[] = [];
     while (found.length < encoded.length) {
@@ -262,7 +262,7 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
   async setMany(entries: Iterable<readonly [K, Input]>, options?: SetOptions): Promise<void> {
     checkOptions("setMany()", options, setOptions);
     const lifetime = lifetimeOf(this.name, options);
-    const encoded = listOf("the entries of setMany()", entries).map((entry) => {
+    const encoded = arrayFrom("the entries of setMany()", entries).map((entry) => {
       checkType("an entry of setMany()", "a pair [key, value]", entry, Array.isArray(entry));
       const slot = this.#slot(entry[0]);
       return [slot.encoded, this.#remote.encode(slot, entry[1])] as const;
@@ -280,7 +280,9 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
   /** Deletes many entries, and returns how many there were. It is atomic within the same limits as `setMany`. */
   async deleteMany(keys: Iterable<K>, options?: WaitOptions): Promise<number> {
     checkOptions("deleteMany()", options, waitOptions);
-    const encoded = listOf("the keys of deleteMany()", keys).map((key) => this.#keys.encode(key));
+    const encoded = arrayFrom("the keys of deleteMany()", keys).map((key) =>
+      this.#keys.encode(key),
+    );
     return this.#table.writeInParts(encoded, keyBytes, (part) =>
       this.#table.run(deleteEntries, part, options),
     );
@@ -401,7 +403,7 @@ export class SharedMap<
     checkOptions("watch()", options, { ...watchOptions, prefix: true });
     const { collection, tracking, keys } = this.#parts;
     const prefix = keys.prefix(options?.prefix);
-    return watchCollection(this.#client, collection, tracking, options, prefix);
+    return watchChanges(this.#client, collection, tracking, options, prefix);
   }
 
   /**

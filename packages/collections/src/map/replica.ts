@@ -1,8 +1,8 @@
 import type { Change, CollectionKey, Entry, Key, Keys } from "@mosaik/keyspace";
 import { checkOptions } from "@mosaik/primitives";
 import type { FrozenValues } from "../local/frozen-values.ts";
-import { readEntries } from "../local/local-table.ts";
-import { Replica, type ReplicaSource } from "../local/replica.ts";
+import { CollectionReplica, type ReplicaSource } from "../local/replica.ts";
+import { firstItems } from "../local/replica-table.ts";
 import type { Tracking } from "../local/watch.ts";
 import { limitOf, type RangeOptions, rangeOptions } from "../options.ts";
 
@@ -13,10 +13,13 @@ export type MapChange<K, Value> =
   | { readonly kind: "cleared" };
 
 /** The entries of a map at one version. */
-export type MapView<K extends CollectionKey, Value> = Omit<MapReplica<K, Value>, keyof Replica>;
+export type MapView<K extends CollectionKey, Value> = Omit<
+  MapReplica<K, Value>,
+  keyof CollectionReplica
+>;
 
 /** A local copy of a map, sorted by key. Reads throw `UNREADABLE_VALUE` for an entry that the schemas do not accept. */
-export class MapReplica<K extends CollectionKey, Value> extends Replica {
+export class MapReplica<K extends CollectionKey, Value> extends CollectionReplica {
   readonly #name: string;
   readonly #keys: Keys<K>;
   readonly #values: FrozenValues<Value>;
@@ -75,7 +78,7 @@ export class MapReplica<K extends CollectionKey, Value> extends Replica {
   ): IterableIterator<Item> {
     checkOptions(method, range, rangeOptions);
     const limit = limitOf(this.#name, range?.limit);
-    return readEntries(this.table.scan(this.#keys.range(range)), limit, read);
+    return firstItems(this.table.scan(this.#keys.range(range)), limit, read);
   }
 }
 

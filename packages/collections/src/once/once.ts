@@ -4,12 +4,7 @@ import { type CellParts, cellParts } from "../cell/cell.ts";
 import type { CellChange, CellReplica, CellView } from "../cell/replica.ts";
 import type { ChangeStream } from "../local/feed.ts";
 import { followCollection } from "../local/replica.ts";
-import {
-  type WatchEvent,
-  type WatchOptions,
-  watchCollection,
-  watchOptions,
-} from "../local/watch.ts";
+import { type WatchEvent, type WatchOptions, watchChanges, watchOptions } from "../local/watch.ts";
 import {
   checkDefinitionOptions,
   type TtlOptions,
@@ -120,7 +115,7 @@ export class SharedOnce<Value = unknown, Input = Value> extends OnceHandle<Value
   /** Yields every change once and in order, as `watch` of a map does. */
   watch(options?: WatchOptions): ChangeStream<WatchEvent<CellView<Value>, CellChange<Value>>> {
     checkOptions("watch()", options, watchOptions);
-    return watchCollection(this.#client, this.#parts.collection, this.#parts.tracking, options);
+    return watchChanges(this.#client, this.#parts.collection, this.#parts.tracking, options);
   }
 
   /**

@@ -40,15 +40,15 @@ import {
   type Tracking,
   type WatchEvent,
   type WatchOptions,
-  watchCollection,
+  watchChanges,
   watchOptions,
 } from "../local/watch.ts";
 import type { MapOptions } from "../map/map.ts";
 import {
+  arrayFrom,
   checkDefinitionOptions,
   lifetimeOf,
   limitOf,
-  listOf,
   type SetOptions,
   setOptions,
   type TtlOptions,
@@ -256,7 +256,7 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
    */
   async setMany(entries: Iterable<PriorityEntry<K, Input>>, options?: SetOptions): Promise<void> {
     checkOptions("setMany()", options, setOptions);
-    const items = listOf("the entries of setMany()", entries).map((entry) => {
+    const items = arrayFrom("the entries of setMany()", entries).map((entry) => {
       const isEntry = typeof entry === "object" && entry !== null && "priority" in entry;
       checkType("an entry of setMany()", "an object { priority, key, value }", entry, isEntry);
       return this.#encode(entry);
@@ -342,7 +342,9 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
   /** Deletes many entries, and returns how many there were. It is atomic within the same limits as `setMany`. */
   async deleteMany(keys: Iterable<K>, options?: WaitOptions): Promise<number> {
     checkOptions("deleteMany()", options, waitOptions);
-    const encoded = listOf("the keys of deleteMany()", keys).map((key) => this.#keys.encode(key));
+    const encoded = arrayFrom("the keys of deleteMany()", keys).map((key) =>
+      this.#keys.encode(key),
+    );
     return this.#table.writeInParts(encoded, keyBytes, (part) =>
       this.#table.run(deleteRankedItems, part, options),
     );
@@ -448,7 +450,7 @@ export class SharedPriorityQueue<
     options?: WatchOptions,
   ): ChangeStream<WatchEvent<PriorityQueueView<K, Value>, PriorityQueueChange<K, Value>>> {
     checkOptions("watch()", options, watchOptions);
-    return watchCollection(this.#client, this.#parts.collection, this.#parts.tracking, options);
+    return watchChanges(this.#client, this.#parts.collection, this.#parts.tracking, options);
   }
 
   /**

@@ -15,8 +15,8 @@ import {
 } from "@mosaik/keyspace";
 import { checkOptions, checkType, type OptionNames } from "@mosaik/primitives";
 import type { FrozenValues } from "../local/frozen-values.ts";
-import { readEntries } from "../local/local-table.ts";
-import { Replica, type ReplicaSource } from "../local/replica.ts";
+import { CollectionReplica, type ReplicaSource } from "../local/replica.ts";
+import { firstItems } from "../local/replica-table.ts";
 import type { Tracking } from "../local/watch.ts";
 import { limitOf } from "../options.ts";
 
@@ -57,7 +57,7 @@ export const priorityRangeOptions: OptionNames<PriorityRangeOptions> = {
 /** The entries of a priority queue at one version. */
 export type PriorityQueueView<K extends CollectionKey, Value> = Omit<
   PriorityQueueReplica<K, Value>,
-  keyof Replica
+  keyof CollectionReplica
 >;
 
 /** Decodes the stored entry of an item, given its encoded key. */
@@ -67,7 +67,7 @@ type ReadItem<K, Value> = (key: Key, item: Entry) => PriorityEntry<K, Value>;
  * A local copy of a priority queue, sorted by priority and then by key. Reads throw `UNREADABLE_VALUE` for an entry that
  * the schemas do not accept.
  */
-export class PriorityQueueReplica<K extends CollectionKey, Value> extends Replica {
+export class PriorityQueueReplica<K extends CollectionKey, Value> extends CollectionReplica {
   readonly #name: string;
   readonly #keys: Keys<K>;
   readonly #read: ReadItem<K, Value>;
@@ -112,7 +112,7 @@ export class PriorityQueueReplica<K extends CollectionKey, Value> extends Replic
   entries(range?: PriorityRangeOptions): IterableIterator<PriorityEntry<K, Value>> {
     checkOptions("entries()", range, priorityRangeOptions);
     const items = scanItems(this.table.snapshot(), rankRange(this.#name, range));
-    return readEntries(items, limitOf(this.#name, range?.limit), (rank, item) =>
+    return firstItems(items, limitOf(this.#name, range?.limit), (rank, item) =>
       this.#read(keyOfRank(rank), item),
     );
   }

@@ -1,7 +1,7 @@
 import type { CollectionKey, Keys } from "@mosaik/keyspace";
 import { checkOptions } from "@mosaik/primitives";
-import { readEntries } from "../local/local-table.ts";
-import { Replica, type ReplicaSource } from "../local/replica.ts";
+import { CollectionReplica, type ReplicaSource } from "../local/replica.ts";
+import { firstItems } from "../local/replica-table.ts";
 import type { Tracking } from "../local/watch.ts";
 import { limitOf, type RangeOptions, rangeOptions } from "../options.ts";
 
@@ -11,10 +11,10 @@ export type SetChange<Value> =
   | { readonly kind: "cleared" };
 
 /** The members of a set at one version. */
-export type SetView<Value extends CollectionKey> = Omit<SetReplica<Value>, keyof Replica>;
+export type SetView<Value extends CollectionKey> = Omit<SetReplica<Value>, keyof CollectionReplica>;
 
 /** A local copy of a set, sorted. */
-export class SetReplica<Value extends CollectionKey> extends Replica {
+export class SetReplica<Value extends CollectionKey> extends CollectionReplica {
   readonly #name: string;
   readonly #members: Keys<Value>;
 
@@ -39,7 +39,7 @@ export class SetReplica<Value extends CollectionKey> extends Replica {
     checkOptions("values()", range, rangeOptions);
     const limit = limitOf(this.#name, range?.limit);
     const entries = this.table.scan(this.#members.range(range));
-    return readEntries(entries, limit, (key) => this.#members.decode(key));
+    return firstItems(entries, limit, (key) => this.#members.decode(key));
   }
 
   [Symbol.iterator](): IterableIterator<Value> {

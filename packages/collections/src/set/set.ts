@@ -18,17 +18,12 @@ import {
 import { checkOptions, type Schema, waitOptions } from "@mosaik/primitives";
 import type { ChangeStream } from "../local/feed.ts";
 import { followCollection } from "../local/replica.ts";
+import { type WatchEvent, type WatchOptions, watchChanges, watchOptions } from "../local/watch.ts";
 import {
-  type WatchEvent,
-  type WatchOptions,
-  watchCollection,
-  watchOptions,
-} from "../local/watch.ts";
-import {
+  arrayFrom,
   checkDefinitionOptions,
   lifetimeOf,
   limitOf,
-  listOf,
   type ScanOptions,
   scanOptions,
   type TtlOptions,
@@ -115,7 +110,9 @@ export class SetHandle<Value extends CollectionKey> {
   async addMany(values: Iterable<Value>, options?: TtlOptions): Promise<number> {
     checkOptions("addMany()", options, ttlOptions);
     const lifetime = lifetimeOf(this.name, options);
-    const keys = listOf("the values of addMany()", values).map((one) => this.#members.encode(one));
+    const keys = arrayFrom("the values of addMany()", values).map((one) =>
+      this.#members.encode(one),
+    );
     return this.#table.writeInParts(keys, keyBytes, (part) => {
       const entries = part.map((key) => [key, noValue] as const);
       return this.#table.run(addEntries, { entries, lifetime }, options);
@@ -131,7 +128,7 @@ export class SetHandle<Value extends CollectionKey> {
   /** Deletes many members, and returns how many there were. It is atomic within the same limits as `addMany`. */
   async deleteMany(values: Iterable<Value>, options?: WaitOptions): Promise<number> {
     checkOptions("deleteMany()", options, waitOptions);
-    const given = listOf("the values of deleteMany()", values);
+    const given = arrayFrom("the values of deleteMany()", values);
     const keys = given.map((value) => this.#members.encode(value));
     return this.#table.writeInParts(keys, keyBytes, (part) =>
       this.#table.run(deleteEntries, part, options),
@@ -197,7 +194,7 @@ export class SharedSet<Value extends CollectionKey = string> extends SetHandle<V
     checkOptions("watch()", options, { ...watchOptions, prefix: true });
     const prefix = this.#members.prefix(options?.prefix);
     const tracking = trackSet(this.#members);
-    return watchCollection(this.#client, this.#collection, tracking, options, prefix);
+    return watchChanges(this.#client, this.#collection, tracking, options, prefix);
   }
 
   /**

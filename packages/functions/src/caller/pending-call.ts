@@ -3,9 +3,9 @@ import { isMosaikError, MosaikError, onAbort, type PeerId } from "@mosaik/primit
 import { valueBytesMax } from "../config.ts";
 import {
   type AnyFunction,
+  decodeCallValue,
   decodeError,
-  decodeValue,
-  encodeValue,
+  encodeCallValue,
   freeValue,
 } from "../define-function.ts";
 import type { CallFailure, CallFrame, CallRefusal } from "../frames.ts";
@@ -301,7 +301,7 @@ export class PendingCall implements OutgoingCall {
     if (items === undefined || this.#output !== undefined) return this.#failAsDifferent(handler);
     this.#beginStreaming();
     const output = new ItemReceiver(
-      (bytes) => decodeValue(definition, items.item, bytes, "UNREADABLE_VALUE"),
+      (bytes) => decodeCallValue(definition, items.item, bytes, "UNREADABLE_VALUE"),
       (bytes) => link.send({ kind: "credit", call, bytes }),
       () => this.#abort(undefined),
     );
@@ -314,7 +314,7 @@ export class PendingCall implements OutgoingCall {
     const { definition } = this.request;
     const schema = itemSchemaOf(definition.input);
     const send = (item: unknown): number => {
-      const value = encodeValue(definition, schema?.item, item, "INVALID_VALUE");
+      const value = encodeCallValue(definition, schema?.item, item, "INVALID_VALUE");
       this.#current?.link.send({ kind: "item", call: this.#current.number, value });
       const bytes = value.byteLength;
       freeValue(definition, value); // the frame has a copy
@@ -365,7 +365,7 @@ export class PendingCall implements OutgoingCall {
     const { definition } = this.request;
     let output: unknown;
     try {
-      output = decodeValue(definition, definition.output, value, "UNREADABLE_VALUE");
+      output = decodeCallValue(definition, definition.output, value, "UNREADABLE_VALUE");
     } catch (error) {
       return this.#fail(error);
     }

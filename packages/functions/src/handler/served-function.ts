@@ -23,9 +23,9 @@ import {
 } from "../config.ts";
 import {
   type AnyFunction,
-  decodeValue,
+  decodeCallValue,
+  encodeCallValue,
   encodeError,
-  encodeValue,
   type FunctionIdentity,
   freeValue,
   itemsIn,
@@ -262,9 +262,9 @@ export class FunctionServer implements ServedFunction {
     const { definition } = this;
     const code = "INVALID_VALUE";
     const items = itemSchemaOf(definition.input);
-    if (items === undefined) return decodeValue(definition, definition.input, value, code);
+    if (items === undefined) return decodeCallValue(definition, definition.input, value, code);
     const returnCredit = (bytes: number) => send({ kind: "credit", bytes });
-    const decode = (bytes: Uint8Array) => decodeValue(definition, items.item, bytes, code);
+    const decode = (bytes: Uint8Array) => decodeCallValue(definition, items.item, bytes, code);
     call.input = new ItemReceiver(decode, returnCredit, () => {});
     returnCredit(itemsWindowBytes);
     return call.input;
@@ -280,7 +280,7 @@ export class FunctionServer implements ServedFunction {
     }
     try {
       if (items === undefined) {
-        const value = encodeValue(definition, definition.output, output, code);
+        const value = encodeCallValue(definition, definition.output, output, code);
         this.#end(call, send, { kind: "answer", value });
         return freeValue(definition, value); // the frame has a copy
       }
@@ -290,7 +290,7 @@ export class FunctionServer implements ServedFunction {
       const sendItem = (item: unknown): number => {
         let value: Uint8Array;
         try {
-          value = encodeValue(definition, items.item, item, code);
+          value = encodeCallValue(definition, items.item, item, code);
         } catch (error) {
           isItemAtFault = true;
           throw error;

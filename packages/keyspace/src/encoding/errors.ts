@@ -3,7 +3,7 @@ import type { CollectionKey } from "./key-format.ts";
 import { formatKey } from "./text.ts";
 
 /** Where a key or a value belongs. It becomes the `data` of an error. */
-export interface Place {
+export interface ValuePlace {
   readonly collection: string;
   /** What it is to the caller, such as `key`, `value` or `result`. */
   readonly field: string;
@@ -13,7 +13,7 @@ export interface Place {
 const shownKeyMax = 100;
 
 /** Describes a place, such as `the value for "ann" in "accounts"`. */
-export function describePlace({ collection, field, key }: Place): string {
+export function describePlace({ collection, field, key }: ValuePlace): string {
   if (key === undefined) return `the ${field} in "${collection}"`;
   const text = formatKey(key);
   const shown = text.length > shownKeyMax ? `${text.slice(0, shownKeyMax)}…` : text;
@@ -21,7 +21,7 @@ export function describePlace({ collection, field, key }: Place): string {
 }
 
 /** The error for input that cannot be stored. `problem` is a sentence, or the error of a schema or a codec. */
-export function invalid(place: Place, problem: unknown): MosaikError {
+export function invalid(place: ValuePlace, problem: unknown): MosaikError {
   const reason = problem instanceof Error ? problem.message : String(problem);
   const known = isMosaikError(problem, "INVALID_VALUE") ? problem : undefined;
   return new MosaikError("INVALID_VALUE", `${describePlace(place)} is invalid: ${reason}`, {
@@ -32,7 +32,7 @@ export function invalid(place: Place, problem: unknown): MosaikError {
 }
 
 /** The error for something stored that the definition of this node cannot read. */
-export function unreadable(place: Place, cause: Error): MosaikError {
+export function unreadable(place: ValuePlace, cause: Error): MosaikError {
   const message =
     `this node cannot read ${describePlace(place)}: ${cause.message}. It is still stored, and was probably ` +
     "written by a release with another schema; use a schema that accepts both forms";

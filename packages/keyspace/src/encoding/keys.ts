@@ -9,7 +9,7 @@ import {
 } from "@mosaik/primitives";
 import { keyBytesMax } from "../config.ts";
 import { type Key, prefixRange, type Range } from "../table.ts";
-import { describePlace, invalid, type Place, unreadable } from "./errors.ts";
+import { describePlace, invalid, unreadable, type ValuePlace } from "./errors.ts";
 import {
   type CollectionKey,
   decodeKey,
@@ -26,7 +26,7 @@ export type KeyPrefix<K> = K extends string
     : never;
 
 /** Selects keys. All the conditions that are given must hold. */
-export interface KeyRange<K> {
+export interface KeySelection<K> {
   /** Only strings that begin with this text, or tuples that begin with these elements. */
   readonly prefix?: KeyPrefix<K> | undefined;
   /** The lowest key, which is included. */
@@ -92,7 +92,7 @@ export class Keys<K extends CollectionKey> {
   }
 
   /** Encodes a range. Its bounds need not fit the schema, because they need not be keys. @throws `INVALID_VALUE`. */
-  range({ prefix, start, end, reverse = false }: KeyRange<K> = {}): Range {
+  range({ prefix, start, end, reverse = false }: KeySelection<K> = {}): Range {
     const outer = prefixRange(this.prefix(prefix));
     const starts = [outer.start, this.#bound("start", start)].filter((key) => key !== undefined);
     const ends = [outer.end, this.#bound("end", end)].filter((key) => key !== undefined);
@@ -141,7 +141,7 @@ export class Keys<K extends CollectionKey> {
     return validated.ok ? undefined : validated.error;
   }
 
-  #place(field: string = this.#field): Place {
+  #place(field: string = this.#field): ValuePlace {
     return { collection: this.#collection, field };
   }
 }

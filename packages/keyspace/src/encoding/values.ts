@@ -8,7 +8,7 @@ import {
   superjsonCodec,
   validate,
 } from "@mosaik/primitives";
-import { invalid, type Place, unreadable } from "./errors.ts";
+import { invalid, unreadable, type ValuePlace } from "./errors.ts";
 import type { CollectionKey } from "./key-format.ts";
 import { decodeValue, encodeValue, wrapCodecBytes } from "./value-format.ts";
 
@@ -115,7 +115,7 @@ export class Values<Value> {
     }
   }
 
-  #place(key: CollectionKey | undefined): Place {
+  #place(key: CollectionKey | undefined): ValuePlace {
     return {
       collection: this.#collection,
       field: this.#field,

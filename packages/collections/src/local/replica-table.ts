@@ -11,7 +11,7 @@ import {
 import { SortedTree } from "@mosaik/primitives/sorted-tree";
 
 /** A copy of the entries of a collection in this process. Like every table, it hides entries that have expired. */
-export class LocalTable implements ReadonlyTable {
+export class ReplicaTable implements ReadonlyTable {
   /** The version up to which it has all changes. */
   version = 0;
   readonly #time: () => number;
@@ -49,9 +49,9 @@ export class LocalTable implements ReadonlyTable {
   }
 
   /** A copy that later changes and the passing of time do not affect. It takes constant time. */
-  snapshot(): LocalTable {
+  snapshot(): ReplicaTable {
     const { now } = this;
-    const copy = new LocalTable(() => now);
+    const copy = new ReplicaTable(() => now);
     copy.version = this.version;
     copy.#entries = this.#entries.clone();
     copy.#expiries = this.#expiries.clone();
@@ -85,7 +85,7 @@ function* unexpired(entries: Iterable<[Key, Entry]>, now: number): Generator<[Ke
 }
 
 /** Yields what `read` makes of the first `limit` entries. */
-export function* readEntries<Item>(
+export function* firstItems<Item>(
   entries: Iterable<readonly [Key, Entry]>,
   limit: number,
   read: (key: Key, entry: Entry) => Item,
