@@ -1,6 +1,4 @@
-import { Cron, CronPattern } from "croner";
-
-const dayMs = 86_400_000;
+import { Cron } from "croner";
 
 /**
  * The times of a cron expression in a time zone, in milliseconds since 1970.
@@ -8,9 +6,9 @@ const dayMs = 86_400_000;
  * An expression has five fields (minute, hour, day of month, month, day of week), or six with seconds before them, or
  * is a nickname such as `@daily`.
  *
- * Daylight saving time: an expression that names hours means local times of day. A time that the clocks skip in spring
- * moves to the end of the gap, and a time that occurs twice in autumn counts only the first time. An expression that
- * matches every hour keeps its rhythm through both changes.
+ * Daylight saving time follows Vixie cron. If the expression names its times of day, a time that the clocks skip in
+ * spring moves to the end of the gap, and a time that occurs twice in autumn counts only the first time. An expression
+ * with a wildcard or a step in its second, minute or hour keeps its rhythm in real time.
  *
  * @example
  * ```ts
@@ -21,9 +19,6 @@ const dayMs = 86_400_000;
  * ```
  */
 export class CronTimes {
-  readonly #zone: Intl.DateTimeFormat;
-  readonly #isHourly: boolean;
-  /** It yields instants if the expression matches every hour, and otherwise local times, written as if they were UTC. */
   readonly #cron: Cron;
 
   /**
@@ -32,7 +27,8 @@ export class CronTimes {
    */
   constructor(expression: string, timeZone: string) {
     try {
-      this.#zone = new Intl.DateTimeFormat("en-US", { timeZone, timeZoneName: "longOffset" });
+      // Croner would take an empty name for the zone of this machine.
+      new Intl.DateTimeFormat("en-US", { timeZone });
     } catch (cause) {
       const message = `the time zone "${timeZone}" is not valid: use an IANA name, such as "Europe/Berlin" or "UTC"`;
       throw new RangeError(message, { cause });
@@ -40,9 +36,10 @@ export class CronTimes {
     try {
       // Croner would take any text with a colon for a single date.
       if (expression.includes(":")) throw new Error("it contains a colon");
-      this.#isHourly = new CronPattern(expression).hour.every(Boolean);
+      // By default it would treat a list of hours, as in `0 2,14 * * *`, as a rhythm instead of times of day.
       this.#cron = new Cron(expression, {
-        timezone: this.#isHourly ? timeZone : "UTC",
+        timezone: timeZone,
+        fixedTimeRule: "no-wildcard",
         paused: true,
       });
     } catch (cause) {
@@ -56,15 +53,7 @@ export class CronTimes {
 
   /** The first time after `afterMs`, or `Infinity` if there is none, as for 31 February. */
   next(afterMs: number): number {
-    if (this.#isHourly) return this.#match(afterMs);
-    // Croner applies the rule for local times of day only if a single hour is named, so it is applied here.
-    for (let localMs = afterMs + this.#offsetAt(afterMs); ; ) {
-      localMs = this.#match(localMs);
-      if (localMs === Number.POSITIVE_INFINITY) return localMs;
-      const atMs = this.#firstInstantOf(localMs);
-      // While an hour is repeated, the first occurrences of its times are already over.
-      if (atMs > afterMs) return atMs;
-    }
+    return this.#cron.nextRun(new Date(afterMs))?.getTime() ?? Number.POSITIVE_INFINITY;
   }
 
   /** The last time after `afterMs` and up to `untilMs`, or `undefined` if there is none. */
@@ -79,35 +68,5 @@ export class CronTimes {
       else high = middle;
     }
     return found;
-  }
-
-  #match(afterMs: number): number {
-    return this.#cron.nextRun(new Date(afterMs))?.getTime() ?? Number.POSITIVE_INFINITY;
-  }
-
-  /** The first instant at which the clocks of the zone show a local time or a later one. */
-  #firstInstantOf(localMs: number): number {
-    const before = this.#offsetAt(localMs - dayMs);
-    const after = this.#offsetAt(localMs + dayMs);
-    for (const offset of [before, after]) {
-      if (this.#offsetAt(localMs - offset) === offset) return localMs - offset;
-    }
-    // The clocks skip this time. They jump at some instant between its two possible readings.
-    let low = localMs - after;
-    let high = localMs - before;
-    while (high - low > 1) {
-      const middle = Math.floor((low + high) / 2);
-      if (this.#offsetAt(middle) === before) low = middle;
-      else high = middle;
-    }
-    return high;
-  }
-
-  /** How far the clocks of the zone are ahead of UTC at an instant, in milliseconds. */
-  #offsetAt(ms: number): number {
-    // The text ends in `GMT+02:00`, or in a bare `GMT`.
-    const [, sign, hours = 0, minutes = 0] =
-      /GMT([+-])(\d+):(\d+)/.exec(this.#zone.format(ms)) ?? [];
-    return (sign === "-" ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * 60_000;
   }
 }
