@@ -15,7 +15,7 @@ export interface LockRequest {
 }
 
 /** A place in the queue of a lock. Releasing the lease gives it up. */
-export interface Place {
+export interface QueuedClaim {
   readonly collection: CollectionRef;
   readonly lease: Lease;
   /** The fencing token if the lock was free, and `null` otherwise. */
@@ -36,11 +36,11 @@ export function checkLeaseMs(leaseMs: number = leaseMsDefault): number {
  * @throws as every write; `TIMEOUT` if the lock is taken and `mayWait` is false; the signal's reason. It then leaves
  * neither a lease nor a place behind.
  */
-export async function joinQueue(
+export async function queueForLock(
   client: KeyspaceClient,
   request: LockRequest,
   { mayWait, signal }: { readonly mayWait: boolean; readonly signal: AbortSignal },
-): Promise<Place> {
+): Promise<QueuedClaim> {
   signal.throwIfAborted();
   const { collection } = request;
   const granting = client.leases.grant({ ...request, isExclusive: true }, (lease) =>
@@ -63,7 +63,7 @@ export async function joinQueue(
  */
 export async function waitForTurn(
   client: KeyspaceClient,
-  place: Place,
+  place: QueuedClaim,
   signal: AbortSignal,
 ): Promise<number | undefined> {
   try {
@@ -81,7 +81,7 @@ export async function waitForTurn(
 /** Resolves with the token once the claim has one, or with `undefined` once the claim or its lease has ended. */
 async function watchClaim(
   client: KeyspaceClient,
-  { collection, lease, version }: Place,
+  { collection, lease, version }: QueuedClaim,
   signal: AbortSignal,
 ): Promise<number | undefined> {
   const { clock, random } = client.context;

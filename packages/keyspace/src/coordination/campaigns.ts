@@ -13,7 +13,7 @@ import type { KeyspaceClient } from "../client/client.ts";
 import type { Lease } from "../client/leases.ts";
 import { dialBackoff, electedStopMs, electionBackoff } from "../config.ts";
 import type { CollectionRef } from "../operation.ts";
-import { checkLeaseMs, joinQueue, type LockRequest, waitForTurn } from "./acquire.ts";
+import { checkLeaseMs, type LockRequest, queueForLock, waitForTurn } from "./acquire.ts";
 import type { Leadership } from "./lock.ts";
 import { nameKey } from "./names.ts";
 
@@ -133,7 +133,10 @@ export class Campaigns {
     try {
       for (let failures = 0; ; ) {
         try {
-          const place = await joinQueue(this.#client, request, { mayWait: true, signal: stopped });
+          const place = await queueForLock(this.#client, request, {
+            mayWait: true,
+            signal: stopped,
+          });
           problem?.[Symbol.dispose]();
           problem = undefined;
           failures = 0;

@@ -13,7 +13,7 @@ import type { Lease } from "../client/leases.ts";
 import { lockWaitMsDefault } from "../config.ts";
 import type { Keyspace } from "../keyspace.ts";
 import { locksCollection } from "../kinds/locks.ts";
-import { checkLeaseMs, joinQueue, type Place, waitForTurn } from "./acquire.ts";
+import { checkLeaseMs, type QueuedClaim, queueForLock, waitForTurn } from "./acquire.ts";
 import { nameKey } from "./names.ts";
 
 /** What the holder of a lock, the leader of an election and a scheduled run have in common. */
@@ -130,9 +130,9 @@ async function takeLock(
   const leftMs = (): number => Math.max(0, Math.ceil(endMs - clock.monotonic()));
   let hasQueued = false;
   do {
-    let place: Place;
+    let place: QueuedClaim;
     try {
-      place = await joinQueue(client, request, { mayWait: waitMs > 0, signal });
+      place = await queueForLock(client, request, { mayWait: waitMs > 0, signal });
     } catch (error) {
       signal.throwIfAborted();
       if (isMosaikError(error, "TIMEOUT")) break;
