@@ -54,8 +54,12 @@ describe("node.schedule", () => {
     inCluster(async (cluster) => {
       const servers = await cluster.dataNodes();
       const times: number[] = [];
-      for (const server of servers) void follow(server, everySecond, times);
-      await cluster.sleep(5_000);
+      // As in a rollout, the schedule is new on one node after the other, and need not wait for the rest.
+      for (const server of servers) {
+        void follow(server, everySecond, times);
+        await cluster.sleep(2_000);
+        expect(times).not.toEqual([]);
+      }
       for (const server of servers) cluster.kill(server);
       await cluster.sleep(20_000);
       const before = times.length;
