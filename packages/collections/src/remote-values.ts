@@ -7,7 +7,7 @@ import {
   describePlace,
   type Expected,
   encodeNumberValue,
-  getEntry,
+  getValue,
   incrementEntry,
   type Key,
   setEntries,
@@ -69,8 +69,8 @@ export class RemoteValues<Value> {
 
   async get({ encoded, key }: Slot, options: WaitOptions | undefined): Promise<Value | undefined> {
     checkOptions("get()", options, waitOptions);
-    const entry = await this.#table.run(getEntry, encoded, options);
-    return entry && this.#values.decode(entry.value, key);
+    const bytes = await this.#table.run(getValue, encoded, options);
+    return bytes && this.#values.decode(bytes, key);
   }
 
   set(slot: Slot, value: unknown, options: SetOptions | undefined): Promise<void> {
@@ -98,7 +98,7 @@ export class RemoteValues<Value> {
     const swap = (expected: Comparison | null): Promise<boolean> =>
       this.#table.run(swapEntry, { key: slot.encoded, expected, next, lifetime }, options);
     if (expectedValue === undefined) return swap(null);
-    const read = async () => (await this.#table.run(getEntry, slot.encoded, options))?.value;
+    const read = () => this.#table.run(getValue, slot.encoded, options);
     return swapIfEqual(this.#values.expect(expectedValue, slot.key), swap, read);
   }
 

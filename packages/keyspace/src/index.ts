@@ -84,6 +84,7 @@ export {
   deleteEntries,
   expireEntry,
   getTtl,
+  getValue,
   getValues,
   hasEntry,
   incrementEntry,

@@ -147,9 +147,11 @@ export function call<Input, Output>(
   return { collection, operation, input };
 }
 
+const untilFirstIssue = { abortEarly: true };
+
 /** Returns the input as its operation takes it. @throws `INVALID_VALUE`, which names the field. */
 export function checkInput({ name, input: schema }: AnyOperation, input: unknown): unknown {
-  const parsed = v.safeParse(schema, input, { abortEarly: true });
+  const parsed = v.safeParse(schema, input, untilFirstIssue);
   if (parsed.success) return parsed.output;
   // Only the path of the issue is passed on. Its text may differ between releases, and all data nodes must agree.
   const field = v.getDotPath(parsed.issues[0]) ?? "input";
@@ -189,15 +191,19 @@ export interface Kind {
 }
 
 /** The schema of a key in the input of an operation. */
-export const keySchema: v.GenericSchema<unknown, Key> = v.pipe(v.string(), v.check(isKey));
+export const keySchema: v.GenericSchema<unknown, Key> = v.custom<Key>(
+  (input) => typeof input === "string" && isKey(input),
+);
 /** The schema of bytes in the input of an operation. */
 export const bytesSchema: v.GenericSchema<unknown, Uint8Array> = v.instance(Uint8Array);
 /** The schema of a version, a time or a count in the input of an operation. */
-export const counterSchema: v.GenericSchema<unknown, number> = v.pipe(
-  v.number(),
-  v.safeInteger(),
-  v.minValue(0),
-);
+export const counterSchema: v.GenericSchema<unknown, number> = v.custom<number>(isCounter);
+
+/** Whether a value is a version, a time or a count. */
+export function isCounter(input: unknown): input is number {
+  return typeof input === "number" && Number.isSafeInteger(input) && input >= 0;
+}
+
 /** The schema of a {@link CollectionRef} in the input of an operation. */
 export const collectionSchema: v.GenericSchema<unknown, CollectionRef> = v.object({
   name: v.string(),

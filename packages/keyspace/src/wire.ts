@@ -19,6 +19,7 @@ import {
   type CollectionRef,
   collectionSchema,
   counterSchema,
+  isCounter,
   keySchema,
   type NamedCall,
 } from "./operation.ts";
@@ -107,7 +108,7 @@ export function encodeSuccess(numbers: readonly number[], outputs: readonly unkn
   return encodeData([
     true,
     numbers,
-    ...outputs.map((output) => (output === undefined ? [] : [output])),
+    outputs.map((output) => (output === undefined ? [] : [output])),
   ]);
 }
 
@@ -127,12 +128,12 @@ interface PackedError {
 export function decodeOutcome(
   bytes: Uint8Array,
 ): Result<{ numbers: readonly number[]; outputs: unknown[] }, MosaikError> {
-  const outcome = decodeData<[true, number[], ...unknown[][]] | [false, PackedError]>(bytes);
+  const outcome = decodeData<[true, number[], unknown[][]] | [false, PackedError]>(bytes);
   if (!outcome[0]) {
     const { code, message, detail, data } = outcome[1];
     return fail(new MosaikError(code, message, { detail, data }));
   }
-  const [, numbers, ...outputs] = outcome;
+  const [, numbers, outputs] = outcome;
   return ok({ numbers, outputs: outputs.map(([output]) => output) });
 }
 
@@ -260,7 +261,8 @@ export type Reply =
 /** Any message of the protocol. */
 export type Message = Request | Reply;
 
-const numbered = v.array(v.tuple([counterSchema, bytesSchema]));
+// A message has up to a thousand items, and a schema for each would copy them all.
+const numbered = v.custom<Numbered[]>((items) => Array.isArray(items) && items.every(isNumbered));
 const id = counterSchema;
 const version = counterSchema;
 
@@ -315,6 +317,10 @@ const messageSchema: v.GenericSchema<unknown, Message> = v.variant("kind", [
   }),
   v.object({ kind: v.literal("not-read"), ids: v.array(id) }),
 ]);
+
+function isNumbered(item: unknown): item is Numbered {
+  return Array.isArray(item) && isCounter(item[0]) && item[1] instanceof Uint8Array;
+}
 
 /** The protocol between a client and a data node. */
 export const KeyspaceProtocol: Protocol<Message, Record<never, number>> = defineProtocol(

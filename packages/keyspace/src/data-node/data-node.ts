@@ -209,6 +209,8 @@ class RunningDataNode implements DataNode, Member, Server, ReportedNode {
   readonly #links = new Set<ClientLink>();
   readonly #flush: OncePerTurn;
   readonly #resources: Disposable[];
+  /** The members at the last review. The group keeps the same array while nothing in it changes. */
+  #members: GroupStatus["members"] | undefined;
   /** The part of the status whose changes clients are told of, as they were last told. */
   #announced = "";
   #closing: Promise<void> | undefined;
@@ -322,9 +324,11 @@ class RunningDataNode implements DataNode, Member, Server, ReportedNode {
   #review(): void {
     if (this.#resources.length === 0) return;
     const { members, leader } = this.group.status.value;
-    this.clock.setVoters([
-      ...new Set(members.filter(({ voting }) => voting).map(({ peer }) => peer)),
-    ]);
+    if (members !== this.#members) {
+      this.#members = members;
+      const voters = members.filter(({ voting }) => voting).map(({ peer }) => peer);
+      this.clock.setVoters([...new Set(voters)]);
+    }
     this.watches.flush();
     this.#duties.review();
     const problem = this.#problem();

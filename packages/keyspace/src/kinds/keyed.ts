@@ -23,8 +23,8 @@ export type Lifetime = number | "keep" | "forever";
 
 /** The schema of a {@link Lifetime}. */
 export const lifetimeSchema: v.GenericSchema<unknown, Lifetime> = v.union([
-  v.pipe(counterSchema, v.minValue(1), v.maxValue(ttlMsMax)),
   v.picklist(["keep", "forever"]),
+  v.pipe(counterSchema, v.minValue(1), v.maxValue(ttlMsMax)),
 ]);
 const finiteSchema = v.pipe(v.number(), v.finite());
 const keysSchema = v.pipe(v.array(keySchema), v.maxLength(pageEntriesMax));
@@ -40,6 +40,13 @@ export const hasEntry: ReadOperation<Key, boolean> = defineRead(
   "has",
   keySchema,
   (table, key) => table.get(key) !== undefined,
+);
+
+/** Reads the value of an entry, without its version and its expiry. */
+export const getValue: ReadOperation<Key, Uint8Array | undefined> = defineRead(
+  "value",
+  keySchema,
+  (table, key) => table.get(key)?.value,
 );
 
 /** Reads the values of the first keys, as many as fit into a page. `null` stands for a missing entry. */
@@ -233,7 +240,13 @@ function refusal(reason: string, problem: string): MosaikError {
   return new MosaikError("REJECTED", `cannot increment: ${problem}`, { data: { reason } });
 }
 
-const sharedOperations: readonly AnyOperation[] = [...plainWrites, hasEntry, getTtl, addEntries];
+const sharedOperations: readonly AnyOperation[] = [
+  ...plainWrites,
+  hasEntry,
+  getValue,
+  getTtl,
+  addEntries,
+];
 const valueOperations: readonly AnyOperation[] = [
   ...sharedOperations,
   setEntries,

@@ -54,6 +54,9 @@ export class Store {
   readonly #engine: Engine;
   readonly #byName = new Map<string, StoredCollection>();
   readonly #byId = new Map<number, StoredCollection>();
+  /** The sums over all collections. They are kept up to date, because every fingerprint includes them. */
+  #entries = 0;
+  #bytes = 0;
   #lastId = 0;
   #garbage: number[] = [];
   /** The changes of the current write, and the steps that undo them. */
@@ -83,13 +86,7 @@ export class Store {
 
   /** The numbers of collections, entries and bytes. */
   get totals(): readonly [collections: number, entries: number, bytes: number] {
-    let entries = 0;
-    let bytes = 0;
-    for (const collection of this.#byName.values()) {
-      entries += collection.entries;
-      bytes += collection.bytes;
-    }
-    return [this.#byName.size, entries, bytes];
+    return [this.#byName.size, this.#entries, this.#bytes];
   }
 
   /** Whether a collection exists with exactly this name, kind and codec. */
@@ -253,11 +250,15 @@ export class Store {
   #enter(collection: StoredCollection): void {
     this.#byName.set(collection.name, collection);
     this.#byId.set(collection.id, collection);
+    this.#entries += collection.entries;
+    this.#bytes += collection.bytes;
   }
 
-  #withdraw({ name, id }: StoredCollection): void {
+  #withdraw({ name, id, entries, bytes }: StoredCollection): void {
     this.#byName.delete(name);
     this.#byId.delete(id);
+    this.#entries -= entries;
+    this.#bytes -= bytes;
   }
 
   /** Replaces or removes an entry as a part of the current write, and returns the former entry. */
@@ -267,8 +268,12 @@ export class Store {
     if (before === undefined && after === undefined) return undefined;
     const move = (from: Entry | undefined, to: Entry | undefined): void => {
       this.#write(engineKey, from, to);
-      collection.entries += Number(to !== undefined) - Number(from !== undefined);
-      collection.bytes += sizeOf(key, to) - sizeOf(key, from);
+      const entries = Number(to !== undefined) - Number(from !== undefined);
+      const bytes = sizeOf(key, to) - sizeOf(key, from);
+      collection.entries += entries;
+      collection.bytes += bytes;
+      this.#entries += entries;
+      this.#bytes += bytes;
     };
     move(before, after);
     this.#undo.push(() => move(after, before));
