@@ -27,7 +27,8 @@ export const benchCases: readonly BenchCase[] = [
   besideEtcd("writes-128", write, 128),
   besideEtcd("writes-single", write, 1),
   besideEtcd("reads-16", { kind: "read" }, 16),
-  besideEtcd("lock", { kind: "lock" }, 1),
+  besideEtcd("lock", { kind: "lock", leaseBeforehand: true }, 1),
+  besideEtcd("usual-lock", { kind: "lock", leaseBeforehand: false }, 1),
   { name: "collections", run: manyCollections },
   { name: "transfers", run: transfers },
   { name: "followers", run: followers },
@@ -35,7 +36,7 @@ export const benchCases: readonly BenchCase[] = [
 ];
 
 function planOf({ quick }: BenchOptions): { warmUpMs: number; rounds: number; ms: number } {
-  return quick ? { warmUpMs: 1_000, rounds: 3, ms: 400 } : { warmUpMs: 2_500, rounds: 5, ms: 800 };
+  return quick ? { warmUpMs: 1_000, rounds: 3, ms: 400 } : { warmUpMs: 3_000, rounds: 5, ms: 800 };
 }
 
 let isEtcdInstalled: boolean | undefined;

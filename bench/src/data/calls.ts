@@ -15,7 +15,8 @@ export const readKeysCount = 1_000;
 export type Workload =
   | { readonly kind: "write"; readonly collections: number }
   | { readonly kind: "read" }
-  | { readonly kind: "lock" }
+  /** With `leaseBeforehand`, etcd grants one lease for all its locks. Ours grants a lease with each lock anyway. */
+  | { readonly kind: "lock"; readonly leaseBeforehand: boolean }
   | { readonly kind: "transfer"; readonly accounts: number };
 
 /** A workload that is ready to be timed. */

@@ -49,6 +49,11 @@ export class BareEtcdClient {
     return fieldsOf(await this.#call("etcdserverpb.Lease/LeaseGrant", request)).number(2);
   }
 
+  /** Ends a lease, which deletes its keys. */
+  async revokeLease(lease: string): Promise<void> {
+    await this.#call("etcdserverpb.Lease/LeaseRevoke", new BinaryWriter().tag(1, 0).uint64(lease));
+  }
+
   /** Creates a key under a lease unless the key exists, and returns whether it did. */
   async create(key: string, lease: string): Promise<boolean> {
     const isAbsent = new BinaryWriter().tag(2, 0).int32(1).tag(3, 2).string(key).tag(5, 0).int64(0);

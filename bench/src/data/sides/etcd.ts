@@ -11,6 +11,8 @@ interface EtcdClient {
   /** Creates a key under a lease unless the key exists, and returns whether it did. */
   create(key: string, lease: string): Promise<boolean>;
   delete(key: string): PromiseLike<unknown>;
+  /** Takes a lock with a lease of its own, and releases it. */
+  lockOnce(key: string): Promise<void>;
 }
 
 /** etcd through the package `etcd3`, as a program in TypeScript would call it. */
@@ -25,6 +27,7 @@ export function openEtcd(url: string): Prepare {
       return (await client.if(key, "Create", "==", 0).then(put).commit()).succeeded;
     },
     delete: (key) => client.delete().key(key).exec(),
+    lockOnce: (key) => client.lock(key).do(() => {}),
   });
 }
 
@@ -38,19 +41,24 @@ export function openBareEtcd(url: string): Prepare {
     grantLease: (seconds) => client.grantLease(seconds),
     create: (key, lease) => client.create(key, lease),
     delete: (key) => client.delete(key),
+    async lockOnce(key) {
+      const lease = await client.grantLease(30);
+      if (!(await client.create(key, lease))) throw new Error("the lock is taken");
+      await client.revokeLease(lease);
+    },
   });
 }
 
 function workloadsOf(client: EtcdClient): Prepare {
-  return async ({ kind }) => {
-    switch (kind) {
+  return async (workload) => {
+    switch (workload.kind) {
       case "write":
         return { operate: async (number) => client.put(`k${number % writtenKeysCount}`) };
       case "read":
         await Promise.all(Array.from({ length: readKeysCount }, (_, at) => client.put(`k${at}`)));
         return { operate: async (number) => client.get(`k${number % readKeysCount}`) };
       case "lock": {
-        // This is etcd's best case, with two commits. The `lock()` of etcd3 needs a third, to grant a lease each time.
+        if (!workload.leaseBeforehand) return { operate: () => client.lockOnce("lock") };
         const lease = await client.grantLease(600);
         return {
           async operate() {
