@@ -65,11 +65,9 @@ export const closeWaitMs = 3_000;
 
 /** How long all attempts of a transaction may take, in milliseconds. It leaves room for a change of leader. */
 export const transactionTimeoutMs = 30_000;
-/**
- * The pause after a conflict. One of the competing transactions always commits, so short pauses waste work but not
- * time. Full jitter spreads the attempts that have failed together.
- */
-export const conflictBackoff: BackoffPolicy = { firstMs: 8, longestMs: 250, jitter: 1 };
+/** The longest pause of a transaction after a conflict, in milliseconds and in durations of the failed attempt. */
+export const conflictPauseMsMax = 2_000;
+export const conflictPauseAttemptsMax = 32;
 /** The most bytes that an attempt of a transaction keeps of what it has read. */
 export const transactionReadBytesMax: number = 64 * MiB;
 /** The most entries in the ranges of one collection that a commit checks, so that it never stalls the log. */

@@ -106,7 +106,7 @@ export { clearEntries, deleteEntry } from "./kinds/plain.ts";
 export {
   changeRankedItem,
   countItems,
-  decodeItem,
+  decodeRankedItem,
   deleteRankedItems,
   deleteRankedRange,
   itemKeyBytesMax,

@@ -100,6 +100,17 @@ describe("a transaction", () => {
     }),
   );
 
+  test("spreads its attempts further apart if they are slow", () =>
+    withNode(async (node, _accounts, cluster) => {
+      const callback = vi.fn(async (tx: Transaction) => {
+        await transfer(tx, "ann", "bob", 1);
+        await cluster.sleep(150);
+      });
+      await Promise.all(Array.from({ length: 60 }, () => node.transaction(callback)));
+      // With pauses of at most 250 ms, each transfer would need about twenty attempts.
+      expect(callback.mock.calls.length).toBeLessThan(60 * 12);
+    }));
+
   test("applies each transfer once while the leader is killed", () =>
     inCluster(async (cluster) => {
       const servers = await cluster.dataNodes();

@@ -6,7 +6,7 @@ import {
   clearEntries,
   countEntries,
   countItems,
-  decodeItem,
+  decodeRankedItem,
   deleteRankedItems,
   deleteRankedRange,
   type Entry,
@@ -59,7 +59,7 @@ import { keyBytes, RemoteTable } from "../remote-table.ts";
 import { decodeRemoved, encodeToFit, swapIfEqual } from "../remote-values.ts";
 import {
   checkLimits,
-  checkPriority,
+  finitePriority,
   type PriorityEntry,
   type PriorityQueueChange,
   type PriorityQueueReplica,
@@ -271,7 +271,7 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
   /** Changes the priority of an entry, and returns whether there is such an entry. It keeps its TTL. */
   async setPriority(key: K, priority: number, options?: WaitOptions): Promise<boolean> {
     checkOptions("setPriority()", options, waitOptions);
-    const change = { key: this.#keys.encode(key), priority: checkPriority(this.name, priority) };
+    const change = { key: this.#keys.encode(key), priority: finitePriority(this.name, priority) };
     return this.#table.run(changeRankedItem, { ...change, lifetime: "keep" }, options);
   }
 
@@ -311,7 +311,7 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
       (bytes) => this.#table.run(changeRankedItem, { ...change, expected: bytes }, options),
       async () => {
         const item = await this.#table.run(getEntry, itemPrefix + encoded, options);
-        return item && decodeItem(item).value;
+        return item && decodeRankedItem(item).value;
       },
     );
   }
@@ -389,14 +389,14 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
   }
 
   #encode({ priority, key, value }: PriorityEntry<K, Input>): EncodedItem {
-    checkPriority(this.name, priority);
+    finitePriority(this.name, priority);
     const encoded = this.#keys.encode(key);
     return [priority, encoded, encodeToFit(this.name, this.#values, { encoded, key }, value)];
   }
 
   #decode(encoded: Key, item: Entry): PriorityEntry<K, Value> {
     const key = this.#keys.decode(encoded);
-    const { priority, value } = decodeItem(item);
+    const { priority, value } = decodeRankedItem(item);
     return { priority, key, value: this.#values.decode(value, key) };
   }
 
@@ -425,7 +425,8 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
   ): Promise<PriorityEntry<K, Value> | undefined> {
     const popped = await this.#table.run(popRankedItem, end, options);
     return (
-      popped && decodeRemoved(this.name, decodeItem(popped[1]).value, () => this.#decode(...popped))
+      popped &&
+      decodeRemoved(this.name, decodeRankedItem(popped[1]).value, () => this.#decode(...popped))
     );
   }
 }

@@ -2,7 +2,7 @@ import {
   type Change,
   type CollectionKey,
   countItems,
-  decodeItem,
+  decodeRankedItem,
   type Entry,
   itemPrefix,
   type Key,
@@ -129,7 +129,7 @@ export function trackPriorityQueue<K extends CollectionKey, Value>(
 ): Tracking<PriorityQueueReplica<K, Value>, PriorityQueueChange<K, Value>> {
   const read: ReadItem<K, Value> = (encoded, item) => {
     const key = keys.decode(encoded);
-    const { priority, value } = decodeItem(item);
+    const { priority, value } = decodeRankedItem(item);
     return { priority, key, value: values.read(item, key, value) };
   };
   return {
@@ -145,7 +145,7 @@ export function trackPriorityQueue<K extends CollectionKey, Value>(
 }
 
 /** @throws `TypeError` or `RangeError` unless the priority is a finite number. */
-export function checkPriority(queue: string, priority: number, what = "a priority"): number {
+export function finitePriority(queue: string, priority: number, what = "a priority"): number {
   const name = `${what} of "${queue}"`;
   checkType(name, "a number", priority, typeof priority === "number");
   if (Number.isFinite(priority)) return priority;
@@ -159,7 +159,7 @@ export function checkLimits(
 ): PriorityRange {
   const limits = { atLeast, above, atMost, below };
   for (const [name, limit] of Object.entries(limits)) {
-    if (limit !== undefined) checkPriority(queue, limit, `the limit "${name}"`);
+    if (limit !== undefined) finitePriority(queue, limit, `the limit "${name}"`);
   }
   return limits;
 }

@@ -5,7 +5,7 @@ import { insertListItems, removeListItem, setListItem } from "../kinds/list.ts";
 import { deleteEntry, putEntry } from "../kinds/plain.ts";
 import {
   countItems,
-  decodeItem,
+  decodeRankedItem,
   deleteRankedItems,
   itemPrefix,
   putRankedItems,
@@ -131,7 +131,7 @@ const priorityQueue: Layout = {
       yield {
         cursor: key,
         key: keyText(key.slice(itemPrefix.length)),
-        ...decodeItem(entry),
+        ...decodeRankedItem(entry),
         entry,
       };
     }

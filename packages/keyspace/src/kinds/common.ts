@@ -15,7 +15,7 @@ import {
 } from "../operation.ts";
 import type { Entry, Key, Range } from "../table.ts";
 import { deleteSchedulesOf } from "./schedules.ts";
-import { checkReads, readEntries } from "./transactions.ts";
+import { checkReads, fetchEntries } from "./transactions.ts";
 
 /** Reads one entry. */
 export const getEntry: ReadOperation<Key, Entry | undefined> = defineRead(
@@ -102,7 +102,7 @@ export const commonOperations: readonly AnyOperation[] = [
   exists,
   createCollection,
   dropCollection,
-  readEntries,
+  fetchEntries,
   checkReads,
 ];
 

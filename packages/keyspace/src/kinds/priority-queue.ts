@@ -50,7 +50,7 @@ const nothing = new Uint8Array();
 export const itemKeyBytesMax: number = keyBytesMax - rankHeadBytes;
 
 /** Reads the stored entry of an item. */
-export function decodeItem({ value }: Entry): {
+export function decodeRankedItem({ value }: Entry): {
   readonly priority: number;
   readonly value: Uint8Array;
 } {
@@ -112,7 +112,7 @@ function rankOf(priority: number, key: Key): Key {
 function store(table: Table, key: Key, priority: number, value: Uint8Array, expiresAt: number) {
   const before = table.get(itemPrefix + key);
   const rank = rankOf(priority, key);
-  const rankBefore = before && rankOf(decodeItem(before).priority, key);
+  const rankBefore = before && rankOf(decodeRankedItem(before).priority, key);
   if (rankBefore !== undefined && rankBefore !== rank) table.delete(rankBefore);
   table.put(rank, nothing, expiresAt);
   const item = new Uint8Array(priorityBytes + value.byteLength);
@@ -123,7 +123,7 @@ function store(table: Table, key: Key, priority: number, value: Uint8Array, expi
 
 function removeByKey(table: Table, key: Key): boolean {
   const item = table.get(itemPrefix + key);
-  if (item !== undefined) removeByRank(table, rankOf(decodeItem(item).priority, key));
+  if (item !== undefined) removeByRank(table, rankOf(decodeRankedItem(item).priority, key));
   return item !== undefined;
 }
 
@@ -206,7 +206,7 @@ export const changeRankedItem: WriteOperation<RankedChange, boolean> = defineWri
   (table, { key, expected, priority, value, lifetime }, { now }) => {
     const entry = table.get(itemPrefix + key);
     if (entry === undefined) return false;
-    const before = decodeItem(entry);
+    const before = decodeRankedItem(entry);
     if (expected !== undefined && !isExpected(before, expected)) return false;
     if (value === null) return removeByKey(table, key);
     const expiresAt = expiryOf(lifetime, entry, now);

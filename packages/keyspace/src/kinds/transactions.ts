@@ -12,7 +12,7 @@ import {
 import type { Entry, Key, ReadonlyTable } from "../table.ts";
 
 /** Reads the entries of some keys, with `null` for an absent key. It stops early when a page is full. */
-export const readEntries: ReadOperation<readonly Key[], readonly (Entry | null)[]> = defineRead(
+export const fetchEntries: ReadOperation<readonly Key[], readonly (Entry | null)[]> = defineRead(
   "transaction.read",
   v.pipe(v.array(keySchema), v.maxLength(pageEntriesMax)),
   (table, keys) => {

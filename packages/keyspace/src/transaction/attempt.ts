@@ -10,7 +10,7 @@ import {
   type WriteContext,
 } from "../operation.ts";
 import { decodeData, encodeData } from "../wire.ts";
-import { Journal, LocalTable } from "./local-table.ts";
+import { DraftTable, Journal } from "./draft-table.ts";
 import { type Need, Snapshot } from "./snapshot.ts";
 
 /** A call that waits for its turn, or for the entries that it needs. */
@@ -31,7 +31,7 @@ interface PendingCall {
 export class Attempt implements TransactionExecutor {
   readonly #client: KeyspaceClient;
   readonly #snapshot: Snapshot;
-  readonly #tables = new Map<string, LocalTable>();
+  readonly #tables = new Map<string, DraftTable>();
   readonly #deferred: Call[] = [];
   #journal = new Journal();
   #pending: PendingCall[] = [];
@@ -119,10 +119,10 @@ export class Attempt implements TransactionExecutor {
     }
   }
 
-  #table({ name, kind, codec }: CollectionRef): LocalTable {
+  #table({ name, kind, codec }: CollectionRef): DraftTable {
     const table =
       this.#tables.get(name) ??
-      new LocalTable({ name, kind, codec }, this.#snapshot, () => this.#journal);
+      new DraftTable({ name, kind, codec }, this.#snapshot, () => this.#journal);
     this.#tables.set(name, table);
     const used = table.collection;
     if (used.kind === kind && used.codec === codec) return table;
@@ -173,7 +173,7 @@ export class Attempt implements TransactionExecutor {
 
   /** Runs the pending calls on trial to learn what they need, and fetches all of it together. */
   async #fetch(): Promise<void> {
-    const wanted = new Map<LocalTable, { needs: Need[]; calls: Set<PendingCall> }>();
+    const wanted = new Map<DraftTable, { needs: Need[]; calls: Set<PendingCall> }>();
     const journal = new Journal();
     for (const pending of this.#pending.slice(0, lookAheadCallsMax)) {
       this.#evaluate(pending.call, journal);

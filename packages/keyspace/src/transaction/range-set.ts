@@ -5,13 +5,13 @@ import { compareKeys, type Key, keyAfter } from "../table.ts";
 export const afterAllKeys: Key = "\u0100";
 
 /** The keys from `start` up to, but without, `end`. */
-export interface Span {
+export interface KeySpan {
   readonly start: Key;
   readonly end: Key;
 }
 
 /** The span of a single key. */
-export function spanOf(key: Key): Span {
+export function spanOf(key: Key): KeySpan {
   return { start: key, end: keyAfter(key) };
 }
 
@@ -19,7 +19,7 @@ export function spanOf(key: Key): Span {
 export class RangeSet {
   readonly #ends = new SortedTree<Key, Key>(compareKeys);
 
-  add({ start, end }: Span): void {
+  add({ start, end }: KeySpan): void {
     if (start >= end) return;
     const from = this.around(start)?.start ?? start;
     const to = this.around(end)?.end ?? end;
@@ -33,12 +33,12 @@ export class RangeSet {
   }
 
   /** The span that contains a key or ends at it. */
-  around(key: Key): Span | undefined {
+  around(key: Key): KeySpan | undefined {
     const [last] = this.#ends.scan({ end: keyAfter(key), reverse: true });
     return last !== undefined && last[1] >= key ? { start: last[0], end: last[1] } : undefined;
   }
 
-  *[Symbol.iterator](): Generator<Span> {
+  *[Symbol.iterator](): Generator<KeySpan> {
     for (const [start, end] of this.#ends.scan({})) yield { start, end };
   }
 }

@@ -10,11 +10,11 @@ import {
   transactionReadBytesMax,
 } from "../config.ts";
 import { countEntries, readPage } from "../kinds/common.ts";
-import { readEntries } from "../kinds/transactions.ts";
+import { fetchEntries } from "../kinds/transactions.ts";
 import { type Call, type CollectionRef, call } from "../operation.ts";
 import { compareKeys, type Entry, type Key, keyAfter } from "../table.ts";
 import type { ReadPoint } from "../wire.ts";
-import { afterAllKeys, RangeSet, type Span, spanOf } from "./range-set.ts";
+import { afterAllKeys, type KeySpan, RangeSet, spanOf } from "./range-set.ts";
 
 /** The key space at one version, as an attempt of a transaction reads it. The first read chooses the version. */
 export class Snapshot {
@@ -79,7 +79,7 @@ export class Snapshot {
 /** Something that an operation needs, and that has not been fetched yet. */
 export type Need =
   | { readonly kind: "key"; readonly key: Key }
-  | ({ readonly kind: "range"; readonly reverse: boolean } & Span)
+  | ({ readonly kind: "range"; readonly reverse: boolean } & KeySpan)
   | { readonly kind: "count" };
 
 /** The part of one collection that has been fetched from a {@link Snapshot}. */
@@ -124,7 +124,7 @@ export class Fetched {
 
   async #fetchKeys(keys: readonly Key[]): Promise<void> {
     for (let left = keys; left.length > 0; ) {
-      const entries = await this.#snapshot.read(call(this.#collection, readEntries, left));
+      const entries = await this.#snapshot.read(call(this.#collection, fetchEntries, left));
       for (const [at, key] of left.slice(0, entries.length).entries()) {
         this.#add(key, entries[at] ?? undefined);
         this.known.add(spanOf(key));
@@ -137,7 +137,7 @@ export class Fetched {
    * Most scans want only their first entry, so a range begins with one small page. An operation starts again after each
    * fetch, so a scan that goes on gets three times as much each time, which keeps its total cost linear.
    */
-  async #fetchRange({ start, end }: Span, reverse: boolean): Promise<void> {
+  async #fetchRange({ start, end }: KeySpan, reverse: boolean): Promise<void> {
     const before = this.#stops.get(reverse ? end : start);
     const wanted = before === undefined ? firstFetchEntries : 3 * before;
     let left = { start, end };

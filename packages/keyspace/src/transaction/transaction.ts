@@ -1,5 +1,6 @@
 import {
   abortable,
+  type BackoffPolicy,
   backoffMs,
   checkDefinition,
   checkOptions,
@@ -16,7 +17,7 @@ import {
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import type { KeyspaceClient } from "../client/client.ts";
 import type { Lease } from "../client/leases.ts";
-import { conflictBackoff, transactionTimeoutMs } from "../config.ts";
+import { conflictPauseAttemptsMax, conflictPauseMsMax, transactionTimeoutMs } from "../config.ts";
 import type { CollectionDefinition } from "../definition.ts";
 import type { Keyspace } from "../keyspace.ts";
 import type { Call } from "../operation.ts";
@@ -136,6 +137,7 @@ export async function runTransaction<Value>(
   };
   for (;;) {
     checkCanGoOn();
+    const startedMs = clock.monotonic();
     const attempt = new Attempt(client, deadline.signal);
     const result = await runCallback(client, attempt, callback, deadline.signal);
     // After a conflict the outcome of the callback means nothing: it may have caught the error, or wrapped it.
@@ -152,8 +154,21 @@ export async function runTransaction<Value>(
       }
     }
     conflicts.last = conflict;
-    await sleep(clock, backoffMs(conflictBackoff, ++conflicts.count, random), deadline.signal);
+    const backoff = conflictBackoff(clock.monotonic() - startedMs, timeoutMs);
+    await sleep(clock, backoffMs(backoff, ++conflicts.count, random), deadline.signal);
   }
+}
+
+/**
+ * Competing transactions can only commit one after the other, so the pauses are measured in attempts. Pauses of a fixed
+ * length would be too short for a slow disk or a busy process: all competitors would keep running at once, and slow
+ * down the one that wins. Full jitter spreads the attempts that have failed together.
+ */
+function conflictBackoff(attemptMs: number, timeoutMs: number): BackoffPolicy {
+  const unitMs = Math.max(attemptMs, 2);
+  // A short deadline still leaves room for many attempts.
+  const longestMs = Math.min(conflictPauseAttemptsMax * unitMs, conflictPauseMsMax, timeoutMs / 16);
+  return { firstMs: 2 * unitMs, longestMs, jitter: 1 };
 }
 
 function checkArguments(callback: unknown, options: TransactionOptions): void {

@@ -12,13 +12,13 @@ import {
   type Range,
   type Table,
 } from "../table.ts";
-import { afterAllKeys, RangeSet, type Span, spanOf } from "./range-set.ts";
+import { afterAllKeys, type KeySpan, RangeSet, spanOf } from "./range-set.ts";
 import { Fetched, type Need, type Snapshot } from "./snapshot.ts";
 
 /** What one run of an operation has done to the tables of an attempt. */
 export class Journal {
   /** What it would have needed. If there is anything, the run is void. */
-  readonly needs: (readonly [LocalTable, Need])[] = [];
+  readonly needs: (readonly [DraftTable, Need])[] = [];
   /** The steps that undo its writes. */
   readonly undo: (() => void)[] = [];
   /** The steps that enter its reads into the conditions of the commit. */
@@ -54,7 +54,7 @@ interface Draft {
  * A collection as an attempt of a transaction sees it: the entries that it has fetched, under the writes that it has
  * buffered. Operations run against it as they would on a data node, and it notes in the journal what they read.
  */
-export class LocalTable implements Table {
+export class DraftTable implements Table {
   readonly collection: CollectionRef;
   readonly fetched: Fetched;
   readonly #snapshot: Snapshot;
@@ -97,7 +97,7 @@ export class LocalTable implements Table {
       end: known === undefined ? from : known.end < end ? known.end : end,
     };
     // Only the part that the operation takes can cause a conflict.
-    let taken: Span = { start: from, end: from };
+    let taken: KeySpan = { start: from, end: from };
     if (!isCleared) journal.reads.push(() => this.#read.add(taken));
     for (const [key, found] of visible.scan({ ...ready, reverse })) {
       taken = reverse ? { start: key, end } : { start, end: keyAfter(key) };
