@@ -154,10 +154,11 @@ export class Nemesis {
         return;
       case "transfer":
         return keeper.group && leader.group?.transferLeadership(keeper.group.me);
-      case "configure":
-        return keeper.group
-          ?.configure({ votersMax: randomInteger(this.#random, 3, 5) })
-          .catch(ignoreMosaikError);
+      case "configure": {
+        const configuring = keeper.group?.configure({ votersMax: randomInteger(this.#random, 3, 5) });
+        // The promises of a process that crashes never settle.
+        return Promise.race([configuring?.catch(ignoreMosaikError), keeper.life?.ended.promise]);
+      }
       case "clock-step":
         return this.#stepClock(any);
       case "leader-clock-step":
