@@ -14,6 +14,8 @@ const entries = {
 
 /** Libraries that are published inside this package, because users could not depend on them. */
 const builtIn = [
+  // It exports only for `import`, and tsx turns our imports into `require` in a CommonJS project.
+  "cborg",
   // Its optional native part has an install script, for which pnpm would refuse the installation.
   "msgpackr",
 ];
