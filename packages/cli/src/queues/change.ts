@@ -10,7 +10,7 @@ import { Printer } from "../output/printer.ts";
 import { getQueue } from "./show.ts";
 
 /** A change of a queue. Without ids, `retry` means all failed jobs. */
-export interface QueueChange {
+export interface QueueEdit {
   readonly change: "retry" | "remove" | "pause" | "drain" | "resume";
   readonly ids: readonly string[];
 }
@@ -25,7 +25,7 @@ const countOf = (count: number): string => `${count} ${count === 1 ? "job" : "jo
 export async function changeQueue(
   environment: Environment,
   queue: string,
-  { change, ids }: QueueChange,
+  { change, ids }: QueueEdit,
   options: ActFlags,
 ): Promise<void> {
   const printer = new Printer(environment, options);
