@@ -149,23 +149,33 @@ it("a worker that stands still keeps its job for as long as its lease lasts", ()
 it("a worker that stood still starts none of the jobs that it has lost, and then works again", () =>
   withQueue({}, async (queue, cluster) => {
     const node = await cluster.client();
+    const { client } = node.data;
+    const subscribe = client.subscribe.bind(client);
+    const received: (() => void)[] = [];
+    vi.spyOn(client, "subscribe").mockImplementationOnce((collection, options, listener) => {
+      const changes: ChangeListener["changes"] = (...all) =>
+        received.push(() => listener.changes(...all));
+      return subscribe(collection, options, { ...listener, changes });
+    });
     const started: number[] = [];
     (await node.open(numbers())).work((value) => started.push(value), {
       concurrency: 4,
       leaseMs: 1_000,
     });
     await untilWorkers(queue, cluster, 1);
+    const jobs = await Promise.all([1, 2, 3, 4].map((value) => queue.add(value)));
+    await cluster.sleep(50);
+    expect(await queue.counts()).toMatchObject({ running: 4 });
     cluster.memory.freeze(node.peer);
     node.clock.pause();
-    const jobs = await Promise.all([1, 2, 3, 4].map((value) => queue.add(value)));
-    expect(await queue.counts()).toMatchObject({ running: 4 });
     const other = queue.work((value) => value);
     for (const job of jobs) await queue.waitFor(job);
     await other.close();
-    // The messages arrive before any timer of the worker has fired.
-    cluster.memory.thaw(node.peer);
-    await cluster.sleep(50);
+    // The process goes on with the assignments that it had received, before any of its timers has fired.
+    for (const deliver of received) deliver();
+    await cluster.sleep(1);
     node.clock.resume();
+    cluster.memory.thaw(node.peer);
     await queue.waitFor(await queue.add(5));
     expect(started).toEqual([5]);
   }));
