@@ -364,7 +364,8 @@ export class Worker<Value> implements JobWorker {
     const error = describeFailure(thrown);
     const retryInMs =
       isFinal || failures >= attempts ? null : Math.ceil(backoffMs(backoff, failures, random));
-    const facts = { queue: queue.name, id: decodeJobId(run.key), attempt, error };
+    const inOneLine = error.replace(/\n\s*/g, " ");
+    const facts = { queue: queue.name, id: decodeJobId(run.key), attempt, error: inOneLine };
     if (retryInMs === null) log.warn("a job has failed, and is a dead letter now", facts);
     else log.warn("a job has failed, and will be retried", { ...facts, retryInMs });
     this.#decide(run, { kind: "failed", id: run.key, token: run.token, error, retryInMs });
