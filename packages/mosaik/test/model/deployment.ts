@@ -279,7 +279,7 @@ export class Machine {
         node,
         clock,
         random,
-        pauseMs: 400,
+        pauseMs: 500,
         now: () => deployment.now,
         report: (event) => {
           if (this.life?.node !== node) return; // the promises of a dead process still settle

@@ -42,7 +42,7 @@ export const mutants: readonly Mutant<Plan>[] = [
   mutant(
     "false-failure",
     "a write that was sent is reported as not applied",
-    { roles: ["counter", "registers"], faults: ["crash-all", "one-way", "swizzle", "restore"] },
+    { roles: ["counter", "registers"], faults: ["long-silence"] },
     [
       'new MosaikError("UNKNOWN_OUTCOME", message, { cause })',
       'new MosaikError("NO_QUORUM", message, { cause })',
@@ -83,7 +83,7 @@ export const mutants: readonly Mutant<Plan>[] = [
   mutant(
     "rerun-after-unknown",
     "a transaction whose outcome is unknown runs again",
-    { roles: ["transfers", "seats"], faults: ["crash-all", "one-way", "restore", "recover"] },
+    { roles: ["transfers", "seats"], faults: ["long-silence"] },
     [
       'if (!isMosaikError(error, "CONFLICT")) throw error;\n        conflict',
       'if (!isMosaikError(error, "CONFLICT") && !isMosaikError(error, "UNKNOWN_OUTCOME")) throw error;\n        conflict',

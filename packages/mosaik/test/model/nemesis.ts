@@ -67,6 +67,15 @@ export class Nemesis {
             some.filter((peer) => peer !== any.peer),
           ),
         );
+      case "long-silence": {
+        // Requests arrive, but no answer does for longer than a request waits, so outcomes become unknown.
+        const clients = machines.filter(({ isDataNode }) => !isDataNode).map(({ peer }) => peer);
+        using _silence = network.partitionOneWay(
+          dataNodes.map(({ peer }) => peer),
+          clients,
+        );
+        return await deployment.world.sleep(11_000);
+      }
       case "isolate":
         return this.#keep(network.partition([any.peer]));
       case "isolate-leader":
@@ -155,7 +164,9 @@ export class Nemesis {
       case "transfer":
         return keeper.group && leader.group?.transferLeadership(keeper.group.me);
       case "configure": {
-        const configuring = keeper.group?.configure({ votersMax: randomInteger(this.#random, 3, 5) });
+        const configuring = keeper.group?.configure({
+          votersMax: randomInteger(this.#random, 3, 5),
+        });
         // The promises of a process that crashes never settle.
         return Promise.race([configuring?.catch(ignoreMosaikError), keeper.life?.ended.promise]);
       }

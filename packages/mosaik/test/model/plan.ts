@@ -5,6 +5,7 @@ import { type Role, roles } from "./program.ts";
 export const faults = [
   "partition",
   "one-way",
+  "long-silence",
   "isolate",
   "isolate-leader",
   "ring",
@@ -52,11 +53,11 @@ export interface Plan {
 }
 
 /** How long the faults go on, in milliseconds. */
-export const stormMs = 10_000;
+export const stormMs = 8_000;
 
 export function drawPlan(random: Random): Plan {
   const between = (min: number, max: number): number => randomInteger(random, min, max);
-  const played = new Set(sample(random, roles, between(2, 4)));
+  const played = new Set(sample(random, roles, between(2, 3)));
   if (played.has("worker")) played.add("transfers");
   if (played.has("watch") || played.has("replica")) played.add("registers");
   const dataNodes = random.next() < 0.25 ? 4 : 3;
@@ -68,7 +69,7 @@ export function drawPlan(random: Random): Plan {
     isDurable: random.next() < 0.85,
     processes,
     faults: random.next() < 0.05 ? [] : sample(random, faults, between(1, 5)),
-    faultEveryMs: between(800, 3_000),
+    faultEveryMs: between(600, 2_400),
     latencyMsMax: random.next() < 0.5 ? 3 : 30,
     snapshotEntries: random.next() < 0.5 ? 40 : 10_000,
   };

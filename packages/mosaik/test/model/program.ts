@@ -1,5 +1,5 @@
 import { type Clock, type Random, randomInteger, sleep } from "@mosaik/primitives";
-import { defineMap, defineQueue, isMosaikError, type Node } from "mosaik";
+import { defineMap, defineQueue, isMosaikError, type Node, type SharedMap } from "mosaik";
 import { z } from "zod";
 import type { Event, Operation, Values } from "./events.ts";
 
@@ -64,6 +64,8 @@ export class Program {
   readonly #stopping = new AbortController();
   readonly #resting = new AbortController();
   readonly #loops: Promise<void>[] = [];
+  #openedBook: SharedMap<string, string | number> | undefined;
+  #openedCache: SharedMap<string, string> | undefined;
   #count = 0;
 
   constructor(setting: Setting, played: readonly Role[]) {
@@ -114,8 +116,13 @@ export class Program {
     }
   }
 
+  async #openBook(): Promise<SharedMap<string, string | number>> {
+    this.#openedBook ??= await this.#node.open(Book);
+    return this.#openedBook;
+  }
+
   async #registers(): Promise<void> {
-    const book = await this.#node.open(Book);
+    const book = await this.#openBook();
     const key = `register-${this.#upTo(1)}`;
     const name = `book/${key}`;
     let seen: string | number | undefined;
@@ -140,7 +147,7 @@ export class Program {
   }
 
   async #counter(): Promise<void> {
-    const book = await this.#node.open(Book);
+    const book = await this.#openBook();
     await this.#record("increment", {}, async (draft) => {
       const count = await book.increment("counter", 1);
       draft.reads = { "book/counter": count === 1 ? null : count - 1 };
@@ -193,7 +200,8 @@ export class Program {
   }
 
   async #cache(): Promise<void> {
-    const cache = await this.#node.open(Cache);
+    this.#openedCache ??= await this.#node.open(Cache);
+    const cache = this.#openedCache;
     const key = `text-${this.#setting.process % 2}`;
     const name = `cache/${key}`;
     const [value, ttlMs] = [this.#tag(), this.#chance(0.3) ? 8_000 : 200 + this.#upTo(2_000)];
@@ -250,7 +258,7 @@ export class Program {
   }
 
   async #watch(): Promise<void> {
-    const book = await this.#node.open(Book);
+    const book = await this.#openBook();
     let copy = new Map<string, string | number>();
     for await (const event of book.watch({ after: 0 })) {
       if (event.kind === "resync") copy = new Map(event.view.entries());
@@ -266,7 +274,7 @@ export class Program {
   }
 
   async #replica(): Promise<void> {
-    await using replica = await (await this.#node.open(Book)).replica();
+    await using replica = await (await this.#openBook()).replica();
     this.#reportCopy("replica", replica.version, replica.entries());
     for await (const _ of replica.changes())
       this.#reportCopy("replica", replica.version, replica.entries());
