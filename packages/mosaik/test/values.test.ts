@@ -199,7 +199,7 @@ it("values of collections are converted once, and compareAndSet expects what was
     const ranking = await shop.open(definePriorityQueue("ranking", init));
     await ranking.set(1, "a", five);
     await ranking.compareAndSet("a", read, six);
-    const values = [await cell.get(), await list.get(0), (await ranking.popMin())?.value];
+    const values = [await cell.get(), await list.at(0), (await ranking.popMin())?.value];
     expect(values).toEqual([{ price: 600 }, { price: 600 }, { price: 600 }]);
   }));
 
