@@ -16,7 +16,7 @@ const windowMs = 1_000;
 const reportMs = 2_000;
 /** Readings are entered into the ledger this often. */
 const entryMs = 100;
-/** A credit is taken this often. */
+/** A credit is taken at most this often. */
 const creditMs = 250;
 /** Largest number of entries in flight; later readings are added to the next entry. */
 const entriesMax = 256;
@@ -52,8 +52,16 @@ export function aggregator({ node, name, reporter, key }: RoleContext): Work {
   ];
   whenOpen(node, Latest, (opened) => {
     latest = opened;
-    // A transfer that fails has happened completely or not at all, which is what the story checks.
-    timers.push(setInterval(() => void takeCredit(node, name).catch(() => {}), creditMs));
+    let transfer: Promise<void> | undefined;
+    const next = (): void => {
+      // One at a time, so that they do not pile up without a quorum. One that fails has happened wholly or not at all.
+      transfer ??= takeCredit(node, name)
+        .catch(() => {})
+        .finally(() => {
+          transfer = undefined;
+        });
+    };
+    timers.push(setInterval(next, creditMs));
   });
   whenOpen(node, Reports, (opened) => {
     reports = opened;
