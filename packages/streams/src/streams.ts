@@ -371,14 +371,18 @@ export class Streams implements Service {
     if (group?.isKept) {
       const groups = this.#keptGroups.get(decodeId<StreamId>(message.stream));
       if (groups === undefined) return void link.close("not-found");
-      return groups.subscribe(link, { ...message, group }, this.#consumerInfo(link, message));
+      const info = this.#consumerInfo(link, message);
+      if (info === "outdated") return void link.close("going-away");
+      return groups.subscribe(link, { ...message, group }, info);
     }
     const produced = this.#producers.get(decodeId<StreamId>(message.stream));
     if (produced === undefined) {
       link.close("not-found");
       return undefined;
     }
-    return produced.fanOut.subscribe(link, message, this.#consumerInfo(link, message));
+    const info = this.#consumerInfo(link, message);
+    if (info === "outdated") return void link.close("going-away");
+    return produced.fanOut.subscribe(link, message, info);
   }
 
   /** Lets a consumer of this node pass items on to another one. */
@@ -392,14 +396,19 @@ export class Streams implements Service {
     return undefined;
   }
 
-  /** The catalog entry of a consumer, updated with the entry in its message. */
-  #consumerInfo(link: StreamLink, message: Subscribe): PeerInfo | undefined {
+  /**
+   * The catalog entry of a consumer, updated with the entry in its message. `outdated`: this node has taken the consumer
+   * for dead since that entry. It will announce a newer one in a moment, so it must try again soon, and not only after
+   * the minute that follows `not-allowed`.
+   */
+  #consumerInfo(link: StreamLink, message: Subscribe): PeerInfo | "outdated" | undefined {
     const { discovery, context } = this.#environment;
     if (link.peer === context.peer) return withRoundTrip(discovery.catalog.value.me, 0);
     const added = discovery.addEntry(message.entry);
     if (!added.ok) context.log.debug("a consumer's entry was not added", { error: added.error });
     const info = discovery.info(link.peer);
-    return info === undefined ? undefined : withRoundTrip(info, info.rttMs ?? link.rttMs);
+    if (info === undefined) return !added.ok && added.error === "stale" ? "outdated" : undefined;
+    return withRoundTrip(info, info.rttMs ?? link.rttMs);
   }
 
   #review(): void {

@@ -17,6 +17,7 @@ const regressions: readonly (readonly [seed: number, bug: string])[] = [
   [1282, "a group passed over a run that its keeper had reached and not stored yet"],
   [1434, "a view took over a state that had passed the run that it was reading"],
   [2018, "a view forgot a late gap when it took over another state"],
+  [2958, "a keeper that had been taken for dead was refused for a minute"],
 ];
 
 // More seeds: pnpm sim streams --seeds 200
