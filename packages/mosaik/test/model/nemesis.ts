@@ -10,7 +10,6 @@ export class Nemesis {
   readonly #deployment: Deployment;
   readonly #random: Random;
   readonly #running = new Set<Promise<void>>();
-  readonly #calm = Promise.withResolvers<void>();
   #isOver = false;
   /** Set while the data is one loss away from being gone, or an operator is at work. Other faults wait. */
   #isDelicate = false;
@@ -40,8 +39,7 @@ export class Nemesis {
       await world.sleep(plan.faultEveryMs / 2);
     }
     this.#isOver = true;
-    this.#calm.resolve();
-    this.#deployment.trace?.("the faults end");
+    this.#deployment.trace?.("no further faults begin");
     await Promise.all(this.#running);
   }
 
@@ -296,10 +294,10 @@ export class Nemesis {
     for (const fault of faults) fault[Symbol.dispose]();
   }
 
-  /** Waits for a random time, which is often longer than a lease, or until the storm is over. */
+  /** Waits for a random time, which is often longer than a lease. */
   #while(): Promise<void> {
-    const ms = 200 + 8_000 * this.#random.next() ** 2;
-    return Promise.race([this.#deployment.world.sleep(ms), this.#calm.promise]);
+    const ms = 200 + 7_000 * this.#random.next() ** 2;
+    return this.#deployment.world.sleep(ms);
   }
 
   async #each(

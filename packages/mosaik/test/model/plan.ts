@@ -52,8 +52,8 @@ export interface Plan {
   readonly snapshotEntries: number;
 }
 
-/** How long the faults go on, in milliseconds. */
-export const stormMs = 8_000;
+/** How long new faults begin, in milliseconds. Each then lasts for its own time. */
+export const stormMs = 5_000;
 
 export function drawPlan(random: Random): Plan {
   const between = (min: number, max: number): number => randomInteger(random, min, max);
@@ -69,7 +69,7 @@ export function drawPlan(random: Random): Plan {
     isDurable: random.next() < 0.85,
     processes,
     faults: random.next() < 0.05 ? [] : sample(random, faults, between(1, 5)),
-    faultEveryMs: between(600, 2_400),
+    faultEveryMs: between(500, 2_000),
     latencyMsMax: random.next() < 0.5 ? 3 : 30,
     snapshotEntries: random.next() < 0.5 ? 40 : 10_000,
   };
