@@ -36,9 +36,13 @@ export const messageBytesMax: number = 4 * MiB;
 export const requestTimeoutMs = 10_000;
 /** The most writes that share one frame, and so one command of the log. */
 export const frameWritesMax = 256;
-/** The most frames, and bytes in them, that a session has sent without having their results. */
+/** The most frames that a session has sent without having their results. */
 export const framesInFlightMax = 32;
-export const bytesInFlightMax: number = 4 * MiB;
+/**
+ * A session sends no further frame while this many bytes have no results. Renewals of leases travel behind those
+ * bytes, so on a slow uplink a larger window would cost a busy writer its locks.
+ */
+export const bytesInFlightMax: number = 512 * KiB;
 /** The most reads that a client has sent without having their results. */
 export const readsInFlightMax = 1_024;
 /** Bytes of reads, and of writes, that may wait in a client. Further requests fail with `OVERLOADED`. */

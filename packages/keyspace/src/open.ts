@@ -1,4 +1,10 @@
-import { checkDefinition, checkOptions, waitOptions } from "@mosaik/primitives";
+import {
+  checkDefinition,
+  checkOptions,
+  isMosaikError,
+  MosaikError,
+  waitOptions,
+} from "@mosaik/primitives";
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import type { WaitOptions } from "./client/client.ts";
 import type { CollectionDefinition } from "./definition.ts";
@@ -41,7 +47,15 @@ export function openService(): ServiceFactory<Open, { data: Keyspace }> {
         checkOptions("open()", options, waitOptions);
         // Most collections exist already, and a read spares the log an entry for each process that starts.
         if (!(await client.run(call(definition, exists, null), options))) {
-          await client.run(call(definition, createCollection, null), options);
+          await client
+            .run(call(definition, createCollection, null), options)
+            .catch((error: unknown) => {
+              // Opening again is always safe, so the caller only needs to know why there was no answer.
+              if (!isMosaikError(error, "UNKNOWN_OUTCOME")) throw error;
+              throw isMosaikError(error.cause)
+                ? error.cause
+                : new MosaikError("UNAVAILABLE", error.message);
+            });
         }
         return definition.createHandle(client);
       };

@@ -75,6 +75,30 @@ describe("a client of the key space", () => {
       expect(lease.signal.reason).toMatchObject({ code: "LEASE_LOST" });
     }));
 
+  test("keeps a lease while it writes large values over a slow uplink", () =>
+    inCluster(async (cluster) => {
+      await cluster.dataNodes(1);
+      const { client } = (await cluster.client()).data;
+      const terms = { leaseMs: 4_000, collection: prices, key: "nail", isExclusive: true };
+      const { lease } = await client.leases.grant(terms, () => put("nail", 1));
+      cluster.memory.change({ bytesPerSecond: 1_000_000 });
+      const write = call(prices, putEntry, { key: "large", value: new Uint8Array(400_000) });
+      await Promise.all(Array.from({ length: 20 }, () => client.run(write)));
+      expect(lease.isHeld).toBe(true);
+    }));
+
+  test("does not advise starting a new data node when those that it has used are gone", () =>
+    inCluster(async (cluster) => {
+      const server = await cluster.dataNode({ founders: 1 });
+      const node = await cluster.client();
+      await read(node, "nail");
+      await server.close();
+      await expect(read(node, "nail")).rejects.toMatchObject({
+        code: "UNAVAILABLE",
+        message: expect.stringContaining("all data nodes have stopped"),
+      });
+    }));
+
   test("says that there is no data node, and how to get one", () =>
     inCluster(async (cluster) => {
       await expect(read(await cluster.client(), "nail")).rejects.toMatchObject({

@@ -50,6 +50,7 @@ export class Connection {
   /** The number of pings since the client last had a usable link. */
   #pingsWithoutLink = 0;
   #lastDialError: unknown;
+  #hasBeenServed = false;
 
   constructor(context: ServiceContext, discovery: Discovery, listener: ConnectionListener) {
     this.#context = context;
@@ -131,6 +132,11 @@ export class Connection {
       const message = `none of the ${known} data nodes answers; check that they run, and that this node can reach them`;
       return new MosaikError("UNAVAILABLE", message, { cause: this.#lastDialError });
     }
+    // The advice to start a data node would be harmful here: the data is in the folders of those that are gone.
+    if (this.#hasBeenServed) {
+      const message = "all data nodes have stopped, or this node is cut off from them; check both";
+      return new MosaikError("UNAVAILABLE", message, { cause: this.#lastDialError });
+    }
     const where = this.#discovery.joined.value
       ? "the network has no data node"
       : "this node has not joined its network, so check its seeds and its secret first. It knows no data node";
@@ -157,6 +163,7 @@ export class Connection {
   #attach(candidate: Candidate): void {
     if (this.#current !== undefined) this.#drop(this.#current);
     this.#current = candidate;
+    this.#hasBeenServed = true;
     this.#failed.delete(candidate.peer);
     if (candidate.status !== undefined) this.#listener.status(candidate.status);
   }

@@ -44,7 +44,7 @@ interface ReadyRead {
  * A client has two sessions and may send a frame again before the answer to it has come, so it may exceed the window
  * of one session. Beyond this limit its frames are refused.
  */
-const frameBytesPendingMax = 4 * bytesInFlightMax;
+const frameBytesPendingMax = 8 * bytesInFlightMax;
 
 /** A data node's end of the link to one client. */
 export class ClientLink {
