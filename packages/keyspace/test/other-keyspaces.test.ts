@@ -3,6 +3,7 @@ import { MemoryDisk } from "@mosaik/storage/memory";
 import { describe, expect, test } from "vitest";
 import { call, getEntry } from "../src/index.ts";
 import { putEntry } from "../src/kinds/plain.ts";
+import { dataNodeOffer, KeyspaceProtocol } from "../src/wire.ts";
 import { type Client, type Cluster, inCluster, type Server } from "./cluster.ts";
 
 const prices = { name: "prices", kind: "map", codec: "raw" };
@@ -52,6 +53,33 @@ describe("a lone data node", () => {
       await cluster.sleep(30_000);
       cluster.kill(spare);
       await cluster.within(10, write(first, 2));
+    }));
+
+  test("in memory is replaced after a crash, although its spare cannot tell that from a partition", () =>
+    inCluster(async (cluster) => {
+      const first = await foundAlone(cluster, "memory", 1);
+      const later = () => cluster.dataNode({ founders: 1, storage: storageOf("memory") });
+      const spare = await later();
+      await cluster.until(() => spare.dataNode.settled);
+      cluster.kill(first);
+      const next = await later();
+      await cluster.sleep(20_000);
+      expect([next.dataNode.settled, spare.dataNode.settled]).toEqual([true, true]);
+      await write(next, 2);
+      expect(await read(spare)).toBe(2);
+    }));
+
+  test("hears nothing from a client that has no work", () =>
+    inCluster(async (cluster) => {
+      const client = await cluster.client();
+      let links = 0;
+      const { context, discovery } = await cluster.manual();
+      context.serve(KeyspaceProtocol, () => links++);
+      discovery.offer(dataNodeOffer.kind, dataNodeOffer.id);
+      await cluster.sleep(60_000);
+      expect(links).toBe(0);
+      await expect(read(client)).rejects.toMatchObject({ code: "UNAVAILABLE" });
+      expect(links).toBeGreaterThan(0);
     }));
 
   test("that leaves the start to another node never starts a key space, and says what to do", () =>
