@@ -82,13 +82,11 @@ if (isProducer) {
 for await (const _ of group.status.changes()) {
   if ((await group.query("total", { consistency: "weak" })).value === 3) break;
 }
-for await (const _ of node.dataNode?.group.status.changes() ?? []) {
-  if ((await node.schedule.list()).length === 1) break;
-}
+if (isProducer) while ((await node.schedule.list()).length === 0);
 await readings.when.subscribed({ atLeast: isProducer ? 2 : 1 });
 for await (const { me, peers } of node.discovery.catalog.changes()) {
   const offers = [me, ...peers.values()].flatMap((entry) => [...entry.offers.values()]);
-  if (offers.reduce((count, ids) => count + ids.size, 0) === 14) break; // two groups and a data node each, four streams, a function
+  if (offers.reduce((count, ids) => count + ids.size, 0) === 17) break; // two groups and two data offers each, four streams, a function
 }
 process.send?.({ kind: "settled" });
 flushCompileCache(); // the process is killed at the end; later ones load the compiled code

@@ -1,4 +1,4 @@
-import { createNode, defineQueue, type Node } from "mosaik";
+import { createNode, defineQueue, type JobWorker, type Node } from "mosaik";
 import { afterAll, beforeAll, test } from "vitest";
 import { z } from "zod";
 import { golden as goldenAt, type Site } from "./transcript.ts";
@@ -9,6 +9,7 @@ const Mails = defineQueue("mails", {
 });
 
 let node: Node;
+let worker: JobWorker;
 let isBroken = true;
 
 const env = { KEY: "87d6aa4ff919cf108a73684c7fafb231" };
@@ -32,7 +33,7 @@ beforeAll(async () => {
     diagnostics: { writeKey: "87d6aa4ff919cf108a73684c7fafb231" },
   });
   const mails = await node.open(Mails);
-  mails.work((to) => {
+  worker = mails.work((to) => {
     if (isBroken && to !== "ann") throw `no such mailbox: ${to}`; // without a stack, which has paths
     return "sent";
   });
@@ -52,8 +53,9 @@ test("queues and their failed jobs are listed, and jobs are sent back", async ()
   await golden("resume", ["mails"], ["letters"]);
 });
 
-test("a queue is dropped like a collection", () => {
+test("a queue is dropped like a collection", async () => {
+  await worker.close(); // it would create the queue again
   const drop = ["collections", "drop", "mails", "--write-key-env", "KEY"];
   const runs = [drop, [...drop, "--yes"], ["collections", "ls"]];
-  return goldenAt(site(), "collections-drop", ...runs.map((args) => ({ args, env })));
+  await goldenAt(site(), "collections-drop", ...runs.map((args) => ({ args, env })));
 });

@@ -1,6 +1,6 @@
 import { discovery } from "@mosaik/discovery";
 import { keyspaceClient } from "@mosaik/keyspace";
-import { onAbort } from "@mosaik/primitives";
+import { isMosaikError, onAbort } from "@mosaik/primitives";
 import { composeNode, diagnostics } from "@mosaik/transport";
 import type { JoinFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
@@ -28,7 +28,11 @@ export async function runLocked(
   const { wait: waitMs = Number.POSITIVE_INFINITY, lease: leaseMs } = options;
   await withCustomNode(environment, options, startClient, async ({ node, signal }) => {
     notice(environment, options, `waiting for the lock '${name}'`);
-    const lock = await node.lock(name, { waitMs, leaseMs, signal });
+    const lock = await node.lock(name, { waitMs, leaseMs, signal }).catch((cause: unknown) => {
+      if (!isMosaikError(cause, "TIMEOUT")) throw cause;
+      const hint = "raise --wait, or see who holds it: mosaik data locks";
+      throw new CliError("TIMEOUT", `the lock '${name}' is not free`, { cause, hint });
+    });
     try {
       notice(environment, options, `holding the lock '${name}' with token ${lock.token}`);
       const variables = { MOSAIK_FENCING_TOKEN: String(lock.token) };
