@@ -34,8 +34,8 @@ class Subject {
     this.begin("first");
   }
 
-  begin(instance: string): void {
-    const predecessor = { version: 0, longestLeaseMs: 0 };
+  begin(instance: string, predecessorVersion = 0): void {
+    const predecessor = { version: predecessorVersion, longestLeaseMs: 0 };
     this.machine.apply({
       kind: "begin",
       ...this.#stamp,
@@ -278,4 +278,19 @@ describe("the state machine of the key space", () => {
     expect(subject.machine.head.origin).toBe(origin);
     expect(subject.apply(late)).toBe("refused");
   });
+});
+
+test("versions rise when a backup that was restored twice is restored into new data nodes", () => {
+  const subject = new Subject();
+  const backup = [...subject.machine.snapshot()];
+  const restore = (instance: string, predecessorVersion: number): number => {
+    subject.now += 10_000;
+    subject.load(backup);
+    subject.begin(instance, predecessorVersion);
+    return subject.machine.head.version;
+  };
+  const first = restore("second", subject.machine.head.version);
+  const second = restore("third", first);
+  expect(second).toBeGreaterThan(first);
+  expect(restore("new data nodes", 0)).toBeGreaterThan(second);
 });

@@ -77,9 +77,12 @@ export interface MachineHost {
 
 /**
  * A restore cannot know which versions and tokens were handed out after its backup was taken, so a new epoch skips far
- * ahead: to the time in microseconds, and by this many versions at least, in case the clocks were once ahead.
+ * ahead: to the time in microseconds, which versions do not overtake. If the clocks were once ahead, that time proves
+ * nothing, and the epoch skips this many versions at least.
  */
 const epochVersionGap = 2 ** 32;
+/** The clocks count as having been ahead if the time of the key space leads theirs by more than this, in milliseconds. */
+const clockLeadMsMax = 5_000;
 
 /**
  * The state machine of the key space.
@@ -228,10 +231,12 @@ export class KeyspaceMachine
     const isFirst = head.epoch === 0 && predecessor.version === 0;
     const graceMs = Math.max(leaseMsDefault, predecessor.longestLeaseMs, this.longestLeaseMs);
     head.graceUntil = isFirst ? 0 : Math.max(head.graceUntil, head.now + graceMs);
-    head.version = Math.max(
-      Math.max(head.version, predecessor.version) + epochVersionGap,
-      head.now * 1_000,
-    );
+    const known = Math.max(head.version, predecessor.version);
+    const byTime = head.now * 1_000;
+    // The gap must not be taken without need. It puts versions 71 minutes ahead of the time, and new data nodes that
+    // restore an older backup within that time would hand out lower tokens.
+    const isTimeReliable = known < byTime && head.now - this.#wallMs <= clockLeadMsMax;
+    head.version = isTimeReliable ? byTime : Math.max(known + epochVersionGap, byTime);
     head.epoch = head.version;
     head.instance = instance;
     head.origin ||= instance;
