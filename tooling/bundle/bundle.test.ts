@@ -66,6 +66,8 @@ describe("bundled for browsers", () => {
       module.includes("/screens/"),
     );
     expect(later.map((module) => module.replace(/.*\/screens\//, "")).sort()).toEqual([
+      "collection-detail.tsx",
+      "data.tsx",
       "metrics/metrics.tsx",
       "playground/playground.tsx",
       "queue-jobs.tsx",

@@ -15,11 +15,7 @@ import { SafeText } from "../parts/text.tsx";
 import { useSection } from "../parts/use-section.ts";
 import { view } from "../shell/app.ts";
 import { route, updateRoute } from "../shell/route.ts";
-import { lazy } from "./lazy.tsx";
-
-const CollectionDetail = lazy(
-  async () => (await import("./collection-detail.tsx")).CollectionDetail,
-);
+import { CollectionDetail } from "./collection-detail.tsx";
 
 /** The data nodes with their collections, locks and schedules, or the details of the selected collection. */
 export function Data() {

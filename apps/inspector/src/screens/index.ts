@@ -1,6 +1,5 @@
 import type { ComponentType } from "preact";
 import { Connect } from "./connect.tsx";
-import { Data } from "./data.tsx";
 import { Events } from "./events.tsx";
 import { Functions } from "./functions.tsx";
 import { Groups } from "./groups.tsx";
@@ -96,7 +95,7 @@ const dataScreen: Screen = {
   title: "Data",
   key: "k",
   icon: "M2.5 4c0-1.2 2.5-2 5.5-2s5.5.8 5.5 2-2.5 2-5.5 2-5.5-.8-5.5-2zM2.5 4v8c0 1.2 2.5 2 5.5 2s5.5-.8 5.5-2V4M2.5 8c0 1.2 2.5 2 5.5 2s5.5-.8 5.5-2",
-  component: Data,
+  component: lazy(async () => (await import("./data.tsx")).Data),
 };
 
 /** All events on a timeline; recordings can be saved and opened. */

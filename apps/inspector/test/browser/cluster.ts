@@ -4,7 +4,8 @@
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
+import type { CollectionDefinition } from "@mosaik/keyspace";
+import { decodeUtf8, encodeUtf8, isMosaikError } from "@mosaik/primitives";
 import {
   createGroupKey,
   createNode,
@@ -86,7 +87,7 @@ const work: Readonly<Record<string, (node: Node, name: string) => Promise<void>>
   async aggregator(node, name) {
     const out = node.streams.produce(Summaries);
     const group = await node.groups.join({ ...options, machine: Ledger, storage: memoryStorage() });
-    const latest = await node.open(Latest);
+    const latest = await open(node, Latest);
     const untilAborted = ({ signal }: { readonly signal: AbortSignal }) => once(signal, "abort");
     node.elect("compactor", untilAborted).catch(() => {}); // it ends with the node
     const callers = new Set<string>(); // the first call of each fails: one that starts again has failures too
@@ -113,14 +114,14 @@ const work: Readonly<Record<string, (node: Node, name: string) => Promise<void>>
     });
   },
   async recorder(node) {
-    const chores = await node.open(Chores);
+    const chores = await open(node, Chores);
     chores.work((_, { attempt }) => {
       if (attempt === 1) throw new Error("the paint is empty");
     });
     await chores.add("the fence", { id: "paint" });
     void each(node.streams.consume(Summaries), () => {});
     node.streams.work(Readings, () => {}, { group: "climate" });
-    await (await node.open(Latest)).replica();
+    await (await open(node, Latest)).replica();
     node.schedule("cleanup", "0 3 * * *", () => {}, { timeZone: "Europe/Berlin" }).catch(() => {});
   },
   async "slow-reader"(node) {
@@ -129,6 +130,17 @@ const work: Readonly<Record<string, (node: Node, name: string) => Promise<void>>
     void each(readings, () => sleep(1_000));
   },
 };
+
+/** Opens a collection. On a busy machine the data nodes may need longer to start than one call waits. */
+async function open<Handle>(node: Node, definition: CollectionDefinition<Handle>): Promise<Handle> {
+  for (;;) {
+    try {
+      return await node.open(definition);
+    } catch (error) {
+      if (!isMosaikError(error) || !error.retryable) throw error;
+    }
+  }
+}
 
 function every(node: Node, ms: number, act: () => void): void {
   const timer = setInterval(() => (node.addresses.length > 0 ? act() : clearInterval(timer)), ms);
