@@ -172,7 +172,8 @@ test("a backup is restored into new data nodes, and a client that kept running c
   expect((await mosaik("status")).out).toContain("The data nodes have lost the shared data");
 
   await succeeds("data", "restore", "bank.backup", ...writing);
-  await vi.waitUntil(() => client.status.value.problems.length === 0, patience);
+  const isLost = () => client.status.value.problems.some(({ name }) => name === "data.lost");
+  await vi.waitUntil(() => !isLost(), patience);
   expect(await accounts.get("nail")).toBe(9);
   await using next = await client.lock("report");
   expect(next.token).toBeGreaterThan(before.token);

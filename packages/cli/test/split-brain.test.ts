@@ -64,6 +64,7 @@ test("doctor explains a split brain, and groups keep ends it", async () => {
   const file = join(folder, "south.backup");
   const keep = ["groups", "keep", "mosaik/keyspace"];
   const save = ["--save", file, "--yes"];
+  const show = (out: string): string => out.replace(/^\d+ B/, "SIZE");
   const env = { SHOP_KEY: writeKey };
   const writing = ["--write-key-env", "SHOP_KEY"];
   await golden(
@@ -72,7 +73,7 @@ test("doctor explains a split brain, and groups keep ends it", async () => {
     { args: [...keep, kept, "--save", file, ...writing], env },
     [...keep, "none", ...save],
     [...keep, kept, ...save],
-    { args: [...keep, kept, ...save, ...writing], env, sorted: true },
+    { args: [...keep, kept, ...save, ...writing], env, sorted: true, show },
   );
   expect(existsSync(file)).toBe(true);
   for (const name of ["south-1", "south-2"]) {
