@@ -99,6 +99,31 @@ describe("a client of the key space", () => {
       });
     }));
 
+  test("waits longer than ten seconds for a burst of large requests that keeps moving", () =>
+    inCluster(async (cluster) => {
+      await cluster.dataNodes(1);
+      const { client } = (await cluster.client()).data;
+      cluster.memory.change({ bytesPerSecond: 250_000 });
+      const write = call(prices, putEntry, { key: "large", value: new Uint8Array(100_000) });
+      for (const request of [write, call(prices, getEntry, "large")]) {
+        const startedMs = cluster.world.elapsedMs;
+        await Promise.all(Array.from({ length: 40 }, () => client.run<unknown>(request)));
+        expect(cluster.world.elapsedMs - startedMs).toBeGreaterThan(15_000);
+      }
+    }));
+
+  test("does not count a pause of its own process against the data nodes", () =>
+    inCluster(async (cluster) => {
+      await cluster.dataNodes(1);
+      const node = await cluster.client();
+      await node.data.client.run(put("nail", 1));
+      const pending = Promise.all([read(node, "nail"), node.data.client.run(put("screw", 2))]);
+      node.clock.pause();
+      await cluster.sleep(11_000);
+      node.clock.resume();
+      expect(await pending).toEqual([1, undefined]);
+    }));
+
   test("says that there is no data node, and how to get one", () =>
     inCluster(async (cluster) => {
       await expect(read(await cluster.client(), "nail")).rejects.toMatchObject({

@@ -72,7 +72,8 @@ interface Loss {
  * A client of the key space. It keeps no data: it sends reads and writes to a data node, and follows the leader. The
  * handles of collections, transactions and locks are all built on it.
  *
- * Every request ends within ten seconds, with its outcome or with one of these errors:
+ * A request waits while those before it are being answered, and for ten seconds if nothing is. It ends with its outcome
+ * or with one of these errors:
  *
  * - `UNAVAILABLE` or `NO_QUORUM`: it was not carried out. The message gives the cause and the remedy.
  * - `UNKNOWN_OUTCOME`: a write was sent, and may or may not have been applied, at most once.
@@ -96,6 +97,8 @@ export class KeyspaceClient implements Executor {
   /** The origin of another key space that the client is willing to change over to. */
   #nextOrigin: string | undefined;
   #stopPinging: (() => void) | undefined;
+  /** The clock of deadlines. It counts pings, so time in which this process stood still is not blamed on data nodes. */
+  #waitedMs = 0;
   #closing: Promise<void> | undefined;
   #isClosed = false;
 
@@ -117,6 +120,7 @@ export class KeyspaceClient implements Executor {
       link: () => this.#connection.link,
       position: () => this.#known ?? { epoch: 0, version: 0 },
       explain: () => this.#connection.explain(),
+      waitedMs: () => this.#waitedMs,
     };
     let lastId = 0;
     this.#writes = new WriteSession(host, () => ++lastId);
@@ -286,7 +290,7 @@ export class KeyspaceClient implements Executor {
           this.#sawVersion(decoded.value.numbers[0] ?? 0);
           resolve(decoded.value);
         };
-        const deadlineMs = this.context.clock.monotonic() + requestTimeoutMs;
+        const deadlineMs = this.#waitedMs + requestTimeoutMs;
         queue.add({ bytes, deadlineMs, signal, answered, failed });
       },
     );
@@ -300,7 +304,8 @@ export class KeyspaceClient implements Executor {
     const { clock } = this.context;
     const queues = [this.#leaseWrites, this.#writes, this.#reads];
     this.#stopPinging = every(clock, pingIntervalMs, () => {
-      for (const queue of queues) queue.expire(clock.monotonic());
+      this.#waitedMs += pingIntervalMs;
+      for (const queue of queues) queue.expire();
       // After a loss the client keeps looking, because the former data nodes or a backup may come back.
       const isBusy = [...queues, this.#subscriptions, this.leases].some((part) => part.isBusy);
       if (isBusy || this.#loss !== undefined) return this.#connection.ping();

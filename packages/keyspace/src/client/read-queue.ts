@@ -1,5 +1,5 @@
 import { backoffMs, type MosaikError, OncePerTurn, type Timer } from "@mosaik/primitives";
-import { readsInFlightMax, retryBackoff } from "../config.ts";
+import { readsInFlightMax, requestTimeoutMs, retryBackoff } from "../config.ts";
 import { inParts, type Numbered, numberedBytes } from "../wire.ts";
 import { ByteBudget, type PendingRequest, type QueueHost } from "./requests.ts";
 
@@ -14,6 +14,7 @@ export class ReadQueue {
   #lastId = 0;
   #pending = 0;
   #failures = 0;
+  #answeredAtMs = Number.NEGATIVE_INFINITY;
   #pause: Timer | undefined;
 
   constructor(host: QueueHost) {
@@ -45,6 +46,7 @@ export class ReadQueue {
 
   answered(answers: readonly Numbered[]): void {
     this.#failures = 0;
+    this.#answeredAtMs = this.#host.waitedMs();
     for (const [id, outcome] of answers) {
       const read = this.#sent.get(id);
       this.#sent.delete(id);
@@ -64,8 +66,10 @@ export class ReadQueue {
     });
   }
 
-  /** Fails the reads whose deadline has passed. */
-  expire(nowMs: number): void {
+  /** Fails the reads whose deadline has passed. A long queue that moves, as on a slow link, is no failure. */
+  expire(): void {
+    const nowMs = this.#host.waitedMs();
+    if (nowMs < this.#answeredAtMs + requestTimeoutMs) return;
     let error: MosaikError | undefined;
     this.#failWhere(
       ({ deadlineMs }) => deadlineMs <= nowMs,

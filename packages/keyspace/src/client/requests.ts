@@ -12,12 +12,14 @@ export interface QueueHost {
   position(): { readonly epoch: number; readonly version: number };
   /** The error for a request that was certainly not carried out. */
   explain(): MosaikError;
+  /** The clock of deadlines: how long the client has been awake and waiting, in milliseconds. */
+  waitedMs(): number;
 }
 
 /** An encoded read or write that waits for its outcome. */
 export interface PendingRequest {
   readonly bytes: Uint8Array;
-  /** When it fails, on the monotonic clock. */
+  /** When it fails, by {@link QueueHost.waitedMs}, unless other requests of its queue are being answered. */
   readonly deadlineMs: number;
   /** If this has aborted before the request is sent, it is not sent. */
   readonly signal: AbortSignal | undefined;

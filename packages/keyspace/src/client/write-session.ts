@@ -4,6 +4,7 @@ import {
   framesInFlightMax,
   frameWritesMax,
   messageBytesTarget,
+  requestTimeoutMs,
   retryBackoff,
 } from "../config.ts";
 import type { FrameFailure, KeyspaceLink, Numbered } from "../wire.ts";
@@ -42,6 +43,7 @@ export class WriteSession {
   #frames: PendingFrame[] = [];
   #sequence = 0;
   #failures = 0;
+  #answeredAtMs = Number.NEGATIVE_INFINITY;
   #pause: Timer | undefined;
   #idle: PromiseWithResolvers<void> | undefined;
 
@@ -87,6 +89,7 @@ export class WriteSession {
     const frame = this.#frames.find((one) => one.id === id);
     if (frame === undefined) return;
     this.#failures = 0;
+    this.#answeredAtMs = this.#host.waitedMs();
     for (const [at, outcome] of outcomes) {
       // An earlier link may have delivered the first outcomes of this frame already.
       if (at === frame.answered) frame.writes[frame.answered++]?.answered(outcome);
@@ -116,8 +119,10 @@ export class WriteSession {
     }
   }
 
-  /** Fails the writes whose deadline has passed. */
-  expire(nowMs: number): void {
+  /** Fails the writes whose deadline has passed. A long queue that moves, as on a slow link, is no failure. */
+  expire(): void {
+    const nowMs = this.#host.waitedMs();
+    if (nowMs < this.#answeredAtMs + requestTimeoutMs) return;
     const isOverdue = ({ deadlineMs }: PendingRequest): boolean => deadlineMs <= nowMs;
     this.#failWhere(isOverdue, () => this.#host.explain());
   }
