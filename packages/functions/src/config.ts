@@ -111,14 +111,14 @@ export const streamedItemOverheadBytes = 32;
 /** Pending calls from which on a link is busy: frames of one turn of the event loop are sent together. */
 export const busyCalls = 8;
 /** Bytes that small frames are joined to at most: what the transport writes at once. */
-export const writeBytesMax = 65_000;
+export const frameWriteBytesMax = 65_000;
 /**
  * Memory that a link allocates for small frames at a time: enough for a hundred calls. An allocation for
  * each frame costs more than its content.
  */
 export const frameMemoryBytes = 16 * 1024;
 /**
- * The buffers that are reused for frames above `writeBytesMax`, about 8 MiB in all. Each has room for a power of
+ * The buffers that are reused for frames above `frameWriteBytesMax`, about 8 MiB in all. Each has room for a power of
  * two and for the fields around it. New memory for each frame would cause full garbage collections.
  */
 export const largeFrameSizes = [

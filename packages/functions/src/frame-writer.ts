@@ -1,5 +1,5 @@
 import { BufferPool, type Clock, concatBytes, OncePerTurn } from "@mosaik/primitives";
-import { busyCalls, frameMemoryBytes, largeFrameSizes, writeBytesMax } from "./config.ts";
+import { busyCalls, frameMemoryBytes, frameWriteBytesMax, largeFrameSizes } from "./config.ts";
 import { type CallFrame, encodeCallFrame } from "./frames.ts";
 
 /** The part of a link that a {@link FrameWriter} uses. */
@@ -76,7 +76,7 @@ export class FrameWriter {
       for (; count < this.#waiting.length; count++) {
         const frame = this.#waiting[count];
         if (frame === undefined) continue;
-        if (bytes > 0 && bytes + frame.byteLength > writeBytesMax) break;
+        if (bytes > 0 && bytes + frame.byteLength > frameWriteBytesMax) break;
         joined.push(frame);
         bytes += frame.byteLength;
       }
@@ -94,7 +94,7 @@ export class FrameWriter {
   }
 
   #takeRelease(frame: Uint8Array): (() => void) | undefined {
-    if (frame.byteLength <= writeBytesMax) return undefined;
+    if (frame.byteLength <= frameWriteBytesMax) return undefined;
     const release = this.#releases.get(frame);
     this.#releases.delete(frame);
     return release;
@@ -102,7 +102,7 @@ export class FrameWriter {
 
   readonly #allocate = (bytes: number): Uint8Array => {
     // Such a frame is never joined with others, so the link tells us when it has been written.
-    if (bytes > writeBytesMax) {
+    if (bytes > frameWriteBytesMax) {
       const buffer = largeFrames.take(bytes);
       const frame = buffer.bytes.subarray(0, bytes);
       this.#releases.set(frame, buffer.release);

@@ -7,7 +7,7 @@ import type { GroupStatus } from "./groups.ts";
 import type { AnyMember, JoinedGroup } from "./member/joined-group.ts";
 import { decodeCommandFrame, writerOf } from "./peers/frames.ts";
 import { settingNames, settingsOf } from "./raft/limits.ts";
-import type { Entry } from "./raft/log.ts";
+import type { RaftEntry } from "./raft/log.ts";
 import type { MemberId } from "./raft/membership.ts";
 import { emptyChain, extendChain } from "./snapshots/snapshot-file.ts";
 import { SnapshotImport } from "./snapshots/snapshot-import.ts";
@@ -351,7 +351,7 @@ function logOf(member: AnyMember, from: number): Infer<typeof GroupLogSection.va
 }
 
 function describeEntry(
-  { index, term, kind, data }: Entry,
+  { index, term, kind, data }: RaftEntry,
   { command: { codec } }: Pick<MachineDefinition, "command">,
 ): GroupLogEntry {
   const entry = { index, term, kind, bytes: data.byteLength };

@@ -41,7 +41,7 @@ export { Sessions, type SessionsCapture } from "./member/sessions.ts";
 export { groupsMetrics } from "./member/status.ts";
 export { writerOf } from "./peers/frames.ts";
 export type { GroupSettings } from "./raft/limits.ts";
-export type { Entry, EntryKind, HardState, SnapshotMeta } from "./raft/log.ts";
+export type { EntryKind, HardState, RaftEntry, SnapshotMeta } from "./raft/log.ts";
 export type { Configuration, Member, MemberId, MemberKind } from "./raft/membership.ts";
 export type { RoleName, StoredState } from "./raft/node.ts";
 export { type GroupsOptions, groups } from "./service.ts";

@@ -1,7 +1,7 @@
 import { seededRandom } from "@mosaik/primitives";
 import type { Command } from "@mosaik/testing";
 import { raftLimits } from "../src/raft/limits.ts";
-import type { Entry } from "../src/raft/log.ts";
+import type { RaftEntry } from "../src/raft/log.ts";
 import {
   type Configuration,
   type InstanceId,
@@ -451,7 +451,7 @@ function forged(message: Message): Message {
   return { ...message, entries: message.entries.map(altered) };
 }
 
-function altered(entry: Entry): Entry {
+function altered(entry: RaftEntry): RaftEntry {
   if (entry.data.byteLength === 0) return entry;
   const data = entry.data.slice();
   data[0] = (data[0] ?? 0) ^ 1;

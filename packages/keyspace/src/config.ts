@@ -8,7 +8,7 @@ export const collectionNameMax = 128;
 /** Collections whose names begin with this prefix belong to mosaik itself. */
 export const reservedPrefix = "mosaik/";
 /** The longest encoded key, in bytes. It leaves room for a prefix within the limits of embedded storage engines. */
-export const keyBytesMax: number = 1_536;
+export const encodedKeyBytesMax: number = 1_536;
 /**
  * The largest write or transaction, in bytes, with all its keys, values and conditions. It has to fit into one entry
  * of the log, which holds 512 KiB.
@@ -20,8 +20,9 @@ export const ttlMsMax: number = 36_525 * 86_400_000;
 export const readBytesMax: number = 64 * KiB;
 /** The largest result of one read or write, in bytes. */
 export const resultBytesMax: number = 2 * MiB;
-/** A page of a range ends after this many bytes or entries, so that one read never blocks a data node for long. */
+/** A page of a range ends after this many bytes, so that one read never blocks a data node for long. */
 export const pageBytesMax: number = 256 * KiB;
+/** A page of a range also ends after this many entries. */
 export const pageEntriesMax = 1_000;
 /** The most values of a list that one operation walks past to find an index, for the same reason. */
 export const listStepsMax = 100_000;
@@ -59,13 +60,13 @@ export const missedPingsMax = 2;
 /** The most data nodes that a client asks at the same time while it looks for one that is ready. */
 export const candidatesMax = 5;
 /** How long a dial of a data node may take, in milliseconds. */
-export const dialTimeoutMs = 5_000;
+export const dataNodeDialTimeoutMs = 5_000;
 /** The pause before a data node is dialled again. */
 export const dialBackoff: BackoffPolicy = { firstMs: 100, longestMs: 2_000 };
 /** The pause before a request that a data node could not carry out is sent again. */
 export const retryBackoff: BackoffPolicy = { firstMs: 20, longestMs: 500 };
 /** How long a closing client waits for its pending writes and the release of its leases, in milliseconds. */
-export const closeWaitMs = 3_000;
+export const clientCloseWaitMs = 3_000;
 
 /** How long all attempts of a transaction may take, in milliseconds. It leaves room for a change of leader. */
 export const transactionTimeoutMs = 30_000;
@@ -78,7 +79,7 @@ export const transactionReadBytesMax: number = 64 * MiB;
 export const checkedEntriesMax = 100_000;
 /** The entries that a transaction fetches when it begins to read a range, and the most bytes when it reads on. */
 export const firstFetchEntries = 32;
-export const fetchBytesMax: number = 4 * MiB;
+export const transactionFetchBytesMax: number = 4 * MiB;
 /** The most waiting calls of a transaction whose entries are fetched together. */
 export const lookAheadCallsMax = 1_000;
 

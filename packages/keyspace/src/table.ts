@@ -1,5 +1,5 @@
 import { MosaikError } from "@mosaik/primitives";
-import { keyBytesMax, writeBytesMax } from "./config.ts";
+import { encodedKeyBytesMax, writeBytesMax } from "./config.ts";
 
 /**
  * A key of the key space: a sequence of bytes, held as a string with one character from U+0000 to U+00FF for each
@@ -52,7 +52,7 @@ export interface Table extends ReadonlyTable {
 
 /** @throws `TOO_LARGE` if the key or the value of an entry exceeds its limit. */
 export function checkEntrySize(key: Key, { byteLength }: Uint8Array): void {
-  if (key.length > keyBytesMax) throw tooLarge("key", key.length, keyBytesMax);
+  if (key.length > encodedKeyBytesMax) throw tooLarge("key", key.length, encodedKeyBytesMax);
   if (byteLength > writeBytesMax) throw tooLarge("value", byteLength, writeBytesMax);
 }
 

@@ -174,7 +174,7 @@ function malformed(): MosaikError {
 }
 
 /** Writes that a client sends together. Data nodes apply the frames of a session in order, each at most once. */
-export interface Frame {
+export interface WriteFrame {
   /** Eight random bytes, which identify the session together with the client's peer id. */
   readonly session: Uint8Array;
   readonly sequence: number;
@@ -221,7 +221,7 @@ export type Numbered = readonly [id: number, bytes: Uint8Array];
 /** A message of a client to a data node. */
 export type Request =
   | { readonly kind: "ping" }
-  | { readonly kind: "write"; readonly id: number; readonly frame: Frame }
+  | { readonly kind: "write"; readonly id: number; readonly frame: WriteFrame }
   | { readonly kind: "read"; readonly reads: readonly Numbered[] }
   | {
       readonly kind: "watch";
@@ -259,14 +259,14 @@ export type Reply =
   | { readonly kind: "time"; readonly round: number; readonly wallMs: number };
 
 /** Any message of the protocol. */
-export type Message = Request | Reply;
+export type KeyspaceMessage = Request | Reply;
 
 // A message has up to a thousand items, and a schema for each would copy them all.
 const numbered = v.custom<Numbered[]>((items) => Array.isArray(items) && items.every(isNumbered));
 const id = counterSchema;
 const version = counterSchema;
 
-const messageSchema: v.GenericSchema<unknown, Message> = v.variant("kind", [
+const messageSchema: v.GenericSchema<unknown, KeyspaceMessage> = v.variant("kind", [
   v.object({
     kind: v.literal("write"),
     id,
@@ -323,7 +323,7 @@ function isNumbered(item: unknown): item is Numbered {
 }
 
 /** The protocol between a client and a data node. */
-export const KeyspaceProtocol: Protocol<Message, Record<never, number>> = defineProtocol(
+export const KeyspaceProtocol: Protocol<KeyspaceMessage, Record<never, number>> = defineProtocol(
   "keyspace",
   {
     version: 1,
@@ -332,7 +332,7 @@ export const KeyspaceProtocol: Protocol<Message, Record<never, number>> = define
 );
 
 /** A link between a client and a data node. */
-export type KeyspaceLink = Link<Message, Record<never, number>>;
+export type KeyspaceLink = Link<KeyspaceMessage, Record<never, number>>;
 
 /** Cuts items into consecutive parts that each fit into a message. There is always at least one part. */
 export function inParts<Item>(items: readonly Item[], bytesOf: (item: Item) => number): Item[][] {

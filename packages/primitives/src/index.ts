@@ -55,6 +55,7 @@ export {
   shortId,
   streamId,
 } from "./ids.ts";
+export { formatIsoTime } from "./iso-time.ts";
 export {
   type Challenge,
   deriveKey,

@@ -40,8 +40,13 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
     "@mosaik/primitives/sorted-tree",
     "valibot",
   ],
+  // It uses `Sessions`, which is pure code of the groups.
+  "packages/keyspace/src/state/machine.ts": ["@mosaik/groups", "@mosaik/primitives"],
   "packages/operations/src/connectivity.ts": ["@mosaik/primitives"],
   "packages/operations/src/health/": [],
+  // These two use the names by which the key space appears in the catalog and among the groups.
+  "packages/operations/src/health/data-health.ts": ["@mosaik/keyspace"],
+  "packages/operations/src/health/group-health.ts": ["@mosaik/keyspace"],
   "packages/store/src/frames.ts": ["@mosaik/streams/advanced", "@mosaik/transport/advanced"],
   "packages/store/src/history/retained-blocks.ts": ["@mosaik/primitives"],
   "packages/store/src/position.ts": [],

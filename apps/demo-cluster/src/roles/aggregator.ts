@@ -52,13 +52,15 @@ export function aggregator({ node, name, reporter, key }: RoleContext): Work {
   ];
   whenOpen(node, Latest, (opened) => {
     latest = opened;
-    let transfer: Promise<void> | undefined;
+    let isTransferring = false;
     const next = (): void => {
       // One at a time, so that they do not pile up without a quorum. One that fails has happened wholly or not at all.
-      transfer ??= takeCredit(node, name)
+      if (isTransferring) return;
+      isTransferring = true;
+      void takeCredit(node, name)
         .catch(() => {})
         .finally(() => {
-          transfer = undefined;
+          isTransferring = false;
         });
     };
     timers.push(setInterval(next, creditMs));

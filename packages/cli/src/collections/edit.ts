@@ -10,7 +10,7 @@ import { withNode } from "../network/join.ts";
 import { confirm } from "../output/confirm.ts";
 import { notice, Printer } from "../output/printer.ts";
 import { parseLine } from "./lines.ts";
-import { findCollection, getCollection, noCollection } from "./list.ts";
+import { findCollectionReport, getCollectionReport, noCollection } from "./list.ts";
 
 /** An import sends its lines in writes of at most this many entries and characters. A longer line goes alone. */
 const batchEntries = 256;
@@ -26,7 +26,7 @@ export async function setEntry(
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
     await using dataNode = await openToWrite(environment, options, session);
-    const { kind } = await getCollection(session, dataNode, name);
+    const { kind } = await getCollectionReport(session, dataNode, name);
     const isValueOnly = second === undefined && ["cell", "once", "list"].includes(kind);
     const given = isValueOnly ? first : second;
     const value = given === "-" ? (await readInput(environment)).trim() : given;
@@ -47,7 +47,7 @@ export async function setEntry(
 }
 
 /** Deletes one entry. */
-export async function deleteEntry(
+export async function deleteCollectionEntry(
   environment: Environment,
   name: string,
   key: string | undefined,
@@ -56,7 +56,7 @@ export async function deleteEntry(
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
     await using dataNode = await openToWrite(environment, options, session);
-    await getCollection(session, dataNode, name);
+    await getCollectionReport(session, dataNode, name);
     const what = key === undefined ? "the value" : `'${key}'`;
     await confirm(environment, options, `delete ${what} from '${name}'?`);
     const input = {
@@ -77,7 +77,7 @@ export async function deleteEntry(
 }
 
 /** Removes a collection or a job queue with everything in it. */
-export async function dropCollection(
+export async function dropWholeCollection(
   environment: Environment,
   name: string,
   options: ActFlags,
@@ -85,7 +85,7 @@ export async function dropCollection(
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
     await using dataNode = await openToWrite(environment, options, session);
-    const found = await findCollection(session, dataNode, name);
+    const found = await findCollectionReport(session, dataNode, name);
     if (found === undefined) throw noCollection(name);
     const { kind, size } = found;
     await confirm(
@@ -111,7 +111,7 @@ export async function importEntries(
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
     await using dataNode = await openToWrite(environment, options, session);
-    const { kind } = await getCollection(session, dataNode, name);
+    const { kind } = await getCollectionReport(session, dataNode, name);
     let written = 0;
     let expired = 0;
     try {

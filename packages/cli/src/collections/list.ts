@@ -22,7 +22,7 @@ export async function readCollections(
 }
 
 /** The collection or job queue with a name, if there is one. */
-export async function findCollection(
+export async function findCollectionReport(
   session: NodeSession<CliNode>,
   dataNode: DiagnosticsClient,
   name: string,
@@ -35,12 +35,12 @@ export async function findCollection(
 }
 
 /** A collection that has entries. @throws `NOT_FOUND`, or `USAGE` for a job queue. */
-export async function getCollection(
+export async function getCollectionReport(
   session: NodeSession<CliNode>,
   dataNode: DiagnosticsClient,
   name: string,
 ): Promise<CollectionReport> {
-  const found = await findCollection(session, dataNode, name);
+  const found = await findCollectionReport(session, dataNode, name);
   if (found === undefined) throw noCollection(name);
   if (found.queue === undefined) return found;
   throw new CliError("USAGE", `'${name}' is a job queue`, { hint: `mosaik queue jobs ${name}` });
@@ -53,7 +53,10 @@ export function noCollection(name: string): CliError {
 }
 
 /** Lists the collections and job queues of the network. */
-export async function listCollections(environment: Environment, options: ListFlags): Promise<void> {
+export async function printCollections(
+  environment: Environment,
+  options: ListFlags,
+): Promise<void> {
   const printer = new Printer(environment, options);
   await withNode(environment, options, (session) =>
     repeat(environment, printer, options.watch, async () => {

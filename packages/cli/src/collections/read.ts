@@ -9,13 +9,13 @@ import { withNode } from "../network/join.ts";
 import { startCommand } from "../node/child-command.ts";
 import { type Column, type Facts, notice, Printer } from "../output/printer.ts";
 import { factsOf } from "./lines.ts";
-import { getCollection } from "./list.ts";
+import { getCollectionReport } from "./list.ts";
 
 /** The most entries that a data node returns at a time, and so the most that can be watched. */
 const pageEntries = 256;
 
 /** Prints the value of a key, of an index or of a cell. */
-export async function getEntry(
+export async function printEntry(
   environment: Environment,
   { name, key }: { readonly name: string; readonly key: string | undefined },
   options: InspectFlags,
@@ -23,7 +23,7 @@ export async function getEntry(
   const printer = new Printer(environment, options, "value");
   await withNode(environment, options, async (session) => {
     await using dataNode = await openToRead(environment, options, session);
-    const { kind } = await getCollection(session, dataNode, name);
+    const { kind } = await getCollectionReport(session, dataNode, name);
     const isSingle = kind === "cell" || kind === "once";
     if (isSingle !== (key === undefined))
       throw new CliError(
@@ -71,7 +71,7 @@ export async function printEntries(
   const isStreamed = printer.format === "ndjson" || printer.format === "value";
   await withNode(environment, options, async (session) => {
     await using dataNode = await openToRead(environment, options, session);
-    await getCollection(session, dataNode, name);
+    await getCollectionReport(session, dataNode, name);
     const { prefix } = options;
     const rows: Facts[] = [];
     let left = options.limit ?? Number.POSITIVE_INFINITY;
@@ -132,7 +132,7 @@ export async function watchCollection(
   const printer = new Printer(environment, options, "ndjson");
   await withNode(environment, options, async (session) => {
     await using dataNode = await openToRead(environment, options, session);
-    await getCollection(session, dataNode, name);
+    await getCollectionReport(session, dataNode, name);
     const { signal } = session;
     const query = {
       collection: name,

@@ -25,8 +25,8 @@ function ls(environment: Environment) {
   return listing(createCommand("ls"))
     .description("list the collections and queues with their sizes")
     .action(async (options) => {
-      const { listCollections } = await import("../collections/list.ts");
-      await listCollections(environment, options);
+      const { printCollections } = await import("../collections/list.ts");
+      await printCollections(environment, options);
     });
 }
 
@@ -36,8 +36,8 @@ function get(environment: Environment) {
     .argument("<name>", nameText)
     .argument("[key]", keyText)
     .action(async (name, key, options) => {
-      const { getEntry } = await import("../collections/read.ts");
-      await getEntry(environment, { name, key }, options);
+      const { printEntry } = await import("../collections/read.ts");
+      await printEntry(environment, { name, key }, options);
     });
 }
 
@@ -114,8 +114,8 @@ function deleting(environment: Environment) {
     .argument("<name>", nameText)
     .argument("[key]", keyText)
     .action(async (name, key, options) => {
-      const { deleteEntry } = await import("../collections/edit.ts");
-      await deleteEntry(environment, name, key, options);
+      const { deleteCollectionEntry } = await import("../collections/edit.ts");
+      await deleteCollectionEntry(environment, name, key, options);
     });
 }
 
@@ -124,8 +124,8 @@ function drop(environment: Environment) {
     .description("remove a collection or a queue with everything in it")
     .argument("<name>", nameText)
     .action(async (name, options) => {
-      const { dropCollection } = await import("../collections/edit.ts");
-      await dropCollection(environment, name, options);
+      const { dropWholeCollection } = await import("../collections/edit.ts");
+      await dropWholeCollection(environment, name, options);
     });
 }
 

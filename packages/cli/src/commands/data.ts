@@ -37,8 +37,8 @@ function schedules(environment: Environment) {
   return listing(createCommand("schedules"))
     .description("list the schedules with their last and next runs")
     .action(async (options) => {
-      const { listSchedules } = await import("../data/coordination.ts");
-      await listSchedules(environment, options);
+      const { printSchedules } = await import("../data/coordination.ts");
+      await printSchedules(environment, options);
     });
 }
 

@@ -37,7 +37,7 @@ const lockColumns: readonly Column<LockReport>[] = [
 ];
 
 /** Lists the schedules of `node.schedule` and of job queues. */
-export async function listSchedules(environment: Environment, options: ListFlags): Promise<void> {
+export async function printSchedules(environment: Environment, options: ListFlags): Promise<void> {
   const printer = new Printer(environment, options);
   await withNode(environment, options, (session) =>
     repeat(environment, printer, options.watch, async () => {

@@ -1,6 +1,6 @@
 import { type CollectionReport, type JobReport, JobsSection } from "@mosaik/keyspace";
 import type { DiagnosticsClient } from "@mosaik/transport/advanced";
-import { findCollection, readCollections } from "../collections/list.ts";
+import { findCollectionReport, readCollections } from "../collections/list.ts";
 import type { InspectFlags, ListFlags } from "../config/options.ts";
 import { openToRead } from "../data/data-nodes.ts";
 import { pagesOf } from "../data/paced.ts";
@@ -22,7 +22,7 @@ export async function getQueue(
   dataNode: DiagnosticsClient,
   name: string,
 ): Promise<QueueStatus> {
-  const queue = (await findCollection(session, dataNode, name))?.queue;
+  const queue = (await findCollectionReport(session, dataNode, name))?.queue;
   if (queue !== undefined) return queue;
   throw new CliError("NOT_FOUND", `there is no job queue '${name}'`, { hint: "mosaik queue ls" });
 }

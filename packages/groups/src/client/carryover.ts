@@ -2,7 +2,7 @@ import { backoffMs, type Clock, equalBytes, type Timer } from "@mosaik/primitive
 import { submitBytesMax } from "../config.ts";
 import { type Applied, type Outcome, Replica } from "../member/replica.ts";
 import { decodeCommandFrame } from "../peers/frames.ts";
-import type { Entry } from "../raft/log.ts";
+import type { RaftEntry } from "../raft/log.ts";
 import type { MachineDefinition } from "../state-machine.ts";
 
 /** A command frame of the former log, with its results there. */
@@ -23,7 +23,7 @@ export interface CarryoverInit {
    * The logs of the former member, complete: its own, preceded by those whose commands it had not
    * carried over yet.
    */
-  readonly logs: readonly (readonly Entry[])[];
+  readonly logs: readonly (readonly RaftEntry[])[];
   /** True if the commands of a client session are proposed again. */
   readonly isCarried: (session: string) => boolean;
   /** The state of the new member. */
@@ -143,10 +143,10 @@ export class Carryover {
  * applies the log once more.
  */
 function framesOf(
-  entries: readonly Entry[],
+  entries: readonly RaftEntry[],
   { definition, isCarried }: Pick<CarryoverInit, "definition" | "isCarried">,
 ): Carried[] {
-  const isWanted = ({ kind, data }: Entry): boolean => {
+  const isWanted = ({ kind, data }: RaftEntry): boolean => {
     const frame = kind === "command" ? decodeCommandFrame(data) : undefined;
     return frame !== undefined && isCarried(frame.session);
   };

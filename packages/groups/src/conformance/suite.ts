@@ -10,7 +10,7 @@ import {
   randomInteger,
 } from "@mosaik/primitives";
 import { expect } from "vitest";
-import type { Entry, HardState, SnapshotMeta } from "../raft/log.ts";
+import type { HardState, RaftEntry, SnapshotMeta } from "../raft/log.ts";
 import { configuration, memberId } from "../raft/membership.ts";
 import type { StoredState } from "../raft/node.ts";
 import type { GroupLog, LogBatch, LogStorage, SnapshotSource } from "../storage/port.ts";
@@ -68,7 +68,7 @@ export function hardOf(term: number, commit = 0): HardState {
 }
 
 /** Commands of a term, from an index on. */
-export function entriesOf(index: number, count: number, term = 1): Entry[] {
+export function entriesOf(index: number, count: number, term = 1): RaftEntry[] {
   return Array.from({ length: count }, (_, at) => ({
     index: index + at,
     term,
@@ -180,7 +180,7 @@ function chunksOf(seed: number, count: number): Uint8Array[] {
 export class ModelLog {
   hard: HardState | undefined;
   #snapshot: { readonly meta: SnapshotMeta; readonly bytes: string } | undefined;
-  #entries = new Map<number, Entry>();
+  #entries = new Map<number, RaftEntry>();
   #base = 0;
   #last = 0;
 

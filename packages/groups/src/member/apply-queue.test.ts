@@ -2,7 +2,7 @@ import { type Clock, silentLogger } from "@mosaik/primitives";
 import { World } from "@mosaik/testing";
 import { expect, test } from "vitest";
 import { applyTurnBytes, applyTurnMs, snapshotBackoff, snapshotSliceMs } from "../config.ts";
-import type { Entry } from "../raft/log.ts";
+import type { RaftEntry } from "../raft/log.ts";
 import { VolatileLog } from "../storage/memory/memory-storage.ts";
 import { type AnyReplica, ApplyQueue } from "./apply-queue.ts";
 import type { Applied } from "./replica.ts";
@@ -16,7 +16,7 @@ function scene() {
   const machine = { snapshots: 0, fails: false, applyMs: 0, busyMs: 0 };
   const clock = world.clock();
   const replica = {
-    apply: ({ index }: Entry): Applied<never> | undefined => {
+    apply: ({ index }: RaftEntry): Applied<never> | undefined => {
       applied.push(index);
       machine.busyMs += machine.applyMs;
       return undefined;
@@ -62,7 +62,7 @@ function spread(clock: Clock): Clock {
   };
 }
 
-function entries(from: number, count: number, bytes: number): Entry[] {
+function entries(from: number, count: number, bytes: number): RaftEntry[] {
   return Array.from({ length: count }, (_, at) => ({
     index: from + at,
     term: 1,

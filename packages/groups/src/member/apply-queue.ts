@@ -8,7 +8,7 @@ import {
   snapshotSliceMs,
 } from "../config.ts";
 import { UnknownVersion } from "../machine-versions.ts";
-import type { Entry, SnapshotMeta } from "../raft/log.ts";
+import type { RaftEntry, SnapshotMeta } from "../raft/log.ts";
 import { logBytesMax, writesPerLogByte } from "../raft/log.ts";
 import type { GroupLog } from "../storage/port.ts";
 import type { Applied, Replica, StateHashRecord } from "./replica.ts";
@@ -54,7 +54,7 @@ export interface ApplyQueueInit<Result> {
 type Step =
   | {
       readonly kind: "entries";
-      readonly entries: readonly Entry[];
+      readonly entries: readonly RaftEntry[];
       readonly snapshot: SnapshotMeta | undefined;
     }
   | {
@@ -108,7 +108,7 @@ export class ApplyQueue<Result> {
    * Applies entries after all earlier ones. With `snapshot`, takes a snapshot right after that
    * position, unless another one is still being written. `soon`: after this turn of the event loop.
    */
-  push(entries: readonly Entry[], snapshot?: SnapshotMeta, when: "now" | "soon" = "now"): void {
+  push(entries: readonly RaftEntry[], snapshot?: SnapshotMeta, when: "now" | "soon" = "now"): void {
     this.#waiting.push({ kind: "entries", entries, snapshot });
     if (this.#running) return;
     if (when === "now") return this.#runNow();

@@ -3,7 +3,7 @@ import type { ClientSessions } from "../client/client-sessions.ts";
 import type { ReadIndexQueue } from "../client/leader-client.ts";
 import type { GroupMember } from "../groups.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
-import type { Entry } from "../raft/log.ts";
+import type { RaftEntry } from "../raft/log.ts";
 import type { InstanceId, MemberId } from "../raft/membership.ts";
 import type { LeaveRequest } from "../raft/node.ts";
 import type { RaftDriver } from "./raft-driver.ts";
@@ -25,7 +25,7 @@ export interface Predecessor {
   /** Pending strong queries. */
   readonly reads: ReadIndexQueue;
   /** Complete logs whose commands are to be proposed again, in this order. */
-  readonly logs: readonly (readonly Entry[])[];
+  readonly logs: readonly (readonly RaftEntry[])[];
   /** Its last term: the group that it moves to must have a later one. */
   readonly term: number;
   /** Its instance, and the position of its state there, which is shown until the next one has it. */

@@ -22,7 +22,7 @@ import type { GroupStatus } from "../groups.ts";
 import type { Frame } from "../peers/frames.ts";
 import { PeerLinks, type PeerLinksListener } from "../peers/peer-links.ts";
 import type { RaftLimits } from "../raft/limits.ts";
-import type { Entry, SnapshotMeta } from "../raft/log.ts";
+import type { RaftEntry, SnapshotMeta } from "../raft/log.ts";
 import {
   isMemoryInstance,
   type MemberId,
@@ -342,7 +342,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   }
 
   /** Log entries from a position on, as far as they are not covered by a snapshot. */
-  entries(from: number, countMax: number): readonly Entry[] {
+  entries(from: number, countMax: number): readonly RaftEntry[] {
     return this.#driver.entries(from, countMax);
   }
 
@@ -428,7 +428,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   /**
    * Applied after the write has started: other members wait for the write, but not for the state.
    */
-  apply(entries: readonly Entry[], snapshot: SnapshotMeta | undefined, writes: boolean): void {
+  apply(entries: readonly RaftEntry[], snapshot: SnapshotMeta | undefined, writes: boolean): void {
     this.#queue.push(entries, snapshot, writes ? "soon" : "now");
   }
 

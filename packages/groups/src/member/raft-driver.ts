@@ -4,7 +4,7 @@ import { loopDelayMinMs } from "../config.ts";
 import { encodeFrame, encodeSharedFrame } from "../peers/frames.ts";
 import type { Company } from "../raft/bootstrap.ts";
 import type { RaftLimits } from "../raft/limits.ts";
-import type { Entry, SnapshotMeta } from "../raft/log.ts";
+import type { RaftEntry, SnapshotMeta } from "../raft/log.ts";
 import {
   type InstanceId,
   instanceName,
@@ -40,7 +40,7 @@ export interface DriverListener {
    * Applies entries. With `snapshot`, takes a snapshot right after that position. With `writes`, a
    * batch is about to be written, and other members may be waiting for it.
    */
-  apply(entries: readonly Entry[], snapshot: SnapshotMeta | undefined, writes: boolean): void;
+  apply(entries: readonly RaftEntry[], snapshot: SnapshotMeta | undefined, writes: boolean): void;
   outcome(outcome: ProposalOutcome): void;
   read(read: ReadOutcome): void;
   event(event: RaftEvent): void;
@@ -134,7 +134,7 @@ export class RaftDriver {
   }
 
   /** Log entries from a position on, as far as they are not covered by a snapshot. */
-  entries(from: number, countMax: number): readonly Entry[] {
+  entries(from: number, countMax: number): readonly RaftEntry[] {
     return this.#init.node.entries(from, countMax);
   }
 

@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { defineMachine } from "../define-machine.ts";
 import { encodeCommandFrames } from "../peers/frames.ts";
-import type { Entry } from "../raft/log.ts";
+import type { RaftEntry } from "../raft/log.ts";
 import { Rejection } from "../state-machine.ts";
 import { Replica } from "./replica.ts";
 
@@ -50,7 +50,7 @@ function restore(into: ReturnType<typeof replica>, chunks: Chunks, position = 0)
   return chunksOf(chunks).every(isTaken) && restoring.finish();
 }
 
-function entry(index: number, sequence: number, ...values: readonly unknown[]): Entry {
+function entry(index: number, sequence: number, ...values: readonly unknown[]): RaftEntry {
   const commands = values.map((value) => Register.command.codec.encode(value as number));
   const frame = { session: "12345678", sequence, settled: 0, givenAt: 0, commands };
   const [data = new Uint8Array()] = encodeCommandFrames([frame]);
@@ -89,7 +89,7 @@ describe("a replica", () => {
 
   it("skips entries that are not commands, and invalid commands", () => {
     const one = replica();
-    const noop: Entry = { ...entry(1, 1, 1), kind: "noop", data: new Uint8Array(0) };
+    const noop: RaftEntry = { ...entry(1, 1, 1), kind: "noop", data: new Uint8Array(0) };
     expect(one.apply(noop)).toBeUndefined();
     expect(one.apply({ ...entry(2, 1, 1), data: Uint8Array.of(9) })).toBeUndefined();
     expect(one.position).toBe(2);

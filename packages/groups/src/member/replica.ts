@@ -3,7 +3,7 @@ import { ByteWriter, decodeTotal } from "../bytes.ts";
 import { stateHashInterval } from "../config.ts";
 import { UnknownVersion, VersionedMachine } from "../machine-versions.ts";
 import { type CommandFrame, decodeCommandFrame } from "../peers/frames.ts";
-import type { Entry } from "../raft/log.ts";
+import type { RaftEntry } from "../raft/log.ts";
 import { cutRecords, RecordJoiner } from "../snapshots/snapshot-file.ts";
 import { type MachineDefinition, Rejection, type StateMachine } from "../state-machine.ts";
 import { snapshotChunkBytesMax } from "../storage/port.ts";
@@ -96,7 +96,7 @@ export class Replica<Command, Result, Query, Answer> {
   }
 
   /** Applies the next entry. Returns the result if it holds commands. */
-  apply(entry: Entry): Applied<Result> | undefined {
+  apply(entry: RaftEntry): Applied<Result> | undefined {
     invariant(entry.index === this.#position + 1, "entries are applied in order, each once");
     this.#position = entry.index;
     const applied = entry.kind === "command" ? this.#applyFrame(entry) : undefined;
@@ -161,7 +161,7 @@ export class Replica<Command, Result, Query, Answer> {
     });
   }
 
-  #applyFrame(entry: Entry): Applied<Result> | undefined {
+  #applyFrame(entry: RaftEntry): Applied<Result> | undefined {
     const frame = decodeCommandFrame(entry.data);
     if (frame === undefined) return undefined;
     const { session, sequence } = frame;
@@ -181,7 +181,7 @@ export class Replica<Command, Result, Query, Answer> {
     this.#stateHash = { position: this.#position, hash: this.#hash.text };
   }
 
-  #carryOut(frame: CommandFrame, entry: Entry): readonly Outcome<Result>[] {
+  #carryOut(frame: CommandFrame, entry: RaftEntry): readonly Outcome<Result>[] {
     const { commands, session, sequence } = frame;
     // Of their final length: an array that grows reserves room for 17, and most have one.
     const outcomes = new Array<Outcome<Result>>(commands.length);
@@ -198,7 +198,7 @@ export class Replica<Command, Result, Query, Answer> {
     return outcomes;
   }
 
-  #run(bytes: Uint8Array, { index: position, term }: Entry, session: string): Outcome<Result> {
+  #run(bytes: Uint8Array, { index: position, term }: RaftEntry, session: string): Outcome<Result> {
     // No schema: it was checked where the command was given, and other members may have another one.
     const decoded = this.#definition.command.codec.decode(bytes);
     if (!decoded.ok) return rejected("the command cannot be decoded");

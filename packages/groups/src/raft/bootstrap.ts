@@ -1,9 +1,9 @@
 import {
   type AcceptedGenesis,
   type Ballot,
-  type Entry,
   type Genesis,
   noData,
+  type RaftEntry,
   type SnapshotMeta,
 } from "./log.ts";
 import {
@@ -418,7 +418,7 @@ function roundTimeoutMs(core: Core): number {
 function adopt(core: Core, genesis: Genesis): void {
   joinInstance(core, genesis.instance);
   core.term = Math.max(core.term, genesis.term);
-  const entry: Entry = {
+  const entry: RaftEntry = {
     index: 1,
     term: genesis.term,
     kind: "configuration",

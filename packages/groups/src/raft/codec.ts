@@ -9,13 +9,13 @@ import {
 } from "./limits.ts";
 import {
   type Ballot,
-  type Entry,
   type EntryKind,
   entryBytesMax,
   entryBytesMin,
   type Genesis,
   type Log,
   noData,
+  type RaftEntry,
   type SnapshotMeta,
 } from "./log.ts";
 import {
@@ -312,7 +312,7 @@ function readSnapshotMeta(reader: ByteReader): SnapshotMeta {
   return { index, term, configurationIndex, configuration: readConfiguration(reader) };
 }
 
-function writeEntries(writer: ByteWriter, entries: readonly Entry[]): void {
+function writeEntries(writer: ByteWriter, entries: readonly RaftEntry[]): void {
   writer.u16(entries.length);
   for (const entry of entries) {
     writer.u8(entryKinds.indexOf(entry.kind)).position(entry.term);
@@ -321,7 +321,7 @@ function writeEntries(writer: ByteWriter, entries: readonly Entry[]): void {
   }
 }
 
-function readEntries(reader: ByteReader, after: number): Entry[] {
+function readEntries(reader: ByteReader, after: number): RaftEntry[] {
   let index = after;
   return readList(reader, entriesMax, 11, () => {
     index++;
@@ -494,7 +494,7 @@ function refusalOfAppend(core: Receiver, message: Append | Committed): string | 
 
 function refusalOfEntries(
   core: Receiver,
-  entries: readonly Entry[],
+  entries: readonly RaftEntry[],
   after: number,
 ): string | undefined {
   const { limits } = core;

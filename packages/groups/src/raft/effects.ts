@@ -1,6 +1,6 @@
 import type { Random } from "@mosaik/primitives";
 import type { GroupSettings, RaftLimits } from "./limits.ts";
-import type { Entry, HardState, SnapshotMeta } from "./log.ts";
+import type { HardState, RaftEntry, SnapshotMeta } from "./log.ts";
 import type { Configuration, InstanceId, MemberId, MemberKind } from "./membership.ts";
 import type { Message } from "./messages.ts";
 
@@ -9,7 +9,7 @@ export interface StoredState {
   readonly hard: HardState;
   readonly snapshot: SnapshotMeta | undefined;
   /** Entries after the snapshot, contiguous. */
-  readonly entries: readonly Entry[];
+  readonly entries: readonly RaftEntry[];
 }
 
 /** The named founders of a group. */
@@ -147,7 +147,7 @@ export interface Persist {
   readonly snapshot: SnapshotMeta | undefined;
   /** Removes entries from this index on. */
   readonly truncateFrom: number | undefined;
-  readonly entries: readonly Entry[];
+  readonly entries: readonly RaftEntry[];
   /** Entries up to this index are no longer needed. */
   readonly compactTo: number | undefined;
 }
@@ -216,7 +216,7 @@ export interface Effects {
   /** Replace the machine's state by the current snapshot. */
   readonly restore: SnapshotMeta | undefined;
   /** Newly committed entries, in order, each once. */
-  readonly apply: readonly Entry[];
+  readonly apply: readonly RaftEntry[];
   readonly outcomes: readonly ProposalOutcome[];
   readonly reads: readonly ReadOutcome[];
   readonly events: readonly RaftEvent[];

@@ -1,4 +1,4 @@
-import { type Entry, type Log, rangeBytes, rangeDigest } from "./log.ts";
+import { type Log, type RaftEntry, rangeBytes, rangeDigest } from "./log.ts";
 import type { MemberId } from "./membership.ts";
 import type {
   Append,
@@ -83,7 +83,7 @@ export function onAppend(core: Core, from: MemberId, message: Append): void {
 }
 
 /** Makes the log equal to entries that follow a position known to match. */
-function adopt(core: Core, entries: readonly Entry[]): void {
+function adopt(core: Core, entries: readonly RaftEntry[]): void {
   const { truncateFrom, entries: added } = reconcile(entries, core.log);
   if (truncateFrom !== undefined) core.truncateFrom(truncateFrom);
   if (added.length === 0) return;
@@ -92,7 +92,7 @@ function adopt(core: Core, entries: readonly Entry[]): void {
 }
 
 /** The changes that an append makes to a log: only entries with a proven difference go (R7). */
-function reconcile(entries: readonly Entry[], log: Log): Reconciled {
+function reconcile(entries: readonly RaftEntry[], log: Log): Reconciled {
   for (const [at, entry] of entries.entries()) {
     if (entry.index <= log.baseIndex) continue;
     const term = log.termAt(entry.index);
@@ -107,10 +107,10 @@ interface Reconciled {
   /** The first position where the logs differ; absent if none does. */
   readonly truncateFrom: number | undefined;
   /** The entries to append afterwards. */
-  readonly entries: readonly Entry[];
+  readonly entries: readonly RaftEntry[];
 }
 
-function withoutData(entry: Entry): Entry {
+function withoutData(entry: RaftEntry): RaftEntry {
   return entry.data.byteLength === 0 ? entry : { ...entry, data: new Uint8Array(0) };
 }
 
@@ -155,7 +155,7 @@ export function onCheckpoint(core: Core, from: MemberId, message: LogCheckpoint)
 }
 
 /** Adopts fetched entries that lead up to a checkpoint. */
-function onLogFetched(core: Core, from: MemberId, entries: readonly Entry[]): void {
+function onLogFetched(core: Core, from: MemberId, entries: readonly RaftEntry[]): void {
   const last = entries.at(-1);
   if (!last || core.leader !== from) return;
   adopt(core, entries);
@@ -174,7 +174,7 @@ function onLogFetchFailed(core: Core, leader: MemberId, fromIndex: number): void
 /** A range of the missing log, fetched from one provider at a time. */
 interface FetchedRange extends CheckpointRange {
   readonly from: number;
-  entries: Entry[];
+  entries: RaftEntry[];
   /** Size of the received entries, bytes. */
   got: number;
   provider: MemberId | undefined;

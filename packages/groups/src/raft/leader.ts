@@ -1,6 +1,6 @@
 import type { LeaveRequest, ReadFollower } from "./effects.ts";
 import { diskTimeoutElections, type GroupSettings, settingsProblem } from "./limits.ts";
-import { type Entry, entryBytes, noData } from "./log.ts";
+import { entryBytes, noData, type RaftEntry } from "./log.ts";
 import { type Configuration, hasMajority, type MemberId, reachedBy } from "./membership.ts";
 import { mayChange, planChange, planRollback } from "./membership-changes.ts";
 import type { AppendReply, HeartbeatReply } from "./messages.ts";
@@ -62,12 +62,12 @@ function trackMembers(core: Core, leader: Leader): void {
 
 function appendOwn(
   core: Core,
-  kind: Entry["kind"],
+  kind: RaftEntry["kind"],
   data: Uint8Array,
   config: Configuration | undefined,
-): Entry {
+): RaftEntry {
   const { log, term } = core;
-  const entry: Entry = { index: log.lastIndex + 1, term, kind, data, configuration: config };
+  const entry: RaftEntry = { index: log.lastIndex + 1, term, kind, data, configuration: config };
   core.append(entry);
   core.durability.appended();
   core.uncommittedBytes += entryBytes(entry);

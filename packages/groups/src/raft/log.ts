@@ -9,7 +9,7 @@ import type { Configuration, InstanceId, Member, MemberId } from "./membership.t
  * 2. Terms never decrease along the log.
  */
 export class Log {
-  #entries: Entry[] = [];
+  #entries: RaftEntry[] = [];
   #baseIndex = 0;
   #baseTerm = 0;
 
@@ -34,11 +34,11 @@ export class Log {
   }
 
   /** The entry at a position, if it is in memory. */
-  at(index: number): Entry | undefined {
+  at(index: number): RaftEntry | undefined {
     return this.#entries[index - this.#baseIndex - 1];
   }
 
-  append(entry: Entry): void {
+  append(entry: RaftEntry): void {
     invariant(entry.index === this.lastIndex + 1, "log entries are contiguous");
     invariant(entry.term >= this.lastTerm, "log terms never fall");
     this.#entries.push(entry);
@@ -51,7 +51,7 @@ export class Log {
   }
 
   /** Entries from a position on: at least one if there is one, then as many as fit. */
-  slice(from: number, entriesMax: number, bytesMax: number): Entry[] {
+  slice(from: number, entriesMax: number, bytesMax: number): RaftEntry[] {
     return this.range(from, this.endOf(from, entriesMax, bytesMax));
   }
 
@@ -68,7 +68,7 @@ export class Log {
   }
 
   /** Entries of a range of positions in memory, both ends included. */
-  range(from: number, to: number): Entry[] {
+  range(from: number, to: number): RaftEntry[] {
     return this.#entries.slice(from - this.#baseIndex - 1, to - this.#baseIndex);
   }
 
@@ -105,7 +105,7 @@ export class Log {
 export type EntryKind = "command" | "noop" | "configuration";
 
 /** An immutable entry of the replicated log. */
-export interface Entry {
+export interface RaftEntry {
   /** Position, from 1. */
   readonly index: number;
   /** Term of the leader that created it; for the genesis entry, the first term of the group. */
@@ -122,7 +122,7 @@ export const entryBytesMin = 32;
 const memberBytes = 128;
 
 /** Size of an entry for byte limits, including its header: the same at every member. */
-export function entryBytes(entry: Entry): number {
+export function entryBytes(entry: RaftEntry): number {
   const members = entry.configuration?.members.length ?? 0;
   return entryBytesMin + entry.data.byteLength + members * memberBytes;
 }
@@ -207,13 +207,13 @@ export class SnapshotPolicy {
   #isOverdue = false;
 
   /** Counts entries that are being applied. */
-  applying(entries: readonly Entry[]): void {
+  applying(entries: readonly RaftEntry[]): void {
     for (const entry of entries) this.#logBytes += entryBytes(entry);
     this.#entries += entries.length;
   }
 
   /** Restarts the count at a requested snapshot, which these entries follow. */
-  requested(after: readonly Entry[]): void {
+  requested(after: readonly RaftEntry[]): void {
     this.#isOverdue = false;
     this.#logBytes = 0;
     this.#entries = 0;
@@ -259,7 +259,7 @@ const domain = encodeUtf8("mosaik/groups/log-range/1/");
  * The SHA-256 of a range of the log, computed over one buffer, which is several times faster than
  * updating in parts. Different ranges never have the same encoding.
  */
-export function rangeDigest(entries: readonly Entry[], hash: Hash = sha256): Digest {
+export function rangeDigest(entries: readonly RaftEntry[], hash: Hash = sha256): Digest {
   const bodies = entries.map(bodyOf);
   const size = bodies.reduce((sum, { byteLength }) => sum + headBytes + byteLength, 0);
   const bytes = new Uint8Array(domain.byteLength + size);
@@ -278,7 +278,7 @@ export function rangeDigest(entries: readonly Entry[], hash: Hash = sha256): Dig
   return encodeHex(hash(bytes)) as Digest; // has the length of a digest, but no domain
 }
 
-function bodyOf({ data, configuration }: Entry): Uint8Array {
+function bodyOf({ data, configuration }: RaftEntry): Uint8Array {
   if (configuration === undefined) return data;
   const { level, settings, members: all } = configuration;
   const members = all.map(({ id, kind, voting }) => [id, kind, voting]);
@@ -292,12 +292,12 @@ export interface RangeDigest {
   readonly digest: Digest;
 }
 
-function rangeDigestOf(entries: readonly Entry[], hash: Hash): RangeDigest {
+function rangeDigestOf(entries: readonly RaftEntry[], hash: Hash): RangeDigest {
   return { bytes: rangeBytes(entries), digest: rangeDigest(entries, hash) };
 }
 
 /** The size of entries for byte limits. */
-export function rangeBytes(entries: readonly Entry[]): number {
+export function rangeBytes(entries: readonly RaftEntry[]): number {
   return entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
 }
 

@@ -1,5 +1,5 @@
 import type { Digest } from "@mosaik/primitives";
-import type { AcceptedGenesis, Ballot, Entry, Genesis, SnapshotMeta } from "./log.ts";
+import type { AcceptedGenesis, Ballot, Genesis, RaftEntry, SnapshotMeta } from "./log.ts";
 import type { InstanceId, MemberId, MemberKind } from "./membership.ts";
 
 /** Fields of every message: the sender's instance of the group, and its term (R8). */
@@ -37,7 +37,7 @@ export interface Append extends Envelope {
   readonly kind: "append";
   readonly prevIndex: number;
   readonly prevTerm: number;
-  readonly entries: readonly Entry[];
+  readonly entries: readonly RaftEntry[];
   readonly commit: number;
   /** True if success must be answered too; false if it only carries a new commit index. */
   readonly answered: boolean;
@@ -166,7 +166,7 @@ export interface Fetch extends Envelope {
 export interface FetchReply extends Envelope {
   readonly kind: "fetch-reply";
   readonly fromIndex: number;
-  readonly entries: readonly Entry[];
+  readonly entries: readonly RaftEntry[];
 }
 
 /**
@@ -196,7 +196,7 @@ export interface Committed extends Envelope {
   readonly commit: number;
   readonly prevIndex: number;
   readonly prevTerm: number;
-  readonly entries: readonly Entry[];
+  readonly entries: readonly RaftEntry[];
   /** True if the observer must confirm its position. */
   readonly answered: boolean;
 }

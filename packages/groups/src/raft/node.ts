@@ -37,7 +37,7 @@ import {
   onRead,
   onTransfer,
 } from "./leader.ts";
-import { type Entry, entryBytes, type SnapshotMeta } from "./log.ts";
+import { entryBytes, type RaftEntry, type SnapshotMeta } from "./log.ts";
 import { isSuccessor, type MemberId, type MemberKind, noInstance } from "./membership.ts";
 import type { BootstrapReply, BootstrapRequest, Message } from "./messages.ts";
 import { ObserverRole } from "./observer.ts";
@@ -178,7 +178,7 @@ export class RaftNode {
   }
 
   /** Log entries from a position on, as far as they are not covered by a snapshot. */
-  entries(from: number, countMax: number): readonly Entry[] {
+  entries(from: number, countMax: number): readonly RaftEntry[] {
     const { baseIndex, lastIndex } = this.#core.log;
     const first = Math.max(from, baseIndex + 1);
     return this.#core.log.range(first, Math.min(lastIndex, first + countMax - 1));
@@ -480,7 +480,7 @@ function positionOf(core: Core, member: MemberId): number | undefined {
  */
 
 /** The snapshot to take while entries are being applied, if one is due. */
-function dueSnapshot(core: Core, entries: readonly Entry[]): SnapshotMeta | undefined {
+function dueSnapshot(core: Core, entries: readonly RaftEntry[]): SnapshotMeta | undefined {
   const { snapshotPolicy: pace, applyingIndex: handed, limits } = core;
   pace.applying(entries);
   const at = handed - (handed % pace.stride(limits.snapshotEntries));

@@ -1,6 +1,6 @@
 import { invariant } from "@mosaik/primitives";
 import { observerMessageBytes, observerSendMs, observerWindowBytes } from "./limits.ts";
-import { type Entry, entryBytes, noData, type SnapshotMeta } from "./log.ts";
+import { entryBytes, noData, type RaftEntry, type SnapshotMeta } from "./log.ts";
 import { isMajority, type MemberId, reachedBy } from "./membership.ts";
 import type { CheckpointRange, Committed, Follow } from "./messages.ts";
 import type { Core, Leader } from "./state.ts";
@@ -184,7 +184,7 @@ function sendAppend(
   to: MemberId,
   progress: Progress,
   prevTerm: number,
-  entries: readonly Entry[],
+  entries: readonly RaftEntry[],
   answered: boolean,
 ): void {
   const prevIndex = progress.next - 1;
@@ -205,7 +205,7 @@ function sendAppend(
   progress.sent(prevIndex + entries.length, bytes);
 }
 
-function withoutData(entry: Entry): Entry {
+function withoutData(entry: RaftEntry): RaftEntry {
   return entry.data.byteLength === 0 ? entry : { ...entry, data: noData };
 }
 

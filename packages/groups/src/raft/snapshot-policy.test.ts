@@ -1,10 +1,10 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { type Entry, SnapshotPolicy } from "./log.ts";
+import { type RaftEntry, SnapshotPolicy } from "./log.ts";
 
 const mebibyte = 1_024 * 1_024;
 
-function entries(count: number, bytes: number): Entry[] {
+function entries(count: number, bytes: number): RaftEntry[] {
   const data = new Uint8Array(bytes);
   return Array.from({ length: count }, (_, at) => {
     return { index: at + 1, term: 1, kind: "command", data, configuration: undefined };

@@ -17,9 +17,9 @@ import type { LogFetch } from "./follower.ts";
 import type { GroupSettings, RaftLimits } from "./limits.ts";
 import {
   type Acceptor,
-  type Entry,
   type HardState,
   Log,
+  type RaftEntry,
   RangeDigests,
   type SnapshotMeta,
   SnapshotPolicy,
@@ -305,7 +305,7 @@ export class Core {
   }
 
   /** Appends an entry to the log, and a configuration to the membership. */
-  append(entry: Entry): void {
+  append(entry: RaftEntry): void {
     this.log.append(entry);
     if (!entry.configuration) return;
     const isNew = !sameConfiguration(this.membership.latest, entry.configuration);

@@ -6,7 +6,7 @@ import {
   MosaikError,
   type SharedBuffer,
 } from "@mosaik/primitives";
-import type { Entry, EntryKind, HardState, SnapshotMeta } from "../raft/log.ts";
+import type { EntryKind, HardState, RaftEntry, SnapshotMeta } from "../raft/log.ts";
 import type { Configuration } from "../raft/membership.ts";
 import { writeBuffers } from "../write-buffers.ts";
 
@@ -59,7 +59,7 @@ export interface RecordChange {
   /** True if the log is removed and continues after the installed snapshot. */
   readonly resets?: boolean | undefined;
   readonly truncateFrom?: number | undefined;
-  readonly entries: readonly Entry[];
+  readonly entries: readonly RaftEntry[];
 }
 
 /** A record that is complete and unchanged. */
@@ -147,7 +147,7 @@ function encodeConfiguration(configuration: Configuration): Uint8Array {
 }
 
 /** Size of encoded entries, at most, bytes. */
-function entriesSize(entries: readonly Entry[]): number {
+function entriesSize(entries: readonly RaftEntry[]): number {
   let size = 8;
   for (const { data, configuration } of entries) {
     size += frontBytes + data.byteLength;
@@ -158,7 +158,7 @@ function entriesSize(entries: readonly Entry[]): number {
 
 /** Writes consecutive entries from an offset on, and returns their end. */
 function writeEntries(
-  entries: readonly Entry[],
+  entries: readonly RaftEntry[],
   bytes: Uint8Array,
   view: DataView,
   from: number,
@@ -184,8 +184,8 @@ function writeEntries(
 }
 
 /** Decodes the output of {@link writeEntries}. */
-function decodeLogEntries(bytes: Uint8Array): Entry[] {
-  const entries: Entry[] = [];
+function decodeLogEntries(bytes: Uint8Array): RaftEntry[] {
+  const entries: RaftEntry[] = [];
   if (bytes.byteLength === 0) return entries;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   let index = view.getFloat64(0);

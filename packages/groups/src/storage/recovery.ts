@@ -1,5 +1,5 @@
 import { equalBytes } from "@mosaik/primitives";
-import type { Entry, HardState, SnapshotMeta } from "../raft/log.ts";
+import type { HardState, RaftEntry, SnapshotMeta } from "../raft/log.ts";
 import type { StoredState } from "../raft/node.ts";
 import {
   type CommitMark,
@@ -51,7 +51,7 @@ export class LogRecovery {
   readonly #traits: LogBackendTraits;
   readonly #mark: CommitMark | undefined;
   #manifest: LogManifest | undefined;
-  #entries: Entry[] = [];
+  #entries: RaftEntry[] = [];
   /** Index of the first collected entry. */
   #from = 1;
   #sequence = 0;

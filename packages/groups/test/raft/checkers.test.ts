@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { type Entry, noData } from "../../src/raft/log.ts";
+import { noData, type RaftEntry } from "../../src/raft/log.ts";
 import {
   configuration,
   type Member,
@@ -15,14 +15,14 @@ const [a, b, c] = [memberId("a", "1"), memberId("b", "1"), memberId("c", "1")];
 const voter = (id: Member["id"], kind: MemberKind = "data"): Member => ({ id, kind, voting: true });
 const genesis = configuration([voter(a), voter(b), voter(c)]);
 
-const entry = (index: number, term: number, byte = 0): Entry => ({
+const entry = (index: number, term: number, byte = 0): RaftEntry => ({
   index,
   term,
   kind: "command",
   data: Uint8Array.of(byte),
   configuration: undefined,
 });
-const change = (index: number, term: number, members: readonly Member[]): Entry => ({
+const change = (index: number, term: number, members: readonly Member[]): RaftEntry => ({
   ...entry(index, term),
   kind: "configuration",
   data: noData,
@@ -30,7 +30,7 @@ const change = (index: number, term: number, members: readonly Member[]): Entry 
 });
 const first = change(1, 0, genesis.members);
 
-function batch(entries: readonly Entry[], term = 1, more: Partial<Persist> = {}): Persist {
+function batch(entries: readonly RaftEntry[], term = 1, more: Partial<Persist> = {}): Persist {
   const hard = { instance: "i", term, vote: undefined, commit: 0 };
   const none = { snapshot: undefined, truncateFrom: undefined, compactTo: undefined };
   return { sequence: 1, hard, ...none, entries, ...more };

@@ -1,4 +1,4 @@
-import type { Entry } from "../../src/raft/log.ts";
+import type { RaftEntry } from "../../src/raft/log.ts";
 import type { Configuration, MemberId, MemberKind } from "../../src/raft/membership.ts";
 import { votersChanged, votersOf } from "../../src/raft/membership.ts";
 import type { Message } from "../../src/raft/messages.ts";
@@ -84,7 +84,7 @@ export class Checkers {
   }
 
   /** Initialises the mirror of a node from its disk. */
-  restored(node: Observed, entries: readonly Entry[]): void {
+  restored(node: Observed, entries: readonly RaftEntry[]): void {
     const { mirror } = node;
     mirror.baseHash = this.#entries.get(mirror.baseTerm * termShift + mirror.baseIndex) ?? 1;
     for (const entry of entries) this.#add(node, entry);
@@ -155,7 +155,7 @@ export class Checkers {
   }
 
   /** 5 and 7: all nodes apply the same entries. */
-  applied(node: Observed, entry: Entry, others: Iterable<Observed>): void {
+  applied(node: Observed, entry: RaftEntry, others: Iterable<Observed>): void {
     const content = node.isWitness ? undefined : contentOf(entry);
     const known = this.#committed[entry.index - 1];
     if (known) {
@@ -245,7 +245,7 @@ export class Checkers {
     }
   }
 
-  #add(node: Observed, entry: Entry): void {
+  #add(node: Observed, entry: RaftEntry): void {
     const { mirror } = node;
     if (entry.index !== mirror.lastIndex + 1) throw new Violation("a log has a gap");
     const before = mirror.hashes.at(-1) ?? mirror.baseHash;
@@ -273,7 +273,7 @@ export class Checkers {
     mirror.hashes.push(hash);
   }
 
-  #legal(node: Observed, entry: Entry, next: Configuration): void {
+  #legal(node: Observed, entry: RaftEntry, next: Configuration): void {
     const { mirror } = node;
     if (entry.term !== node.term) return;
     const [first, before] = [mirror.configurations.at(-2), mirror.configurations.at(-1)];
@@ -302,7 +302,7 @@ function configurationAt(mirror: Mirror, index: number): Configuration {
   return found;
 }
 
-function contentOf(entry: Entry): number {
+function contentOf(entry: RaftEntry): number {
   let hash = entry.kind === "command" ? 1 : entry.kind === "noop" ? 2 : 3;
   for (let at = 0; at < entry.data.byteLength; at++) hash = mix(hash, entry.data[at] ?? 0);
   for (const { id, voting } of entry.configuration?.members ?? []) {

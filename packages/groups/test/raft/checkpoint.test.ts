@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { RaftLimits } from "../../src/raft/limits.ts";
-import type { Entry } from "../../src/raft/log.ts";
+import type { RaftEntry } from "../../src/raft/log.ts";
 import { rangeBytes } from "../../src/raft/log.ts";
 import type { MemberId } from "../../src/raft/membership.ts";
 import type { LogCheckpoint, Message } from "../../src/raft/messages.ts";
@@ -19,7 +19,7 @@ import {
 /** A leader with one member that lags: all others have the whole log. */
 function leaderOf(
   behind: MemberId,
-  entries: readonly Entry[],
+  entries: readonly RaftEntry[],
   from: number,
   others: Partial<RaftLimits> = {},
 ): NodeFixture {
@@ -58,7 +58,7 @@ function* steps(fixture: NodeFixture): Generator<Message[]> {
 
 function checkpointFor(
   behind: MemberId,
-  entries: readonly Entry[],
+  entries: readonly RaftEntry[],
   from = 1,
 ): LogCheckpoint | undefined {
   const sent = [...steps(leaderOf(behind, entries, from))].flat();

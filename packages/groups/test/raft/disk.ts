@@ -1,5 +1,5 @@
 import type { Random } from "@mosaik/primitives";
-import type { Entry, HardState, SnapshotMeta } from "../../src/raft/log.ts";
+import type { HardState, RaftEntry, SnapshotMeta } from "../../src/raft/log.ts";
 import type { Persist, StoredState } from "../../src/raft/node.ts";
 
 /** The effect of a crash on writes whose fsync has not returned. */
@@ -15,7 +15,7 @@ export class Disk<State = unknown> {
   hard: HardState | undefined;
   snapshot: { readonly meta: SnapshotMeta; readonly state: State } | undefined;
   /** Durable entries, the first at `firstIndex`. */
-  entries: Entry[] = [];
+  entries: RaftEntry[] = [];
   firstIndex = 1;
   /** Received snapshots that are not installed yet. */
   staged = new Map<number, State>();

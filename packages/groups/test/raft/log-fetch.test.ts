@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { RaftLimits } from "../../src/raft/limits.ts";
-import type { Entry } from "../../src/raft/log.ts";
+import type { RaftEntry } from "../../src/raft/log.ts";
 import { rangeBytes, rangeDigest } from "../../src/raft/log.ts";
 import { type MemberId, memberId } from "../../src/raft/membership.ts";
 import type { LogCheckpoint } from "../../src/raft/messages.ts";
@@ -25,10 +25,10 @@ const lateMs = 2 * limits.electionMinMs;
  * entries.
  */
 class Fetcher extends NodeFixture {
-  readonly #log: readonly Entry[];
+  readonly #log: readonly RaftEntry[];
 
   constructor(
-    log: readonly Entry[],
+    log: readonly RaftEntry[],
     each: number,
     providers: readonly MemberId[],
     others: Partial<RaftLimits> = {},
@@ -59,7 +59,7 @@ class Fetcher extends NodeFixture {
   answer(
     from: MemberId,
     [first, last]: readonly [number, number],
-    change: (entry: Entry) => Entry = (entry) => entry,
+    change: (entry: RaftEntry) => RaftEntry = (entry) => entry,
   ): void {
     const entries = this.#log.slice(first - 1, last).map(change);
     this.receive(from, { kind: "fetch-reply", ...header, fromIndex: first, entries });
@@ -71,7 +71,7 @@ class Fetcher extends NodeFixture {
 }
 
 function checkpointOf(
-  log: readonly Entry[],
+  log: readonly RaftEntry[],
   each: number,
   providers: readonly MemberId[],
 ): LogCheckpoint {
@@ -84,7 +84,10 @@ function checkpointOf(
   return { kind: "checkpoint", ...header, fromIndex: 1, ranges, providers };
 }
 
-const otherData = (entry: Entry): Entry => ({ ...entry, data: entry.data.map((byte) => byte ^ 1) });
+const otherData = (entry: RaftEntry): RaftEntry => ({
+  ...entry,
+  data: entry.data.map((byte) => byte ^ 1),
+});
 const log = logOf(12, 10);
 
 describe("catching up", () => {
@@ -227,7 +230,7 @@ describe("catching up", () => {
   it("rejects more bytes than the checkpoint has for a range", () => {
     const fetcher = new Fetcher(log, 12, [one, two]);
     fetcher.requests();
-    const larger = (entry: Entry): Entry => ({ ...entry, data: new Uint8Array(200) });
+    const larger = (entry: RaftEntry): RaftEntry => ({ ...entry, data: new Uint8Array(200) });
     fetcher.answer(one, [2, 4], larger); // three entries larger than the whole range
     expect(fetcher.requests()).toEqual(["two 2-13"]);
   });

@@ -1,5 +1,5 @@
 import { type RaftLimits, raftLimits } from "../../src/raft/limits.ts";
-import { type Entry, type HardState, noData } from "../../src/raft/log.ts";
+import { type HardState, noData, type RaftEntry } from "../../src/raft/log.ts";
 import {
   configuration,
   type InstanceId,
@@ -21,7 +21,7 @@ export const header = { instance, term: 1 };
 /** All members. */
 export const members = [leader, me, one, two, three];
 /** The first entry. */
-export const genesis: Entry = {
+export const genesis: RaftEntry = {
   index: 1,
   term: 0,
   kind: "configuration",
@@ -30,8 +30,8 @@ export const genesis: Entry = {
 };
 
 /** A log with the first entry and `count` commands of `bytes` bytes. */
-export function logOf(count: number, bytes: number): Entry[] {
-  const commands = Array.from({ length: count }, (_, at): Entry => {
+export function logOf(count: number, bytes: number): RaftEntry[] {
+  const commands = Array.from({ length: count }, (_, at): RaftEntry => {
     const data = new Uint8Array(bytes).fill(at);
     return { index: at + 2, term: 1, kind: "command", data, configuration: undefined };
   });
@@ -50,7 +50,7 @@ export class NodeFixture {
   /** `restored`: the hard state of a copy, for a member whose data was copied or restored. */
   constructor(
     id: MemberId,
-    entries: readonly Entry[],
+    entries: readonly RaftEntry[],
     others: Partial<RaftLimits> = {},
     restored?: Partial<HardState>,
   ) {

@@ -1,4 +1,4 @@
-import { type Entry, noData } from "../../src/raft/log.ts";
+import { noData, type RaftEntry } from "../../src/raft/log.ts";
 import { configuration, type MemberId, type MemberKind } from "../../src/raft/membership.ts";
 import type { Disk } from "./disk.ts";
 
@@ -6,7 +6,7 @@ import type { Disk } from "./disk.ts";
 export const preparedBytes = 16;
 
 /** The first entry of a group: all founders vote. */
-export function genesisEntry(founders: readonly { id: MemberId; kind: MemberKind }[]): Entry {
+export function genesisEntry(founders: readonly { id: MemberId; kind: MemberKind }[]): RaftEntry {
   const members = founders.map(({ id, kind }) => ({ id, kind, voting: true }));
   return {
     index: 1,
@@ -20,7 +20,7 @@ export function genesisEntry(founders: readonly { id: MemberId; kind: MemberKind
 /** Writes a log onto a disk: the terms of its entries after genesis. The first one of a term is empty. */
 export function prepareLog(
   disk: Disk<unknown>,
-  genesis: Entry,
+  genesis: RaftEntry,
   terms: readonly number[],
   term: number,
 ): void {

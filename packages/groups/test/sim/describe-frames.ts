@@ -1,6 +1,6 @@
 import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
 import { decodeFrame, type Frame } from "../../src/peers/frames.ts";
-import type { Entry } from "../../src/raft/log.ts";
+import type { RaftEntry } from "../../src/raft/log.ts";
 import type { Message } from "../../src/raft/messages.ts";
 import type { Item } from "./link-end.ts";
 
@@ -47,7 +47,7 @@ function describeMessage(message: Message): string {
   }
 }
 
-function position({ index, term, kind, configuration }: Entry): string {
+function position({ index, term, kind, configuration }: RaftEntry): string {
   const members = configuration?.members.map(({ id, voting }) => (voting ? id : `(${id})`));
   return `${index}/${term}${kind === "noop" ? " no-op" : ""}${members ? ` [${members}]` : ""}`;
 }

@@ -1,5 +1,5 @@
 import { type RaftLimits, raftLimits } from "../../src/raft/limits.ts";
-import type { Entry } from "../../src/raft/log.ts";
+import type { RaftEntry } from "../../src/raft/log.ts";
 import { configuration, type MemberId, memberId } from "../../src/raft/membership.ts";
 import { genesisEntry } from "../raft/prepared-log.ts";
 import type { WorldPlan } from "./world.ts";
@@ -50,7 +50,7 @@ export function numberOf(id: MemberId): number {
 }
 
 /** The first entry: all are members, and the first ones are voters. */
-export function genesisOf({ kinds, voters }: WorldPlan): Entry {
+export function genesisOf({ kinds, voters }: WorldPlan): RaftEntry {
   const members = kinds.map((kind, at) => ({ id: nameOf(at), kind, voting: at < voters }));
   return { ...genesisEntry([]), configuration: configuration(members) };
 }

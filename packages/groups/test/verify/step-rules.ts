@@ -1,4 +1,4 @@
-import type { Entry } from "../../src/raft/log.ts";
+import type { RaftEntry } from "../../src/raft/log.ts";
 import type { Configuration, MemberId } from "../../src/raft/membership.ts";
 import { haveSameVoters, votersChanged } from "../../src/raft/membership.ts";
 import type { Message } from "../../src/raft/messages.ts";
@@ -94,7 +94,7 @@ interface Found {
 function configurationBefore(
   index: number,
   { snapshot, entries }: Disk<unknown>,
-  added: readonly Entry[],
+  added: readonly RaftEntry[],
 ): Found {
   const meta = snapshot?.meta;
   let found = {

@@ -1,4 +1,4 @@
-import type { Entry, SnapshotMeta } from "../../src/raft/log.ts";
+import type { RaftEntry, SnapshotMeta } from "../../src/raft/log.ts";
 import { type InstanceId, type MemberId, votersOf } from "../../src/raft/membership.ts";
 import type { Message } from "../../src/raft/messages.ts";
 import type { Effects, Outgoing, Persist } from "../../src/raft/node.ts";
@@ -198,7 +198,7 @@ export class Subject {
     return batch ? 2 + batch.entries.length : 0;
   }
 
-  #contentOf(entry: Entry): string {
+  #contentOf(entry: RaftEntry): string {
     if (this.#plan.kinds[this.at] === "witness" && entry.kind === "command") return unseen;
     const members = entry.configuration?.members.map(
       ({ id, voting }) => `${id}${voting ? "!" : ""}`,
@@ -399,7 +399,7 @@ export class Subject {
     return state;
   }
 
-  #apply(entry: Entry, leads: number): void {
+  #apply(entry: RaftEntry, leads: number): void {
     if (entry.index !== this.#applied.length + 1) throw new Violation("entries are skipped");
     this.#applied.push(`${entry.term} ${this.#contentOf(entry)}`);
     const isNew = entry.index > this.#everApplied.length;

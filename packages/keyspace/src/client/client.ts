@@ -9,7 +9,7 @@ import {
 } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import {
-  closeWaitMs,
+  clientCloseWaitMs,
   pingIntervalMs,
   readBytesMax,
   requestTimeoutMs,
@@ -24,10 +24,10 @@ import {
   decodeOutcome,
   encodeRead,
   encodeWrite,
-  type Message,
+  type KeyspaceMessage,
   type ReadPoint,
 } from "../wire.ts";
-import { Connection } from "./connection.ts";
+import { DataNodeConnection } from "./connection.ts";
 import { Leases } from "./leases.ts";
 import { ReadQueue } from "./read-queue.ts";
 import type { QueueHost } from "./requests.ts";
@@ -83,7 +83,7 @@ interface Loss {
 export class KeyspaceClient implements Executor {
   readonly context: ServiceContext;
   readonly leases: Leases;
-  readonly #connection: Connection;
+  readonly #connection: DataNodeConnection;
   readonly #writes: WriteSession;
   readonly #leaseWrites: WriteSession;
   readonly #reads: ReadQueue;
@@ -104,7 +104,7 @@ export class KeyspaceClient implements Executor {
 
   constructor(context: ServiceContext, discovery: Discovery) {
     this.context = context;
-    this.#connection = new Connection(context, discovery, {
+    this.#connection = new DataNodeConnection(context, discovery, {
       accepts: (status) => this.#accepts(status),
       metOther: (status) => this.#metOther(status),
       detached: () => {
@@ -238,7 +238,7 @@ export class KeyspaceClient implements Executor {
 
   async #close(): Promise<void> {
     // Without a data node nothing can finish, and closing should not take seconds to find that out.
-    const waitMs = this.#connection.link === undefined ? 0 : closeWaitMs;
+    const waitMs = this.#connection.link === undefined ? 0 : clientCloseWaitMs;
     // The writes go first, because they may have been made under a lock.
     const finishing = this.#writes
       .idle()
@@ -380,7 +380,7 @@ export class KeyspaceClient implements Executor {
     if (this.#known !== undefined && version > this.#known.version) this.#known.version = version;
   }
 
-  #receive(message: Message): void {
+  #receive(message: KeyspaceMessage): void {
     switch (message.kind) {
       case "written":
         this.#writes.written(message.id, message.outcomes);

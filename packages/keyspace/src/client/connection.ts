@@ -1,13 +1,13 @@
 import type { Discovery } from "@mosaik/discovery";
 import { backoffMs, Deadline, MosaikError, type PeerId, sample } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
-import { candidatesMax, dialBackoff, dialTimeoutMs, missedPingsMax } from "../config.ts";
+import { candidatesMax, dataNodeDialTimeoutMs, dialBackoff, missedPingsMax } from "../config.ts";
 import {
   type DataNodeStatus,
   dataNodeOffer,
   type KeyspaceLink,
+  type KeyspaceMessage,
   KeyspaceProtocol,
-  type Message,
 } from "../wire.ts";
 
 /** A data node that the client has a link to, or is dialling. */
@@ -29,7 +29,7 @@ export interface ConnectionListener {
   detached(): void;
   /** The data node at the other end of the link in use has sent its status, or the link is new. */
   status(status: DataNodeStatus): void;
-  message(message: Message): void;
+  message(message: KeyspaceMessage): void;
 }
 
 /**
@@ -38,7 +38,7 @@ export interface ConnectionListener {
  * Any data node can serve any request, and requests are safe to repeat. So the client changes over freely, and keeps
  * the link that it has until a better one is ready. A client with nothing to do sends nothing and dials nobody.
  */
-export class Connection {
+export class DataNodeConnection {
   readonly #context: ServiceContext;
   readonly #discovery: Discovery;
   readonly #listener: ConnectionListener;
@@ -226,7 +226,7 @@ export class Connection {
   }
 
   async #open(candidate: Candidate): Promise<void> {
-    const deadline = new Deadline(this.#context.clock, dialTimeoutMs, {
+    const deadline = new Deadline(this.#context.clock, dataNodeDialTimeoutMs, {
       signal: this.#closing.signal,
     });
     let link: KeyspaceLink;
@@ -249,7 +249,7 @@ export class Connection {
     else link.close();
   }
 
-  #receive(candidate: Candidate, message: Message): void {
+  #receive(candidate: Candidate, message: KeyspaceMessage): void {
     candidate.missedPings = 0;
     if (message.kind === "status") {
       candidate.status = message.status;

@@ -1,6 +1,6 @@
 import { type Clock, Deadline, every, type PeerId } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
-import { clockRate, clockRoundMs, dialTimeoutMs } from "../config.ts";
+import { clockRate, clockRoundMs, dataNodeDialTimeoutMs } from "../config.ts";
 import type { Stamp } from "../state/machine.ts";
 import { type KeyspaceLink, KeyspaceProtocol } from "../wire.ts";
 
@@ -93,7 +93,9 @@ export class AgreedClock {
 
   async #dial(peer: PeerId): Promise<void> {
     this.#links.set(peer, undefined);
-    const deadline = new Deadline(this.#clock, dialTimeoutMs, { signal: this.#closing.signal });
+    const deadline = new Deadline(this.#clock, dataNodeDialTimeoutMs, {
+      signal: this.#closing.signal,
+    });
     try {
       const link = await this.#context.open(KeyspaceProtocol, peer, { signal: deadline.signal });
       this.#links.set(peer, link);

@@ -2,8 +2,8 @@ import { isMosaikError } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import {
   bytesInFlightMax,
+  encodedKeyBytesMax,
   frameWritesMax,
-  keyBytesMax,
   messageBytesTarget,
   readBytesMax,
   readsInFlightMax,
@@ -12,22 +12,22 @@ import {
 import type { Stamp } from "../state/machine.ts";
 import {
   type DataNodeStatus,
-  type Frame,
   type FrameFailure,
   inParts,
   type KeyspaceLink,
-  type Message,
+  type KeyspaceMessage,
   type Numbered,
   numberedBytes,
   type Request,
+  type WriteFrame,
 } from "../wire.ts";
-import type { Member } from "./member.ts";
+import type { KeyspaceMember } from "./member.ts";
 import type { ServedWatch, Watches } from "./watches.ts";
 
 /** What a link needs from its data node. */
 export interface Server {
   readonly context: ServiceContext;
-  readonly member: Member;
+  readonly member: KeyspaceMember;
   readonly watches: Watches;
   /** The time for a request; `undefined` if this data node cannot serve requests yet. */
   stamp(): Stamp | undefined;
@@ -94,7 +94,7 @@ export class ClientLink {
     this.#link.close("going-away");
   }
 
-  #receive(message: Message): void {
+  #receive(message: KeyspaceMessage): void {
     switch (message.kind) {
       case "write":
         return void this.#write(message.id, message.frame);
@@ -129,7 +129,7 @@ export class ClientLink {
     }
   }
 
-  async #write(id: number, frame: Frame): Promise<void> {
+  async #write(id: number, frame: WriteFrame): Promise<void> {
     const link = this.#link;
     if (frame.writes.length === 0 || frame.writes.length > frameWritesMax) {
       return link.close("protocol-violation", `a frame has 1 to ${frameWritesMax} writes`);
@@ -248,7 +248,11 @@ export class ClientLink {
   }: Extract<Request, { kind: "watch" }>): Promise<void> {
     const { name, kind, codec } = collection;
     const size = prefix.length + name.length + kind.length + codec.length;
-    if (this.#watches.has(id) || this.#watches.size >= watchesMax || size > 2 * keyBytesMax) {
+    if (
+      this.#watches.has(id) ||
+      this.#watches.size >= watchesMax ||
+      size > 2 * encodedKeyBytesMax
+    ) {
       return this.#link.close("overloaded", "too many or too large watches");
     }
     const { version } = this.#server.member.machine.head;

@@ -26,11 +26,11 @@ import { builtInKinds } from "../kinds/index.ts";
 import type { LoggedChange } from "../state/change-log.ts";
 import { memoryEngine } from "../state/engine.ts";
 import {
-  type Command,
   type CommandResult,
+  type KeyspaceCommand,
   KeyspaceMachine,
   type MachineHost,
-  type Predecessor,
+  type ReplacedState,
   type Stamp,
 } from "../state/machine.ts";
 import { Registry } from "../state/registry.ts";
@@ -40,7 +40,7 @@ import { AgreedClock } from "./agreed-clock.ts";
 import { ClientLink, type Server } from "./client-link.ts";
 import { LeaderDuties } from "./leader-duties.ts";
 import { LeaseTimers } from "./lease-timers.ts";
-import type { KeyspaceGroup, Member } from "./member.ts";
+import type { KeyspaceGroup, KeyspaceMember } from "./member.ts";
 import { OtherKeyspaces } from "./other-keyspaces.ts";
 import { ScheduleTimers } from "./schedule-timers.ts";
 import { Watches } from "./watches.ts";
@@ -131,7 +131,7 @@ export function dataNode(
       const { founders, remedy } = options;
       const named = typeof founders === "string" ? [loneFounderTag] : founders;
       const hasOneFounder = (typeof named === "number" ? named : named.length) === 1;
-      const joining: JoinOptions<Command, CommandResult, null, KeyspaceMachine> = {
+      const joining: JoinOptions<KeyspaceCommand, CommandResult, null, KeyspaceMachine> = {
         key: keyspaceGroupKey(context.network, storage.durable),
         machine,
         storage,
@@ -173,11 +173,11 @@ export const keyspaceMachineName = "mosaik/keyspace";
 /** The definition of the state machine. Without a host it serves to read a backup. */
 export function keyspaceMachine(
   host: MachineHost = { changed: () => {}, settled: () => {}, failed: () => {} },
-): MachineDefinition<Command, CommandResult, null, KeyspaceMachine> {
+): MachineDefinition<KeyspaceCommand, CommandResult, null, KeyspaceMachine> {
   const registry = new Registry(builtInKinds);
   return defineMachine(keyspaceMachineName, {
     // Only data nodes make commands and results, and those are plain data of these types.
-    commandCodec: cborCodec as Codec<Command>,
+    commandCodec: cborCodec as Codec<KeyspaceCommand>,
     resultCodec: cborCodec as Codec<CommandResult>,
     sharesPositions: true,
     create: () => new KeyspaceMachine(memoryEngine(), registry, host),
@@ -193,7 +193,7 @@ interface RunningInit {
   readonly remedy: string | undefined;
 }
 
-class RunningDataNode implements DataNode, Member, Server, ReportedNode {
+class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode {
   readonly context: ServiceContext;
   readonly group: KeyspaceGroup;
   readonly clock: AgreedClock;
@@ -201,7 +201,7 @@ class RunningDataNode implements DataNode, Member, Server, ReportedNode {
   readonly schedules: ScheduleTimers;
   machine: KeyspaceMachine;
   watches: Watches;
-  predecessor: Predecessor = { version: 0, longestLeaseMs: 0 };
+  predecessor: ReplacedState = { version: 0, longestLeaseMs: 0 };
   readonly #isDurable: boolean;
   readonly #remedy: string | undefined;
   readonly #others: OtherKeyspaces;
@@ -246,7 +246,7 @@ class RunningDataNode implements DataNode, Member, Server, ReportedNode {
     this.#review();
   }
 
-  get member(): Member {
+  get member(): KeyspaceMember {
     return this;
   }
 

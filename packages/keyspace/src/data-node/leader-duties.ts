@@ -5,7 +5,7 @@ import { expireLease, leasesCollection } from "../kinds/leases.ts";
 import { call } from "../operation.ts";
 import type { Stamp } from "../state/machine.ts";
 import { decodeOutcome, encodeWrite } from "../wire.ts";
-import type { Member } from "./member.ts";
+import type { KeyspaceMember } from "./member.ts";
 
 /**
  * What the leader does without being asked: it begins the epoch of a new instance, ends leases that have run out, runs
@@ -14,7 +14,7 @@ import type { Member } from "./member.ts";
  */
 export class LeaderDuties {
   readonly #context: ServiceContext;
-  readonly #member: Member;
+  readonly #member: KeyspaceMember;
   #timer: Timer | undefined;
   /** When the timer fires, on the monotonic clock. */
   #timerMs = Number.POSITIVE_INFINITY;
@@ -22,7 +22,7 @@ export class LeaderDuties {
   #isClosed = false;
   #failures = 0;
 
-  constructor(context: ServiceContext, member: Member) {
+  constructor(context: ServiceContext, member: KeyspaceMember) {
     this.#context = context;
     this.#member = member;
   }

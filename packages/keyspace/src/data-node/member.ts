@@ -1,14 +1,19 @@
 import type { Group } from "@mosaik/groups";
-import type { Command, CommandResult, KeyspaceMachine, Predecessor } from "../state/machine.ts";
+import type {
+  CommandResult,
+  KeyspaceCommand,
+  KeyspaceMachine,
+  ReplacedState,
+} from "../state/machine.ts";
 import type { AgreedClock } from "./agreed-clock.ts";
 import type { LeaseTimers } from "./lease-timers.ts";
 import type { ScheduleTimers } from "./schedule-timers.ts";
 
 /** The group that replicates the key space. */
-export type KeyspaceGroup = Group<Command, CommandResult, null, KeyspaceMachine>;
+export type KeyspaceGroup = Group<KeyspaceCommand, CommandResult, null, KeyspaceMachine>;
 
 /** What the parts of a data node share: its membership of the group, and what it derives from that. */
-export interface Member {
+export interface KeyspaceMember {
   readonly group: KeyspaceGroup;
   /** The present machine. Another one takes its place when a snapshot is loaded. */
   readonly machine: KeyspaceMachine;
@@ -18,5 +23,5 @@ export interface Member {
   /** Whether the state has begun an epoch for the present instance of the group. */
   readonly hasBegun: boolean;
   /** What this data node knew of the machines that were replaced. */
-  readonly predecessor: Predecessor;
+  readonly predecessor: ReplacedState;
 }

@@ -11,7 +11,12 @@ import {
   type Timer,
 } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
-import { dialTimeoutMs, lookAroundMs, otherKindIntervalMs, splitReportMs } from "../config.ts";
+import {
+  dataNodeDialTimeoutMs,
+  lookAroundMs,
+  otherKindIntervalMs,
+  splitReportMs,
+} from "../config.ts";
 import { type DataNodeStatus, dataNodeOffer, KeyspaceProtocol } from "../wire.ts";
 import type { KeyspaceGroup } from "./member.ts";
 
@@ -234,7 +239,7 @@ async function statusOf(
   peer: PeerId,
   closing: AbortSignal,
 ): Promise<DataNodeStatus | undefined> {
-  const deadline = new Deadline(context.clock, dialTimeoutMs, { signal: closing });
+  const deadline = new Deadline(context.clock, dataNodeDialTimeoutMs, { signal: closing });
   const { signal } = deadline;
   try {
     const link = await context.open(KeyspaceProtocol, peer, { signal });

@@ -3,7 +3,7 @@ import { every } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { KeyspaceClient } from "../client/client.ts";
 import { metricsIntervalMs } from "../config.ts";
-import type { Member } from "../data-node/member.ts";
+import type { KeyspaceMember } from "../data-node/member.ts";
 import { dropCollection } from "../kinds/common.ts";
 import { leasesCollection } from "../kinds/leases.ts";
 import { jobStates, readQueueStatus } from "../kinds/queue/layout.ts";
@@ -29,7 +29,7 @@ import {
 } from "./sections.ts";
 
 /** What the diagnostics need from their data node. */
-export interface ReportedNode extends Pick<Member, "group" | "machine"> {
+export interface ReportedNode extends Pick<KeyspaceMember, "group" | "machine"> {
   /** The number of clients that are linked to it, and of their watches. */
   readonly load: { readonly clients: number; readonly watches: number };
   status(): Omit<DataNodeStatus, "areWatchesCurrent">;

@@ -7,7 +7,7 @@ import {
   superjsonCodec,
   validate,
 } from "@mosaik/primitives";
-import { keyBytesMax } from "../config.ts";
+import { encodedKeyBytesMax } from "../config.ts";
 import { type Key, prefixRange, type Range } from "../table.ts";
 import { describePlace, invalid, unreadable, type ValuePlace } from "./errors.ts";
 import {
@@ -56,7 +56,7 @@ export class Keys<K extends CollectionKey> {
     collection: string,
     schema: Schema<K> | undefined,
     field = "key",
-    bytesMax: number = keyBytesMax,
+    bytesMax: number = encodedKeyBytesMax,
   ) {
     this.#bytesMax = bytesMax;
     this.#collection = collection;

@@ -1,5 +1,5 @@
 import * as v from "valibot";
-import { keyBytesMax, pageEntriesMax } from "../config.ts";
+import { encodedKeyBytesMax, pageEntriesMax } from "../config.ts";
 import { encodeKey } from "../encoding/key-format.ts";
 import {
   bytesSchema,
@@ -47,7 +47,7 @@ const rankHeadBytes = 10;
 const nothing = new Uint8Array();
 
 /** The longest encoded key of an item, in bytes. */
-export const itemKeyBytesMax: number = keyBytesMax - rankHeadBytes;
+export const itemKeyBytesMax: number = encodedKeyBytesMax - rankHeadBytes;
 
 /** Reads the stored entry of an item. */
 export function decodeRankedItem({ value }: Entry): {

@@ -5,7 +5,13 @@ import { countEntries, dropCollection, getEntry, readPage } from "../kinds/commo
 import { builtInKinds } from "../kinds/index.ts";
 import { clearEntries, deleteEntry, plainWrites, putEntry } from "../kinds/plain.ts";
 import { type Call, call, defineWrite } from "../operation.ts";
-import { decodeOutcome, encodeRead, encodeWrite, type Frame, type ReadPoint } from "../wire.ts";
+import {
+  decodeOutcome,
+  encodeRead,
+  encodeWrite,
+  type ReadPoint,
+  type WriteFrame,
+} from "../wire.ts";
 import { memoryEngine } from "./engine.ts";
 import { KeyspaceMachine } from "./machine.ts";
 import { Registry } from "./registry.ts";
@@ -45,7 +51,7 @@ class Subject {
     });
   }
 
-  frame(...writes: (readonly Call[] | Uint8Array)[]): Frame {
+  frame(...writes: (readonly Call[] | Uint8Array)[]): WriteFrame {
     const { epoch, version: givenAt } = this.machine.head;
     const sequence = ++this.#sequence;
     const encoded = writes.map((write) =>
@@ -62,7 +68,7 @@ class Subject {
   }
 
   /** Returns the error code of each write, or `ok`. */
-  apply(frame: Frame): string | string[] {
+  apply(frame: WriteFrame): string | string[] {
     const result = this.machine.apply({
       kind: "frame",
       ...this.#stamp,

@@ -10,8 +10,8 @@ import {
   encodeData,
   encodeFailure,
   encodeSuccess,
-  type Frame,
   type FrameFailure,
+  type WriteFrame,
 } from "../wire.ts";
 import type { LoggedChange } from "./change-log.ts";
 import type { Engine } from "./engine.ts";
@@ -27,15 +27,15 @@ export interface Stamp {
 }
 
 /** What a data node knows about the state that a restore has replaced. */
-export interface Predecessor {
+export interface ReplacedState {
   readonly version: number;
   readonly longestLeaseMs: number;
 }
 
 /** A command of the log. */
-export type Command = Stamp &
+export type KeyspaceCommand = Stamp &
   (
-    | { readonly kind: "frame"; readonly peer: string; readonly frame: Frame }
+    | { readonly kind: "frame"; readonly peer: string; readonly frame: WriteFrame }
     /** Advances the time, removes some expired entries, and carries out writes of the data node itself. */
     | { readonly kind: "tick"; readonly writes: readonly Uint8Array[] }
     /** Begins an epoch: the group was bootstrapped, restored or recovered, and so has a new `instance`. */
@@ -44,7 +44,7 @@ export type Command = Stamp &
         readonly instance: string;
         /** The epoch that it follows. The command has no effect after another epoch. */
         readonly after: number;
-        readonly predecessor: Predecessor;
+        readonly predecessor: ReplacedState;
       }
   );
 
@@ -92,7 +92,7 @@ const clockLeadMsMax = 5_000;
  * 3. Versions, tokens and the time never fall.
  */
 export class KeyspaceMachine
-  implements StateMachine<Command, CommandResult, null, KeyspaceMachine>
+  implements StateMachine<KeyspaceCommand, CommandResult, null, KeyspaceMachine>
 {
   readonly store: Store;
   readonly #registry: Registry;
@@ -128,7 +128,7 @@ export class KeyspaceMachine
     return new TableView(this.store, collection, { version, committedAt: now, readAt: now });
   }
 
-  apply(command: Command): CommandResult {
+  apply(command: KeyspaceCommand): CommandResult {
     this.#head.now = Math.max(this.#head.now, command.now);
     this.#wallMs = command.wallMs;
     if (command.kind === "begin") {
@@ -226,7 +226,7 @@ export class KeyspaceMachine
     return encodeData([version, now, ...this.store.totals]);
   }
 
-  #begin(instance: string, predecessor: Predecessor): void {
+  #begin(instance: string, predecessor: ReplacedState): void {
     const head = this.#head;
     const isFirst = head.epoch === 0 && predecessor.version === 0;
     const graceMs = Math.max(leaseMsDefault, predecessor.longestLeaseMs, this.longestLeaseMs);
@@ -289,7 +289,10 @@ export class KeyspaceMachine
     return true;
   }
 
-  #applyFrame(peer: string, { session: nonce, epoch, writes, ...order }: Frame): CommandResult {
+  #applyFrame(
+    peer: string,
+    { session: nonce, epoch, writes, ...order }: WriteFrame,
+  ): CommandResult {
     if (epoch !== this.#head.epoch) return "refused";
     const session = sessionKey(peer, nonce);
     const { sequence } = order;

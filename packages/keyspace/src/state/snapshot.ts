@@ -3,7 +3,7 @@ import { pageEntriesMax, snapshotChunkBytes } from "../config.ts";
 import type { Key } from "../table.ts";
 import { decodeData, encodeData } from "../wire.ts";
 import type { Head } from "./machine.ts";
-import type { Catalog, Store, StoredCollection } from "./store.ts";
+import type { CollectionCatalog, Store, StoredCollection } from "./store.ts";
 
 type SavedEntry = readonly [key: Key, value: Uint8Array, version: number, expiresAt: number];
 
@@ -12,7 +12,7 @@ export type Chunk =
   | {
       readonly kind: "head";
       readonly head: Head;
-      readonly catalog: Catalog;
+      readonly catalog: CollectionCatalog;
       readonly horizon: number;
     }
   | { readonly kind: "collections"; readonly collections: readonly StoredCollection[] }

@@ -25,7 +25,7 @@ export interface StoredCollection extends CollectionRef {
 }
 
 /** What the store keeps beside the entries of its engine. */
-export interface Catalog {
+export interface CollectionCatalog {
   readonly lastId: number;
   /** The ids of cleared and dropped collections whose entries are still in the engine. */
   readonly garbage: readonly number[];
@@ -224,7 +224,7 @@ export class Store {
 
   /** The whole content as it is now, to be read while the store changes. */
   capture(): {
-    readonly catalog: Catalog;
+    readonly catalog: CollectionCatalog;
     readonly collections: readonly StoredCollection[];
     readonly entries: Iterable<readonly [Key, Entry]>;
   } {

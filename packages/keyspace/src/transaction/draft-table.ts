@@ -1,5 +1,5 @@
 import { SortedTree } from "@mosaik/primitives/sorted-tree";
-import { keyBytesMax } from "../config.ts";
+import { encodedKeyBytesMax } from "../config.ts";
 import { clearEntries, deleteEntry, putEntry } from "../kinds/plain.ts";
 import { checkReads, type ReadRange } from "../kinds/transactions.ts";
 import { type Call, type CollectionRef, call } from "../operation.ts";
@@ -84,8 +84,8 @@ export class DraftTable implements Table {
 
   *scan(range: Range): Generator<readonly [Key, Entry]> {
     // No stored key is longer than this, so a longer limit selects the same entries when it is cut.
-    const start = range.start?.slice(0, keyBytesMax + 1) ?? "";
-    const end = range.end?.slice(0, keyBytesMax + 1) ?? afterAllKeys;
+    const start = range.start?.slice(0, encodedKeyBytesMax + 1) ?? "";
+    const end = range.end?.slice(0, encodedKeyBytesMax + 1) ?? afterAllKeys;
     const reverse = range.reverse === true;
     if (start >= end) return;
     const { isCleared, visible } = this.#draft;
@@ -93,8 +93,8 @@ export class DraftTable implements Table {
     const from = reverse ? end : start;
     const known = isCleared ? { start, end } : this.fetched.known.around(from);
     const ready = {
-      start: known === undefined ? from : known.start > start ? known.start : start,
-      end: known === undefined ? from : known.end < end ? known.end : end,
+      start: known === undefined ? from : compareKeys(known.start, start) > 0 ? known.start : start,
+      end: known === undefined ? from : compareKeys(known.end, end) < 0 ? known.end : end,
     };
     // Only the part that the operation takes can cause a conflict.
     let taken: KeySpan = { start: from, end: from };
@@ -188,7 +188,7 @@ export class DraftTable implements Table {
 
   /** Notes that a result depends on the stored entry of a key. */
   #dependOn(key: Key): void {
-    if (key.length > keyBytesMax) return; // it cannot have an entry
+    if (key.length > encodedKeyBytesMax) return; // it cannot have an entry
     const journal = this.#journal();
     if (this.fetched.known.has(key)) journal.reads.push(() => this.#read.add(spanOf(key)));
     else journal.needs.push([this, { kind: "key", key }]);

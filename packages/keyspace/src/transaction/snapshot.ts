@@ -3,10 +3,10 @@ import { SortedTree } from "@mosaik/primitives/sorted-tree";
 import type { KeyspaceClient } from "../client/client.ts";
 import {
   bookkeepingBytes,
-  fetchBytesMax,
   firstFetchEntries,
   pageEntriesMax,
   readBytesMax,
+  transactionFetchBytesMax,
   transactionReadBytesMax,
 } from "../config.ts";
 import { countEntries, readPage } from "../kinds/common.ts";
@@ -161,7 +161,7 @@ export class Fetched {
       if (page.isLast || last === undefined) return this.known.add({ start, end });
       left = reverse ? { start, end: last } : { start: keyAfter(last), end };
       this.known.add(reverse ? { start: last, end } : { start, end: left.start });
-    } while (before !== undefined && entries < wanted && bytes < fetchBytesMax);
+    } while (before !== undefined && entries < wanted && bytes < transactionFetchBytesMax);
     this.#stops.set(reverse ? left.end : left.start, entries);
   }
 

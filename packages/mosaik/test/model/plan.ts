@@ -2,7 +2,7 @@ import { type Random, randomInteger, sample } from "@mosaik/primitives";
 import { type Role, roles } from "./program.ts";
 
 /** The faults of the network, the processes, the disks, the clocks and the operator. */
-export const faults = [
+const faults = [
   "partition",
   "one-way",
   "long-silence",

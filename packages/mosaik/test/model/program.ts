@@ -7,13 +7,13 @@ import type { Event, Operation, Values } from "./events.ts";
 export const Book = defineMap("book", { schema: z.union([z.string(), z.number()]) });
 /** Entries with a TTL: cached texts, and seats. */
 export const Cache = defineMap("cache", { schema: z.string() });
-export const Receipts = defineQueue("receipts", { schema: z.string() });
+const Receipts = defineQueue("receipts", { schema: z.string() });
 
 export const accounts = ["account-a", "account-b", "account-c"] as const;
 /** What an account holds before its first transfer. */
 export const openingCents = 100;
 export const seatsMax = 2;
-export const scheduleEveryMs = 2_000;
+const scheduleEveryMs = 2_000;
 
 export const roles = [
   "registers",

@@ -1,4 +1,4 @@
-import { invariant, MosaikError } from "@mosaik/primitives";
+import { formatIsoTime, invariant, MosaikError } from "@mosaik/primitives";
 import * as v from "valibot";
 import { pageBytesMax } from "../../config.ts";
 import { decodeKey, encodeKey } from "../../encoding/key-format.ts";
@@ -123,7 +123,7 @@ export const addScheduledJob: WriteOperation<
     priority: prioritySchema,
   }),
   (table, { name, atMs, value, priority }, context) => {
-    const id = encodeKey(`${name}@${new Date(atMs).toISOString()}`);
+    const id = encodeKey(`${name}@${formatIsoTime(atMs)}`);
     change(table, context, (queue) => queue.add({ id, value, priority }));
   },
 );
