@@ -27,11 +27,14 @@ export type KeyPrefix<K> = K extends string
 
 /** Selects keys. All the conditions that are given must hold. */
 export interface KeySelection<K> {
-  /** Only strings that begin with this text, or tuples that begin with these elements. */
+  /**
+   * Only strings that begin with this text, or tuples that begin with these elements. A schema cannot be applied to a
+   * part of a key, so if yours normalizes keys, give the prefix as it is stored: `"ann"`, not `"Ann"`.
+   */
   readonly prefix?: KeyPrefix<K> | undefined;
-  /** The lowest key, which is included. */
+  /** The lowest key, which is included. A whole key is normalized by the schema; a part of one is used as it is. */
   readonly start?: K | KeyPrefix<K> | undefined;
-  /** The end of the range, which is excluded. */
+  /** The end of the range, which is excluded. It is normalized as `start` is. */
   readonly end?: K | KeyPrefix<K> | undefined;
   /** Whether to go from the highest key of the range to the lowest. Default: false. */
   readonly reverse?: boolean | undefined;
@@ -106,8 +109,19 @@ export class Keys<K extends CollectionKey> {
 
   #bound(field: string, bound: unknown): Key | undefined {
     if (bound === undefined) return undefined;
-    if (isCollectionKey(bound)) return encodeKey(bound);
+    if (isCollectionKey(bound)) return encodeKey(this.#normalizeBound(bound));
     throw invalid(this.#place(field), keyTypes);
+  }
+
+  /** A bound that the schema accepts means the same key as it does in `get`. Any other is only a position. */
+  #normalizeBound(bound: CollectionKey): CollectionKey {
+    if (this.#schema === undefined) return bound;
+    const validated = validate(this.#schema, copyValue(bound));
+    if (!validated.ok || !isCollectionKey(validated.value)) return bound;
+    const key: CollectionKey = validated.value;
+    // The first elements of a tuple stand before all keys that begin with them, so defaults must not complete them.
+    const isCompleted = Array.isArray(bound) && Array.isArray(key) && key.length > bound.length;
+    return isCompleted ? bound : key;
   }
 
   #validate(key: unknown): CollectionKey {
