@@ -3,6 +3,7 @@ import * as v from "valibot";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { defineCell, defineMap, defineOnce, defineSet } from "../src/index.ts";
+import type { MapHandle } from "../src/map/map.ts";
 import { all, withClients } from "./helpers.ts";
 
 const Prices = defineMap("prices", { schema: z.number() });
@@ -169,6 +170,83 @@ test("the same methods work in a transaction, and keep their TTLs", () =>
     expect(await prices.getMany(["nail", "pin"])).toEqual([4, 5]);
     expect(await prices.ttl("nail")).toBeLessThan(60_000);
     expect(await (await node.open(Tags)).ttl("new")).toBeLessThanOrEqual(60_000);
+  }));
+
+test("an increment keeps the bounds of a number inside a union or an intersection", () =>
+  withClients(async (node) => {
+    const schemas = [
+      z.number().min(0).max(5).nullable(),
+      z.int().min(0).max(5).meta({ id: "stock" }).nullish(),
+      z.union([z.literal("none"), z.literal(0), z.number().gt(0).lt(5), z.literal(5)]),
+      z.number().min(0).and(z.number().lt(6)),
+    ];
+    for (const schema of schemas) {
+      const stock = await node.open(defineCell<unknown>("stock", { schema }));
+      await stock.set(1);
+      const results: unknown[] = [];
+      for (const by of [-2, -1, 6, 5]) {
+        results.push(await stock.increment(by).catch((error) => error.data.reason));
+      }
+      expect(results).toEqual(["out-of-range", 0, "out-of-range", 5]);
+    }
+  }));
+
+test("the bounds of a range are normalized if they are whole keys, and a prefix is not", () =>
+  withClients(async (node) => {
+    const key = z.tuple([z.string().toLowerCase(), z.number()]);
+    const orders = await node.open(defineMap("orders", { key, schema: z.number() }));
+    await orders.set(["Ann", 1], 1);
+    expect(await all(orders.values({ start: ["Ann", 0], end: ["Ann", 9] }))).toEqual([1]);
+    expect(await all(orders.values({ start: ["ann"], end: ["b"] }))).toEqual([1]);
+
+    const names = await node.open(defineSet("names", { schema: z.string().trim() }));
+    await names.addMany(["new york", "newton"]);
+    expect(await all(names.values({ prefix: "new " }))).toEqual(["new york"]);
+    expect(await all(names.values({ start: " newton" }))).toEqual(["newton"]);
+  }));
+
+test("a transaction writes nothing if a call has failed and nobody has handled its error", () =>
+  withClients(async (node, _other, cluster) => {
+    const prices = await node.open(Prices);
+    await prices.set("pin", 1);
+    const Strict = defineMap("prices", { schema: z.number().min(2) });
+    const mistakes: [string, (mine: MapHandle<string, number>) => unknown][] = [
+      ["INVALID_VALUE", (mine) => mine.set("screw", 1)],
+      ["INVALID_VALUE", (mine) => mine.set("screw", 1).then(() => {})],
+      ["TOO_LARGE", (mine) => mine.delete("x".repeat(2_000))],
+      ["REJECTED", (mine) => mine.increment("screw", -1)],
+      ["UNREADABLE_VALUE", (mine) => mine.get("pin")],
+    ];
+    for (const [code, mistake] of mistakes) {
+      for (const goesOn of [false, true]) {
+        const forgetful = node.transaction(async (tx) => {
+          void tx.open(Strict).set("nail", 3);
+          void mistake(tx.open(Strict));
+          if (goesOn) await cluster.sleep(100);
+        });
+        await expect(forgetful).rejects.toMatchObject({ code });
+      }
+    }
+    expect(await prices.has("nail")).toBe(false);
+
+    await node.transaction(async (tx) => {
+      const refused = tx.open(Strict).set("screw", 1);
+      await tx.open(Strict).increment("nail", 3);
+      try {
+        await refused;
+      } catch {
+        await tx.open(Strict).set("screw", 2);
+      }
+    });
+    expect(await prices.getMany(["nail", "screw"])).toEqual([3, 2]);
+  }));
+
+test("a handle is refused in the place of its definition", () =>
+  withClients(async (node) => {
+    const handle = (await node.open(Prices)) as never;
+    const message = "open() must be a definition made by defineMap()";
+    await expect(node.open(handle)).rejects.toThrow(message);
+    await expect(node.transaction((tx) => tx.open(handle))).rejects.toThrow(message);
   }));
 
 test("settled waits for the first value, or says why it stopped waiting", () =>

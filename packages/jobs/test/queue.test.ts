@@ -260,6 +260,11 @@ it("a job that is added in a transaction exists only if the transaction commits"
       throw new Error("insufficient funds");
     });
     await expect(failing).rejects.toThrow("insufficient funds");
+    const forgetful = node.transaction((tx) => {
+      void tx.open(numbers()).add(3);
+      void tx.open(numbers()).add("four" as never);
+    });
+    await expect(forgetful).rejects.toMatchObject({ code: "INVALID_VALUE" });
     const job = await node.transaction((tx) => tx.open(numbers()).add(2));
     expect(await collect(queue.jobs("waiting"))).toMatchObject([{ id: job.id, value: 2 }]);
   }));

@@ -23,6 +23,14 @@ export interface CollectionDefinition<Handle, InTransaction = unknown> extends C
   createTransactionHandle(transaction: TransactionExecutor, client: KeyspaceClient): InTransaction;
 }
 
+/** @throws `TypeError` for anything but the definition of a collection or a queue, such as a handle that is open. */
+export function checkCollectionDefinition(owner: string, definition: unknown): void {
+  const isValid =
+    typeof definition === "object" && definition !== null && "createHandle" in definition;
+  const expected = "a definition made by defineMap(), defineQueue() or the like";
+  checkType(`the first argument of ${owner}`, expected, definition, isValid);
+}
+
 /** @throws `TypeError` or `RangeError` if a text cannot be the name of a collection. */
 export function checkCollectionName(name: string): void {
   checkType("the name of a collection", "a string", name, typeof name === "string");

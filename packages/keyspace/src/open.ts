@@ -1,13 +1,7 @@
-import {
-  checkDefinition,
-  checkOptions,
-  isMosaikError,
-  MosaikError,
-  waitOptions,
-} from "@mosaik/primitives";
+import { checkOptions, isMosaikError, MosaikError, waitOptions } from "@mosaik/primitives";
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import type { WaitOptions } from "./client/client.ts";
-import type { CollectionDefinition } from "./definition.ts";
+import { type CollectionDefinition, checkCollectionDefinition } from "./definition.ts";
 import type { Keyspace } from "./keyspace.ts";
 import { createCollection, exists } from "./kinds/common.ts";
 import { call } from "./operation.ts";
@@ -43,7 +37,7 @@ export function openService(): ServiceFactory<Open, { data: Keyspace }> {
         definition: CollectionDefinition<Handle>,
         options?: WaitOptions,
       ) => {
-        checkDefinition(definition, "defineMap");
+        checkCollectionDefinition("open()", definition);
         checkOptions("open()", options, waitOptions);
         // Most collections exist already, and a read spares the log an entry for each process that starts.
         if (!(await client.run(call(definition, exists, null), options))) {

@@ -2,7 +2,6 @@ import {
   abortable,
   type BackoffPolicy,
   backoffMs,
-  checkDefinition,
   checkOptions,
   checkType,
   Deadline,
@@ -18,10 +17,11 @@ import type { Service, ServiceFactory } from "@mosaik/transport";
 import type { KeyspaceClient } from "../client/client.ts";
 import type { Lease } from "../client/leases.ts";
 import { conflictPauseAttemptsMax, conflictPauseMsMax, transactionTimeoutMs } from "../config.ts";
-import type { CollectionDefinition } from "../definition.ts";
+import { type CollectionDefinition, checkCollectionDefinition } from "../definition.ts";
 import type { Keyspace } from "../keyspace.ts";
 import type { Call } from "../operation.ts";
 import { Attempt } from "./attempt.ts";
+import { CallFailures } from "./call-failures.ts";
 
 /** What the callback of `node.transaction` gets. It is valid until the callback has ended. */
 export interface Transaction {
@@ -31,7 +31,7 @@ export interface Transaction {
    *
    * If the name is stored with another kind or codec, its first read or the commit fails with `INCOMPATIBLE`.
    *
-   * @throws `CLOSED` after the callback has ended.
+   * @throws `CLOSED` after the callback has ended, and `TypeError` for anything but a definition.
    */
   open<Handle>(definition: CollectionDefinition<unknown, Handle>): Handle;
 }
@@ -194,21 +194,26 @@ async function runCallback<Value>(
   callback: (tx: Transaction) => Value | PromiseLike<Value>,
   signal: AbortSignal,
 ): Promise<Result<Value, unknown>> {
+  const failures = new CallFailures();
   const tx: Transaction = {
     open: (definition) => {
-      checkDefinition(definition, "defineMap");
+      checkCollectionDefinition("tx.open()", definition);
       attempt.open(definition);
-      return definition.createTransactionHandle(attempt, client);
+      return failures.watchHandle(definition.createTransactionHandle(attempt, client));
     },
   };
   try {
     const value = await abortable(Promise.resolve(callback(tx)), signal);
+    failures.callbackReturned();
     await abortable(attempt.finish(), signal);
+    // Committing without a call that has failed would write only a part of the transaction.
+    failures.throwIfUnhandled();
     return ok(value);
   } catch (error) {
     return fail(error);
   } finally {
     attempt.end();
+    failures.end();
   }
 }
 
