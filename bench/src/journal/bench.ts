@@ -1,6 +1,6 @@
 import { mkdir, mkdtemp, rm } from "node:fs/promises";
 import { join } from "node:path";
-import type { Entry } from "@mosaik/groups";
+import type { RaftEntry } from "@mosaik/groups";
 import type { BenchOptions } from "../options.ts";
 import type { BenchCase, Figures } from "../run-cases.ts";
 import { median, medianRatio } from "../statistics.ts";
@@ -52,7 +52,7 @@ async function measure(size: number, { quick }: BenchOptions): Promise<Figures> 
   }
 }
 
-function entries(first: number, size: number): Entry[] {
+function entries(first: number, size: number): RaftEntry[] {
   return Array.from({ length: size }, (_, at) => ({
     index: first + at,
     term: 1,

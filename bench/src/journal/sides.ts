@@ -1,13 +1,13 @@
 import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
-import type { Entry, HardState } from "@mosaik/groups";
+import type { HardState, RaftEntry } from "@mosaik/groups";
 import { fileStorage } from "@mosaik/groups/node";
 import { digest, type GroupId, type PeerId } from "@mosaik/primitives";
 import { ClassicLevel } from "classic-level";
 
 /** A log on disk: an append resolves when its entries are synced. */
 export interface DurableLog {
-  append(entries: readonly Entry[]): Promise<void>;
+  append(entries: readonly RaftEntry[]): Promise<void>;
   close(): Promise<void>;
 }
 
