@@ -197,6 +197,19 @@ describe("lock", () => {
     expect(readFileSync(file, "utf8")).toMatch(/^[1-9]\d*$/);
     expect(err).toContain("holding the lock 'nightly' with token");
   });
+
+  test("stops the subprocesses of the command on SIGTERM, waits for them, and does not report success", async () => {
+    const work = `trap 'echo stopped > "$0"; exit' TERM; echo started > "$0"; for i in $(seq 600); do sleep 0.1; done`;
+    const script = ["sh", "-c", 'sh -c "$0" "$1" 2> /dev/null; true', work, file];
+    const stop = new AbortController();
+    const running = invoke(["lock", "nightly", ...cluster.join, "--", ...script], {
+      signal: stop.signal,
+    });
+    await vi.waitFor(() => expect(readFileSync(file, "utf8")).toBe("started\n"), 20_000);
+    stop.abort(new Interrupted("SIGTERM", 0));
+    expect((await running).exitCode).toBe(143);
+    expect(readFileSync(file, "utf8")).toBe("stopped\n");
+  });
 });
 
 describe("bench", () => {

@@ -1,10 +1,12 @@
 import { spawn } from "node:child_process";
 import { text } from "node:stream/consumers";
 import { defineFunction } from "@mosaik/functions";
+import { onAbort } from "@mosaik/primitives";
 import type { JoinFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 import { withCustomNode } from "../network/join.ts";
+import { hasProcessGroups, supervise } from "../node/child-command.ts";
 import { jsonOf, Printer, shortenId } from "../output/printer.ts";
 import { whenAborted } from "../output/repeat.ts";
 import { codecs } from "../streams/definition.ts";
@@ -50,14 +52,19 @@ async function runCommand(
   input: unknown,
   signal: AbortSignal,
 ): Promise<unknown> {
-  const child = spawn(program, args, { stdio: ["pipe", "pipe", "inherit"], env, cwd, signal });
-  const exit = new Promise<number | null>((resolve, reject) => {
-    child.once("error", reject);
-    child.once("close", resolve);
+  signal.throwIfAborted();
+  const child = spawn(program, args, {
+    stdio: ["pipe", "pipe", "inherit"],
+    env,
+    cwd,
+    detached: hasProcessGroups,
   });
+  const { exit, end } = supervise(child);
+  using _stopping = onAbort(signal, end);
   child.stdin.on("error", () => {}); // the command may exit without reading its input
   child.stdin.end(jsonOf(input));
   const [output, code] = await Promise.all([text(child.stdout), exit]);
+  signal.throwIfAborted();
   if (code !== 0) throw new CliError("HANDLER_FAILED", `${program} exited with ${code}`);
   return output.trim() === "" ? undefined : JSON.parse(output);
 }
