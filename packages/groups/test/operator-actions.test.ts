@@ -87,6 +87,8 @@ class InspectedNetwork {
     const instances = () => new Set(members.map(({ status }) => status.value.instance));
     const isSettled = () => members.every(({ status }) => status.value.settled);
     await this.until(() => isSettled() && instances().size === 1);
+    // The instance that all have left is no split brain.
+    expect(members.flatMap(({ status }) => status.value.conflicts)).toEqual([]);
     return [...instances()].join();
   }
 

@@ -98,8 +98,11 @@ export const snapshotChunkBytes: number = 128 * KiB;
  * waits only while it has not reached its seeds, or knows of data nodes that it has not met.
  */
 export const lookAroundMs = 3_000;
-/** How long two instances of the key space must have met before they are reported, in milliseconds. */
-export const splitReportMs = 10_000;
+/**
+ * How long two instances of the key space must have met before they are reported, in milliseconds. It must exceed the
+ * ten seconds for which a group remembers a contact, or a single contact would be reported.
+ */
+export const splitReportMs = 12_000;
 /** How often a data node asks those of the other kind (memory or disk) whether they have started, in milliseconds. */
 export const otherKindIntervalMs = 2_000;
 

@@ -444,7 +444,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     if (event.kind === "message-refused")
       return this.bonds.reportViolation(event.from, event.reason);
     if (event.kind === "instance-conflict") {
-      this.#statusSource.conflict(event.instance);
+      this.#statusSource.conflict(event.instance, event.from);
       return this.#init.context.clock.soon(() => this.onConflict(event));
     }
     if (event.kind === "outdated") {

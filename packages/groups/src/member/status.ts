@@ -12,7 +12,13 @@ import type { ServiceContext } from "@mosaik/transport";
 import { alarmsMax, conflictHeartbeats, conflictsMax, currentHeartbeats } from "../config.ts";
 import type { GroupAlarm, GroupMember, GroupStatus } from "../groups.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
-import { findMember, isMemoryInstance, type MemberId, peerOf } from "../raft/membership.ts";
+import {
+  findMember,
+  hasReplaced,
+  isMemoryInstance,
+  type MemberId,
+  peerOf,
+} from "../raft/membership.ts";
 import { staysAlone } from "../raft/membership-changes.ts";
 import type { RaftStatus } from "../raft/node.ts";
 import type { GroupProblems } from "./group-problems.ts";
@@ -90,12 +96,19 @@ export interface GroupStatusSourceInit {
   readonly positionOf: (member: MemberId) => number | undefined;
 }
 
+/** A contact with a peer in another instance of the group. */
+interface Contact {
+  readonly seenMs: number;
+  /** The members of this instance at that time. */
+  readonly members: readonly GroupMember[];
+}
+
 /** The source of the status that handles show. */
 export class GroupStatusSource {
   readonly watch: WatchSource<GroupStatus> = new WatchSource(blankStatus);
   readonly #init: GroupStatusSourceInit;
-  /** Other instances of the group, with the time of the last contact. */
-  readonly #conflicts = new Map<string, number>();
+  /** Other instances of the group, with the last contact to each of their peers. */
+  readonly #conflicts = new Map<string, Map<string, Contact>>();
   #alarms: readonly GroupAlarm[] = [];
   #positions = new Map<MemberId, FollowerPosition>();
   #positionsAtMs = Number.NEGATIVE_INFINITY;
@@ -116,9 +129,29 @@ export class GroupStatusSource {
   }
 
   /** Records contact with another instance of the group. */
-  conflict(instance: string): void {
+  conflict(instance: string, from: MemberId): void {
+    // Members of an instance that a restore has replaced follow by themselves, or report the conflict if they cannot.
+    if (hasReplaced(this.watch.value.instance, instance)) return;
     if (this.#conflicts.size >= conflictsMax && !this.#conflicts.has(instance)) return;
-    this.#conflicts.set(instance, this.#init.clock.monotonic());
+    const contacts = this.#conflicts.get(instance) ?? new Map<string, Contact>();
+    const { members } = this.watch.value;
+    contacts.set(peerOf(from), { seenMs: this.#init.clock.monotonic(), members });
+    this.#conflicts.set(instance, contacts);
+  }
+
+  /** Forgets an instance when each of its peers has fallen silent or has joined this one, as after a recovery. */
+  #forgetConflicts({ configuration, limits }: RaftStatus, now: number): void {
+    for (const [other, contacts] of this.#conflicts) {
+      for (const [peer, { seenMs, members }] of contacts) {
+        // A peer joins under a new member id. An id that was here before may be left over from its past.
+        const hasJoined = configuration.members.some(
+          ({ id }) => peerOf(id) === peer && !members.some((member) => member.id === id),
+        );
+        if (hasJoined || now - seenMs > conflictHeartbeats * limits.heartbeatMs)
+          contacts.delete(peer);
+      }
+      if (contacts.size === 0) this.#conflicts.delete(other);
+    }
   }
 
   /** Adds an alarm: a peer violated the protocol, or a task of this member failed. */
@@ -141,10 +174,7 @@ export class GroupStatusSource {
     if (value.state !== "running") return;
     this.#updatePositions(raft);
     const now = this.#init.clock.monotonic();
-    for (const [other, seenMs] of this.#conflicts) {
-      if (now - seenMs > conflictHeartbeats * raft.limits.heartbeatMs)
-        this.#conflicts.delete(other);
-    }
+    this.#forgetConflicts(raft, now);
     if (hasAll(raft, applied)) this.#currentAtMs = now;
     const isCurrent = now - this.#currentAtMs <= currentHeartbeats * raft.limits.heartbeatMs;
     const { role, term, leader, instance, configuration, obstacle, observers, source } = raft;
