@@ -21,7 +21,6 @@ export {
   dataNode,
   keyspaceGroupKey,
   keyspaceMachine,
-  keyspaceMachineName,
 } from "./data-node/data-node.ts";
 export {
   type CollectionDefinition,
@@ -146,4 +145,4 @@ export {
   type Transaction,
   type TransactionOptions,
 } from "./transaction/transaction.ts";
-export { type Change, dataNodeOffer, type ReadPoint } from "./wire.ts";
+export { type Change, dataNodeOffer, keyspaceMachineName, type ReadPoint } from "./wire.ts";

@@ -25,6 +25,9 @@ import {
 } from "./operation.ts";
 import type { Entry, Key } from "./table.ts";
 
+/** The name of the state machine, under which tools show the group of the key space. */
+export const keyspaceMachineName = "mosaik/keyspace";
+
 /** The offer by which a data node is found in the catalog. */
 export const dataNodeOffer: { readonly kind: string; readonly id: Digest } = {
   kind: "keyspace",

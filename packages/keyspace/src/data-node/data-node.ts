@@ -35,7 +35,12 @@ import {
 } from "../state/machine.ts";
 import { Registry } from "../state/registry.ts";
 import { version } from "../version.ts";
-import { type DataNodeStatus, dataNodeOffer, KeyspaceProtocol } from "../wire.ts";
+import {
+  type DataNodeStatus,
+  dataNodeOffer,
+  KeyspaceProtocol,
+  keyspaceMachineName,
+} from "../wire.ts";
 import { AgreedClock } from "./agreed-clock.ts";
 import { ClientLink, type Server } from "./client-link.ts";
 import { LeaderDuties } from "./leader-duties.ts";
@@ -166,9 +171,6 @@ export function keyspaceGroupKey(network: NetworkId, isDurable: boolean): GroupK
   const storage = isDurable ? "disk" : "memory";
   return GroupKey.of(encodeId(digest("mosaik/keyspace/group", network, storage)));
 }
-
-/** The name of the state machine, under which tools show the group of the key space. */
-export const keyspaceMachineName = "mosaik/keyspace";
 
 /** The definition of the state machine. Without a host it serves to read a backup. */
 export function keyspaceMachine(
