@@ -154,8 +154,10 @@ export function* checkSchedule(journal: Journal, epochMs: number): Generator<str
       const hasExited = journal.exits.some(
         (exit) => exit.process === process && exit.at >= at && exit.at <= run.at && exit.isCrash,
       );
+      const warnings = journal.unrecorded.filter((warning) => warning.process === process);
       const isExcused =
         isLost ||
+        overlaps(warnings, at, run.at) ||
         hasExited ||
         journal.wasPaused(process, at, run.at) ||
         overlaps(journal.restores, at, run.at);

@@ -337,6 +337,10 @@ export class Machine {
         `log of ${this.number}: ${message} ${JSON.stringify(facts, showErrors)}`;
       if (message.includes("please report") || message.includes("machine threw"))
         journal.violations.push(line());
+      if (message.includes("could not be recorded")) {
+        const { now } = this.#deployment;
+        journal.unrecorded.push({ process: this.number, from: now, to: now });
+      }
       trace?.(line());
     };
     const logger: Logger = { ...silentLogger, warn: note, error: note, child: () => logger };

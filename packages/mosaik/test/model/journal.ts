@@ -26,6 +26,9 @@ export class Journal {
   /** When a data node had started while the clock of one was behind, so that no majority may have known the time. */
   readonly timeUnknown: Period[] = [];
 
+  /** When processes warned that they were closing without being able to record the end of a scheduled run. */
+  readonly unrecorded: (Period & { readonly process: number })[] = [];
+
   take(event: Event): void {
     switch (event.kind) {
       case "call":
