@@ -105,17 +105,25 @@ export type {
   QueueMode,
   QueueOptions,
   QueueStatus,
+  TransactionQueue,
   WorkOptions,
 } from "@mosaik/jobs";
 export {
+  type CollectionInfo,
   type DataNode,
   type DataNodeOptions,
   dataNode,
   type ElectionOptions,
+  type Elections,
+  type Keyspace,
   keyspaceClient,
   type LockOptions,
+  type Locks,
+  type Open,
   type ScheduledRunOptions,
   type ScheduleInfo,
+  type Schedules,
+  type Transact,
 } from "@mosaik/keyspace";
 export {
   type Clock,
