@@ -526,7 +526,7 @@ importers:
         version: link:../transport
       valibot:
         specifier: ^1.5.0
-        version: 1.6.0(typescript@6.0.3)
+        version: 1.5.0(typescript@6.0.3)
     devDependencies:
       '@mosaik/storage':
         specifier: workspace:^
