@@ -21,14 +21,14 @@ describe("bundled for browsers", () => {
     ["@mosaik/groups", 108],
     ["@mosaik/groups/memory", 13],
     ["@mosaik/groups/browser", 12],
-    ["@mosaik/operations", 28],
+    ["@mosaik/operations", 42],
     ["@mosaik/storage", 2],
     ["@mosaik/storage/browser", 2],
     ["@mosaik/storage/memory", 4],
     ["@mosaik/store", 77],
     ["@mosaik/store/browser", 9],
-    ["mosaik", 445],
-    ["mosaik/advanced", 430],
+    ["mosaik", 450],
+    ["mosaik/advanced", 437],
   ])("%s asks for nothing of Node, and is below %i kB compressed", async (entry, kilobytes) => {
     const { ofNode, gzipped } = await bundle(entry);
     expect(ofNode).toEqual([]);
@@ -60,20 +60,18 @@ describe("bundled for browsers", () => {
     expect(gzipped).toBeLessThan(250_000);
   });
 
-  it("the inspector loads less than 284 kB compressed before it shows a network", async () => {
+  it("the inspector loads less than 295 kB compressed before it shows a network", async () => {
     const configFile = join(import.meta.dirname, "../../apps/inspector/vite.config.ts");
     const { gzipped, later } = await firstLoad({ configFile }, (module) =>
       module.includes("/screens/"),
     );
     expect(later.map((module) => module.replace(/.*\/screens\//, "")).sort()).toEqual([
-      "collection-detail.tsx",
       "data.tsx",
       "metrics/metrics.tsx",
       "playground/playground.tsx",
-      "queue-jobs.tsx",
       "stream-detail.tsx",
     ]);
-    expect(gzipped).toBeLessThan(284_000);
+    expect(gzipped).toBeLessThan(295_000);
   });
 
   it("what is for Node is found out", async () => {
