@@ -149,7 +149,7 @@ export const comparisonSchema: v.GenericSchema<unknown, Comparison> = v.union([
 ]);
 
 /** The input of {@link swapEntry}. `null` stands for a missing entry. */
-export interface Swap {
+interface Swap {
   readonly key: Key;
   readonly expected: Comparison | null;
   readonly next: Uint8Array | null;
@@ -188,7 +188,7 @@ export function isExpected(
 export type Bound = readonly ["at least" | "above" | "at most" | "below", number];
 
 /** The input of {@link incrementEntry}. */
-export interface Increment {
+interface Increment {
   readonly key: Key;
   readonly by: number;
   readonly bounds: readonly Bound[];

@@ -184,7 +184,7 @@ export const putRankedItems: WriteOperation<RankedInsertion, number> = defineWri
 );
 
 /** The input of {@link changeRankedItem}. What is not given stays as it is. */
-export interface RankedChange {
+interface RankedChange {
   readonly key: Key;
   readonly expected?: Comparison | undefined;
   readonly priority?: number | undefined;

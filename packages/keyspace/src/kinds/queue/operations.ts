@@ -82,7 +82,7 @@ const reportSchema = v.variant("kind", [
 ]);
 
 /** The job that {@link addJob} has added or found. The value of a new job is not sent back. */
-export type AddOutput = Omit<StoredJob, "id" | "value"> & { readonly existingValue?: Uint8Array };
+type AddOutput = Omit<StoredJob, "id" | "value"> & { readonly existingValue?: Uint8Array };
 
 /** Adds a job, unless its id is taken. */
 export const addJob: WriteOperation<NewJob, AddOutput> = defineWrite(
