@@ -28,6 +28,7 @@ export interface SoakReport extends Audit {
   readonly recoveryMs: { readonly p50: number; readonly p99: number; readonly max: number };
   /** Elections that were won. */
   readonly leaders: number;
+  readonly history: readonly Act[];
 }
 
 /** Longer without an acknowledged operation is a failure: many times what a restart takes, ms. */
@@ -91,7 +92,8 @@ class Soak implements MemberListener {
     const violations = [...this.#wrong, ...found.violations];
     const seconds = Math.round((performance.now() - began) / 100) / 10;
     const recoveryMs = quantiles(this.#recoveries);
-    return { ...found, violations, seconds, recoveryMs, leaders: this.#leaders.size };
+    const leaders = this.#leaders.size;
+    return { ...found, violations, seconds, recoveryMs, leaders, history: this.#history };
   }
 
   /** Ends all processes. */
