@@ -3,6 +3,8 @@ import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 
 const runs: Readonly<Record<string, string>> = {
+  data: "../packages/mosaik/test/model/processes/main.ts",
+  operations: "../packages/mosaik/test/model/processes/main.ts",
   groups: "../packages/groups/test/processes/main.ts",
   streams: "../packages/store/test/model/processes/main.ts",
 };
@@ -13,7 +15,7 @@ if (path === undefined) {
   process.stderr.write(`usage: pnpm soak ${Object.keys(runs).join("|")} [options]\n`);
   process.exitCode = 2;
 } else {
-  if (what === "streams") await useBundle();
+  if (what !== "groups") await useBundle();
   await import(path);
 }
 

@@ -30,6 +30,10 @@ jobs:
             run: pnpm sim streams --mutants
           - name: streams in processes
             run: pnpm soak streams --minutes 30 --seed "$FROM"
+          - name: shared data in processes
+            run: go -C tooling/porcupine test && pnpm soak data --minutes 10 --seed "$FROM"
+          - name: operations in processes
+            run: pnpm soak operations --minutes 10 --seed "$FROM"
           - name: false alarms
             run: pnpm sim verdict --seeds 200 --from "$FROM"
           - name: small worlds

@@ -1,0 +1,152 @@
+import { createNode, isMosaikError, type Node, type SharedMap } from "mosaik";
+import type { Values } from "../events.ts";
+import type { Step } from "../final-log.ts";
+import { Book, Cache } from "../program.ts";
+import type { Cluster } from "./cluster.ts";
+
+type Seen = Omit<Step, "state">;
+
+/**
+ * A client that no fault hits, and that watches all changes. Real processes allow no look inside, so the order of the
+ * writes is taken from the versions that it sees.
+ */
+export class Witness {
+  /** Whether it has missed changes, as it may if the data node that it turns to has just started from a snapshot. */
+  hasGap = false;
+  /** Set while nobody writes and it has seen all writes, so that a `resync` must bring nothing new. */
+  isQuiet = false;
+  /** How many `resync` events its two watchers have had. */
+  resyncs = 0;
+  readonly #cluster: Cluster;
+  readonly #node: Node;
+  readonly #seen: Seen[] = [];
+  readonly #copies = new Map<string, Map<string, string | number>>();
+  #isClosed = false;
+
+  static async start(cluster: Cluster): Promise<Witness> {
+    const { network, secret } = cluster.shared;
+    const node = await createNode({ network, secret, seeds: cluster.seeds, listen: [] });
+    const witness = new Witness(cluster, node);
+    void witness.#watch(Book.name, await retrying(() => node.open(Book)));
+    void witness.#watch(Cache.name, await retrying(() => node.open(Cache)));
+    return witness;
+  }
+
+  private constructor(cluster: Cluster, node: Node) {
+    this.#cluster = cluster;
+    this.#node = node;
+  }
+
+  /** Its copy of the book. */
+  get book(): Values {
+    return Object.fromEntries(this.#copies.get(Book.name) ?? []);
+  }
+
+  /** All steps in order, beginning with an empty state. `at` is when it saw a step, which is after it was applied. */
+  steps(): Step[] {
+    const steps: Step[] = [{ version: 0, at: 0, cause: "epoch", changes: {}, state: {} }];
+    for (const step of this.#seen.toSorted((a, b) => a.version - b.version)) {
+      const merged = Object.entries({ ...steps.at(-1)?.state, ...step.changes });
+      steps.push({
+        ...step,
+        state: Object.fromEntries(merged.filter(([, value]) => value !== null)),
+      });
+    }
+    return steps;
+  }
+
+  /** Reads the book from the data nodes. The read joins the history, so that a write that was lost in the end shows. */
+  async readBook(): Promise<Values> {
+    const calledAt = this.#cluster.now;
+    const entries = await retrying(async () => entriesOf(await this.#node.open(Book)));
+    const returnedAt = this.#cluster.now;
+    const values = entries.map(([key, value]) => [`${Book.name}/${key}`, value] as const);
+    for (const [key, value] of values) {
+      const read = { name: "get", calledAt, returnedAt, reads: { [key]: value }, writes: {} };
+      const operation = { ...read, outcome: "ok" } as const;
+      this.#cluster.journal.take({
+        kind: "return",
+        process: 99,
+        id: `${key} at ${calledAt}`,
+        operation,
+      });
+    }
+    return Object.fromEntries(values);
+  }
+
+  /** Reads the keys of the cache from the data nodes, and says whether its copy has exactly these. */
+  async hasCache(): Promise<boolean> {
+    const entries = await retrying(async () => entriesOf(await this.#node.open(Cache)));
+    const copy = this.#copies.get(Cache.name) ?? new Map();
+    return (
+      copy.size === entries.length &&
+      entries.every(([key, value]) => copy.get(`${Cache.name}/${key}`) === value)
+    );
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true;
+    return this.#node.close();
+  }
+
+  async #watch(
+    name: string,
+    map: Pick<SharedMap<string, string | number>, "watch">,
+  ): Promise<void> {
+    const copy = new Map<string, string | number>();
+    this.#copies.set(name, copy);
+    const { violations } = this.#cluster.journal;
+    try {
+      for await (const event of map.watch({ after: 0 })) {
+        const changes: Record<string, string | number | null> = {};
+        if (event.kind === "resync") {
+          const content = new Map(
+            [...event.view.entries()].map(([key, value]) => [`${name}/${key}`, value]),
+          );
+          for (const key of new Set([...copy.keys(), ...content.keys()]))
+            if (copy.get(key) !== content.get(key)) changes[key] = content.get(key) ?? null;
+          const onlyExpired =
+            name === Cache.name && Object.values(changes).every((value) => value === null);
+          this.resyncs++;
+          if (!this.isQuiet) this.hasGap = true;
+          else if (Object.keys(changes).length > 0 && !onlyExpired)
+            violations.push(`the data changed although nobody wrote: ${JSON.stringify(changes)}`);
+        } else {
+          for (const change of event.changes) {
+            if (change.kind === "set") changes[`${name}/${change.key}`] = change.value;
+            else if (change.kind === "expired") changes[`${name}/${change.key}`] = null;
+            else
+              violations.push(`the witness saw "${change.kind}", although nothing is ever removed`);
+          }
+        }
+        for (const [key, value] of Object.entries(changes)) {
+          if (value === null) copy.delete(key);
+          else copy.set(key, value);
+        }
+        const cause = Object.values(changes).every((value) => value === null) ? "expiry" : "write";
+        this.#seen.push({ version: event.version, at: this.#cluster.now, cause, changes });
+      }
+    } catch (error) {
+      if (!this.#isClosed) violations.push(`the witness stopped watching ${name}: ${error}`);
+    }
+  }
+}
+
+async function entriesOf(
+  map: Pick<SharedMap<string, string | number>, "entries">,
+): Promise<(readonly [string, string | number])[]> {
+  const entries = [];
+  for await (const entry of map.entries()) entries.push(entry);
+  return entries;
+}
+
+/** Repeats a read for about two minutes, since a busy machine can make it take too long. */
+async function retrying<Result>(read: () => Promise<Result>): Promise<Result> {
+  for (let attempts = 1; ; attempts++) {
+    try {
+      return await read();
+    } catch (error) {
+      if (!isMosaikError(error) || !error.retryable || attempts === 12) throw error;
+    }
+  }
+}
