@@ -20,7 +20,7 @@ test("the commands and options in all documents exist", () => {
   );
   expect(commands.length).toBeGreaterThan(50);
   expect(commands.filter(({ command }) => unknownIn(command) !== undefined)).toEqual([]);
-  expect(unknownIn('groups status "collection prices" --none')).toBe("--none");
+  expect(unknownIn('groups status "my ledger" --none')).toBe("--none");
   expect(unknownIn("groups none")).toBe("none");
 });
 
@@ -38,8 +38,8 @@ function commandsOf(text: string): string[] {
   const shell = [...text.matchAll(/^ *```sh\n(.*?)^ *```/gms)].map(([, code = ""]) => code);
   const inline = [...text.matchAll(/`(mosaik [^`\n]+)`/g)].map(([, code = ""]) => code);
   return [...shell, ...inline].flatMap((code) =>
-    [...code.matchAll(/(?<=^|[\s/])mosaik ([a-z][^|<>#&\n]*)/gm)].map(([, rest = ""]) =>
-      rest.trim(),
+    [...code.matchAll(/(?<=^|[\s/])(?<!npm install .*)mosaik ([a-z][^|<>#&\n]*)/gm)].map(
+      ([, rest = ""]) => rest.trim(),
     ),
   );
 }
