@@ -283,7 +283,7 @@ export class Host {
     const [code, signal] = await exited;
     clearTimeout(timer);
     cluster.readJournal();
-    for (const number of this.#clientNumbers)
+    for (const number of this.clientNumbers)
       cluster.journal.exited(number, how === "kill" ? killedAt : cluster.now, how === "kill");
     if (how === "close" && code !== 0)
       throw new Error(`${this.name} did not close: ${signal ?? code}`);
@@ -306,7 +306,7 @@ export class Host {
     this.#child?.send(order, () => {}); // it fails only if the process has ended, which is noticed anyway
   }
 
-  get #clientNumbers(): number[] {
+  get clientNumbers(): number[] {
     return this.part.kind === "clients" ? this.part.clients.map(({ number }) => number) : [];
   }
 }

@@ -10,15 +10,22 @@ export class Firewall {
   #blocked: ReadonlySet<number> = new Set();
   #held: { readonly port: number; readonly pass: () => void }[] = [];
 
-  /** Takes over all connections that this process makes from now on. */
+  /** Takes over all sockets of this process. TLS sockets are among them, and bypass the socket that they wrap. */
   constructor() {
-    const { connect } = Socket.prototype;
-    const guard = (socket: Socket, port: number): void => this.#guard(socket, port);
-    Socket.prototype.connect = function (this: Socket, ...values: unknown[]): Socket {
-      // `net.connect` passes its options on in an array.
-      guard(this, Number(Object(values.flat()[0]).port));
-      return Reflect.apply(connect, this, values);
+    const holds = (socket: Socket, pass: () => void): boolean => {
+      const port = socket.remotePort ?? 0;
+      if (this.#blocked.has(port)) this.#held.push({ port, pass });
+      return this.#blocked.has(port);
     };
+    // A stream receives through `push`, and sends through the other three.
+    for (const method of ["push", "_write", "_writev", "_final"] as const) {
+      const original = Socket.prototype[method] as (...values: unknown[]) => unknown; // a socket has all four
+      const guarded = function (this: Socket, ...values: unknown[]): unknown {
+        const pass = (): unknown => original.apply(this, values);
+        return holds(this, () => this.destroyed || pass()) || pass();
+      };
+      Object.assign(Socket.prototype, { [method]: guarded });
+    }
   }
 
   /** Blocks exactly these ports. */
@@ -27,19 +34,5 @@ export class Firewall {
     const held = this.#held;
     this.#held = held.filter(({ port }) => this.#blocked.has(port));
     for (const { port, pass } of held) if (!this.#blocked.has(port)) pass();
-  }
-
-  #guard(socket: Socket, port: number): void {
-    // A stream receives through `push`, and sends through the other three.
-    for (const method of ["push", "_write", "_writev", "_final"] as const) {
-      const original = socket[method] as (...values: unknown[]) => unknown; // a socket has all four
-      const guarded = (...values: unknown[]): unknown => {
-        const pass = (): unknown => socket.destroyed || original.apply(socket, values);
-        if (!this.#blocked.has(port)) return original.apply(socket, values);
-        this.#held.push({ port, pass });
-        return true;
-      };
-      Object.assign(socket, { [method]: guarded });
-    }
   }
 }

@@ -1,7 +1,7 @@
 import { rm } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { sample } from "@mosaik/primitives";
-import type { Host } from "./cluster.ts";
+import type { Cluster, Host } from "./cluster.ts";
 import type { Scene, SoakStory } from "./story.ts";
 
 /** `pnpm soak data`: five data nodes and ten clients under faults of the network and of the processes at once. */
@@ -40,6 +40,8 @@ type Faults = Readonly<Record<string, () => Promise<readonly Host[]>>>;
 class Storm {
   readonly #scene: Scene;
   #isOver = false;
+  /** Set while an operator waits for healthy data nodes, which partitions would keep from happening. */
+  #isOperating = false;
 
   constructor(scene: Scene) {
     this.#scene = scene;
@@ -89,8 +91,11 @@ class Storm {
 
   async #partition(apart: readonly Host[]): Promise<readonly Host[]> {
     const { cluster } = this.#scene;
+    await cluster.expect("the operator has finished", () => !this.#isOperating);
     cluster.partition(apart);
+    const from = cluster.now + 2_000; // the order takes a moment to reach a busy process
     await sleep(this.#durationMs());
+    if (apart.every(({ part }) => part.kind === "clients")) expectCutOff(cluster, apart, from);
     cluster.partition([]);
     await sleep(this.#durationMs()); // the faults of the processes also get a whole network
     return apart;
@@ -113,7 +118,7 @@ class Storm {
     const { cluster } = this.#scene;
     const hosts = [...cluster.dataNodes, cluster.pick(cluster.clients)];
     for (const host of hosts) {
-      await cluster.settle();
+      await this.#settle();
       await host.stop("close");
       await host.start();
     }
@@ -122,17 +127,35 @@ class Storm {
 
   /** Loses one disk. The data is promised to survive that only while the others are healthy. */
   async #wipe(host: Host): Promise<readonly Host[]> {
-    const { cluster } = this.#scene;
-    await cluster.settle();
+    await this.#settle();
     await host.stop("kill");
     await rm(host.dir, { recursive: true });
     await host.start();
-    await cluster.settle();
+    await this.#settle();
     return [host];
+  }
+
+  async #settle(): Promise<void> {
+    this.#isOperating = true;
+    try {
+      await this.#scene.cluster.settle();
+    } finally {
+      this.#isOperating = false;
+    }
   }
 
   /** A random time, which is often longer than a lease, and sometimes longer than a request waits. */
   #durationMs(): number {
     return 500 + 12_000 * this.#scene.cluster.random.next() ** 2;
+  }
+}
+
+/** Throws if clients that reach no data node have had an answer. Partitions that cut nothing would pass every check. */
+function expectCutOff(cluster: Cluster, hosts: readonly Host[], from: number): void {
+  const numbers = hosts.flatMap(({ clientNumbers }) => clientNumbers);
+  cluster.readJournal();
+  for (const { process, name, calledAt, outcome } of cluster.journal.operations.values()) {
+    if (numbers.includes(process) && calledAt > from && outcome === "ok")
+      throw new Error(`client ${process} was cut off, but its ${name} at ${calledAt} ms succeeded`);
   }
 }
