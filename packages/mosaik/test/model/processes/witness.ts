@@ -108,7 +108,9 @@ export class Witness {
           const onlyExpired =
             name === Cache.name && Object.values(changes).every((value) => value === null);
           this.resyncs++;
-          if (!this.isQuiet) this.hasGap = true;
+          // Each watcher begins with a `resync`, because version 0 is before the start of the key space.
+          if (!this.isQuiet)
+            this.hasGap ||= this.#cluster.journal.operations.size > 0 || content.size > 0;
           else if (Object.keys(changes).length > 0 && !onlyExpired)
             violations.push(`the data changed although nobody wrote: ${JSON.stringify(changes)}`);
         } else {
