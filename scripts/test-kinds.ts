@@ -18,7 +18,7 @@ export const longTests: readonly string[] = globSync(
     // clusters of real processes that play a whole story
     "apps/demo-cluster/test/dashboard.test.ts",
     "examples/*.test.ts",
-    "packages/cli/test/{backup,operations,recover,security-guide,split-brain}.test.ts",
+    "packages/cli/test/{backup,live,operations,recover,security-guide,split-brain}.test.ts",
     "packages/mosaik/test/{problems,reach}.test.ts",
     // large simulations, and searches through many faults
     "packages/cli/test/{faults,trials}.test.ts",
@@ -29,7 +29,8 @@ export const longTests: readonly string[] = globSync(
     "packages/functions/test/simulation/at-most-once.test.ts",
     "packages/groups/test/zones.test.ts",
     "packages/streams/test/{tree,processes/tree}.test.ts",
-    // an upgrade of real processes, and the build of the site
+    // an upgrade of real processes, the sizes of bundles, and the build of the site
+    "tooling/bundle/bundle.test.ts",
     "tooling/release/upgrade/upgrade.test.ts",
     "tooling/site/site.test.ts",
   ],

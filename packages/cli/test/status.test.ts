@@ -1,7 +1,7 @@
 import { CatalogSection } from "@mosaik/discovery";
 import { createGroupKey, createNode, lanTimings } from "mosaik";
 import { memoryStorage, noMachine } from "mosaik/advanced";
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { invoke } from "./invoke.ts";
 import { startMember } from "./start-member.ts";
 import { golden } from "./transcript.ts";
@@ -13,6 +13,8 @@ test("status is one line and an exit code, before and after a member was killed"
   const seed = node.addresses[0] ?? "";
   const key = createGroupKey();
   const other = startMember({ network, seed, key });
+  // A member that outlived a failed test would keep the output of the whole run open.
+  onTestFinished(() => void other.kill("SIGKILL"));
   const init = { machine: noMachine, founders: 2, timings: lanTimings };
   const group = await node.groups.join({ ...init, key, storage: memoryStorage() });
   await group.when.online();

@@ -7,7 +7,7 @@ import { emptyFolder, type Invoked, type InvokeOptions, invoke } from "./invoke.
 const times =
   "rttMs|uptimeMs|signedAt|clockAheadMs|at|atMs|tookMs|epoch|minMs|meanMs|maxMs|items|filtered|bytes|itemsPerSecond|term|commit|" +
   "commitsPerSecond|sequence|celsius|calls|callsPerSecond|commands|commandsPerSecond|bytesPerSecond|p50Ms|p99Ms|startedMs|convergedMs|exp|iat|expiresAt|" +
-  "token|now|nextAt|watches|leases";
+  'token|now(?=":\\d{13})|nextAt|watches|leases';
 
 /** Numbers in table cells. */
 const cells = /(?<= {2})\d+( [kM]?B)?(?= {2}|$)/gm;

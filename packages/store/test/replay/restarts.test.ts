@@ -66,7 +66,8 @@ describe("a history that restarts", () => {
         await first.history.flush();
       }
       await first.node.close();
-      const { name = "", bytes = 0 } = disk.files(Text.id)[0] ?? {};
+      const { name = "", bytes = 0 } =
+        disk.files(Text.id).find((file) => file.name === "segment-0") ?? {};
       disk.flip(Text.id, name, bytes - 3);
       for (const items of [tenFrom(120), []]) {
         const { node, send } = await shop(cluster, disk);
