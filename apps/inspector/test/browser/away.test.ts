@@ -36,7 +36,10 @@ describe("a page that looks into a network", () => {
       await page.keyboard.press("g");
       await page.keyboard.press(letter);
     };
-    await visit("m"); // its code is loaded when it is shown first
+    // The code of these two screens is loaded when they are first shown, which needs the network.
+    await visit("k");
+    await page.getByText("Collections and queues").first().waitFor();
+    await visit("m");
     await page.getByText("Copy PromQL").first().waitFor();
     await visit("o");
     await cdp.send("Network.enable");
