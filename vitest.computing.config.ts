@@ -1,5 +1,5 @@
 import { defineConfig, mergeConfig } from "vitest/config";
-import { ofProcesses } from "./scripts/test-kinds.ts";
+import { longTests, ofProcesses } from "./scripts/test-kinds.ts";
 import shared from "./vitest.shared.ts";
 
 /** As one project: each project has workers of its own, which load and compile the same code again. */
@@ -9,7 +9,12 @@ const packages = mergeConfig(
     test: {
       name: "packages",
       include: ["packages/*/{src,test}/**/*.test.ts"],
-      exclude: ["packages/*/test/browser/**", ...ofProcesses.map((name) => `packages/${name}/**`)],
+      exclude: [
+        "packages/*/test/browser/**",
+        ...ofProcesses.map((name) => `packages/${name}/**`),
+        // `--exclude` on the command line has no effect on this project.
+        ...longTests.map((file) => file.replaceAll("\\", "/")),
+      ],
     },
   }),
 );
