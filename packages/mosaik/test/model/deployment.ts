@@ -51,6 +51,12 @@ interface Life {
   isClosing: boolean;
 }
 
+/** The machine whose key a twin has, and what the twin has of its disk. */
+interface Original {
+  readonly machine: Machine;
+  readonly disk: "copied" | "shared";
+}
+
 /** Data nodes and clients in one simulated network. */
 export class Deployment {
   readonly world: World;
@@ -108,6 +114,19 @@ export class Deployment {
     return machine;
   }
 
+  /**
+   * Adds a machine with the key of another. It takes no leases: its first one would end those of the original, as the
+   * next run of a node does.
+   */
+  addTwin(original: Machine, disk: Original["disk"]): Machine {
+    const roles = original.roles.filter(
+      (role) => !["lock", "elect", "schedule", "worker"].includes(role),
+    );
+    const twin = new Machine(this, this.machines.length, true, roles, { machine: original, disk });
+    this.machines.push(twin);
+    return twin;
+  }
+
   count(what: string): void {
     this.counts[what] = (this.counts[what] ?? 0) + 1;
   }
@@ -142,14 +161,26 @@ export class Machine {
   #lives = 0;
   #starting: Promise<void> | undefined;
 
-  constructor(deployment: Deployment, number: number, isDataNode: boolean, roles: readonly Role[]) {
+  constructor(
+    deployment: Deployment,
+    number: number,
+    isDataNode: boolean,
+    roles: readonly Role[],
+    original?: Original,
+  ) {
     this.#deployment = deployment;
     this.number = number;
     this.isDataNode = isDataNode;
     this.roles = roles;
     this.#random = deployment.world.random(`machine ${number}`);
-    this.#key = this.#random.bytes(32);
-    this.disk = new MemoryDisk({ random: this.#random, onCall: (call) => this.#diskCall(call) });
+    this.#key = original === undefined ? this.#random.bytes(32) : original.machine.#key;
+    const options = { random: this.#random, onCall: (call: DiskCall) => this.#diskCall(call) };
+    if (original === undefined) this.disk = new MemoryDisk(options);
+    else if (original.disk === "shared") this.disk = original.machine.disk.share(options);
+    else {
+      this.disk = original.machine.disk.fork(options);
+      this.disk.kill(); // no process has the copy open
+    }
   }
 
   get peer(): PeerId {
@@ -171,6 +202,17 @@ export class Machine {
       this.#starting = undefined;
     });
     return this.#starting;
+  }
+
+  /** Starts the process, and rejects if it fails to start. */
+  startOnce(): Promise<void> {
+    return this.#begin();
+  }
+
+  /** Kills the process, and takes the machine out of the deployment. */
+  discard(): void {
+    this.crash("killed");
+    this.isRemoved = true;
   }
 
   /** Closes the node gracefully. Also resolves if the process crashes meanwhile. */

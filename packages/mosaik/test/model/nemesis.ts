@@ -142,6 +142,10 @@ export class Nemesis {
       case "old-disk":
         if (!plan.isDurable) return;
         return this.#delicately(() => this.#harmDisk(keeper, fault));
+      case "clone":
+      case "shared-disk":
+        if (!plan.isDurable) return;
+        return this.#delicately(() => this.#runTwice(keeper, fault));
       case "full-disk":
         keeper.isDiskFull = true;
         await this.#while();
@@ -232,6 +236,31 @@ export class Nemesis {
     this.#deployment.count("disksHarmed");
     await this.#while();
     await machine.start();
+  }
+
+  /** Starts a second process with the key of a data node, on a copy of its disk or on the same disk. */
+  async #runTwice(machine: Machine, fault: "clone" | "shared-disk"): Promise<void> {
+    const deployment = this.#deployment;
+    // Until it is noticed, a clone votes too, so a new leader could lose what the original has confirmed. The
+    // documentation says so. The clone is therefore started only while the leader can be expected to stay.
+    if (fault === "clone" && (deployment.leader === machine || this.#running.size > 0)) return;
+    const twin = deployment.addTwin(machine, fault === "clone" ? "copied" : "shared");
+    const refusal = await twin.startOnce().catch((error: unknown) => error);
+    if (fault === "shared-disk" && !isMosaikError(refusal, "STORAGE_LOCKED"))
+      throw new Error("a second process has opened a disk that is in use", { cause: refusal });
+    if (fault === "clone" && refusal !== undefined) throw refusal;
+    deployment.count("twins");
+    if (fault === "shared-disk") return void twin.discard();
+    await this.#while();
+    await this.#while();
+    // The operator throws away the one without a vote, because the group counts on the data of the other.
+    const own = deployment.leader?.status?.members.find(({ id }) => id === twin.group?.me);
+    const hasReplaced = own?.voting === true && own.id !== machine.group?.me;
+    const [kept, discarded] = hasReplaced ? [twin, machine] : [machine, twin];
+    discarded.discard();
+    // The simulated network knows processes by their keys, so it has disconnected both.
+    kept.crash("killed");
+    await kept.start();
   }
 
   /** Sets a clock wrong for a while. Among the data nodes only one clock is wrong at a time, so a majority is right. */

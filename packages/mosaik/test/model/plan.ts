@@ -27,6 +27,8 @@ const faults = [
   "wipe",
   "corrupt",
   "old-disk",
+  "clone",
+  "shared-disk",
   "full-disk",
   "slow-disk",
   "failed-disk",
