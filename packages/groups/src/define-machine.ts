@@ -9,6 +9,7 @@ import {
   superjsonCodec,
 } from "@mosaik/primitives";
 import { VersionedMachine, withVersionCommands } from "./machine-versions.ts";
+import type { MachineFiles, PersistentMachine } from "./persistent-machine.ts";
 import {
   type GroupPolicy,
   type MachineDefinition,
@@ -61,11 +62,23 @@ export interface MachineOptions<Command, Result, Query, Answer, Input = Command>
    * time. Default: false, each `execute` has a position of its own.
    */
   readonly sharesPositions?: boolean;
+  /** Creates a machine in its initial state, which it keeps in memory. */
   readonly create: () => StateMachine<Command, Result, Query, Answer>;
+  /**
+   * Opens or creates a machine that keeps its state in files, for states that are larger than memory. Members whose
+   * storage has a folder use it instead of `create`. Both kinds must give the same results, fingerprints and snapshots,
+   * because they can be members of one group. It cannot be combined with `previous`.
+   *
+   * If the files are damaged, it rejects with `STORAGE_FAILED` and the detail `corrupt`, and leaves no file open.
+   */
+  readonly open?: (
+    files: MachineFiles,
+  ) => Promise<PersistentMachine<Command, Result, Query, Answer>>;
 }
 
 const machineOptions: OptionNames<MachineOptions<never, never, never, never>> = {
   create: true,
+  open: true,
   command: true,
   version: true,
   previous: true,
@@ -117,7 +130,12 @@ export function defineMachine<Command, Result, Query, Answer, Input = Command>(
   checkInteger("the version of a machine", version, 0, 0xffff);
   const codec = options.commandCodec ?? (superjsonCodec as Codec<Command>); // the schema checks the rest
   const resultCodec = options.resultCodec ?? (superjsonCodec as Codec<Result>); // what apply returned
-  const { previous, migrate = (chunks) => chunks, create } = options;
+  const { previous, migrate = (chunks) => chunks, create, open } = options;
+  if (open !== undefined && previous !== undefined) {
+    throw new TypeError(
+      `the machine "${name}" has \`open\` and \`previous\`, but a state in files cannot be migrated in one step: keep the version, and switch the rules with a command of your own`,
+    );
+  }
   const earlier = previous?.versions ?? [];
   checkPrevious(previous, { name, version, codecs: [codec.id, resultCodec.id] });
   const versions = [...earlier, { version, schema: options.command, create, migrate }];
@@ -132,6 +150,7 @@ export function defineMachine<Command, Result, Query, Answer, Input = Command>(
     ...(options.allow && { allow: options.allow }),
     ...(options.sharesPositions && { sharesPositions: true }),
     create: () => new VersionedMachine(versions),
+    ...(open && { open }),
   };
 }
 

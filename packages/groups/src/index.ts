@@ -40,6 +40,7 @@ export type {
 export { Sessions, type SessionsCapture } from "./member/sessions.ts";
 export { groupsMetrics } from "./member/status.ts";
 export { writerOf } from "./peers/frames.ts";
+export type { MachineFiles, PersistentMachine } from "./persistent-machine.ts";
 export type { GroupSettings } from "./raft/limits.ts";
 export type { EntryKind, HardState, RaftEntry, SnapshotMeta } from "./raft/log.ts";
 export type { Configuration, Member, MemberId, MemberKind } from "./raft/membership.ts";

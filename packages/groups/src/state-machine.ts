@@ -1,5 +1,6 @@
 import type { PeerRule } from "@mosaik/discovery";
 import type { Codec, Schema } from "@mosaik/primitives";
+import type { MachineFiles, PersistentMachine } from "./persistent-machine.ts";
 
 /** The place of a command in the log: the same on every member. */
 export interface ApplyContext {
@@ -112,6 +113,8 @@ export interface MachineDefinition<
   readonly allow?: GroupPolicy;
   /** A machine in its initial state. */
   create(): StateMachine<Command, Result, Query, Answer>;
+  /** Opens the machine in files. Members whose storage has a folder use it instead of `create`. */
+  open?(files: MachineFiles): Promise<PersistentMachine<Command, Result, Query, Answer>>;
 }
 
 /** An error for `apply` to throw: refuses the command with a reason, on every member alike. */
