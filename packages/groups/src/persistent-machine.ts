@@ -59,6 +59,8 @@ export interface PersistentMachine<Command, Result, Query, Answer>
    * written then, the group applies nothing until it is done (backpressure).
    */
   readonly unsavedBytes: number;
+  /** The approximate size of the state, in bytes. It decides how much log is kept for members that lag. */
+  readonly stateBytes: number;
   /**
    * Writes the state **as it is at the call** and `record` in one atomic transaction, and resolves when
    * that is synced to the disk. After a crash at any moment, the files must hold either this checkpoint
