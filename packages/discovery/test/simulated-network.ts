@@ -1,5 +1,5 @@
 import { type Discovery, discovery } from "@mosaik/discovery";
-import type { Logger, Meter, PeerId } from "@mosaik/primitives";
+import { type Logger, type Meter, type PeerId, WatchSource } from "@mosaik/primitives";
 import { type VirtualClock, World, waitFor } from "@mosaik/testing";
 import {
   type ComposeNodeOptions,
@@ -10,6 +10,7 @@ import {
   type ServiceContext,
   type ServiceFactories,
   type ServiceFactory,
+  type TransportFactory,
 } from "@mosaik/transport";
 import {
   createMemoryNetwork,
@@ -31,6 +32,8 @@ export interface NodeInit {
   readonly skewMs?: number;
   /** What its monotonic clock shows when the simulation begins. */
   readonly uptimeMs?: number;
+  /** If false, it announces no address, so nobody can dial it. Default: true. */
+  readonly isListening?: boolean;
   readonly meter?: Meter;
   readonly log?: Logger;
 }
@@ -75,6 +78,7 @@ export class SimulatedNetwork {
       seeds: given,
       skewMs = 0,
       uptimeMs = 0,
+      isListening = true,
       meter,
       log,
     }: NodeInit = {},
@@ -84,12 +88,13 @@ export class SimulatedNetwork {
     const number = this.#addresses.push(`/memory/${this.#addresses.length + 1}`);
     const random = this.world.random(`node ${number}`);
     const clock = this.world.clock({ skewMs, uptimeMs });
+    const transport = this.memory.transport({ address: `/memory/${number}` });
     const network = await composeNode<Services>({
       network: "test",
       tags,
       seeds,
       secretKey: secretKey ?? random.bytes(32),
-      transport: this.memory.transport({ address: `/memory/${number}` }),
+      transport: isListening ? transport : withoutAddresses(transport),
       tuning: { system: { clock, random, ed25519: cachingEd25519 } },
       services,
       ...(meter && { meter }),
@@ -143,4 +148,9 @@ export class SimulatedNetwork {
     };
     await this.world.settle(test().finally(end), { withinMs: 600_000 });
   }
+}
+
+function withoutAddresses(create: TransportFactory): TransportFactory {
+  return async (context) =>
+    Object.defineProperty(await create(context), "addresses", { value: new WatchSource([]) });
 }

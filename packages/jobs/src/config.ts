@@ -7,7 +7,7 @@ export const jobRetainDefaults = { jobs: 1_000, forMs: 86_400_000 } as const;
 
 /**
  * How long a worker's lease lasts after its last renewal, in milliseconds. It is longer than the lease of a lock:
- * handlers often block the event loop for seconds, and repeating a job costs more than starting it late after a crash.
+ * handlers often block the event loop for seconds, and repeating a job costs more than starting it late.
  */
 export const workerLeaseMsDefault = 15_000;
 /** The range of a worker's `leaseMs`. */

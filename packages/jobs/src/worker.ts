@@ -59,9 +59,9 @@ export interface WorkOptions {
   /** The most handlers that run at the same time, from 1 to 1,000. Default: 1. */
   readonly concurrency?: number | undefined;
   /**
-   * How long the worker may be silent before its jobs run elsewhere, in milliseconds, from 1,000 to 24 hours. This is
-   * how long they wait after a crash. A job may take longer, because the lease is renewed, but **a handler must not
-   * block the event loop for that long.** Default: 15,000.
+   * How long the worker may be silent before its jobs run elsewhere, in milliseconds, from 1,000 to 24 hours. A job
+   * may take longer, because the lease is renewed, but **a handler must not block the event loop for that long.** The
+   * jobs of a process that has died do not wait for the lease, as long as its machine is up. Default: 15,000.
    */
   readonly leaseMs?: number | undefined;
 }

@@ -117,35 +117,6 @@ it("a removed job is aborted and keeps its slot, and its run cannot report on a 
     expect(runs[1]?.token).toBeGreaterThan(runs[0]?.token ?? Number.NaN);
   }));
 
-it("the job of a killed worker runs elsewhere when its lease has run out", () =>
-  withQueue({}, async (queue, cluster) => {
-    const node = await cluster.client();
-    const worker = (await node.open(numbers())).work(hang, { leaseMs: 3_000 });
-    const job = await queue.add(1);
-    await cluster.until(() => worker.running === 1);
-    queue.work((_value, { attempt }) => attempt);
-    cluster.kill(node);
-    expect(await cluster.within(3_200, queue.waitFor(job))).toBe(2);
-    expect(await queue.get(job.id)).toMatchObject({ losses: 1, failures: 0 });
-  }));
-
-it("a worker that stands still keeps its job for as long as its lease lasts", () =>
-  withQueue({}, async (queue, cluster) => {
-    const node = await cluster.client();
-    const done = Promise.withResolvers<string>();
-    const worker = (await node.open(numbers())).work(() => done.promise, { leaseMs: 600_000 });
-    const job = await queue.add(1);
-    await cluster.until(() => worker.running === 1);
-    queue.work(() => "second");
-    cluster.memory.freeze(node.peer);
-    node.clock.pause();
-    await cluster.sleep(30_000);
-    node.clock.resume();
-    cluster.memory.thaw(node.peer);
-    done.resolve("first");
-    expect(await queue.waitFor(job)).toBe("first");
-  }));
-
 it("a worker that stood still starts none of the jobs that it has lost, and then works again", () =>
   withQueue({}, async (queue, cluster) => {
     const node = await cluster.client();

@@ -127,6 +127,11 @@ export const leaseMsMax = 86_400_000;
 export const renewalsPerLease = 8;
 /** The part of its lease that a holder relies on. The rest covers clocks that drift and timers that fire late. */
 export const leaseSafeShare = 0.95;
+/**
+ * How the leader checks whether a worker without a connection has crashed. A living worker needs less than a second to
+ * find the leader and renew its lease. With an election before them, the rounds still end within three seconds.
+ */
+export const crashCheck = { roundMs: 250, roundsIfRefused: 4, roundsIfNoAddress: 8 } as const;
 
 /** The longest name of a lock, an election or a schedule, in bytes of UTF-8. */
 export const lockNameBytesMax = 512;

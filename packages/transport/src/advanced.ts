@@ -39,6 +39,8 @@ export {
   RelaySection,
 } from "./diagnostics/sections.ts";
 export type { DiagnosticsService, InspectPeerOptions } from "./diagnostics/service.ts";
+// For services that tell a crashed peer from a silent one.
+export { wasRefused } from "./failed-dials.ts";
 // For services that send raw data beside messages: the format of data frames.
 export {
   type FrameKind,

@@ -47,7 +47,8 @@ export interface Transport {
    * is not called for it.
    *
    * @throws `UNAVAILABLE` with the detail `unreachable`, also where the peer at the address is not
-   * `target.peer`; `INVALID_CONFIG` where no address is of a known form; `CLOSED`; the
+   * `target.peer`. Its `data.attempts` has the `address`, the `reason` and the `outcome` (`refused`, `silent` or
+   * `other`) of each address. `INVALID_CONFIG` where no address is of a known form; `CLOSED`; the
    * reason of `signal` when it aborts.
    */
   dial(target: DialTarget, options: { readonly signal: AbortSignal }): Promise<Connection>;

@@ -13,7 +13,7 @@ import { numbers } from "../setup.ts";
 
 const program = fileURLToPath(new URL("./worker-program.ts", import.meta.url));
 
-it("with a lease of 3 s, the job of a process that got SIGKILL runs in another process within 5 s", async () => {
+it("with a lease of ten minutes, the job of a process that got SIGKILL runs in another process within 3 s", async () => {
   const reaper = createProcessReaper("the workers of a queue");
   onTestFinished(() => reaper.close());
   await using node = await composeNode({
@@ -42,5 +42,5 @@ it("with a lease of 3 s, the job of a process that got SIGKILL runs in another p
   first.child.kill("SIGKILL");
   const second = await Promise.race(started.filter((_, at) => workers[at] !== first.child));
   expect(second.run).toEqual({ id: "one", attempt: 2 });
-  expect(performance.now() - killedMs).toBeLessThan(5_000);
+  expect(performance.now() - killedMs).toBeLessThan(3_000);
 });

@@ -18,6 +18,6 @@ queue.work(
     process.send?.({ id, attempt });
     return new Promise(() => {});
   },
-  { leaseMs: 3_000 },
+  { leaseMs: 600_000 },
 );
 process.send?.("ready");

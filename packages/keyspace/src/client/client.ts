@@ -91,6 +91,8 @@ export class KeyspaceClient implements Executor {
   readonly #catalog: Disposable;
   readonly #epoch = new WatchSource(0);
   #known: Known | undefined;
+  /** The leader that was last named over the present link. */
+  #leader: string | undefined;
   #firstVersion: number | undefined;
   /** Set once a data node has shown another key space than the one that this client has used. */
   #loss: Loss | undefined;
@@ -108,6 +110,7 @@ export class KeyspaceClient implements Executor {
       accepts: (status) => this.#accepts(status),
       metOther: (status) => this.#metOther(status),
       detached: () => {
+        this.#leader = undefined;
         for (const part of [this.#leaseWrites, this.#writes, this.#reads, this.#subscriptions])
           part.detached();
       },
@@ -358,7 +361,8 @@ export class KeyspaceClient implements Executor {
     this.#loss = undefined;
   }
 
-  #learn({ origin, epoch, version, now, wallMs, areWatchesCurrent }: DataNodeStatus): void {
+  #learn(status: DataNodeStatus): void {
+    const { origin, epoch, version, now, wallMs, areWatchesCurrent, leader } = status;
     const before = this.#known;
     const isSameEpoch = before?.origin === origin && before.epoch === epoch;
     const monotonicMs = this.context.clock.monotonic();
@@ -373,6 +377,8 @@ export class KeyspaceClient implements Executor {
         part.epochChanged();
     } else if (areWatchesCurrent) this.#subscriptions.advance(version);
     this.#epoch.set(epoch);
+    if (leader !== this.#leader) this.leases.proveAlive();
+    this.#leader = leader;
     this.#resume();
   }
 

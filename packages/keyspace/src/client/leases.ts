@@ -26,7 +26,7 @@ export interface Lease {
   readonly id: string;
   /**
    * Aborts with `LEASE_LOST` when the lease can no longer be relied on, or with `CLOSED` when it is released. Unless
-   * the process is paused, that is before the data nodes end the lease.
+   * the process is paused, that is before the data nodes end an exclusive lease.
    */
   readonly signal: AbortSignal;
   /** Whether the lease can be relied on. Unlike `signal`, this is right at once after a pause of the process. */
@@ -93,7 +93,7 @@ export class Leases {
       call(leasesCollection, grantLease, { ...terms, collection: { name, kind, codec }, id }),
       use(id),
     ];
-    const lease: HeldLease = new HeldLease(id, terms.leaseMs, this.#context.clock, this.#host, () =>
+    const lease: HeldLease = new HeldLease(id, terms, this.#context.clock, this.#host, () =>
       this.#held.delete(lease),
     );
     // It is listed before it is granted, so that closing the node or a restore also ends a grant that is under way.
@@ -110,6 +110,11 @@ export class Leases {
     }
   }
 
+  /** Renews the non-exclusive leases now. After a new link or a new leader, this shows that the node has not crashed. */
+  proveAlive(): void {
+    for (const lease of [...this.#held]) lease.proveAlive();
+  }
+
   /** The key space has begun a new epoch, which has ended all leases. */
   epochChanged(): void {
     for (const lease of [...this.#held]) lease.lose("the key space was restored or replaced");
@@ -124,6 +129,7 @@ class HeldLease implements Lease {
   readonly id: string;
   readonly check: Call<void>;
   readonly #leaseMs: number;
+  readonly #isExclusive: boolean;
   readonly #clock: Clock;
   readonly #host: LeaseHost;
   readonly #ended: () => void;
@@ -134,10 +140,11 @@ class HeldLease implements Lease {
   #stopRenewing: (() => void) | undefined;
   #releasing: Promise<void> | undefined;
 
-  constructor(id: string, leaseMs: number, clock: Clock, host: LeaseHost, ended: () => void) {
+  constructor(id: string, terms: LeaseTerms, clock: Clock, host: LeaseHost, ended: () => void) {
     this.id = id;
     this.check = call(leasesCollection, checkLease, id);
-    this.#leaseMs = leaseMs;
+    this.#leaseMs = terms.leaseMs;
+    this.#isExclusive = terms.isExclusive;
     this.#clock = clock;
     this.#host = host;
     this.#ended = ended;
@@ -161,6 +168,11 @@ class HeldLease implements Lease {
     this.#stopRenewing = every(this.#clock, intervalMs, () => void this.#renew());
     // A slow grant has used up a part of the lease, and the rest may not last until the first regular renewal.
     if (this.#safeEnd() - this.#safeUntilMs > intervalMs) void this.#renew();
+  }
+
+  proveAlive(): void {
+    // A grant that is still under way is a sign of life itself.
+    if (!this.#isExclusive && this.#stopRenewing !== undefined) void this.#renew();
   }
 
   lose(reason: string): void {

@@ -43,6 +43,7 @@ import {
 } from "../wire.ts";
 import { AgreedClock } from "./agreed-clock.ts";
 import { ClientLink, type Server } from "./client-link.ts";
+import { CrashedHolders } from "./crashed-holders.ts";
 import { LeaderDuties } from "./leader-duties.ts";
 import { LeaseTimers } from "./lease-timers.ts";
 import type { KeyspaceGroup, KeyspaceMember } from "./member.ts";
@@ -208,6 +209,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
   readonly #remedy: string | undefined;
   readonly #others: OtherKeyspaces;
   readonly #duties: LeaderDuties;
+  readonly #crashes: CrashedHolders;
   readonly #links = new Set<ClientLink>();
   readonly #flush: OncePerTurn;
   readonly #resources: Disposable[];
@@ -233,7 +235,9 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     this.clock = new AgreedClock(context, () => this.#flush.schedule());
     const changed = (): void => this.#flush.schedule();
     this.#others = new OtherKeyspaces({ context, discovery, group, isDurable, changed });
+    this.#crashes = new CrashedHolders(context, this.leases, changed);
     this.#resources = [
+      this.#crashes,
       new Reporter(context, discovery, this),
       context.serve(KeyspaceProtocol, (link) => {
         const served: ClientLink = new ClientLink(link, this, () => this.#links.delete(served));
@@ -325,7 +329,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
   /** Acts on what has changed in the state or in the status of the group. */
   #review(): void {
     if (this.#resources.length === 0) return;
-    const { members, leader } = this.group.status.value;
+    const { members, leader, role } = this.group.status.value;
     if (members !== this.#members) {
       this.#members = members;
       const voters = members.filter(({ voting }) => voting).map(({ peer }) => peer);
@@ -335,6 +339,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     this.#duties.review();
     const problem = this.#problem();
     if (problem === undefined) this.#others.serving();
+    this.#crashes.setLeading(role === "leader" && problem === undefined);
     const announced = `${leader} ${this.machine.head.epoch} ${problem}`;
     if (announced === this.#announced) return;
     this.#announced = announced;

@@ -1,13 +1,20 @@
-import type { Clock } from "@mosaik/primitives";
+import type { Clock, PeerId } from "@mosaik/primitives";
 import { leasesCollection, readLease } from "../kinds/leases.ts";
 import type { LoggedChange } from "../state/change-log.ts";
 import type { KeyspaceMachine } from "../state/machine.ts";
 import type { Entry } from "../table.ts";
 
-/** A lease that has run out, with the version of the renewal that was timed. */
-interface OverdueLease {
+/** A lease, with the version of the renewal that was timed. */
+export interface TimedLease {
   readonly id: string;
   readonly renewedAt: number;
+}
+
+interface LeaseTimer {
+  readonly renewedAt: number;
+  /** The holder of a non-exclusive lease; `undefined` for an exclusive one, which always lasts its time. */
+  readonly holder: PeerId | undefined;
+  dueMs: number;
 }
 
 /**
@@ -18,7 +25,7 @@ interface OverdueLease {
  */
 export class LeaseTimers {
   readonly #clock: Clock;
-  readonly #timers = new Map<string, { readonly renewedAt: number; readonly dueMs: number }>();
+  readonly #timers = new Map<string, LeaseTimer>();
   #earliestMs = Number.POSITIVE_INFINITY;
 
   constructor(clock: Clock) {
@@ -43,9 +50,9 @@ export class LeaseTimers {
   }
 
   /** Up to `limit` leases that have run out. They stay until their end is applied. */
-  overdue(limit: number): OverdueLease[] {
+  overdue(limit: number): TimedLease[] {
     const nowMs = this.#clock.monotonic();
-    const overdue: OverdueLease[] = [];
+    const overdue: TimedLease[] = [];
     this.#earliestMs = Number.POSITIVE_INFINITY;
     for (const [id, { renewedAt, dueMs }] of this.#timers) {
       this.#earliestMs = Math.min(this.#earliestMs, dueMs);
@@ -54,9 +61,38 @@ export class LeaseTimers {
     return overdue;
   }
 
+  /** The peers that hold non-exclusive leases. */
+  nonExclusiveHolders(): Set<PeerId> {
+    return new Set([...this.#timers.values()].flatMap(({ holder }) => holder ?? []));
+  }
+
+  /** The non-exclusive leases of a peer. */
+  nonExclusiveOf(peer: PeerId): TimedLease[] {
+    const leases: TimedLease[] = [];
+    for (const [id, { holder, renewedAt }] of this.#timers) {
+      if (holder === peer) leases.push({ id, renewedAt });
+    }
+    return leases;
+  }
+
+  /** Whether a lease has neither ended nor been renewed since. */
+  isLatest({ id, renewedAt }: TimedLease): boolean {
+    return this.#timers.get(id)?.renewedAt === renewedAt;
+  }
+
+  /** Lets a lease run out now. A renewal that is applied before its end still saves it. */
+  cutShort({ id }: TimedLease): void {
+    const timer = this.#timers.get(id);
+    if (timer === undefined) return;
+    timer.dueMs = this.#clock.monotonic();
+    this.#earliestMs = Math.min(this.#earliestMs, timer.dueMs);
+  }
+
   #start(id: string, entry: Entry): void {
-    const dueMs = this.#clock.monotonic() + readLease(entry).leaseMs;
-    this.#timers.set(id, { renewedAt: entry.version, dueMs });
+    const { leaseMs, isExclusive, peer } = readLease(entry);
+    const dueMs = this.#clock.monotonic() + leaseMs;
+    const holder = isExclusive ? undefined : (peer as PeerId); // taken from the link of its client
+    this.#timers.set(id, { renewedAt: entry.version, holder, dueMs });
     this.#earliestMs = Math.min(this.#earliestMs, dueMs);
   }
 }

@@ -33,7 +33,10 @@ export interface LeaseTerms {
   /** The collection and the key that it guards. The kind of that collection is told when the lease ends. */
   readonly collection: CollectionRef;
   readonly key: Key;
-  /** Whether the holder relies on the lease alone, so that a restored key space must wait until it has run out. */
+  /**
+   * Whether the holder relies on the lease alone. Such a lease always lasts its time, and a restored key space waits
+   * until it has run out. Any other lease also ends when the leader has evidence that its holder has crashed.
+   */
   readonly isExclusive: boolean;
 }
 

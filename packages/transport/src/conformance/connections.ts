@@ -88,7 +88,11 @@ function refusals(fact: DeclareTest): void {
       code: "UNAVAILABLE",
       detail: "unreachable",
       retryable: true,
-      data: { attempts: [{ address: deadAddress, reason: expect.stringMatching(/./) }] },
+      data: {
+        attempts: [
+          { address: deadAddress, reason: expect.stringMatching(/./), outcome: "refused" },
+        ],
+      },
     });
   });
 

@@ -1,12 +1,7 @@
 import { type Clock, isMosaikError, type Logger, type PeerId } from "@mosaik/primitives";
 import { unreachableReportMs } from "../config.ts";
 import type { Diagnostics } from "../diagnostics/diagnostics.ts";
-
-/** An address that was dialled in vain, as in the data of the error. */
-interface FailedAttempt {
-  readonly address: string;
-  readonly reason: string;
-}
+import { failedDials } from "../failed-dials.ts";
 
 /** The peers of the catalog that do not answer at their addresses. Reports one at a time: it stands for the others. */
 export class UnreachablePeers {
@@ -34,8 +29,8 @@ export class UnreachablePeers {
     const sinceMs = this.#since.get(peer) ?? nowMs;
     this.#since.set(peer, sinceMs);
     if (this.#reported !== undefined || nowMs - sinceMs < unreachableReportMs) return;
-    const { attempts = [] } = error.data as { readonly attempts?: readonly FailedAttempt[] };
-    const [{ address, reason } = { address: addresses[0], reason: error.message }] = attempts;
+    const [{ address, reason } = { address: addresses[0], reason: error.message }] =
+      failedDials(error);
     const remedy =
       "let it `listen` or `announce` where others reach it, and open its port in firewalls";
     const message = `cannot connect to a peer at ${address}: ${reason}; ${remedy}`;

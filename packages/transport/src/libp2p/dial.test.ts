@@ -96,8 +96,8 @@ describe("dialling", () => {
       retryable: true,
       data: {
         attempts: [
-          { address: "b", reason: "nothing listens there" },
-          { address: "a", reason: "no answer in time" },
+          { address: "b", reason: "nothing listens there", outcome: "refused" },
+          { address: "a", reason: "no answer in time", outcome: "silent" },
         ],
       },
     });

@@ -1,4 +1,5 @@
 import { type Clock, Deadline, isMosaikError, MosaikError, type Timer } from "@mosaik/primitives";
+import type { FailedDial } from "../failed-dials.ts";
 import type { DialTarget } from "../transport.ts";
 import { circuitOf, parseAddress, withoutPeer } from "./addresses.ts";
 import { dialAddressesMax, dialAddressTimeoutMs, dialStaggerMs } from "./options.ts";
@@ -29,7 +30,7 @@ class Dialling<Won> {
   readonly #plan: DialFirstOptions<Won>;
   readonly #resolve: (won: Won) => void;
   readonly #reject: (error: unknown) => void;
-  readonly #failures: DialFailure[] = [];
+  readonly #failures: FailedDial[] = [];
   readonly #running = new Set<AbortController>();
   #next = 0;
   #stagger: Timer | undefined;
@@ -77,7 +78,8 @@ class Dialling<Won> {
       else this.#finish(() => this.#resolve(won));
     } catch (error) {
       const reason = deadline.signal.aborted ? "no answer in time" : dialReason(error);
-      this.#failures.push({ address, reason });
+      const outcome = deadline.signal.aborted ? "silent" : dialOutcome(error);
+      this.#failures.push({ address, reason, outcome });
     } finally {
       deadline[Symbol.dispose]();
       this.#running.delete(given);
@@ -95,11 +97,16 @@ class Dialling<Won> {
   }
 }
 
-/** A failed address, and the reason. */
-export interface DialFailure {
-  readonly address: string;
-  readonly reason: string;
+/** libp2p copies the system's error code into a message, so the text is all that tells these outcomes apart. */
+function dialOutcome(error: unknown): FailedDial["outcome"] {
+  const text = textOf(error);
+  if (noAnswer.test(text)) return "silent";
+  return noListener.test(text) || otherPeer.test(text) ? "refused" : "other";
 }
+
+const noListener = /ECONNREFUSED/;
+const noAnswer = /ETIMEDOUT|TimeoutError|HandshakeTimeout/;
+const otherPeer = /UnexpectedPeer|Unexpected [Pp]eer|identity key/;
 
 /** Explains an error of libp2p in plain words. */
 export function dialReason(error: unknown): string {
@@ -121,13 +128,13 @@ const dialReasons: readonly (readonly [RegExp, string])[] = [
     "the relay refused: it does not admit this node, or has reached its limit of bytes",
   ],
   [/via relay with status CONNECTION_FAILED/, "the peer did not answer the relay"],
-  [/ECONNREFUSED/, "nothing listens there"],
-  [/ETIMEDOUT|TimeoutError|HandshakeTimeout/, "no answer in time"],
+  [noListener, "nothing listens there"],
+  [noAnswer, "no answer in time"],
   [/EHOSTUNREACH|ENETUNREACH|EADDRNOTAVAIL/, "no route to it"],
   [/ENOTFOUND|EAI_AGAIN|ENODATA/, "the name cannot be resolved"],
   [/EMFILE|ENFILE/, "this process has too many open files"],
   [/dial self/, "it is the address of this node"],
-  [/UnexpectedPeer|Unexpected [Pp]eer|identity key/, "another peer has this address"],
+  [otherPeer, "another peer has this address"],
   [
     /Unexpected EOF|ECONNRESET|EPIPE|closed|reset/i,
     "refused: it has too many connections, or is not a mosaik node",
@@ -136,7 +143,7 @@ const dialReasons: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Creates the error of a dial whose addresses all failed. */
-export function unreachable(failures: readonly DialFailure[]): MosaikError {
+export function unreachable(failures: readonly FailedDial[]): MosaikError {
   const listed = failures.map(({ address, reason }) => `${address}: ${reason}`).join("; ");
   return new MosaikError("UNAVAILABLE", `no address answered (${listed || "none given"})`, {
     detail: "unreachable",

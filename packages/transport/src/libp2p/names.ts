@@ -18,7 +18,7 @@ export const dnsNames: AddressNames = {
       if (addresses.length > 0) return addresses;
       throw found.find((one) => one.status === "rejected")?.reason ?? new Error("ENODATA");
     } catch (error) {
-      throw unreachable([{ address, reason: dialReason(error) }]);
+      throw unreachable([{ address, reason: dialReason(error), outcome: "other" }]);
     }
   },
 };

@@ -83,7 +83,7 @@ export class MemoryConnection implements Connection {
    */
   connect(expected: PeerId | undefined, signal: AbortSignal): Promise<string | undefined> {
     return new Promise((resolve, reject) => {
-      const timer = this.#links.clock.after(dialTimeoutMs, () => this.#giveUp("no answer in time"));
+      const timer = this.#links.clock.after(dialTimeoutMs, () => this.#giveUp(noAnswer));
       const onAbort = (): void => {
         reject(signal.reason);
         this.#giveUp("aborted");
@@ -498,3 +498,6 @@ export class MemoryChannel implements Channel {
     this.#listener?.ended();
   }
 }
+
+/** The reason of a dial that has timed out. */
+export const noAnswer = "no answer in time";

@@ -1,4 +1,5 @@
 import { MosaikError, type PeerId, type Watch, WatchSource } from "@mosaik/primitives";
+import type { FailedDial } from "../failed-dials.ts";
 import type {
   Connection,
   DialTarget,
@@ -6,7 +7,12 @@ import type {
   TransportContext,
   TransportListener,
 } from "../transport.ts";
-import { type ConnectionOwner, type MemoryChannel, MemoryConnection } from "./connection.ts";
+import {
+  type ConnectionOwner,
+  type MemoryChannel,
+  MemoryConnection,
+  noAnswer,
+} from "./connection.ts";
 import { connectionsMax, type Links } from "./links.ts";
 
 /** The transports of a memory network by address. */
@@ -95,13 +101,13 @@ export class MemoryTransport implements Transport, ConnectionOwner {
   }
 
   async dial(target: DialTarget, options: { readonly signal: AbortSignal }): Promise<Connection> {
-    const attempts: Attempt[] = [];
+    const attempts: FailedDial[] = [];
     for (const address of target.addresses) {
       options.signal.throwIfAborted();
       if (this.#closed !== undefined) throw transportClosed();
       const outcome = await this.#attempt(address, target.peer, options.signal);
       if (typeof outcome !== "string") return outcome;
-      attempts.push({ address, reason: outcome });
+      attempts.push({ address, reason: outcome, outcome: outcomes.get(outcome) ?? "other" });
     }
     options.signal.throwIfAborted();
     throw this.#closed === undefined ? dialFailed(attempts) : transportClosed();
@@ -125,7 +131,7 @@ export class MemoryTransport implements Transport, ConnectionOwner {
     const { links } = this.#table;
     if (this.#closed !== undefined) return noListener;
     if (links.happens(links.conditions.connectFailure)) return "the connection failed";
-    if (expected !== undefined && expected !== this.peer) return "another peer has this address";
+    if (expected !== undefined && expected !== this.peer) return otherPeer;
     if (this.#connections.size >= connectionsMax) return "the peer takes no more connections";
     return undefined;
   }
@@ -185,12 +191,13 @@ export function isMemoryAddress(address: string): boolean {
   return /^\/memory\/\d{1,15}$/.test(address);
 }
 
-interface Attempt {
-  readonly address: string;
-  readonly reason: string;
-}
-
 const noListener = "no node listens there";
+const otherPeer = "another peer has this address";
+const outcomes = new Map<string, FailedDial["outcome"]>([
+  [noListener, "refused"],
+  [otherPeer, "refused"],
+  [noAnswer, "silent"],
+]);
 const badAddress = "not an address of a memory network: expected /memory/<number>";
 
 function invalidAddress(address: string): MosaikError {
@@ -198,7 +205,7 @@ function invalidAddress(address: string): MosaikError {
   return new MosaikError("INVALID_CONFIG", message, { detail: "address", data: { address } });
 }
 
-function dialFailed(attempts: readonly Attempt[]): MosaikError {
+function dialFailed(attempts: readonly FailedDial[]): MosaikError {
   const [first] = attempts;
   if (first !== undefined && attempts.every(({ reason }) => reason === badAddress)) {
     const { address } = first;

@@ -1,0 +1,28 @@
+import { isMosaikError } from "@mosaik/primitives";
+
+/** An address that was dialled in vain. The error of a dial lists one for each address in `data.attempts`. */
+export interface FailedDial {
+  readonly address: string;
+  /** Why it failed, for people. */
+  readonly reason: string;
+  /**
+   * `refused`: the machine has answered that the peer does not listen there. `silent`: there was no answer, so the peer
+   * may be busy or cut off. `other`: any other failure, such as a missing route.
+   */
+  readonly outcome: "refused" | "silent" | "other";
+}
+
+/** The addresses that a failed dial has tried; none for any other error. */
+export function failedDials(error: unknown): readonly FailedDial[] {
+  if (!isMosaikError(error, "UNAVAILABLE", "unreachable")) return [];
+  return (error.data["attempts"] as readonly FailedDial[] | undefined) ?? []; // as every transport reports them
+}
+
+/**
+ * Whether a dial was refused, as it is after the process of the peer has ended. An address without an answer outweighs
+ * the refusals of the others, because the peer may be alive behind it.
+ */
+export function wasRefused(error: unknown): boolean {
+  const outcomes = failedDials(error).map(({ outcome }) => outcome);
+  return outcomes.includes("refused") && !outcomes.includes("silent");
+}
