@@ -35,8 +35,12 @@ export const benchCases: readonly BenchCase[] = [
   { name: "one-write", run: oneWrite },
 ];
 
+/**
+ * The warm-up is long because one request at a time makes only a few hundred calls a second, and V8 optimizes a function
+ * after thousands. With three seconds, the lock was measured while four processes were still compiling, at half its rate.
+ */
 function planOf({ quick }: BenchOptions): { warmUpMs: number; rounds: number; ms: number } {
-  return quick ? { warmUpMs: 1_000, rounds: 3, ms: 400 } : { warmUpMs: 3_000, rounds: 5, ms: 800 };
+  return quick ? { warmUpMs: 1_000, rounds: 3, ms: 400 } : { warmUpMs: 10_000, rounds: 5, ms: 800 };
 }
 
 let isEtcdInstalled: boolean | undefined;
