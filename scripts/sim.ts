@@ -3,6 +3,7 @@ const simulations: Readonly<Record<string, string>> = {
   data: "../packages/mosaik/test/model/main.ts",
   groups: "../packages/groups/test/sim/main.ts",
   queue: "../packages/jobs/test/simulation/main.ts",
+  quota: "../packages/mosaik/test/quota/main.ts",
   streams: "../packages/store/test/model/main.ts",
   verdict: "../packages/cli/test/plant/main.ts",
 };

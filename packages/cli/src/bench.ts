@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto";
 import { discovery } from "@mosaik/discovery";
 import { createGroupKey, defineMachine, type Groups, groups, lanTimings } from "@mosaik/groups";
 import { memoryStorage } from "@mosaik/groups/memory";
-import { type Codec, rawCodec, superjsonCodec } from "@mosaik/primitives";
+import { type Codec, formatBytes, rawCodec, superjsonCodec } from "@mosaik/primitives";
 import { msgpackCodec } from "@mosaik/primitives/msgpack";
 import { type Consumer, defineStream, type Producer } from "@mosaik/streams";
 import { composeNode, diagnostics } from "@mosaik/transport";
@@ -17,7 +17,7 @@ import {
   withCustomNode,
   withNode,
 } from "./network/join.ts";
-import { formatBytes, formatDuration, notice, Printer } from "./output/printer.ts";
+import { formatDuration, notice, Printer } from "./output/printer.ts";
 import { pause } from "./output/repeat.ts";
 import { type StreamNode, startStreamNode } from "./streams/definition.ts";
 

@@ -69,6 +69,11 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
       "A stored value, or the answer to a call that has run, does not match this node's schema.",
     hint: "use the same definition on all nodes, and a new `version` for each change",
   },
+  QUOTA_EXCEEDED: {
+    meaning:
+      "The key space has reached its quota, or a collection its limit, so nothing was written.",
+    hint: "find the large collections with mosaik collections ls and delete data, or restart the data nodes with a higher --quota",
+  },
   TOO_LARGE: {
     meaning: "A value exceeds a size limit, so it was not sent.",
     hint: "split it into smaller parts, or send a reference to the data",

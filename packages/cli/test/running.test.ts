@@ -92,6 +92,8 @@ test("a node with a folder is a data node, which has the data after a restart", 
 test.each([
   ["--data disk", "--data disk needs a folder"],
   ["--founders 3", "--founders has no effect on a node that keeps no shared data"],
+  ["--quota 1G", "--quota has no effect on a node that keeps no shared data"],
+  ["--data memory --quota 500", "--quota must be at least 64k"],
   ["--data memory --founders 0", "expected an integer of at least 1"],
 ])("node %s is refused", async (options, message) => {
   const { exitCode, err } = await invoke(["node", "--network", "field", ...options.split(" ")]);

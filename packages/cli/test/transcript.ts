@@ -7,10 +7,10 @@ import { emptyFolder, type Invoked, type InvokeOptions, invoke } from "./invoke.
 const times =
   "rttMs|uptimeMs|signedAt|clockAheadMs|at|atMs|tookMs|epoch|minMs|meanMs|maxMs|items|filtered|bytes|itemsPerSecond|term|commit|" +
   "commitsPerSecond|sequence|celsius|calls|callsPerSecond|commands|commandsPerSecond|bytesPerSecond|p50Ms|p99Ms|startedMs|convergedMs|exp|iat|expiresAt|" +
-  'token|now(?=":\\d{13})|nextAt|watches|leases';
+  'token|now(?=":\\d{13})|nextAt|watches|leases|usedBytes|limitBytes|capacityBytes';
 
 /** Numbers in table cells. */
-const cells = /(?<= {2})\d+( [kM]?B)?(?= {2}|$)/gm;
+const cells = /(?<= {2})(\d+% of )?\d+( [kMG]?B)?(?= {2}|$)/gm;
 
 /** A node with a stable name. */
 type Named = Pick<ClusterNode, "name" | "peer">;

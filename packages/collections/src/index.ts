@@ -16,7 +16,9 @@ export { defineMap, type MapHandle, type MapOptions, type SharedMap } from "./ma
 export type { MapChange, MapReplica, MapView } from "./map/replica.ts";
 export { defineOnce, type OnceHandle, type SharedOnce } from "./once/once.ts";
 export type {
+  CacheLimitOptions,
   IncrementOptions,
+  LimitOptions,
   RangeOptions,
   ScanOptions,
   SetOptions,

@@ -1,5 +1,6 @@
 import {
   type CollectionKey,
+  type CollectionLimit,
   checkCollectionName,
   type KeySelection,
   type Lifetime,
@@ -10,6 +11,7 @@ import {
   type Codec,
   checkDefineArguments,
   checkInteger,
+  checkOptions,
   checkSchemas,
   checkType,
   type OptionNames,
@@ -31,6 +33,57 @@ export interface ValueOptions<Value, Input = Value> {
 }
 
 export const valueOptions: OptionNames<ValueOptions<never>> = { schema: true, codec: true };
+
+/**
+ * The limit of one collection, within the quota of the whole key space. A write that would exceed it fails with
+ * `QUOTA_EXCEEDED`, and changes nothing.
+ *
+ * The data nodes store it with the collection, so it also holds for nodes whose definition has no `limit`. If
+ * definitions differ, the one that has opened or written last counts. `limit: {}` removes a stored limit.
+ */
+export interface LimitOptions {
+  /** The most entries. Default: no limit. */
+  readonly entries?: number | undefined;
+  /** The most bytes of encoded keys and values, as `node.data.list()` reports them. Default: no limit. */
+  readonly bytes?: number | undefined;
+}
+
+/** The limit of a map or a set, which can also make it a cache. */
+export interface CacheLimitOptions extends LimitOptions {
+  /**
+   * What a write does that would exceed the limit. Default: `"refuse"`.
+   *
+   * With `"evict"` it removes the entries that were **written longest ago**. This is not LRU: reads do not count,
+   * because they do not pass through the log. Watchers see a change of the kind `evicted`. In a full key space a cache
+   * also evicts its own entries to make room, and never those of another collection.
+   */
+  readonly whenFull?: "refuse" | "evict" | undefined;
+}
+
+const limitOptions: OptionNames<LimitOptions> = { entries: true, bytes: true };
+const cacheLimitOptions: OptionNames<CacheLimitOptions> = { ...limitOptions, whenFull: true };
+
+/** Checks the `limit` of a definition, and returns it as a part of its collection. @throws `TypeError` or `RangeError`. */
+export function readLimit(
+  name: string,
+  options: CacheLimitOptions | undefined,
+  { mayEvict }: { readonly mayEvict: boolean },
+): { readonly limit?: CollectionLimit } {
+  if (options === undefined) return {};
+  const owner = `the limit of "${name}"`;
+  const isObject = typeof options === "object" && options !== null;
+  checkType(owner, "an object such as { entries: 10_000 }", options, isObject);
+  checkOptions(owner, options, mayEvict ? cacheLimitOptions : limitOptions);
+  const { entries, bytes, whenFull = "refuse" } = options;
+  if (entries !== undefined) checkInteger(`entries in ${owner}`, entries, 1);
+  if (bytes !== undefined) checkInteger(`bytes in ${owner}`, bytes, 1);
+  const isPolicy = whenFull === "refuse" || whenFull === "evict";
+  checkType(`whenFull in ${owner}`, '"refuse" or "evict"', whenFull, isPolicy);
+  const evicts = whenFull === "evict";
+  if (evicts && (entries ?? bytes) === undefined)
+    throw new TypeError(`${owner} needs entries or bytes, or it would never evict anything`);
+  return { limit: { entries, bytes, evicts } };
+}
 
 /** Options of a write that can give an entry a TTL. */
 export interface TtlOptions extends WaitOptions {

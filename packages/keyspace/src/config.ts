@@ -88,8 +88,48 @@ export const lookAheadCallsMax = 1_000;
  * version. A watcher that is further behind gets a `resync`, and a transaction starts again.
  */
 export const changeLogBytesMax: number = 16 * MiB;
-/** The most expired or dropped entries that one command removes, so that mass expiry never stalls the log. */
-export const purgeEntriesMax = 256;
+/**
+ * Chores are the removal of expired, dropped and evicted entries. They are done in slices, so that they never stall the
+ * log. A unit of their work is one record, or this many bytes of records.
+ */
+export const choreUnitBytes: number = 2 * KiB;
+/** The units of chores that come before the writes of a client's frame, and that a tick of the leader does. */
+export const choreWorkPerFrame = 256;
+export const choreWorkPerTick = 2_048;
+/** The most units that one write spends on making room for itself. That is enough to replace a page of a cache. */
+export const choreWorkPerWrite = 4_096;
+/**
+ * The most expired entries that one operation steps over. If more are in its way, it waits until they are removed,
+ * instead of stalling the data node.
+ */
+export const expiredStepsMax = 4_096;
+/** How long a data node answers reads before it lets other work run, in milliseconds. */
+export const readSliceMs = 8;
+
+/** The capacity of a data node that is given none, in bytes. `createNode` derives one from the machine instead. */
+export const quotaBytesDefault: { readonly memory: number; readonly disk: number } = {
+  memory: 256 * MiB,
+  disk: 8_192 * MiB,
+};
+/** The smallest quota, in bytes. */
+export const quotaBytesMin: number = 64 * KiB;
+/**
+ * What each record counts against the quota beside its key and its value, in bytes. In memory an entry was measured to
+ * need about 340 bytes of heap for its objects and its place in the tree.
+ */
+export const recordOverheadBytes: { readonly memory: number; readonly disk: number } = {
+  memory: 352,
+  disk: 64,
+};
+/** The share of the quota from which data nodes warn. */
+export const quotaWarningShare = 0.8;
+/** The shares of the quota below which the warnings end. */
+export const quotaCalmShare = { "nearly-full": 0.75, full: 0.95 } as const;
+/** The size of each of the two reserves above the quota: a share of the quota, but at least this many bytes. */
+export const quotaReserveShare = 0.1;
+export const quotaReserveBytesMin: number = 256 * KiB;
+/** How often a queue whose jobs cannot start in a full key space looks for room again, in milliseconds. */
+export const reserveRetryMs = 1_000;
 /** A chunk of a snapshot is complete once it holds this many bytes. */
 export const snapshotChunkBytes: number = 128 * KiB;
 

@@ -1,7 +1,15 @@
 export type { Executor, KeyspaceClient, WaitOptions, Written } from "./client/client.ts";
 export type { Lease } from "./client/leases.ts";
 export type { ChangeListener, SubscribeOptions } from "./client/subscriptions.ts";
-export { pageBytesMax, pageEntriesMax, readBytesMax, ttlMsMax, writeBytesMax } from "./config.ts";
+export {
+  pageBytesMax,
+  pageEntriesMax,
+  quotaBytesDefault,
+  quotaBytesMin,
+  readBytesMax,
+  ttlMsMax,
+  writeBytesMax,
+} from "./config.ts";
 export type { ElectionOptions } from "./coordination/campaigns.ts";
 export type { Elections } from "./coordination/elect.ts";
 export type { Leadership, Lock, LockOptions, Locks } from "./coordination/lock.ts";
@@ -122,6 +130,7 @@ export type { Open } from "./open.ts";
 export {
   type Call,
   type CollectionInfo,
+  type CollectionLimit,
   type CollectionRef,
   call,
   type Operation,

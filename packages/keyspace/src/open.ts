@@ -40,7 +40,9 @@ export function openService(): ServiceFactory<Open, { data: Keyspace }> {
         checkCollectionDefinition("open()", definition);
         checkOptions("open()", options, waitOptions);
         // Most collections exist already, and a read spares the log an entry for each process that starts.
-        if (!(await client.run(call(definition, exists, null), options))) {
+        // A limit is written in any case, because it may have changed.
+        const hasLimit = definition.limit !== undefined;
+        if (hasLimit || !(await client.run(call(definition, exists, null), options))) {
           await client
             .run(call(definition, createCollection, null), options)
             .catch((error: unknown) => {

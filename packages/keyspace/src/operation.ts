@@ -16,7 +16,28 @@ export interface CollectionRef {
   readonly kind: string;
   /** The id of the codec of its values. Data nodes only compare it. */
   readonly codec: string;
+  /** The limit that a write stores with the collection. Without it, the collection keeps the limit that it has. */
+  readonly limit?: CollectionLimit | undefined;
 }
+
+/** The limit of one collection. With neither `entries` nor `bytes` it stands for no limit. */
+export interface CollectionLimit {
+  readonly entries?: number | undefined;
+  /** The most bytes of keys and values. */
+  readonly bytes?: number | undefined;
+  /** Whether the entries that were written longest ago make room for a write. Otherwise the write is refused. */
+  readonly evicts: boolean;
+}
+
+/**
+ * How far a write operation may grow the key space. Whatever its allowance is, it may keep the size or shrink it.
+ *
+ * - `quota`: up to the quota, and up to the limit of its collection.
+ * - `reserve`: into the reserve for jobs and schedules above the quota.
+ * - `locks`: into the reserve for leases and locks.
+ * - `always`: it is never refused. Its growth must be bounded by what is stored already.
+ */
+export type Allowance = "quota" | "reserve" | "locks" | "always";
 
 /** A collection of the key space. */
 export interface CollectionInfo extends CollectionRef {
@@ -54,6 +75,8 @@ export interface WriteContext extends ReadContext {
   readonly graceUntil: number;
   /** The peer id of the client. It is empty for the writes of the data nodes themselves. */
   readonly peer: string;
+  /** Whether the data has outgrown the quota and its reserve, so that nothing may start that would add to it. */
+  isReserveSpent(): boolean;
   /** A number that is higher than every version and token so far. */
   nextToken(): number;
   /** The table of another collection. */
@@ -98,6 +121,7 @@ export interface ReadOperation<Input, Output> extends OperationBase<Input> {
 /** An operation that every data node runs at the same position of the log. */
 export interface WriteOperation<Input, Output> extends OperationBase<Input> {
   readonly access: "write";
+  readonly allowance: Allowance;
   run(table: Table, input: Input, context: WriteContext, collection: CollectionRef): Output;
 }
 
@@ -127,8 +151,9 @@ export function defineWrite<Input, Output>(
   name: string,
   input: v.GenericSchema<unknown, Input>,
   run: WriteOperation<Input, Output>["run"],
+  allowance: Allowance = "quota",
 ): WriteOperation<Input, Output> {
-  return { name, access: "write", input, run };
+  return { name, access: "write", allowance, input, run };
 }
 
 /** One operation on one collection, with its input. */
@@ -175,6 +200,8 @@ export interface Kind {
   readonly operations: readonly AnyOperation[];
   /** Whether its collections belong to mosaik itself. Exactly those have names that begin with `mosaik/`. */
   readonly isInternal?: boolean;
+  /** Whether each entry stands alone, so that a limit may evict it. */
+  readonly mayEvict?: boolean;
   /**
    * Called in the write that removes an expired entry, so that expiry can serve as a timer. It is not called for an
    * expired entry that was replaced or deleted first.

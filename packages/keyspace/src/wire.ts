@@ -16,6 +16,7 @@ import { messageBytesMax, messageBytesTarget } from "./config.ts";
 import {
   bytesSchema,
   type Call,
+  type CollectionLimit,
   type CollectionRef,
   collectionSchema,
   counterSchema,
@@ -48,12 +49,18 @@ export function decodeData<Value = unknown>(bytes: Uint8Array): Value {
 
 /** Turns a call into plain data. */
 export function packCall({ collection, operation, input }: Call): unknown {
-  return [collection.name, collection.kind, collection.codec, operation.name, input];
+  const { name, kind, codec, limit } = collection;
+  const packed = [name, kind, codec, operation.name, input];
+  if (limit !== undefined && operation.access === "write")
+    packed.push([limit.entries ?? 0, limit.bytes ?? 0, limit.evicts]);
+  return packed;
 }
 
 /** Reads what {@link packCall} made. @throws `INVALID_VALUE` if it is malformed. */
 export function unpackCall(packed: unknown): NamedCall {
-  const [name, kind, codec, operation, input]: unknown[] = Array.isArray(packed) ? packed : [];
+  const [name, kind, codec, operation, input, limit]: unknown[] = Array.isArray(packed)
+    ? packed
+    : [];
   if (
     typeof name !== "string" ||
     typeof kind !== "string" ||
@@ -62,7 +69,14 @@ export function unpackCall(packed: unknown): NamedCall {
   ) {
     throw malformed();
   }
-  return { collection: { name, kind, codec }, operation, input };
+  if (limit === undefined) return { collection: { name, kind, codec }, operation, input };
+  return { collection: { name, kind, codec, limit: unpackLimit(limit) }, operation, input };
+}
+
+function unpackLimit(packed: unknown): CollectionLimit {
+  const [entries, bytes, evicts]: unknown[] = Array.isArray(packed) ? packed : [];
+  if (!isCounter(entries) || !isCounter(bytes) || typeof evicts !== "boolean") throw malformed();
+  return { ...(entries > 0 && { entries }), ...(bytes > 0 && { bytes }), evicts };
 }
 
 /** Encodes the calls of one atomic write. */
@@ -140,15 +154,18 @@ export function decodeOutcome(
   return ok({ numbers, outputs: outputs.map(([output]) => output) });
 }
 
+/** Why an entry was removed. */
+export type Removal = "deleted" | "expired" | "evicted";
+
 /** A change of a collection, as a watch receives it. */
 export type Change =
   | { readonly kind: "put"; readonly version: number; readonly key: Key; readonly entry: Entry }
-  | { readonly kind: "deleted" | "expired"; readonly version: number; readonly key: Key }
+  | { readonly kind: Removal; readonly version: number; readonly key: Key }
   | { readonly kind: "cleared"; readonly version: number };
 
 type PackedChange =
   | [kind: "put", version: number, key: Key, value: Uint8Array, expiresAt: number]
-  | [kind: "deleted" | "expired", version: number, key: Key]
+  | [kind: Removal, version: number, key: Key]
   | [kind: "cleared", version: number];
 
 /** Encodes changes for a `changes` message. */

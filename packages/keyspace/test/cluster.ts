@@ -60,11 +60,15 @@ export class Cluster extends SimulatedNetwork {
   }
 
   /** Starts a data node again that was killed or closed, with its identity and its storage. */
-  restart({ peer }: Server, init: NodeInit = {}): Promise<Server> {
+  restart(
+    { peer }: Server,
+    init: NodeInit = {},
+    changes: Partial<DataNodeOptions> = {},
+  ): Promise<Server> {
     const disk = this.#disks.get(peer);
     if (disk === undefined) throw new Error("no such data node");
     this.#diskOf.get(disk.options.storage)?.kill(); // frees the lock that a killed process held
-    return this.dataNode(disk.options, { ...init, secretKey: disk.secretKey });
+    return this.dataNode({ ...disk.options, ...changes }, { ...init, secretKey: disk.secretKey });
   }
 
   #newStorage(): LogStorage {

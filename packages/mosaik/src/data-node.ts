@@ -1,7 +1,7 @@
 import type { Discovery } from "@mosaik/discovery";
 import type { Groups, GroupTimings, GroupTuning } from "@mosaik/groups";
 import { memoryStorage } from "@mosaik/groups/memory";
-import { type DataNode, type DataNodeOptions, dataNode } from "@mosaik/keyspace";
+import { type DataNode, type DataNodeOptions, dataNode, quotaBytesMin } from "@mosaik/keyspace";
 import {
   checkInteger,
   checkOptions,
@@ -13,6 +13,7 @@ import {
 import type { ServiceContext, ServiceFactory } from "@mosaik/transport";
 import { checkSecrets } from "@mosaik/transport/advanced";
 import { usesMdns } from "@mosaik/transport/libp2p";
+import { diskQuotaBytes, memoryQuotaBytes } from "./default-quota.ts";
 import type { NodeOptions } from "./node.ts";
 
 /** The options of `createNode` that make a node a data node. */
@@ -39,6 +40,17 @@ export interface DataOptions {
    * on this machine runs it or has left it in its folder. In that case the node joins as a spare.
    */
   readonly founders?: number | readonly string[] | undefined;
+  /**
+   * How much shared data this data node can hold, in bytes. **The smallest value among the data nodes is the quota of
+   * the key space**, because each of them holds all the data. So to raise the quota, restart them one by one.
+   *
+   * Each entry counts with its key, its value and an overhead: 352 bytes in memory, and 64 on disk. From 80 % the data
+   * nodes warn. At the quota, writes that grow the data fail with `QUOTA_EXCEEDED`, while reads, deletes, expiry, locks,
+   * elections, schedules and jobs go on.
+   *
+   * Default on disk: 8 GiB, or a quarter of a smaller disk. Default in memory: about a quarter of the heap limit.
+   */
+  readonly quotaBytes?: number | undefined;
 }
 
 /** `tuning.data` of `createNode`: the timings of a new key space, and the limits of its group. */
@@ -77,9 +89,9 @@ const foundersDefault = 3;
 /** How long a starting data node tries to reach the others on its machine, in milliseconds. */
 const neighbourWaitMs = 5_000;
 
-/** @throws `TypeError` or `RangeError` if `data`, `founders` or `tuning.data` is not valid. */
+/** @throws `TypeError` or `RangeError` if `data`, `founders`, `quotaBytes` or `tuning.data` is not valid. */
 export function checkDataOptions(options: NodeOptions): void {
-  const { data, founders, tuning } = options;
+  const { data, founders, quotaBytes, tuning } = options;
   if (data !== undefined && data !== false && data !== "memory") {
     const got = typeof data === "string" ? `"${data}"` : String(data);
     throw new TypeError(
@@ -87,15 +99,17 @@ export function checkDataOptions(options: NodeOptions): void {
     );
   }
   checkOptions("tuning.data", tuning?.data, tuningNames);
-  if (founders === undefined) return;
-  if (!isDataNode(options)) {
+  if ((founders ?? quotaBytes) !== undefined && !isDataNode(options)) {
+    const name = founders === undefined ? "quotaBytes" : "founders";
     throw new TypeError(
-      '"founders" has no effect on a node that keeps no data: leave it out, or make this a data node with ' +
+      `"${name}" has no effect on a node that keeps no data: leave it out, or make this a data node with ` +
         (data === false
           ? 'data: "memory", or with dir and without data: false'
           : 'dir or data: "memory"'),
     );
   }
+  if (quotaBytes !== undefined) checkInteger("quotaBytes", quotaBytes, quotaBytesMin);
+  if (founders === undefined) return;
   if (typeof founders === "number") return checkInteger("founders", founders, 1);
   const isList = Array.isArray(founders) && founders.every((tag) => typeof tag === "string");
   checkType("founders", "a number or a list of tags", founders, isList);
@@ -110,9 +124,14 @@ function isDataNode({ data, dir }: NodeOptions): boolean {
   return data === "memory" || (data === undefined && dir !== undefined);
 }
 
-/** The factory of `node.dataNode`, or `undefined` for a client. */
+/**
+ * The factory of `node.dataNode`, or `undefined` for a client.
+ *
+ * @param diskBytes - the size of the disk of `dir`.
+ */
 export function dataNodeOf(
   options: NodeOptions,
+  diskBytes: number | undefined,
 ): ServiceFactory<DataNode, Dependencies> | undefined {
   if (!isDataNode(options)) return undefined;
   const { founders, seeds = [], tuning, ...others } = options;
@@ -121,6 +140,8 @@ export function dataNodeOf(
     dataNode({
       ...start,
       storage: isInMemory ? memoryStorage() : undefined,
+      quotaBytes:
+        options.quotaBytes ?? (isInMemory ? memoryQuotaBytes() : diskQuotaBytes(diskBytes)),
       timings: tuning?.data?.timings,
       tuning: tuning?.data?.group,
     });

@@ -145,17 +145,18 @@ export async function createNode(options: AllOptions): Promise<NodeHandle> {
     tuning,
     data: _data,
     founders: _founders,
+    quotaBytes: _quotaBytes,
     ...rest
   } = options;
   const { listen, announce, origins, mdns, relay, viaRelays, webrtc, ...common } = rest;
   const transport = transportOf(options);
-  const dataNode = dataNodeOf(options);
   const log = options.log ?? libp2pLog();
   const dhtSecret = seeds === "dht" ? secretForDht(options) : undefined;
   const data = dir === undefined ? undefined : await openFolder(dir, options.secretKey);
   let rendezvous: { close(): Promise<void> } | undefined;
   let node: NodeHandle | undefined;
   try {
+    const dataNode = dataNodeOf(options, data?.diskBytes);
     node = await composeNode({
       ...common,
       ...(seeds !== undefined && seeds !== "dht" && { seeds }),
@@ -198,6 +199,7 @@ const optionNames: OptionNames<AllOptions> = {
   dir: true,
   data: true,
   founders: true,
+  quotaBytes: true,
   tags: true,
   ...libp2pNames,
   admit: true,

@@ -67,6 +67,8 @@ export interface DataFolder extends StoredIdentity {
   readonly streams: BlockStorage;
   /** For `views({ storage })`. */
   readonly views: CheckpointStorage;
+  /** The size of its disk in bytes, if the file system tells it. The default quota of a data node follows from it. */
+  readonly diskBytes: number | undefined;
 }
 
 /** Creates the factories of the standard services, with the storages of the node's folder if it has one. */

@@ -74,3 +74,11 @@ export function equalBytes(left: Uint8Array, right: Uint8Array): boolean {
   }
   return difference === 0;
 }
+
+/** Formats a number of bytes in a decimal unit, such as `512 B`, `48 kB`, `8590 MB` or `25 GB`. */
+export function formatBytes(count: number): string {
+  if (count < 10_000) return `${Math.round(count)} B`;
+  if (count < 10_000_000) return `${Math.round(count / 1_000)} kB`;
+  if (count < 10_000_000_000) return `${Math.round(count / 1_000_000)} MB`;
+  return `${Math.round(count / 1_000_000_000)} GB`;
+}

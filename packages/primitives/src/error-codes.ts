@@ -77,6 +77,11 @@ export type ErrorCode =
   | "UNREADABLE_VALUE"
   /** A value exceeds a size limit, so it was not sent. Split it, or send a reference to it. */
   | "TOO_LARGE"
+  /**
+   * The write would have grown the key space beyond its quota, or a collection beyond its limit, so
+   * nothing was written. Delete data, or raise the quota or the limit.
+   */
+  | "QUOTA_EXCEEDED"
   /** The thing that was named does not exist, or no longer does. Check the name or the id. */
   | "NOT_FOUND"
   /**
@@ -157,6 +162,7 @@ interface Details {
     | "unencodable"
     | "too-deep"
     | "forbidden-key";
+  QUOTA_EXCEEDED: "key-space" | "collection-limit";
   NOT_ALLOWED: "not-admitted" | "diagnostics-key" | "zone-key";
   WRONG_NETWORK: "different-network" | "wrong-secret";
   VERIFICATION_FAILED:

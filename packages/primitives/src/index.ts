@@ -8,6 +8,7 @@ export {
   encodeHex,
   encodeUtf8,
   equalBytes,
+  formatBytes,
 } from "./bytes.ts";
 export { abortable, Cleanup, isPromise, onAbort } from "./cleanup.ts";
 export { type Clock, ClockSteps, every, type Timer } from "./clock.ts";

@@ -45,7 +45,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/operations/src/connectivity.ts": ["@mosaik/primitives"],
   "packages/operations/src/health/": [],
   // These two use the names by which the key space appears in the catalog and among the groups.
-  "packages/operations/src/health/data-health.ts": ["@mosaik/keyspace"],
+  "packages/operations/src/health/data-health.ts": ["@mosaik/keyspace", "@mosaik/primitives"],
   "packages/operations/src/health/group-health.ts": ["@mosaik/keyspace"],
   "packages/store/src/frames.ts": ["@mosaik/streams/advanced", "@mosaik/transport/advanced"],
   "packages/store/src/history/retained-blocks.ts": ["@mosaik/primitives"],

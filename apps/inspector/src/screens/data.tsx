@@ -89,6 +89,17 @@ const dataNodeColumns: readonly Column<DataNode>[] = [
   },
   textColumn("storage", "Storage", ({ durable }) => (durable ? "disk" : "memory only")),
   countColumn("bytes", "Size", ({ bytes }) => bytes, formatBytes),
+  {
+    name: "quota",
+    title: "Quota",
+    by: ({ quota }) => quota?.usedBytes ?? -1,
+    cell: ({ quota }) => {
+      if (quota === undefined) return "";
+      const { usedBytes, limitBytes, level } = quota;
+      const text = `${Math.floor((100 * usedBytes) / limitBytes)} % of ${formatBytes(limitBytes)}`;
+      return level === "ok" ? text : <strong class="bad">{text}</strong>;
+    },
+  },
   countColumn("clients", "Clients", ({ clients }) => clients),
   countColumn("watches", "Watches", ({ watches }) => watches),
 ];

@@ -1,4 +1,5 @@
 import { type CollectionReport, CollectionsSection } from "@mosaik/keyspace";
+import { formatBytes } from "@mosaik/primitives";
 import type { DiagnosticsClient } from "@mosaik/transport/advanced";
 import type { ListFlags } from "../config/options.ts";
 import { openToRead } from "../data/data-nodes.ts";
@@ -6,7 +7,7 @@ import { pagesOf } from "../data/paced.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 import { type CliNode, type NodeSession, withNode } from "../network/join.ts";
-import { type Column, formatBytes, Printer } from "../output/printer.ts";
+import { type Column, Printer } from "../output/printer.ts";
 import { repeat } from "../output/repeat.ts";
 
 /** All collections and job queues of a data node, sorted by name. */
@@ -66,10 +67,18 @@ export async function printCollections(
   );
 }
 
+function limitOf({ limit }: CollectionReport): string {
+  if (limit === undefined) return "";
+  const { entries, bytes, evicts } = limit;
+  const parts = [entries && `${entries} entries`, bytes && formatBytes(bytes), evicts && "evicts"];
+  return parts.filter(Boolean).join(", ");
+}
+
 const columns: readonly Column<CollectionReport>[] = [
   { title: "NAME", of: ({ name }) => name, style: () => "cyan" },
   { title: "KIND", of: ({ kind }) => kind },
   { title: "CODEC", of: ({ codec }) => codec },
   { title: "ENTRIES", of: ({ size }) => String(size), align: "right" },
   { title: "SIZE", of: ({ bytes }) => formatBytes(bytes), align: "right" },
+  { title: "LIMIT", of: limitOf },
 ];

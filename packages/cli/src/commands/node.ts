@@ -18,6 +18,11 @@ export function nodeCommand(environment: Environment) {
       "data nodes that start the key space together, such as 3 or db-1,db-2,db-3 (default: 3, or 1 without a secret and seeds)",
       parseFounders,
     )
+    .option(
+      "--quota <size>",
+      "how much shared data it can hold, such as 20G; the smallest among the data nodes counts (default: 8G or a quarter of the disk; in memory a quarter of the heap)",
+      parseSize,
+    )
     .option("--relay", "also relay for nodes that cannot accept connections")
     .action(async (options) => {
       const { runNode } = await import("../node/run-node.ts");

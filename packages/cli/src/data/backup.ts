@@ -1,5 +1,6 @@
 import { resolve } from "node:path";
 import { keyspaceMachineName } from "@mosaik/keyspace";
+import { formatBytes } from "@mosaik/primitives";
 import type { ActFlags, InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
@@ -7,7 +8,7 @@ import { type RestoreFlags, recoverGroup, restoreSnapshot, verifyFile } from "..
 import { saveSnapshot } from "../groups/snapshot.ts";
 import { withNode } from "../network/join.ts";
 import { peerLabel } from "../output/peer-label.ts";
-import { formatBytes, notice, Printer } from "../output/printer.ts";
+import { notice, Printer } from "../output/printer.ts";
 import { readKeyspaceGroup } from "./status.ts";
 
 /** Writes the whole key space, as it is at one moment, to a new file. Clients keep writing meanwhile. */

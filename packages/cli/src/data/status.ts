@@ -1,5 +1,6 @@
 import type { DataNodeReport } from "@mosaik/keyspace";
 import { formatMargin } from "@mosaik/operations";
+import { formatBytes } from "@mosaik/primitives";
 import type { InspectFlags, ListFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
@@ -7,7 +8,7 @@ import { findGroup, type GroupView, readGroupViews } from "../groups/views.ts";
 import { type CliNode, type NodeSession, withNode } from "../network/join.ts";
 import { readDisappeared } from "../network/names.ts";
 import { peerLabel } from "../output/peer-label.ts";
-import { type Column, formatBytes, formatCount, notice, Printer } from "../output/printer.ts";
+import { type Column, formatCount, notice, Printer } from "../output/printer.ts";
 import { repeat } from "../output/repeat.ts";
 import { readDataNodes } from "./data-nodes.ts";
 
@@ -37,6 +38,8 @@ export async function dataStatus(
       const isServed = reports.some(([, { problem }]) => problem === undefined);
       const problem = isServed ? undefined : reports[0][1].problem;
       const titles = group.problems.map(({ title }) => title);
+      const level = reports[0][1].quota?.level ?? "ok";
+      if (level !== "ok") titles.push(`the key space is ${level.replace("-", " ")}`);
       const text = [formatMargin(group.health), ...(problem ? [problem] : titles)].join("; ");
       if (options.check && (!isServed || titles.length > 0)) throw new CliError("UNHEALTHY", text);
       notice(environment, options, text);
@@ -96,6 +99,16 @@ const columns: readonly Column<DataNodeRow>[] = [
   {
     title: "SIZE",
     of: ({ bytes }) => (bytes === undefined ? "" : formatBytes(bytes)),
+    align: "right",
+  },
+  {
+    title: "QUOTA",
+    of: ({ quota }) =>
+      quota === undefined
+        ? ""
+        : `${Math.floor((100 * quota.usedBytes) / quota.limitBytes)}% of ${formatBytes(quota.limitBytes)}`,
+    style: ({ quota }) =>
+      quota && quota.level !== "ok" ? (quota.level === "full" ? "red" : "yellow") : undefined,
     align: "right",
   },
   countColumn("clients"),

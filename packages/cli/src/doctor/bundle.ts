@@ -3,7 +3,7 @@ import { arch, platform, release } from "node:os";
 import { resolve } from "node:path";
 import { gzipSync } from "node:zlib";
 import { readReport } from "@mosaik/operations";
-import { isMosaikError } from "@mosaik/primitives";
+import { formatBytes, isMosaikError } from "@mosaik/primitives";
 import {
   type DiagnosticEvent,
   type DiagnosticsClient,
@@ -17,7 +17,7 @@ import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 import { inspectablePeers, inspectNodes, readKeyOf } from "../network/inspect.ts";
 import { withNode } from "../network/join.ts";
-import { formatBytes, Printer } from "../output/printer.ts";
+import { Printer } from "../output/printer.ts";
 import { redacted } from "../terminal/stderr-log.ts";
 import { version } from "../version.ts";
 

@@ -1,6 +1,7 @@
 import { resolve } from "node:path";
 import { downloadSnapshot, JoinInstanceAction } from "@mosaik/groups";
 import type { GroupId, PeerId } from "@mosaik/primitives";
+import { formatBytes } from "@mosaik/primitives";
 import type { DiagnosticsClient } from "@mosaik/transport/advanced";
 import { type ActFlags, requireOption } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
@@ -9,7 +10,7 @@ import { inspectToWrite } from "../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../network/join.ts";
 import { confirm } from "../output/confirm.ts";
 import { peerLabel } from "../output/peer-label.ts";
-import { formatBytes, notice, Printer } from "../output/printer.ts";
+import { notice, Printer } from "../output/printer.ts";
 import { pause } from "../output/repeat.ts";
 import { keeperOf, saveFile } from "./snapshot.ts";
 import {

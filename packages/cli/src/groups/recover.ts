@@ -9,7 +9,7 @@ import {
   uploadSnapshot,
   verifySnapshot,
 } from "@mosaik/groups";
-import { type GroupId, isMosaikError, type PeerId } from "@mosaik/primitives";
+import { formatBytes, type GroupId, isMosaikError, type PeerId } from "@mosaik/primitives";
 import type { DiagnosticsClient } from "@mosaik/transport/advanced";
 import type { ActFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
@@ -18,7 +18,7 @@ import { inspectToWrite } from "../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../network/join.ts";
 import { confirm } from "../output/confirm.ts";
 import { peerLabel } from "../output/peer-label.ts";
-import { formatBytes, notice, Printer } from "../output/printer.ts";
+import { notice, Printer } from "../output/printer.ts";
 import { pause } from "../output/repeat.ts";
 import { saveFile } from "./snapshot.ts";
 import { findGroup, type GroupView, instancesOf, readGroupViews } from "./views.ts";

@@ -1,6 +1,7 @@
 import { type GroupLogEntry, GroupLogSection, type GroupMembership } from "@mosaik/groups";
 import { formatMargin } from "@mosaik/operations";
 import type { PeerId } from "@mosaik/primitives";
+import { formatBytes } from "@mosaik/primitives";
 import type { InspectFlags, ListFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
@@ -8,7 +9,7 @@ import { inspectToRead } from "../network/inspect.ts";
 import { withNode } from "../network/join.ts";
 import { readDisappeared } from "../network/names.ts";
 import { peerLabel, writerLabel } from "../output/peer-label.ts";
-import { type Column, formatBytes, notice, Printer, shortenId } from "../output/printer.ts";
+import { type Column, notice, Printer, shortenId } from "../output/printer.ts";
 import { repeat } from "../output/repeat.ts";
 import { marginStyle } from "../terminal/overview.ts";
 import { findGroup, type GroupView, observersOf, readGroupViews } from "./views.ts";

@@ -3,6 +3,7 @@ import { open, rename, rm } from "node:fs/promises";
 import { resolve } from "node:path";
 import { downloadSnapshot, type SnapshotHead } from "@mosaik/groups";
 import type { GroupId, PeerId } from "@mosaik/primitives";
+import { formatBytes } from "@mosaik/primitives";
 import type { InspectFlags } from "../config/options.ts";
 import { requireOption } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
@@ -10,7 +11,7 @@ import { CliError } from "../errors.ts";
 import { inspectToRead } from "../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../network/join.ts";
 import { peerLabel } from "../output/peer-label.ts";
-import { formatBytes, Printer, shortenId } from "../output/printer.ts";
+import { Printer, shortenId } from "../output/printer.ts";
 import { whenAborted } from "../output/repeat.ts";
 import { findGroup, type GroupInstance, type GroupView, readGroupViews } from "./views.ts";
 

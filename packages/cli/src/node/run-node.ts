@@ -1,5 +1,6 @@
 import { resolve } from "node:path";
 import { jwtTickets } from "@mosaik/discovery/tickets";
+import { quotaBytesMin } from "@mosaik/keyspace";
 import { serveHealth, serveMetrics } from "@mosaik/operations";
 import type { Libp2pTransportOptions } from "@mosaik/transport/libp2p";
 import { createNode } from "mosaik";
@@ -18,6 +19,7 @@ type RunFlags = NodeFlags & {
   readonly relay: Relay;
   readonly data?: "disk" | "memory" | "none" | undefined;
   readonly founders?: number | readonly string[] | undefined;
+  readonly quota?: number | undefined;
 };
 
 /** Options of `relay`. */
@@ -72,14 +74,24 @@ export async function runNode(
 }
 
 /** Where the node keeps the shared data. @throws `USAGE` if the options contradict each other. */
-function placeOfData({ dir, data, founders }: RunFlags): NonNullable<RunFlags["data"]> {
+function placeOfData({ dir, data, founders, quota }: RunFlags): NonNullable<RunFlags["data"]> {
   const place = data ?? (dir === undefined ? "none" : "disk");
   if (place === "disk" && dir === undefined)
     throw new CliError("USAGE", "--data disk needs a folder", { hint: "add --dir FOLDER" });
-  if (place === "none" && founders !== undefined) {
-    throw new CliError("USAGE", "--founders has no effect on a node that keeps no shared data", {
-      hint: "add --dir FOLDER or --data memory, or leave --founders out",
+  if (place === "none" && (founders ?? quota) !== undefined) {
+    const flag = founders === undefined ? "--quota" : "--founders";
+    throw new CliError("USAGE", `${flag} has no effect on a node that keeps no shared data`, {
+      hint: `add --dir FOLDER or --data memory, or leave ${flag} out`,
     });
+  }
+  if (quota !== undefined && quota < quotaBytesMin) {
+    throw new CliError(
+      "USAGE",
+      `--quota must be at least ${quotaBytesMin / 1_024}k, got ${quota} bytes`,
+      {
+        hint: "add a unit, as in --quota 500M",
+      },
+    );
   }
   return place;
 }
@@ -112,6 +124,7 @@ async function startNode(
     ...(dir !== undefined && { dir: resolve(environment.cwd, dir) }),
     ...(data !== "disk" && { data: data === "memory" ? data : false }),
     ...(founders !== undefined && { founders }),
+    quotaBytes: options.quota,
     ...(options.admit !== undefined && {
       admit: jwtTickets({ issuer: options.admit, class: "join" }),
     }),

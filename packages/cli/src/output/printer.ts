@@ -18,13 +18,6 @@ export function formatDuration(ms: number | undefined): string {
   return `${Math.round(ms / 86_400_000)} d`;
 }
 
-/** Formats a number of bytes in a suitable unit. */
-export function formatBytes(count: number): string {
-  if (count < 10_000) return `${Math.round(count)} B`;
-  if (count < 10_000_000) return `${Math.round(count / 1_000)} kB`;
-  return `${Math.round(count / 1_000_000)} MB`;
-}
-
 /** Formats a count that may be unknown. */
 export function formatCount(count: number | undefined): string {
   return count === undefined ? "-" : String(count);

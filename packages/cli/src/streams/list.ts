@@ -1,4 +1,4 @@
-import { type PeerId, streamId } from "@mosaik/primitives";
+import { formatBytes, type PeerId, streamId } from "@mosaik/primitives";
 import { type ConsumedStream, type ProducedStream, StreamsSection } from "@mosaik/streams";
 import type { InspectFlags, ListFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
@@ -6,14 +6,7 @@ import { CliError } from "../errors.ts";
 import { inspectablePeers, inspectNodes, readKeyOf } from "../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../network/join.ts";
 import { peerLabel } from "../output/peer-label.ts";
-import {
-  type Column,
-  formatBytes,
-  formatDuration,
-  notice,
-  Printer,
-  shortenId,
-} from "../output/printer.ts";
+import { type Column, formatDuration, notice, Printer, shortenId } from "../output/printer.ts";
 import { pause, repeat } from "../output/repeat.ts";
 
 /** The streams of the nodes that allow inspection. */

@@ -1,11 +1,6 @@
 import { formatMargin } from "@mosaik/operations";
-import {
-  type Column,
-  formatBytes,
-  formatCount,
-  formatDuration,
-  layOut,
-} from "../output/printer.ts";
+import { formatBytes } from "@mosaik/primitives";
+import { type Column, formatCount, formatDuration, layOut } from "../output/printer.ts";
 import type { StreamRow } from "../streams/list.ts";
 import { marginStyle, overviewLines, stateStyles } from "../terminal/overview.ts";
 import type { Line, Span } from "../terminal/text.ts";

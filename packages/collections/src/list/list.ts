@@ -31,7 +31,9 @@ import {
 import {
   arrayFrom,
   checkDefinitionOptions,
+  type LimitOptions,
   lifetimeOf,
+  readLimit,
   type SetOptions,
   setOptions,
   type TtlOptions,
@@ -78,11 +80,15 @@ interface ListParts<Value> {
  */
 export function defineList<Value, Input = Value>(
   name: string,
-  options: ValueOptions<Value, Input>,
+  options: ValueOptions<Value, Input> & {
+    /** A limit of its own. Default: only the quota of the key space. */
+    readonly limit?: LimitOptions | undefined;
+  },
 ): CollectionDefinition<SharedList<Value, Input>, ListHandle<Value, Input>> {
-  checkDefinitionOptions("defineList", name, options, valueOptions);
+  checkDefinitionOptions("defineList", name, options, { ...valueOptions, limit: true });
   const values = new Values<Value>(name, options.schema, options.codec);
-  const collection = { name, kind: "list", codec: values.codecId };
+  const limit = readLimit(name, options.limit, { mayEvict: false });
+  const collection = { name, kind: "list", codec: values.codecId, ...limit };
   const parts = { collection, values, tracking: trackList(new FrozenValues(values)) };
   return {
     ...collection,

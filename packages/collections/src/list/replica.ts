@@ -106,7 +106,8 @@ export function trackList<Value>(
     event: (change: Change) => {
       if (change.kind === "cleared") return { kind: "cleared" };
       const position = positionOf(change.key);
-      if (change.kind !== "put") return { kind: change.kind, position };
+      if (change.kind !== "put")
+        return { kind: change.kind === "expired" ? "expired" : "deleted", position };
       return { kind: "set", position, value: values.read(change.entry) };
     },
   };

@@ -40,10 +40,12 @@ import {
 } from "../local/watch.ts";
 import {
   arrayFrom,
+  type CacheLimitOptions,
   checkDefinitionOptions,
   type IncrementOptions,
   lifetimeOf,
   limitOf,
+  readLimit,
   type ScanOptions,
   type SetOptions,
   scanOptions,
@@ -64,9 +66,18 @@ export interface MapOptions<K, Value, Input = Value> extends ValueOptions<Value,
    * does, but not convert them. Default: any string.
    */
   readonly key?: Schema<K> | undefined;
+  /**
+   * A limit of its own, such as `{ bytes: 100e6 }`, or `{ entries: 10_000, whenFull: "evict" }` for a cache. Default:
+   * only the quota of the key space.
+   */
+  readonly limit?: CacheLimitOptions | undefined;
 }
 
-const mapOptions: OptionNames<MapOptions<never, never>> = { ...valueOptions, key: true };
+const mapOptions: OptionNames<MapOptions<never, never>> = {
+  ...valueOptions,
+  key: true,
+  limit: true,
+};
 
 /** What all handles of one definition share. */
 interface MapParts<K extends CollectionKey, Value> {
@@ -107,7 +118,8 @@ export function defineMap<K extends CollectionKey = string, Value = unknown, Inp
   const { schema } = options;
   const keys = new Keys(name, options.key);
   const values = new Values<Value>(name, schema, options.codec);
-  const collection = { name, kind: "map", codec: values.codecId };
+  const limit = readLimit(name, options.limit, { mayEvict: true });
+  const collection = { name, kind: "map", codec: values.codecId, ...limit };
   const tracking = trackMap(keys, new FrozenValues(values));
   const parts = { collection, schema, keys, values, tracking };
   return {
@@ -125,6 +137,7 @@ export function defineMap<K extends CollectionKey = string, Value = unknown, Inp
  *
  * - `INVALID_VALUE` or `TOO_LARGE`: a key or a value cannot be stored, and nothing has changed.
  * - `UNREADABLE_VALUE`: a stored entry does not fit the schemas of this node. `data.key` says which.
+ * - `QUOTA_EXCEEDED`: the key space or the map is full, and nothing has changed. Reads and deletes still work.
  * - `UNAVAILABLE` or `NO_QUORUM`: nothing has changed; try again later.
  * - `UNKNOWN_OUTCOME`: the write may have been applied, at most once.
  */

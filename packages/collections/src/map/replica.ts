@@ -9,7 +9,7 @@ import { limitOf, type RangeOptions, rangeOptions } from "../options.ts";
 /** A change of a map. Changing only the TTL of an entry counts as `set`. */
 export type MapChange<K, Value> =
   | { readonly kind: "set"; readonly key: K; readonly value: Value }
-  | { readonly kind: "deleted" | "expired"; readonly key: K }
+  | { readonly kind: "deleted" | "expired" | "evicted"; readonly key: K }
   | { readonly kind: "cleared" };
 
 /** The entries of a map at one version. */

@@ -72,7 +72,8 @@ import {
 } from "./replica.ts";
 
 /** Options of {@link definePriorityQueue}. */
-export interface PriorityQueueOptions<K, Value, Input = Value> extends MapOptions<K, Value, Input> {
+export interface PriorityQueueOptions<K, Value, Input = Value>
+  extends Omit<MapOptions<K, Value, Input>, "limit"> {
   /**
    * The most entries. A write that exceeds it evicts the entries with the lowest priority. It is not stored, so each
    * write applies the capacity of its own definition. Default: no limit.

@@ -138,7 +138,12 @@ export function trackPriorityQueue<K extends CollectionKey, Value>(
       if (change.kind === "cleared") return { kind: "cleared" };
       if (!change.key.startsWith(itemPrefix)) return undefined;
       const encoded = change.key.slice(itemPrefix.length);
-      if (change.kind !== "put") return { kind: change.kind, key: keys.decode(encoded) };
+      if (change.kind !== "put") {
+        return {
+          kind: change.kind === "expired" ? "expired" : "deleted",
+          key: keys.decode(encoded),
+        };
+      }
       return { kind: "set", ...read(encoded, change.entry) };
     },
   };

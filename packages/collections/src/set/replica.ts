@@ -7,7 +7,7 @@ import { limitOf, type RangeOptions, rangeOptions } from "../options.ts";
 
 /** A change of a set. Changing the TTL of a member counts as `added`. */
 export type SetChange<Value> =
-  | { readonly kind: "added" | "deleted" | "expired"; readonly value: Value }
+  | { readonly kind: "added" | "deleted" | "expired" | "evicted"; readonly value: Value }
   | { readonly kind: "cleared" };
 
 /** The members of a set at one version. */

@@ -21,9 +21,11 @@ import { followCollection } from "../local/replica.ts";
 import { type WatchEvent, type WatchOptions, watchChanges, watchOptions } from "../local/watch.ts";
 import {
   arrayFrom,
+  type CacheLimitOptions,
   checkDefinitionOptions,
   lifetimeOf,
   limitOf,
+  readLimit,
   type ScanOptions,
   scanOptions,
   type TtlOptions,
@@ -55,11 +57,16 @@ const noValue = new Uint8Array();
  */
 export function defineSet<Value extends CollectionKey>(
   name: string,
-  options: { readonly schema: Schema<Value> },
+  options: {
+    readonly schema: Schema<Value>;
+    /** A limit of its own, which can make it a cache. Default: only the quota of the key space. */
+    readonly limit?: CacheLimitOptions | undefined;
+  },
 ): CollectionDefinition<SharedSet<Value>, SetHandle<Value>> {
-  checkDefinitionOptions("defineSet", name, options, { schema: true });
+  checkDefinitionOptions("defineSet", name, options, { schema: true, limit: true });
   const members = new Keys(name, options.schema, "member");
-  const collection = { name, kind: "set", codec: "" };
+  const limit = readLimit(name, options.limit, { mayEvict: true });
+  const collection = { name, kind: "set", codec: "", ...limit };
   return {
     ...collection,
     createHandle: (client) => new SharedSet(client, collection, members),

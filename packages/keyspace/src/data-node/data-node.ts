@@ -13,6 +13,7 @@ import {
 import {
   type Codec,
   cborCodec,
+  checkInteger,
   checkOptions,
   digest,
   encodeId,
@@ -21,6 +22,7 @@ import {
   type OptionNames,
 } from "@mosaik/primitives";
 import type { Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
+import { quotaBytesDefault, quotaBytesMin } from "../config.ts";
 import { type ReportedNode, Reporter } from "../diagnostics/reporter.ts";
 import { builtInKinds } from "../kinds/index.ts";
 import type { LoggedChange } from "../state/change-log.ts";
@@ -33,6 +35,7 @@ import {
   type ReplacedState,
   type Stamp,
 } from "../state/machine.ts";
+import type { Capacity } from "../state/quota.ts";
 import { Registry } from "../state/registry.ts";
 import { version } from "../version.ts";
 import {
@@ -48,6 +51,7 @@ import { LeaderDuties } from "./leader-duties.ts";
 import { LeaseTimers } from "./lease-timers.ts";
 import type { KeyspaceGroup, KeyspaceMember } from "./member.ts";
 import { OtherKeyspaces } from "./other-keyspaces.ts";
+import { QuotaKeeper } from "./quota-keeper.ts";
 import { ScheduleTimers } from "./schedule-timers.ts";
 import { Watches } from "./watches.ts";
 
@@ -65,6 +69,11 @@ export interface DataNodeOptions {
   readonly remedy?: string | undefined;
   /** Where this data node keeps its log. Default: the storage of the node's groups. */
   readonly storage?: LogStorage | undefined;
+  /**
+   * How much data this node can hold, in bytes. The smallest value among the data nodes is the quota of the key space.
+   * Default: 256 MiB in memory, and 8 GiB on disk.
+   */
+  readonly quotaBytes?: number | undefined;
   /** The timings of a new key space. Default: a heartbeat every 250 ms, and an election after 1 to 1.5 s of silence. */
   readonly timings?: Partial<GroupTimings> | undefined;
   /** Limits for experts, such as how often snapshots are taken. */
@@ -75,6 +84,7 @@ const optionNames: OptionNames<DataNodeOptions> = {
   founders: true,
   remedy: true,
   storage: true,
+  quotaBytes: true,
   timings: true,
   tuning: true,
 };
@@ -121,6 +131,8 @@ export function dataNode(
   options: DataNodeOptions,
 ): ServiceFactory<DataNode, { discovery: Discovery; groups: Groups }> {
   checkOptions("dataNode()", options, optionNames);
+  if (options.quotaBytes !== undefined)
+    checkInteger("quotaBytes", options.quotaBytes, quotaBytesMin);
   return {
     package: { name: "@mosaik/keyspace", version },
     dependencies: ["discovery", "groups"],
@@ -157,6 +169,7 @@ export function dataNode(
         group,
         machine: current,
         isDurable: storage.durable,
+        quotaBytes: options.quotaBytes ?? quotaBytesDefault[storage.durable ? "disk" : "memory"],
         remedy,
       });
       return running;
@@ -193,6 +206,7 @@ interface RunningInit {
   readonly group: KeyspaceGroup;
   readonly machine: KeyspaceMachine;
   readonly isDurable: boolean;
+  readonly quotaBytes: number;
   readonly remedy: string | undefined;
 }
 
@@ -205,11 +219,13 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
   machine: KeyspaceMachine;
   watches: Watches;
   predecessor: ReplacedState = { version: 0, longestLeaseMs: 0 };
-  readonly #isDurable: boolean;
+  readonly capacity: Capacity;
+  readonly isDurable: boolean;
   readonly #remedy: string | undefined;
   readonly #others: OtherKeyspaces;
   readonly #duties: LeaderDuties;
   readonly #crashes: CrashedHolders;
+  readonly #quota: QuotaKeeper;
   readonly #links = new Set<ClientLink>();
   readonly #flush: OncePerTurn;
   readonly #resources: Disposable[];
@@ -219,11 +235,12 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
   #announced = "";
   #closing: Promise<void> | undefined;
 
-  constructor({ context, discovery, group, machine, isDurable, remedy }: RunningInit) {
+  constructor({ context, discovery, group, machine, isDurable, quotaBytes, remedy }: RunningInit) {
     this.context = context;
     this.group = group;
     this.machine = machine;
-    this.#isDurable = isDurable;
+    this.isDurable = isDurable;
+    this.capacity = { peer: context.peer, bytes: quotaBytes };
     this.#remedy = remedy;
     this.watches = new Watches(machine);
     this.leases = new LeaseTimers(context.clock);
@@ -231,6 +248,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     this.schedules = new ScheduleTimers(context.log);
     this.schedules.load(machine);
     this.#duties = new LeaderDuties(context, this);
+    this.#quota = new QuotaKeeper(context, this);
     this.#flush = new OncePerTurn(context.clock, () => this.#review());
     this.clock = new AgreedClock(context, () => this.#flush.schedule());
     const changed = (): void => this.#flush.schedule();
@@ -280,7 +298,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     return {
       problem: this.#problem(),
       leader: this.group.status.value.leader?.split("#")[0],
-      isDurable: this.#isDurable,
+      isDurable: this.isDurable,
       origin,
       epoch,
       version,
@@ -337,6 +355,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     }
     this.watches.flush();
     this.#duties.review();
+    this.#quota.review();
     const problem = this.#problem();
     if (problem === undefined) this.#others.serving();
     this.#crashes.setLeading(role === "leader" && problem === undefined);
@@ -360,6 +379,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
 
   #stopServing(): void {
     this.#duties.close();
+    this.#quota.close();
     this.clock.close();
     for (const resource of this.#resources.splice(0)) resource[Symbol.dispose]();
     for (const link of [...this.#links]) link.close();

@@ -1,6 +1,6 @@
 import { backoffMs, type Timer } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
-import { clockRoundMs, frameWritesMax, retryBackoff } from "../config.ts";
+import { clockRoundMs, frameWritesMax, recordOverheadBytes, retryBackoff } from "../config.ts";
 import { expireLease, leasesCollection } from "../kinds/leases.ts";
 import { call } from "../operation.ts";
 import type { Stamp } from "../state/machine.ts";
@@ -34,7 +34,7 @@ export class LeaderDuties {
     const { machine, leases, schedules, hasBegun } = this.#member;
     const nowMs = this.#context.clock.monotonic();
     const expiryMs =
-      hasBegun && !machine.store.hasGarbage ? machine.store.nextExpiry - stamp.now : 0;
+      hasBegun && !machine.store.hasChores ? machine.store.nextExpiry - stamp.now : 0;
     const waitMs = Math.min(expiryMs, leases.earliestMs - nowMs, schedules.waitMs(stamp.wallMs));
     // The agreed time may jump forward, so a distant expiry is looked at again after each round of the clocks.
     if (waitMs !== Number.POSITIVE_INFINITY)
@@ -88,6 +88,8 @@ export class LeaderDuties {
         instance,
         after: machine.head.epoch,
         predecessor,
+        capacity: this.#member.capacity,
+        overheadBytes: recordOverheadBytes[this.#member.isDurable ? "disk" : "memory"],
       });
       return;
     }
@@ -97,7 +99,7 @@ export class LeaderDuties {
       .map((lease) => encodeWrite([call(leasesCollection, expireLease, lease)]));
     const writes = [...scheduled.map(({ write }) => write), ...expiries];
     const isDue =
-      writes.length > 0 || machine.store.hasGarbage || machine.store.nextExpiry <= stamp.now;
+      writes.length > 0 || machine.store.hasChores || machine.store.nextExpiry <= stamp.now;
     if (!isDue) return;
     const outcomes = await group.execute({ kind: "tick", ...stamp, writes });
     if (typeof outcomes === "string") return; // only the frames of clients fail as a whole

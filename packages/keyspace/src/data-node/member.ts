@@ -5,6 +5,7 @@ import type {
   KeyspaceMachine,
   ReplacedState,
 } from "../state/machine.ts";
+import type { Capacity } from "../state/quota.ts";
 import type { AgreedClock } from "./agreed-clock.ts";
 import type { LeaseTimers } from "./lease-timers.ts";
 import type { ScheduleTimers } from "./schedule-timers.ts";
@@ -20,6 +21,9 @@ export interface KeyspaceMember {
   readonly clock: AgreedClock;
   readonly leases: LeaseTimers;
   readonly schedules: ScheduleTimers;
+  /** How much this data node can hold. */
+  readonly capacity: Capacity;
+  readonly isDurable: boolean;
   /** Whether the state has begun an epoch for the present instance of the group. */
   readonly hasBegun: boolean;
   /** What this data node knew of the machines that were replaced. */

@@ -36,13 +36,14 @@ export function describeCollections(
 }
 
 function reportOf(machine: KeyspaceMachine, collection: CollectionInfo): CollectionReport {
-  const { name, kind, codec, bytes } = collection;
+  const { name, kind, codec, bytes, limit } = collection;
+  const shared = { name, kind, codec, bytes, ...(limit && { limit }) };
   const table = machine.view(collection);
   if (kind !== "queue") {
     const size = layouts.get(kind)?.size(table) ?? table.count();
-    return { name, kind, codec, size, bytes };
+    return { ...shared, size };
   }
   const queue = readQueueStatus(table);
   const size = jobStates.reduce((sum, state) => sum + queue.counts[state], 0);
-  return { name, kind, codec, size, bytes, queue };
+  return { ...shared, size, queue };
 }

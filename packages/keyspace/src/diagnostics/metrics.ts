@@ -9,6 +9,12 @@ export const keyspaceMetrics = {
   collections: gauge("collections", "collections", "Collections and queues in the key space."),
   entries: gauge("entries", "entries", "Stored entries, including indexes, locks and schedules."),
   bytes: gauge("bytes", "bytes", "Size of all keys and values in the key space."),
+  quota: gauge("quota_bytes", "bytes", "The quota of the key space."),
+  quotaUsed: gauge(
+    "quota_used_bytes",
+    "bytes",
+    "What counts against the quota, with the overhead of each entry.",
+  ),
   leases: gauge("leases", "leases", "Leases of locks, elections, scheduled runs and workers."),
   clients: gauge("clients", "clients", "Clients that are linked to this data node."),
   watches: gauge("watches", "watches", "Watches and replicas that this data node serves."),

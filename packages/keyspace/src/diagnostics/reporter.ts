@@ -29,7 +29,7 @@ import {
 } from "./sections.ts";
 
 /** What the diagnostics need from their data node. */
-export interface ReportedNode extends Pick<KeyspaceMember, "group" | "machine"> {
+export interface ReportedNode extends Pick<KeyspaceMember, "group" | "machine" | "capacity"> {
   /** The number of clients that are linked to it, and of their watches. */
   readonly load: { readonly clients: number; readonly watches: number };
   status(): Omit<DataNodeStatus, "areWatchesCurrent">;
@@ -93,6 +93,8 @@ export class Reporter implements Disposable {
     const { role, members } = group.status.value;
     const isVoter = members.some(({ id, voting }) => id === group.me && voting);
     const [, entries, bytes] = machine.store.totals;
+    const { quota } = machine;
+    const [smallest] = machine.head.quota.capacities;
     return {
       group: group.id,
       role: role === "leader" ? "leader" : isVoter ? "voter" : "spare",
@@ -107,6 +109,16 @@ export class Reporter implements Disposable {
       entries,
       bytes,
       leases: machine.view(leasesCollection).count(),
+      ...(smallest && {
+        quota: {
+          usedBytes: quota.usedBytes,
+          limitBytes: smallest.bytes,
+          setBy: smallest.peer,
+          capacityBytes: this.#node.capacity.bytes,
+          level: quota.level,
+          areJobsHeld: quota.exceeds(1),
+        },
+      }),
     };
   }
 
@@ -115,6 +127,10 @@ export class Reporter implements Disposable {
     const report = this.#report();
     for (const name of ["collections", "entries", "bytes", "leases", "clients", "watches"] as const)
       meter.gauge(keyspaceMetrics[name]).set(report[name]);
+    if (report.quota !== undefined) {
+      meter.gauge(keyspaceMetrics.quotaUsed).set(report.quota.usedBytes);
+      meter.gauge(keyspaceMetrics.quota).set(report.quota.limitBytes);
+    }
 
     const { machine } = this.#node;
     const queues = applicationCollections(machine).filter(({ kind }) => kind === "queue");

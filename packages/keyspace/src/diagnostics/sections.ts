@@ -31,6 +31,22 @@ const dataNode = v.object({
   entries: count,
   bytes: count,
   leases: count,
+  /** Absent until the key space has started. */
+  quota: v.optional(
+    v.object({
+      /** What counts against the quota: keys, values, indexes, and the overhead of each record. */
+      usedBytes: count,
+      /** The quota, and the peer id of the data node that sets it by having the smallest capacity. */
+      limitBytes: count,
+      setBy: text,
+      /** The capacity of this data node: its `quotaBytes`. */
+      capacityBytes: count,
+      /** `nearly-full` from 80 % of the quota, and `full` from 99 %. */
+      level: v.picklist(["ok", "nearly-full", "full"]),
+      /** True if results have used up the reserve above the quota, so that no job starts. */
+      areJobsHeld: v.boolean(),
+    }),
+  ),
 });
 
 /** A data node as {@link DataNodeSection} reports it. */
@@ -48,6 +64,10 @@ const collection = v.object({
   size: count,
   /** The size of what is stored for it, including its indexes. */
   bytes: count,
+  /** Its own limit. `evicts` is true for a cache. */
+  limit: v.optional(
+    v.object({ entries: v.optional(count), bytes: v.optional(count), evicts: v.boolean() }),
+  ),
   /** Present for a job queue. */
   queue: v.optional(
     v.object({

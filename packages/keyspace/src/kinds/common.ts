@@ -74,11 +74,12 @@ export const exists: ReadOperation<null, boolean> = defineRead(
   (_table, _input, context, collection) => context.has(collection),
 );
 
-/** Enters a collection into the catalog, which fixes its kind and its codec. */
+/** Enters a collection into the catalog, which fixes its kind and its codec, and stores its limit. */
 export const createCollection: WriteOperation<null, void> = defineWrite(
   "create",
   v.null(),
   (_table, _input, context, collection) => context.create(collection),
+  "reserve",
 );
 
 /** Removes a collection with all its entries. */

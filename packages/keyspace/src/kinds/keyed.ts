@@ -137,6 +137,7 @@ export const expireEntry: WriteOperation<
     if (expiresAt !== entry.expiresAt) table.put(key, entry.value, expiresAt);
     return true;
   },
+  "always",
 );
 
 /** An expected value. A large one is named by its hash, because it might not fit into one write with its successor. */
@@ -258,12 +259,14 @@ const valueOperations: readonly AnyOperation[] = [
 /** A map stores each value under its encoded key. */
 export const mapKind: Kind = {
   name: "map",
+  mayEvict: true,
   operations: [...valueOperations, getValues, deleteEntries],
 };
 
 /** A set stores each member as a key with an empty value. */
 export const setKind: Kind = {
   name: "set",
+  mayEvict: true,
   operations: [...sharedOperations, expireEntry, deleteEntries],
 };
 

@@ -78,6 +78,7 @@ export const grantLease: WriteOperation<LeaseTerms & { readonly id: string }, vo
     const lease: StoredLease = { ...terms, peer: context.peer, grantedAt: context.version };
     table.put(id, encodeData(lease));
   },
+  "locks",
 );
 
 /** Renews a lease, and returns false if it has ended. */
@@ -90,6 +91,7 @@ export const renewLease: WriteOperation<string, boolean> = defineWrite(
     if (entry !== undefined) table.put(id, entry.value);
     return entry !== undefined;
   },
+  "always",
 );
 
 /** Gives a lease back. It has no effect if the lease has ended. */
@@ -100,6 +102,7 @@ export const releaseLease: WriteOperation<string, void> = defineWrite(
     checkHolder(id, context);
     endLease(table, id, "released", context);
   },
+  "always",
 );
 
 /** Ends a lease that its holder could no longer rely on. Its work was cut short, as if the lease had expired. */
@@ -110,6 +113,7 @@ export const abandonLease: WriteOperation<string, void> = defineWrite(
     checkHolder(id, context);
     endLease(table, id, "lost", context);
   },
+  "always",
 );
 
 /** Fails with `LEASE_LOST` unless a lease is still held. As a part of a write, it fences the whole write. */
@@ -135,6 +139,7 @@ export const endEarlierRuns: WriteOperation<{ readonly seen: number }, void> = d
       if (readLease(entry).grantedAt <= seen) endLease(table, id, "lost", context);
     }
   },
+  "always",
 );
 
 /**
@@ -151,6 +156,7 @@ export const expireLease: WriteOperation<
     if (context.peer !== "") throw new MosaikError("NOT_ALLOWED", "only data nodes expire leases");
     if (table.get(id)?.version === renewedAt) endLease(table, id, "lost", context);
   },
+  "always",
 );
 
 /** Ends a lease, and tells the kind that owns it. */

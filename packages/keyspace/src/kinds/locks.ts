@@ -89,6 +89,7 @@ export const claimLock: WriteOperation<
     if (!isFree) handOver(table, terms.key, context);
     return { token: claim.token, version: context.version };
   },
+  "locks",
 );
 
 /** Gives a lock to the first claim of its queue, unless that claim has it already. */

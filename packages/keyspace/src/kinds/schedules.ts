@@ -135,6 +135,7 @@ export const storeSchedule: WriteOperation<ScheduleUpdate, StoredSchedule> = def
     const progress = continuedProgress(entry && readSchedule(entry), update, context.wallMs);
     return put(table, key, { ...terms, queue, ...progress }, context);
   },
+  "reserve",
 );
 
 function continuedProgress(
@@ -177,6 +178,7 @@ export const advanceSchedule: WriteOperation<
     if (stored.queue !== "") checkDataNode(context);
     return put(table, key, { ...stored, ...progress }, context);
   },
+  "always",
 );
 
 /** Notes that the run for a time has ended. It needs no lease, because that stays true whoever leads now. */
@@ -191,6 +193,7 @@ export const finishRun: WriteOperation<
     const stored = findRecord(table, key);
     return stored?.lastMs === atMs ? put(table, key, { ...stored, attempts: 0 }, context) : null;
   },
+  "always",
 );
 
 /** Runs the action of a schedule for a time and records that, if its record still has a version. */
@@ -211,6 +214,7 @@ export const fireSchedule: WriteOperation<
     // As the peer that stored it, the action can do nothing that this peer could not do itself.
     context.actingAs(peer).call(context.resolve({ ...action, input: { ...action.input, atMs } }));
   },
+  "reserve",
 );
 
 /** Removes a schedule, and returns whether there was one. */

@@ -48,6 +48,8 @@ class Subject {
       instance,
       after: this.machine.head.epoch,
       predecessor,
+      capacity: { peer: "", bytes: 2 ** 30 },
+      overheadBytes: 64,
     });
   }
 
@@ -99,6 +101,12 @@ class Subject {
   content(at?: ReadPoint, reverse = false): [string, number | undefined][] {
     const { entries } = this.read(call(prices, readPage, { reverse }), at).output;
     return entries.map(([key, { value }]) => [key, value[0]]);
+  }
+
+  /** The number of large values in the engine, including expired ones and garbage. */
+  largeEntries(): number {
+    const entries = [...this.machine.store.capture().entries];
+    return entries.filter(([, { value }]) => value.byteLength > 1_024).length;
   }
 
   /** Replaces the machine by one that is loaded from a snapshot. */
@@ -213,12 +221,48 @@ describe("the state machine of the key space", () => {
 
   test("hides all entries of a mass expiry at once, and removes them a few at a time", () => {
     const subject = new Subject();
-    subject.write(...Array.from({ length: 600 }, (_, at) => put(`key ${at}`, 1, 100)));
+    subject.write(...Array.from({ length: 1_500 }, (_, at) => put(`key ${at}`, 1, 100)));
     subject.now += 100;
     subject.tick();
-    expect(subject.machine.store.list()).toMatchObject([{ entries: 600 - 256 }]);
+    expect(subject.machine.store.list()).toMatchObject([{ entries: 1_500 - 1_024 }]);
     expect(subject.read(call(prices, countEntries, null)).output).toBe(0);
     expect(subject.content()).toEqual([]);
+  });
+
+  test("lets a read wait, and refuses a write, instead of stepping over a long run of expired entries", () => {
+    const subject = new Subject();
+    subject.write(...Array.from({ length: 6_000 }, (_, at) => put(`key ${at}`, 1, 100)));
+    subject.now += 100;
+    subject.tick();
+    const count = call(prices, countEntries, null);
+    expect(() => subject.read(count)).toThrow("the time must be committed first");
+    expect(() => subject.content()).toThrow("the time must be committed first");
+    expect(subject.write(count)).toEqual(["OVERLOADED"]);
+    expect(subject.read(call(stock, countEntries, null)).output).toBe(0);
+    subject.tick();
+    expect(subject.read(count).output).toBe(0);
+  });
+
+  test.each(["expired", "cleared"])("removes only a few large %s entries in one command", (how) => {
+    const subject = new Subject();
+    const value = new Uint8Array(500 * 1_024);
+    for (let at = 0; at < 30; at++)
+      subject.write(call(prices, putEntry, { key: `key ${at}`, value, ttlMs: 100 }));
+    if (how === "cleared") subject.write(call(prices, clearEntries, null));
+    else subject.now += 100;
+    subject.tick();
+    expect(subject.largeEntries()).toBe(30 - 9);
+  });
+
+  test("removes garbage as fast as writes add data, even without ticks", () => {
+    const subject = new Subject();
+    const value = new Uint8Array(100 * 1_024);
+    const fill = Array.from({ length: 20 }, (_, at) => [
+      call(prices, putEntry, { key: `key ${at}`, value }),
+    ]);
+    for (let round = 0; round < 5; round++)
+      subject.apply(subject.frame([call(prices, clearEntries, null)], ...fill));
+    expect(subject.largeEntries()).toBe(20);
   });
 
   test("leaves nothing behind of a dropped collection", () => {

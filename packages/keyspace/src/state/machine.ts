@@ -1,6 +1,13 @@
 import { Sessions, type StateMachine } from "@mosaik/groups";
 import { invariant, isMosaikError, MosaikError } from "@mosaik/primitives";
-import { leaseMsDefault, purgeEntriesMax, resultBytesMax } from "../config.ts";
+import {
+  choreUnitBytes,
+  choreWorkPerFrame,
+  choreWorkPerTick,
+  choreWorkPerWrite,
+  leaseMsDefault,
+  resultBytesMax,
+} from "../config.ts";
 import { endLease, leasesCollection, readLease } from "../kinds/leases.ts";
 import { type Call, type CollectionRef, inCollection, type WriteContext } from "../operation.ts";
 import { type ReadonlyTable, take } from "../table.ts";
@@ -15,7 +22,9 @@ import {
 } from "../wire.ts";
 import type { LoggedChange } from "./change-log.ts";
 import type { Engine } from "./engine.ts";
+import { type Capacity, noQuota, Quota, type QuotaState } from "./quota.ts";
 import type { Registry } from "./registry.ts";
+import { SizeCheck } from "./size-check.ts";
 import { readChunk, writeChunks } from "./snapshot.ts";
 import { Store } from "./store.ts";
 import { outdated, TableView, WritableTable } from "./tables.ts";
@@ -33,7 +42,12 @@ export interface ReplacedState {
 }
 
 /** A command of the log. */
-export type KeyspaceCommand = Stamp &
+export type KeyspaceCommand =
+  | TimedCommand
+  /** Stores the capacity of a data node, and removes those of the peers that are `gone`. */
+  | { readonly kind: "capacity"; readonly capacity: Capacity; readonly gone: readonly string[] };
+
+type TimedCommand = Stamp &
   (
     | { readonly kind: "frame"; readonly peer: string; readonly frame: WriteFrame }
     /** Advances the time, removes some expired entries, and carries out writes of the data node itself. */
@@ -45,6 +59,9 @@ export type KeyspaceCommand = Stamp &
         /** The epoch that it follows. The command has no effect after another epoch. */
         readonly after: number;
         readonly predecessor: ReplacedState;
+        /** The capacity of the leader. It is the quota until the other data nodes have stored theirs. */
+        readonly capacity: Capacity;
+        readonly overheadBytes: number;
       }
   );
 
@@ -63,6 +80,7 @@ export interface Head {
   version: number;
   now: number;
   graceUntil: number;
+  quota: QuotaState;
 }
 
 /** What a machine tells the data node that runs it. Nothing here can influence the state. */
@@ -95,15 +113,25 @@ export class KeyspaceMachine
   implements StateMachine<KeyspaceCommand, CommandResult, null, KeyspaceMachine>
 {
   readonly store: Store;
+  readonly quota: Quota;
   readonly #registry: Registry;
   readonly #host: MachineHost;
   readonly #sessions = new Sessions();
-  #head: Head = { origin: "", instance: "", epoch: 0, version: 0, now: 0, graceUntil: 0 };
+  readonly #head: Head = {
+    origin: "",
+    instance: "",
+    epoch: 0,
+    version: 0,
+    now: 0,
+    graceUntil: 0,
+    quota: noQuota,
+  };
   /** The wall-clock time in the stamp of the command that is being applied. */
   #wallMs = 0;
 
   constructor(engine: Engine, registry: Registry, host: MachineHost) {
     this.store = new Store(engine);
+    this.quota = new Quota(this.store, this.#head);
     this.#registry = registry;
     this.#host = host;
   }
@@ -125,17 +153,29 @@ export class KeyspaceMachine
   /** A collection as it is now. The view is valid until the next command is applied. */
   view(collection: CollectionRef): ReadonlyTable {
     const { version, now } = this.#head;
-    return new TableView(this.store, collection, { version, committedAt: now, readAt: now });
+    const point = { version, committedAt: now, readAt: now };
+    return new TableView(this.store, collection, point, Number.POSITIVE_INFINITY);
   }
 
   apply(command: KeyspaceCommand): CommandResult {
+    if (command.kind === "capacity") {
+      const { capacity, gone } = command;
+      const others = this.#head.quota.capacities.filter(
+        ({ peer }) => peer !== capacity.peer && !gone.includes(peer),
+      );
+      this.quota.setCapacities([...others, capacity]);
+      return [];
+    }
     this.#head.now = Math.max(this.#head.now, command.now);
     this.#wallMs = command.wallMs;
     if (command.kind === "begin") {
-      if (command.after === this.#head.epoch) this.#begin(command.instance, command.predecessor);
+      if (command.after !== this.#head.epoch) return [];
+      this.quota.setCapacities([command.capacity], command.overheadBytes);
+      this.#begin(command.instance, command.predecessor);
       return [];
     }
-    this.#purge();
+    this.#doChores(command.kind === "tick" ? choreWorkPerTick : choreWorkPerFrame);
+    this.quota.followData();
     if (command.kind === "frame") return this.#applyFrame(command.peer, command.frame);
     return command.writes.map((write) => this.#applyWrite(write, ""));
   }
@@ -145,7 +185,8 @@ export class KeyspaceMachine
    *
    * It returns `undefined` if an entry that the read depends on has expired by then, but not yet in the committed
    * time. The caller must commit the time and read again. Hiding the entry without that would let a later leader,
-   * whose clock is behind, show it again.
+   * whose clock is behind, show it again. The same goes if too many expired entries are in the way, of which each tick
+   * removes some.
    */
   read(bytes: Uint8Array, readAt: number): Uint8Array | undefined {
     const { version, now } = this.#head;
@@ -165,6 +206,7 @@ export class KeyspaceMachine
         has: (ref: CollectionRef) => this.store.has(ref),
       };
       const output = operation.run(table, input, context, collection);
+      if (table.isBlocked) return undefined;
       if (!table.hasReadExpired) {
         return checkedSize(
           encodeSuccess([point.version, point.committedAt, point.readAt], [output]),
@@ -191,7 +233,7 @@ export class KeyspaceMachine
     const chunk = readChunk(bytes);
     switch (chunk.kind) {
       case "head":
-        this.#head = { ...chunk.head };
+        Object.assign(this.#head, chunk.head);
         this.#sessions.begin(chunk.horizon);
         this.store.load({ catalog: chunk.catalog });
         this.store.log.reset(chunk.head.version);
@@ -223,7 +265,7 @@ export class KeyspaceMachine
   /** The group also compares the outcome of every write, so the totals are enough to notice a state that diverges. */
   fingerprint(): Uint8Array {
     const { version, now } = this.#head;
-    return encodeData([version, now, ...this.store.totals]);
+    return encodeData([version, now, ...this.store.totals, this.quota.storedBytes]);
   }
 
   #begin(instance: string, predecessor: ReplacedState): void {
@@ -250,10 +292,20 @@ export class KeyspaceMachine
     }
   }
 
-  /** Removes a bounded number of expired and dropped entries. */
-  #purge(): void {
+  /** Removes expired, evicted and dropped entries, for about this many units of work. */
+  #doChores(work: number): void {
     const { store } = this;
-    for (let left = purgeEntriesMax; left > 0 && store.nextExpiry <= this.#head.now; left--) {
+    // Expiry also serves as the timer of queues and locks, so it goes first, but must leave something for the rest.
+    const workMax = store.work + work;
+    this.#removeExpired(store.hasChores ? workMax - work / 2 : workMax);
+    if (store.hasUntidyCache && store.work < workMax)
+      this.#housekeep(({ version, now }) => store.tidyCache(version, now, workMax));
+    if (store.hasGarbage) store.collectGarbage(workMax - store.work);
+  }
+
+  #removeExpired(workMax: number): void {
+    const { store } = this;
+    while (store.work < workMax && store.nextExpiry <= this.#head.now) {
       const [due] = store.due(this.#head.now);
       invariant(due !== undefined, "the next expiry belongs to an entry");
       const { collection, key, engineKey } = due;
@@ -273,7 +325,6 @@ export class KeyspaceMachine
       // If the kind failed, the entry still has to go. It would otherwise block every later expiry.
       if (!isHandled) this.#housekeep(remove);
     }
-    if (store.hasGarbage) store.collectGarbage(purgeEntriesMax);
   }
 
   /** Runs a write of the key space itself, and returns whether it was committed. */
@@ -314,18 +365,33 @@ export class KeyspaceMachine
     const context = this.#context(peer);
     let collection: CollectionRef | undefined;
     let outcome: Uint8Array;
+    const sizeCheck = new SizeCheck(this.store, this.quota, context);
+    const { records, recordBytes } = this.store.footprint;
     try {
       const outputs = decodeWrite(bytes).map((named) => {
         collection = named.collection;
-        return context.call(this.#registry.resolve(named));
+        return sizeCheck.run(this.#registry.resolve(named));
       });
       outcome = checkedSize(encodeSuccess([context.version], outputs));
+      sizeCheck.finish();
     } catch (error) {
       this.store.rollback();
-      return encodeFailure(this.#refusal(error, collection));
+      return encodeFailure(this.#refusal(error, sizeCheck.subject ?? collection));
     }
     this.#host.changed(this, this.store.commit());
+    if (this.store.hasGarbage) this.#payWithGarbage(records, recordBytes);
     return outcome;
+  }
+
+  /**
+   * Removes as much garbage as a write has added to a footprint. Garbage does not count against the quota, so that a
+   * write may follow a `clear` at once. Without this, clearing and filling in turn could outrun the chores.
+   */
+  #payWithGarbage(records: number, recordBytes: number): void {
+    const { footprint } = this.store;
+    const forRecords = Math.max(0, footprint.records - records);
+    const forBytes = Math.ceil(Math.max(0, footprint.recordBytes - recordBytes) / choreUnitBytes);
+    this.store.collectGarbage(Math.min(2 * (forRecords + forBytes), choreWorkPerWrite));
   }
 
   /** The context of the next write, which gets the next version. */
@@ -341,6 +407,7 @@ export class KeyspaceMachine
       graceUntil: head.graceUntil,
       collections: () => store.list(),
       has: (ref) => store.has(ref),
+      isReserveSpent: () => this.quota.exceeds(1),
       nextToken: () => ++head.version,
       table: (ref) => {
         this.#registry.kindOf(ref);

@@ -23,8 +23,8 @@ export class Registry {
     }
   }
 
-  /** @throws `UNSUPPORTED` for an unknown kind; `INVALID_VALUE` for a name or codec that it cannot have. */
-  kindOf({ name, kind: kindName, codec }: CollectionRef): Kind {
+  /** @throws `UNSUPPORTED` for an unknown kind; `INVALID_VALUE` for a name, codec or limit that it cannot have. */
+  kindOf({ name, kind: kindName, codec, limit }: CollectionRef): Kind {
     const kind = this.#kinds.get(kindName)?.kind;
     if (kind === undefined) throw unsupported(`the kind "${kindName}"`);
     if (name.length === 0 || Math.max(name.length, codec.length) > collectionNameMax) {
@@ -35,6 +35,8 @@ export class Registry {
       const message = `names that begin with "${reservedPrefix}" are reserved for mosaik's own collections`;
       throw new MosaikError("INVALID_VALUE", message);
     }
+    if (limit !== undefined && (kind.isInternal || (limit.evicts && !kind.mayEvict)))
+      throw new MosaikError("INVALID_VALUE", `a ${kindName} cannot have this limit`);
     return kind;
   }
 

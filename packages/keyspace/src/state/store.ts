@@ -1,5 +1,6 @@
-import { invariant, MosaikError } from "@mosaik/primitives";
-import type { CollectionInfo, CollectionRef } from "../operation.ts";
+import { formatBytes, invariant, MosaikError } from "@mosaik/primitives";
+import { choreUnitBytes } from "../config.ts";
+import type { CollectionInfo, CollectionLimit, CollectionRef } from "../operation.ts";
 import {
   checkEntrySize,
   compareKeys,
@@ -8,6 +9,7 @@ import {
   type Entry,
   hasExpired,
   type Key,
+  keyAfter,
   prefixRange,
   type Range,
   readCounter,
@@ -22,6 +24,30 @@ export interface StoredCollection extends CollectionRef {
   readonly prefix: Key;
   entries: number;
   bytes: number;
+  /** The number of its entries that have a TTL. */
+  expiring: number;
+  /** The number and the size of its records in the engine: its entries, and their places in the store's indexes. */
+  records: number;
+  recordBytes: number;
+  limit?: CollectionLimit | undefined;
+  /** Present if it evicts entries. */
+  ages?: AgeIndex | undefined;
+}
+
+/** The index of a cache that sorts its entries by their last write. Its keys are a version, followed by the key. */
+interface AgeIndex {
+  /** The number with which its keys begin in the engine. */
+  readonly id: number;
+  /** The entries from this key on are not in it yet, because the collection is older than its index. Chores add them. */
+  readonly missingFrom?: Key | undefined;
+}
+
+/** The write that evicts an entry. */
+interface Eviction {
+  readonly version: number;
+  readonly now: number;
+  /** Whether the entries that this very write has stored must stay. */
+  readonly sparesOwn: boolean;
 }
 
 /** What the store keeps beside the entries of its engine. */
@@ -41,7 +67,7 @@ interface DueEntry {
 
 /** The index of expiries has the id 0. Its keys are a time, followed by the key of the entry in the engine. */
 const expiryPrefix = counterKey(0);
-const expiryMark: Entry = { value: new Uint8Array(), version: 0, expiresAt: 0 };
+const indexMark: Entry = { value: new Uint8Array(), version: 0, expiresAt: 0 };
 
 /**
  * The collections of the key space in one engine, with their catalog and the index of expiries.
@@ -57,6 +83,10 @@ export class Store {
   /** The sums over all collections. They are kept up to date, because every fingerprint includes them. */
   #entries = 0;
   #bytes = 0;
+  readonly #footprint = { records: 0, recordBytes: 0 };
+  /** The caches that are larger than their limit, or whose index is incomplete. */
+  readonly #untidyCaches = new Set<StoredCollection>();
+  #work = 0;
   #lastId = 0;
   #garbage: number[] = [];
   /** The changes of the current write, and the steps that undo them. */
@@ -84,6 +114,28 @@ export class Store {
     return this.#garbage.length > 0;
   }
 
+  get hasUntidyCache(): boolean {
+    return this.#untidyCaches.size > 0;
+  }
+
+  /** Whether there are chores other than expiry: garbage, or a cache that has to be tidied. */
+  get hasChores(): boolean {
+    return this.hasGarbage || this.hasUntidyCache;
+  }
+
+  /** The number and the size of the records of all collections. Garbage is not included. */
+  get footprint(): Readonly<Pick<StoredCollection, "records" | "recordBytes">> {
+    return this.#footprint;
+  }
+
+  /**
+   * A counter of the work that changes have caused, in the units of chores. Its value differs between data nodes, but
+   * its growth during a command does not.
+   */
+  get work(): number {
+    return this.#work;
+  }
+
   /** The numbers of collections, entries and bytes. */
   get totals(): readonly [collections: number, entries: number, bytes: number] {
     return [this.#byName.size, this.#entries, this.#bytes];
@@ -98,7 +150,14 @@ export class Store {
   /** All collections, sorted by name. */
   list(): CollectionInfo[] {
     return [...this.#byName.values()]
-      .map(({ name, kind, codec, entries, bytes }) => ({ name, kind, codec, entries, bytes }))
+      .map(({ name, kind, codec, entries, bytes, limit }) => ({
+        name,
+        kind,
+        codec,
+        entries,
+        bytes,
+        ...(limit && { limit }),
+      }))
       .sort((a, b) => compareKeys(a.name, b.name));
   }
 
@@ -118,13 +177,30 @@ export class Store {
     );
   }
 
-  /** The collection with a name, which is created if it does not exist. */
+  /** The collection with a name, which is created if it does not exist. It takes over the limit of `ref`, if any. */
   create(ref: CollectionRef): StoredCollection {
-    const found = this.find(ref);
-    if (found !== undefined) return found;
-    const { name, kind, codec } = ref;
+    const collection = this.find(ref) ?? this.#add(ref);
+    if (ref.limit !== undefined) this.#setLimit(collection, ref.limit);
+    return collection;
+  }
+
+  #add({ name, kind, codec }: CollectionRef): StoredCollection {
     const id = ++this.#lastId;
-    const collection = { name, kind, codec, id, prefix: counterKey(id), entries: 0, bytes: 0 };
+    const collection: StoredCollection = {
+      name,
+      kind,
+      codec,
+      id,
+      prefix: counterKey(id),
+      entries: 0,
+      bytes: 0,
+      expiring: 0,
+      // Its own place in the catalog counts too, or empty collections could fill a data node.
+      records: 1,
+      recordBytes: name.length + codec.length,
+      limit: undefined,
+      ages: undefined,
+    };
     this.#enter(collection);
     this.#undo.push(() => {
       this.#lastId--;
@@ -136,10 +212,12 @@ export class Store {
   /** Removes a collection from the catalog. Its entries become garbage. */
   drop(collection: StoredCollection, version: number): void {
     this.#withdraw(collection);
-    this.#garbage.push(collection.id);
+    const { id, ages, entries } = collection;
+    const garbageBefore = this.#garbage.length;
+    if (entries > 0) this.#garbage.push(id, ...(ages === undefined ? [] : [ages.id]));
     this.#changes.push({ collection, change: { kind: "cleared", version }, before: undefined });
     this.#undo.push(() => {
-      this.#garbage.pop();
+      this.#garbage.length = garbageBefore;
       this.#enter(collection);
     });
   }
@@ -158,9 +236,10 @@ export class Store {
     }
   }
 
-  /** @throws `TOO_LARGE` if the key or the value exceeds its limit. */
+  /** @throws `TOO_LARGE` if the key or the value exceeds its limit; `QUOTA_EXCEEDED` if no eviction can make room. */
   put(collection: StoredCollection, key: Key, entry: Entry): void {
     checkEntrySize(key, entry.value);
+    if (collection.limit?.evicts) checkFitsCache(collection, sizeOf(key, entry));
     const before = this.#replace(collection, key, entry);
     const change = { kind: "put", version: entry.version, key, entry } as const;
     this.#changes.push({ collection, change, before });
@@ -173,6 +252,34 @@ export class Store {
     const kind = hasExpired(before, now) ? "expired" : "deleted";
     this.#changes.push({ collection, change: { kind, version, key }, before });
     return before;
+  }
+
+  /** Removes the entry of a cache that was written longest ago, and returns false if there is none. */
+  evictOldest(cache: StoredCollection, { version, now, sparesOwn }: Eviction): boolean {
+    const { ages } = cache;
+    // An incomplete index does not know the oldest entry yet.
+    if (ages === undefined || ages.missingFrom !== undefined) return false;
+    const [oldest] = this.#engine.scan(prefixRange(counterKey(ages.id)));
+    if (oldest === undefined) return false;
+    if (sparesOwn && readCounter(oldest[0], counterKeyBytes) === version) return false;
+    const key = oldest[0].slice(2 * counterKeyBytes);
+    const before = this.#replace(cache, key, undefined);
+    invariant(before !== undefined, "the index of a cache lists stored entries");
+    const kind = hasExpired(before, now) ? "expired" : "evicted";
+    this.#changes.push({ collection: cache, change: { kind, version, key }, before });
+    return true;
+  }
+
+  /** Completes the index of a cache, or evicts entries of one that is too large, until `work` reaches `workMax`. */
+  tidyCache(version: number, now: number, workMax: number): void {
+    // The order of the set depends on rollbacks and restores, so the choice must not.
+    const cache = [...this.#untidyCaches].reduce((a, b) => (a.id < b.id ? a : b));
+    if (cache.ages?.missingFrom !== undefined)
+      return this.#completeAges(cache, cache.ages, workMax);
+    while (this.#work < workMax && isOverLimit(cache)) {
+      const hasEvicted = this.evictOldest(cache, { version, now, sparesOwn: false });
+      invariant(hasEvicted, "a cache that is too large has entries");
+    }
   }
 
   /** Ends the current write, and returns its changes. */
@@ -208,17 +315,25 @@ export class Store {
     this.#write(engineKey, this.#engine.get(engineKey), undefined);
   }
 
-  /** Removes up to `limit` entries of collections that were cleared or dropped. */
-  collectGarbage(limit: number): void {
-    let left = limit;
-    for (let id = this.#garbage[0]; id !== undefined && left > 0; id = this.#garbage[0]) {
-      const keys: Key[] = [];
-      for (const [key] of this.#engine.scan(prefixRange(counterKey(id)))) {
-        if (keys.push(key) >= left) break;
+  /** Removes records of collections that were cleared or dropped, for about this many units of work. */
+  collectGarbage(work: number): void {
+    const workMax = this.#work + work;
+    for (
+      let id = this.#garbage[0];
+      id !== undefined && this.#work < workMax;
+      id = this.#garbage[0]
+    ) {
+      const found: (readonly [Key, Entry])[] = [];
+      let left = workMax - ++this.#work;
+      let isLast = true;
+      for (const item of this.#engine.scan(prefixRange(counterKey(id)))) {
+        found.push(item);
+        left -= workOf(item[1]) + Number(item[1].expiresAt !== 0);
+        isLast = left > 0;
+        if (!isLast) break;
       }
-      for (const key of keys) this.discard(key);
-      if (keys.length < left) this.#garbage.shift();
-      left -= Math.max(1, keys.length);
+      for (const [key, entry] of found) this.#write(key, entry, undefined);
+      if (isLast) this.#garbage.shift();
     }
   }
 
@@ -252,13 +367,94 @@ export class Store {
     this.#byId.set(collection.id, collection);
     this.#entries += collection.entries;
     this.#bytes += collection.bytes;
+    this.#footprint.records += collection.records;
+    this.#footprint.recordBytes += collection.recordBytes;
+    this.#reviewCache(collection);
   }
 
-  #withdraw({ name, id, entries, bytes }: StoredCollection): void {
+  #withdraw(collection: StoredCollection): void {
+    const { name, id, entries, bytes, records, recordBytes } = collection;
+    this.#untidyCaches.delete(collection);
+    this.#footprint.records -= records;
+    this.#footprint.recordBytes -= recordBytes;
     this.#byName.delete(name);
     this.#byId.delete(id);
     this.#entries -= entries;
     this.#bytes -= bytes;
+  }
+
+  #setLimit(collection: StoredCollection, wanted: CollectionLimit): void {
+    const limit = (wanted.entries ?? wanted.bytes) === undefined ? undefined : wanted;
+    const { limit: former, ages: formerAges } = collection;
+    const isSame =
+      limit?.entries === former?.entries &&
+      limit?.bytes === former?.bytes &&
+      limit?.evicts === former?.evicts;
+    if (isSame) return;
+    const lastId = this.#lastId;
+    collection.limit = limit;
+    // A collection that stops evicting keeps its index until it is cleared, which spares a second kind of garbage.
+    if (limit?.evicts && formerAges === undefined) {
+      const missingFrom = collection.entries > 0 ? "" : undefined;
+      collection.ages = { id: ++this.#lastId, missingFrom };
+    }
+    this.#reviewCache(collection);
+    this.#undo.push(() => {
+      this.#lastId = lastId;
+      collection.limit = former;
+      collection.ages = formerAges;
+      this.#reviewCache(collection);
+    });
+  }
+
+  #reviewCache(collection: StoredCollection): void {
+    const isUntidy =
+      collection.ages?.missingFrom !== undefined ||
+      (collection.limit?.evicts === true && isOverLimit(collection));
+    if (isUntidy) this.#untidyCaches.add(collection);
+    else this.#untidyCaches.delete(collection);
+  }
+
+  /** Adds a slice of the entries that are older than the index of their cache. Nobody can see this. */
+  #completeAges(cache: StoredCollection, { id, missingFrom }: AgeIndex, workMax: number): void {
+    const found: (readonly [Key, Entry])[] = [];
+    let next: Key | undefined;
+    for (const item of this.scan(cache, { start: missingFrom })) {
+      found.push(item);
+      this.#work += workOf(item[1]);
+      if (this.#work < workMax) continue;
+      next = keyAfter(item[0]);
+      break;
+    }
+    for (const [key, entry] of found) this.#moveAge(cache, id, key, undefined, entry);
+    cache.ages = { id, missingFrom: next };
+    this.#reviewCache(cache);
+  }
+
+  /** Keeps the index of a cache in step with a change of an entry. */
+  #moveAge(
+    cache: StoredCollection,
+    id: number,
+    key: Key,
+    from: Entry | undefined,
+    to: Entry | undefined,
+  ): void {
+    const prefix = counterKey(id);
+    if (from !== undefined) {
+      this.#engine.delete(prefix + counterKey(from.version) + key);
+      this.#count(cache, -1, -key.length);
+    }
+    if (to !== undefined) {
+      this.#engine.set(prefix + counterKey(to.version) + key, indexMark);
+      this.#count(cache, 1, key.length);
+    }
+  }
+
+  #count(collection: StoredCollection, records: number, recordBytes: number): void {
+    collection.records += records;
+    collection.recordBytes += recordBytes;
+    this.#footprint.records += records;
+    this.#footprint.recordBytes += recordBytes;
   }
 
   /** Replaces or removes an entry as a part of the current write, and returns the former entry. */
@@ -274,6 +470,14 @@ export class Store {
       collection.bytes += bytes;
       this.#entries += entries;
       this.#bytes += bytes;
+      const expiring = Number((to?.expiresAt ?? 0) !== 0) - Number((from?.expiresAt ?? 0) !== 0);
+      collection.expiring += expiring;
+      this.#count(collection, entries + expiring, bytes + expiring * key.length);
+      const { ages } = collection;
+      if (ages === undefined) return;
+      const isIndexed = ages.missingFrom === undefined || key < ages.missingFrom;
+      if (isIndexed) this.#moveAge(collection, ages.id, key, from, to);
+      this.#reviewCache(collection);
     };
     move(before, after);
     this.#undo.push(() => move(after, before));
@@ -283,13 +487,15 @@ export class Store {
   /** Changes one entry of the engine, and keeps the index of expiries in step. */
   #write(engineKey: Key, before: Entry | undefined, after: Entry | undefined): void {
     this.#modifications++;
+    this.#work += workOf(after ?? before);
     if (after === undefined) this.#engine.delete(engineKey);
     else this.#engine.set(engineKey, after);
     const expired = before?.expiresAt ?? 0;
     const expires = after?.expiresAt ?? 0;
     if (expired === expires) return;
+    this.#work++;
     if (expired !== 0) this.#engine.delete(expiryPrefix + counterKey(expired) + engineKey);
-    if (expires !== 0) this.#engine.set(expiryPrefix + counterKey(expires) + engineKey, expiryMark);
+    if (expires !== 0) this.#engine.set(expiryPrefix + counterKey(expires) + engineKey, indexMark);
     if (expired === this.#nextExpiry) this.#nextExpiry = undefined;
     else if (expires !== 0 && this.#nextExpiry !== undefined) {
       this.#nextExpiry = Math.min(this.#nextExpiry, expires);
@@ -299,4 +505,24 @@ export class Store {
 
 function sizeOf(key: Key, entry: Entry | undefined): number {
   return entry === undefined ? 0 : key.length + entry.value.byteLength;
+}
+
+/** Whether a collection has more entries or bytes than its limit allows. */
+export function isOverLimit({ entries, bytes, limit }: StoredCollection): boolean {
+  return entries > (limit?.entries ?? entries) || bytes > (limit?.bytes ?? bytes);
+}
+
+/** The units of work for reading or writing one record. */
+function workOf(entry: Entry | undefined): number {
+  return 1 + Math.floor((entry?.value.byteLength ?? 0) / choreUnitBytes);
+}
+
+/** An entry that is larger than its whole cache would evict everything, and then itself. */
+function checkFitsCache({ limit, bytes: size }: StoredCollection, bytes: number): void {
+  if (limit?.bytes === undefined || bytes <= limit.bytes) return;
+  const message =
+    `an entry of ${formatBytes(bytes)} is larger than its limit of ${formatBytes(limit.bytes)}, so nothing was ` +
+    'written; raise "limit" in its definition';
+  const data = { measure: "bytes", limit: limit.bytes, size };
+  throw new MosaikError("QUOTA_EXCEEDED", message, { detail: "collection-limit", data });
 }

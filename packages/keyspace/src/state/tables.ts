@@ -1,4 +1,5 @@
 import { invariant, MosaikError } from "@mosaik/primitives";
+import { expiredStepsMax } from "../config.ts";
 import type { CollectionRef } from "../operation.ts";
 import {
   compareKeys,
@@ -18,6 +19,10 @@ import type { Store, StoredCollection } from "./store.ts";
 export class TableView implements ReadonlyTable {
   /** Whether the result depends on an entry that is still there in the committed time, but has expired by `readAt`. */
   hasReadExpired = false;
+  /** Whether the result is void, because too many expired entries that are not removed yet were in the way. */
+  isBlocked = false;
+  #expiredSteps = 0;
+  readonly #expiredStepsMax: number;
   readonly #store: Store;
   readonly #collection: StoredCollection | undefined;
   readonly #now: number;
@@ -26,7 +31,13 @@ export class TableView implements ReadonlyTable {
   readonly #earlier = new Map<Key, Entry | undefined>();
 
   /** @throws `CONFLICT` if the version cannot be reconstructed any more. */
-  constructor(store: Store, ref: CollectionRef, { version, committedAt, readAt }: ReadPoint) {
+  constructor(
+    store: Store,
+    ref: CollectionRef,
+    { version, committedAt, readAt }: ReadPoint,
+    stepsMax = expiredStepsMax,
+  ) {
+    this.#expiredStepsMax = stepsMax;
     this.#store = store;
     this.#collection = store.find(ref);
     this.#now = committedAt;
@@ -55,22 +66,32 @@ export class TableView implements ReadonlyTable {
       .sort(([a], [b]) => (reverse ? compareKeys(b, a) : compareKeys(a, b)));
     for (const item of overlaid(this.#store.scan(this.#collection, range), replacements, reverse)) {
       if (this.#isVisible(item[1])) yield item;
+      else if (this.#mustWait()) return;
     }
   }
 
   count(): number {
     const collection = this.#collection;
     if (collection === undefined) return 0;
-    let count = countLive(this.#store, collection, this.#now);
+    let count = collection.entries;
+    for (const due of collection.expiring > 0 ? this.#store.due(this.#readAt) : []) {
+      if (this.#mustWait()) return 0;
+      if (due.collection !== collection) continue;
+      if (due.expiresAt > this.#now) this.hasReadExpired = true;
+      else count--;
+    }
     for (const [key, earlier] of this.#earlier) {
       const present = this.#store.get(collection, key);
       if (present !== undefined && !hasExpired(present, this.#now)) count--;
       if (earlier !== undefined && this.#isVisible(earlier)) count++;
     }
-    for (const due of this.#store.due(this.#readAt)) {
-      if (due.collection === collection && due.expiresAt > this.#now) this.hasReadExpired = true;
-    }
     return count;
+  }
+
+  /** Counts a step over an expired entry, and returns true if the read has to give up for now. */
+  #mustWait(): boolean {
+    this.isBlocked = ++this.#expiredSteps > this.#expiredStepsMax;
+    return this.isBlocked;
   }
 
   #isVisible(entry: Entry): boolean {
@@ -105,8 +126,10 @@ export class WritableTable implements Table {
   *scan(range: Range): Generator<readonly [Key, Entry]> {
     const collection = this.#store.find(this.#ref);
     if (collection === undefined) return;
+    let steps = 0;
     for (const item of this.#store.scan(collection, range)) {
       if (!hasExpired(item[1], this.#now)) yield item;
+      else if (++steps > expiredStepsMax) throw tooManyExpired();
     }
   }
 
@@ -131,15 +154,26 @@ export class WritableTable implements Table {
     const collection = this.#store.find(this.#ref);
     if (collection === undefined || collection.entries === 0) return;
     this.#store.drop(collection, this.#version);
-    this.#store.create(this.#ref);
+    this.#store.create({ ...this.#ref, limit: this.#ref.limit ?? collection.limit });
   }
 }
 
 /** Counts the entries of a collection, without those that have expired but are not removed yet. */
 function countLive(store: Store, collection: StoredCollection, now: number): number {
   let count = collection.entries;
-  for (const due of store.due(now)) if (due.collection === collection) count--;
+  let steps = 0;
+  for (const due of collection.expiring > 0 ? store.due(now) : []) {
+    if (++steps > expiredStepsMax) throw tooManyExpired();
+    if (due.collection === collection) count--;
+  }
   return count;
+}
+
+/** Unlike a read, a write cannot wait, because it has its place in the log. */
+function tooManyExpired(): MosaikError {
+  const message =
+    "many entries have just expired, and the data nodes are still removing them; nothing was written, so try again";
+  return new MosaikError("OVERLOADED", message);
 }
 
 /** The error of a read whose earlier version is no longer available. */

@@ -119,10 +119,10 @@ export class Attempt implements TransactionExecutor {
     }
   }
 
-  #table({ name, kind, codec }: CollectionRef): DraftTable {
+  #table({ name, kind, codec, limit }: CollectionRef): DraftTable {
     const table =
       this.#tables.get(name) ??
-      new DraftTable({ name, kind, codec }, this.#snapshot, () => this.#journal);
+      new DraftTable({ name, kind, codec, limit }, this.#snapshot, () => this.#journal);
     this.#tables.set(name, table);
     const used = table.collection;
     if (used.kind === kind && used.codec === codec) return table;
@@ -232,6 +232,7 @@ export class Attempt implements TransactionExecutor {
       },
       collections: unsupported,
       has: unsupported,
+      isReserveSpent: unsupported,
       nextToken: unsupported,
       create: unsupported,
       drop: unsupported,

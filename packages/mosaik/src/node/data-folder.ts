@@ -1,3 +1,4 @@
+import { statfs } from "node:fs/promises";
 import { join } from "node:path";
 import { fileStorage } from "@mosaik/groups/node";
 import { openIdentity } from "@mosaik/storage/node";
@@ -31,9 +32,19 @@ export async function openDataFolder(path: string, secretKey?: Uint8Array): Prom
   if (path === "") throw new RangeError('dir must not be empty; use "." for the current folder');
   return {
     ...(await openIdentity(path, secretKey)),
+    diskBytes: await sizeOfDisk(path),
     addressBook: addressFile(join(path, "peers.json")),
     groups: fileStorage(join(path, "groups")),
     streams: blockFiles(join(path, "streams")),
     views: checkpointFiles(join(path, "views")),
   };
+}
+
+async function sizeOfDisk(path: string): Promise<number | undefined> {
+  try {
+    const { blocks, bsize } = await statfs(path);
+    return blocks * bsize;
+  } catch {
+    return undefined; // The size only lowers a default, and the folder itself has just been opened.
+  }
 }

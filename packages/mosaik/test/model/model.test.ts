@@ -1,5 +1,6 @@
 import { globSync, readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
+import { mutants as quotaMutants } from "../quota/mutants.ts";
 import { mutants, plantable } from "./mutants.ts";
 import { simulate } from "./simulation.ts";
 
@@ -26,7 +27,7 @@ it("every patch of a planted bug matches exactly one place in the sources", () =
     .filter((file) => !file.endsWith(".test.ts"))
     .map((file) => readFileSync(file, "utf8"))
     .join("\0");
-  const mismatches = mutants.flatMap(({ name, patches }) =>
+  const mismatches = [...mutants, ...quotaMutants].flatMap(({ name, patches }) =>
     patches.filter(({ from }) => sources.split(from).length !== 2).map(() => name),
   );
   expect(mismatches).toEqual([]);

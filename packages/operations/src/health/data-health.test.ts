@@ -65,3 +65,14 @@ test("a client that has lost its key space is an error, even if the data nodes a
     { severity: "error", title: "The data nodes have lost the shared data" },
   ]);
 });
+
+test("a key space warns near its quota, and is an error at it", () => {
+  const quota = { limitBytes: 1e9, setBy: "db-1", capacityBytes: 1e9, areJobsHeld: false };
+  const at = (usedBytes: number, level: "ok" | "nearly-full" | "full") =>
+    look(dataNode("db-1", { quota: { ...quota, usedBytes, level } })).problems;
+  expect(at(7e8, "ok")).toEqual([]);
+  expect(at(8e8, "nearly-full")).toMatchObject([
+    { severity: "warning", evidence: "it uses 800 MB of 1000 MB, the quota of db-1" },
+  ]);
+  expect(at(1e9, "full")).toMatchObject([{ severity: "error", title: "The key space is full" }]);
+});

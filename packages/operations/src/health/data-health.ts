@@ -1,4 +1,5 @@
 import { dataNodeOffer } from "@mosaik/keyspace";
+import { formatBytes } from "@mosaik/primitives";
 import type { ObservedGroup } from "./group-health.ts";
 import type { Look, ObservedNode } from "./network-state.ts";
 import { type FoundProblem, found, listOf } from "./problem.ts";
@@ -11,7 +12,13 @@ const startMs = 5_000;
  * group `mosaik/keyspace`.
  */
 export function dataProblems(look: Look, groups: readonly ObservedGroup[]): FoundProblem[] {
-  return [...withoutDataNode(look), ...mixed(look), ...lost(look), ...unserved(look, groups)];
+  return [
+    ...withoutDataNode(look),
+    ...mixed(look),
+    ...lost(look),
+    ...full(look),
+    ...unserved(look, groups),
+  ];
 }
 
 /** True if the network has data nodes, and none of them has a disk. */
@@ -81,6 +88,30 @@ function lost(look: Look): FoundProblem[] {
       evidence: `they hold a new key space, not the one that ${namesOf(look, clients)} used`,
       remedy:
         "bring the former data nodes back, or run mosaik data restore FILE; to continue without the data, restart these clients",
+    }),
+  ];
+}
+
+function full({ nodes, nameOf }: Look): FoundProblem[] {
+  // All data nodes have the same quota, but one that is catching up has an old size.
+  const [latest] = nodes
+    .flatMap(({ dataNode }) => dataNode ?? [])
+    .sort((a, b) => b.version - a.version);
+  if (latest?.quota === undefined || latest.quota.level === "ok") return [];
+  const { level, usedBytes, limitBytes, setBy, areJobsHeld } = latest.quota;
+  const isFull = level === "full";
+  return [
+    found({
+      id: `data ${level}`,
+      severity: isFull ? "error" : "warning",
+      subject: network,
+      title: isFull ? "The key space is full" : "The key space is nearly full",
+      evidence:
+        `it uses ${formatBytes(usedBytes)} of ${formatBytes(limitBytes)}, the quota of ${nameOf(setBy)}` +
+        (isFull ? "; writes that grow the data are refused" : "") +
+        (areJobsHeld ? ", and no job starts, because results have used up the reserve" : ""),
+      remedy:
+        "delete data (mosaik collections ls shows the sizes), or restart the data nodes one by one with a higher --quota or quotaBytes",
     }),
   ];
 }

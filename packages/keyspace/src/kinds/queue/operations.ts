@@ -134,6 +134,7 @@ export const retryJobs: WriteOperation<readonly Key[], number> = defineWrite(
   batchOf(keySchema),
   (table, ids: readonly Key[], context) =>
     change(table, context, (queue) => ids.filter((id) => queue.retry(id)).length),
+  "always",
 );
 
 /** Removes jobs, and returns the number of those that existed. */
@@ -142,6 +143,7 @@ export const removeJobs: WriteOperation<readonly Key[], number> = defineWrite(
   batchOf(keySchema),
   (table, ids: readonly Key[], context) =>
     change(table, context, (queue) => ids.filter((id) => queue.remove(id)).length),
+  "always",
 );
 
 /** Changes the mode, and returns false if the queue was in it already. */
@@ -149,6 +151,7 @@ export const setQueueMode: WriteOperation<QueueMode, boolean> = defineWrite(
   "queue.set-mode",
   v.picklist(["running", "paused", "draining"]),
   (table, mode, context) => change(table, context, (queue) => queue.setMode(mode)),
+  "always",
 );
 
 /**
@@ -189,6 +192,7 @@ export const registerWorker: WriteOperation<
       return queue.join(lease, slots);
     });
   },
+  "always",
 );
 
 /** Applies the reports of a worker and sets its slots. Returns false if the worker is no longer registered. */
@@ -203,6 +207,7 @@ export const reportRuns: WriteOperation<
       for (const report of reports) queue.report(worker, report);
       return queue.setSlots(worker, slots);
     }),
+  "always",
 );
 
 /** Reads one job. */

@@ -1,4 +1,5 @@
 import { invariant, MosaikError } from "@mosaik/primitives";
+import { reserveRetryMs } from "../../config.ts";
 import type { WriteContext } from "../../operation.ts";
 import {
   counterKey,
@@ -328,6 +329,11 @@ export class QueueWrite {
       if (isOutOfPermits) break;
       if (started >= queueLimits.batchJobs || bytes >= queueLimits.startedBytes) {
         this.#wakeBy(this.#context.now);
+        break;
+      }
+      // The result of a run is never refused. So this is what keeps results from growing a full key space without end.
+      if (this.#context.isReserveSpent()) {
+        this.#wakeBy(this.#context.now + reserveRetryMs);
         break;
       }
       if (key < firstUnsuspectedKey) number = this.#nextWorkerWithoutSuspect();
