@@ -116,6 +116,19 @@ export const snapshotSliceMs = 4;
  */
 export const snapshotPauseFactor = 1;
 
+/**
+ * Unsaved changes of a persistent machine at which it takes a checkpoint, in bytes. The machine holds up to
+ * twice as much in memory. Smaller: more syncs, and pages that change often are written more often.
+ */
+export const checkpointBytes: number = 8 * 1_024 * 1_024;
+/**
+ * The longest time that a change of a persistent machine waits for a checkpoint, in milliseconds. Until then
+ * it is durable in the log only, and the space of deleted data is not reused.
+ */
+export const checkpointAfterMs = 5_000;
+/** Pause after a slice of verifying a persistent machine, as a multiple of the slice. Nobody waits for it. */
+export const verifyPauseFactor = 4;
+
 /** Distance between two state comparisons, in applied positions. */
 export const stateHashInterval = 256;
 /**

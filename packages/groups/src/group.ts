@@ -132,6 +132,7 @@ export class GroupHandle<Command, Result, Query, Answer>
     try {
       return { value: shown.replica.query(query), position: shown.position, staleMs };
     } catch (cause) {
+      if (isMosaikError(cause, "STORAGE_FAILED")) throw cause;
       throw new MosaikError("HANDLER_FAILED", "the machine threw at a query", { cause });
     }
   }
@@ -254,7 +255,9 @@ export class GroupHandle<Command, Result, Query, Answer>
   #encode(command: Command): Uint8Array {
     const { codec } = this.#init.definition.command;
     const { rules } = this.#member.replica.versions ?? {};
-    const schema = command instanceof VersionCommand ? undefined : rules?.schema;
+    // A persistent machine has only one version.
+    const inForce = rules ?? this.#init.definition.command;
+    const schema = command instanceof VersionCommand ? undefined : inForce.schema;
     try {
       return encodeOutput(schema, codec, command);
     } catch (cause) {

@@ -65,8 +65,10 @@ export {
 export {
   type GroupLog,
   type LogBatch,
+  type LogFolder,
   type LogOpening,
   type LogStorage,
+  type SavedCheckpoint,
   type SnapshotSource,
   type SnapshotStage,
   snapshotChunkBytesMax,

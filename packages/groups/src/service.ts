@@ -192,7 +192,9 @@ class GroupsService implements Groups {
       preference,
       group: identity.id,
       level: this.#protocol.version,
-      create: (log, predecessor, joinsOnly) =>
+      openMachine: definition.open,
+      hash: systemSha256,
+      create: ({ log, stored }, predecessor, joinsOnly) =>
         new GroupNode({
           context,
           discovery: this.#discovery,
@@ -208,6 +210,7 @@ class GroupsService implements Groups {
           allow: { ...definition.allow, ...(read && { read }) },
           ...(preferred && { preferred }),
           storage: log,
+          stored,
           hash: systemSha256,
         }),
       over: () => {

@@ -3,7 +3,6 @@ import {
   applyTurnBytes,
   applyTurnMs,
   snapshotBackoff,
-  snapshotChunksMax,
   snapshotPauseFactor,
   snapshotSliceMs,
 } from "../config.ts";
@@ -11,6 +10,7 @@ import { UnknownVersion } from "../machine-versions.ts";
 import type { RaftEntry, SnapshotMeta } from "../raft/log.ts";
 import { logBytesMax, writesPerLogByte } from "../raft/log.ts";
 import type { GroupLog } from "../storage/port.ts";
+import type { Checkpoints, SnapshotLoader } from "./checkpoints.ts";
 import type { Applied, Replica, StateHashRecord } from "./replica.ts";
 
 /** The part of a replica that does not depend on the machine's type. */
@@ -44,6 +44,8 @@ interface SnapshotListener {
 export interface ApplyQueueInit<Result> {
   /** Absent at a witness, which keeps positions only. */
   readonly replica: AnyReplica<Result> | undefined;
+  /** Present with a persistent machine, which takes checkpoints instead of snapshots. */
+  readonly checkpoints?: Checkpoints | undefined;
   readonly storage: GroupLog;
   readonly clock: Clock;
   readonly log: Logger;
@@ -133,11 +135,11 @@ export class ApplyQueue<Result> {
 
   /** Applies as many entries as one turn may; puts the others back in front. */
   #apply({ entries, snapshot }: Extract<Step, { kind: "entries" }>): void {
-    const { replica, listener } = this.#init;
+    const { replica, checkpoints, listener } = this.#init;
     for (const [number, entry] of entries.entries()) {
       if (this.#closed) return;
       if (entry.index <= this.#position) continue;
-      if (this.#isTurnOver()) {
+      if (this.#isTurnOver() || checkpoints?.backpressure) {
         this.#waiting.unshift({ kind: "entries", entries: entries.slice(number), snapshot });
         break;
       }
@@ -145,8 +147,9 @@ export class ApplyQueue<Result> {
       this.#spareBytes = Math.max(0, this.#spareBytes - entry.data.byteLength);
       this.#position = entry.index;
       const applied = replica?.apply(entry);
+      checkpoints?.applied(entry, entry.index === snapshot?.index);
       if (applied) listener.applied(applied);
-      if (entry.index === snapshot?.index) this.#take(snapshot);
+      if (!checkpoints && entry.index === snapshot?.index) this.#take(snapshot);
       if (replica?.stateHash?.position === entry.index) listener.hashed(replica.stateHash);
     }
     replica?.settle();
@@ -166,7 +169,9 @@ export class ApplyQueue<Result> {
       for (let step = this.#waiting.shift(); step && !this.#closed; step = this.#waiting.shift()) {
         if (step.kind === "restore") await this.#read(step.meta, step.durable);
         else this.#apply(step);
-        if (!this.#isTurnOver()) continue;
+        const backpressure = this.#init.checkpoints?.backpressure;
+        if (!backpressure && !this.#isTurnOver()) continue;
+        await backpressure;
         await new TimeSlicer(this.#init.clock).turn();
         this.#beginTurn();
       }
@@ -193,9 +198,10 @@ export class ApplyQueue<Result> {
   async #read(meta: SnapshotMeta, durable: Promise<void> | undefined): Promise<void> {
     this.#reading = true;
     await durable;
-    const { replica, listener } = this.#init;
+    const { replica, checkpoints, listener } = this.#init;
     if (this.#closed) return;
     if (replica === undefined) this.#position = meta.index;
+    else if (checkpoints?.resumes(meta)) this.#position = replica.position;
     else {
       const slices = new TimeSlicer(this.#init.clock, durable ? snapshotPauseFactor : 0);
       const bytes = await this.#restore(replica, slices);
@@ -212,22 +218,29 @@ export class ApplyQueue<Result> {
   async #restore(replica: AnyReplica<Result>, slices: TimeSlicer): Promise<number> {
     const source = await this.#init.storage.openSnapshot();
     if (source === undefined) throw new Error("the snapshot is missing");
+    let restoring: SnapshotLoader | undefined;
     try {
-      const restoring = replica.startRestore(source.meta.index);
+      if (this.#closed) return 0;
+      restoring =
+        (await this.#init.checkpoints?.startRestore(source.meta)) ??
+        replica.startRestore(source.meta.index);
       let bytes = 0;
       for (let at = 0; at < source.chunks && !this.#closed; at++) {
         const chunk = await source.read(at);
+        if (this.#closed) return bytes;
         bytes += chunk.byteLength;
         for (const isOurs of restoring.take(chunk)) {
           if (!isOurs) throw notOurs();
           await slices.pause();
           if (this.#closed) return bytes;
         }
+        await restoring.drain?.();
         await slices.pause();
       }
-      if (!this.#closed && !restoring.finish()) throw notOurs();
+      if (!this.#closed && !(await restoring.finish())) throw notOurs();
       return bytes;
     } finally {
+      await restoring?.close?.();
       await source.close();
     }
   }
@@ -250,13 +263,11 @@ export class ApplyQueue<Result> {
       const stage = storage.stageSnapshot(meta);
       const slices = new TimeSlicer(clock, snapshotPauseFactor);
       try {
-        let written = 0;
         let bytes = 0;
         for (const chunk of chunks) {
           if (chunk === undefined) await slices.pause();
           if (this.#closed) return await stage.discard();
           if (chunk === undefined) continue;
-          if (++written > snapshotChunksMax) throw new RangeError("the state is too large");
           await stage.write(chunk);
           bytes += chunk.byteLength;
           await slices.turn();

@@ -35,6 +35,7 @@ import type { Input, RaftEvent } from "../raft/node.ts";
 import { SnapshotTransfer } from "../snapshots/snapshot-transfer.ts";
 import type { GroupPolicy, MachineDefinition } from "../state-machine.ts";
 import { ApplyQueue } from "./apply-queue.ts";
+import { Checkpoints } from "./checkpoints.ts";
 import { ConsistencyCheck } from "./consistency-check.ts";
 import { Departure, type Predecessor } from "./departure.ts";
 import { type Conflict, DepartedNodes, DuplicateWatch, mayBeMember } from "./instances.ts";
@@ -44,6 +45,7 @@ import { createRaftNode, RaftDriver, type RaftNodeInit } from "./raft-driver.ts"
 import { type Applied, Replica, type StateHashRecord } from "./replica.ts";
 import { commandTime, countStorageError, GroupStatusSource, logWriteTime } from "./status.ts";
 import { StorageWatch } from "./storage-watch.ts";
+import type { StoredMachine } from "./stored-state.ts";
 
 const snapshotAlarm = "taking snapshots fails";
 
@@ -57,6 +59,8 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   readonly definition: MachineDefinition<Command, Result, Query, Answer>;
   readonly isWitness: boolean;
   readonly replica: Replica<Command, Result, Query, Answer>;
+  /** Present if the machine keeps its state in files. */
+  readonly checkpoints: Checkpoints | undefined;
   readonly commands: ClientSessions<Result>;
   /** Called when a member of another instance of the group was met. */
   onConflict: (conflict: Conflict) => void = () => {};
@@ -104,16 +108,31 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.id = memberId(context.peer, storage.incarnation);
     const positionOf = (member: MemberId): number | undefined => this.#driver.positionOf(member);
     this.#statusSource = new GroupStatusSource({ me: this.id, clock, positionOf });
-    const { predecessor } = init;
+    const { predecessor, stored } = init;
     this.replica = new Replica(
       definition,
       (error, position) => this.#log.warn("the machine threw", { position, error }),
       predecessor !== undefined,
+      stored,
     );
     const send = (to: MemberId, frame: Frame): void => this.bonds.send(to, frame);
     const post = (...inputs: readonly Input[]): void => this.#driver.post(...inputs);
+    this.checkpoints =
+      stored &&
+      new Checkpoints({
+        stored,
+        replica: this.replica,
+        storage,
+        clock,
+        hash: init.hash,
+        log: this.#log,
+        saved: (meta, bytes) => post({ kind: "snapshot-saved", meta, bytes }),
+        failed: (error) => this.broken("a checkpoint cannot be taken", error),
+      });
+    const { checkpoints } = this;
     this.#snapshots = new SnapshotTransfer({
       storage,
+      exportSnapshot: checkpoints && (() => checkpoints.exportSnapshot()),
       clock,
       hash: init.hash,
       log: this.#log,
@@ -144,6 +163,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     });
     this.#queue = new ApplyQueue<Result>({
       replica: this.isWitness ? undefined : this.replica,
+      checkpoints,
       storage,
       clock,
       log: this.#log,
@@ -216,6 +236,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.#driver.start();
     this.#storageWatch = new StorageWatch({
       storage,
+      checkpoints,
       clock,
       log: this.#log,
       alarms: this.#statusSource,
@@ -348,10 +369,12 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
 
   /** Stops the member. Pending commands and queries fail with `error`. */
   async close(error: MosaikError): Promise<void> {
+    const wasRunning = !this.#hasStopped;
     this.#stop(error, "going-away");
     this.#statusSource.closed();
     this.#statusSource.watch.close();
     await this.#driver.idle;
+    await this.checkpoints?.close(wasRunning);
     await this.#init.storage.close();
   }
 
@@ -598,6 +621,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.#closing.abort();
     this.#driver.close();
     this.#queue.close();
+    this.checkpoints?.stop();
     this.#snapshots.close();
     if (!this.#isRetired) {
       this.commands.close(error);
@@ -616,4 +640,6 @@ export interface GroupNodeInit<Command, Result, Query, Answer> extends RaftNodeI
   /** Scores of the members that an observer can have bonds with. Default: any. */
   readonly preferred?: PreferredPeers;
   readonly predecessor: Predecessor | undefined;
+  /** The open files of a persistent machine. */
+  readonly stored: StoredMachine | undefined;
 }

@@ -14,11 +14,14 @@ import { hasReplaced, type InstanceId, isMemoryInstance, noInstance } from "../r
 import { closingVotersMin, staysAlone } from "../raft/membership-changes.ts";
 import type { StoredState } from "../raft/node.ts";
 import type { GroupLog, LogStorage } from "../storage/port.ts";
+import type { Hash } from "../storage/records.ts";
 import type { Predecessor } from "./departure.ts";
 import type { GroupNode } from "./group-node.ts";
 import { GroupProblems } from "./group-problems.ts";
 import { type Conflict, movesTo } from "./instances.ts";
+import type { OpenMachine } from "./machine-folder.ts";
 import { countStorageError, reportChanges } from "./status.ts";
+import { openStoredMachine, type StoredMachine } from "./stored-state.ts";
 
 /** A member with any state machine. */
 // biome-ignore lint/suspicious/noExplicitAny: the machine's type follows from the group's id
@@ -34,6 +37,12 @@ export interface InstanceMove {
   readonly archive?: string;
 }
 
+/** The log of a member, and the files of its machine if that is a persistent one. */
+interface OpenedStorage {
+  readonly log: GroupLog;
+  readonly stored: StoredMachine | undefined;
+}
+
 export interface JoinedGroupInit {
   readonly context: ServiceContext;
   readonly storage: LogStorage;
@@ -41,8 +50,11 @@ export interface JoinedGroupInit {
   readonly group: GroupId;
   /** The latest feature level that this node knows (R20). */
   readonly level: number;
+  /** Opens the machine in files, if it is a persistent one. */
+  readonly openMachine: OpenMachine | undefined;
+  readonly hash: Hash;
   readonly create: (
-    log: GroupLog,
+    opened: OpenedStorage,
     predecessor: Predecessor | undefined,
     joinsOnly: boolean,
   ) => AnyMember;
@@ -173,13 +185,13 @@ export class JoinedGroup {
 
   async #open(predecessor: Predecessor | undefined, isRepair = false): Promise<AnyMember> {
     const { context, group, create } = this.#init;
-    let log: GroupLog;
+    let opened: OpenedStorage;
     let joinsOnly = isRepair;
     try {
-      log = await this.#openLog().catch(async (cause: unknown) => {
+      opened = await this.#openStorage().catch(async (cause: unknown) => {
         await this.#setAside(cause);
         joinsOnly = true;
-        return this.#openLog();
+        return this.#openStorage();
       });
     } catch (cause) {
       countStorageError(context.meter, cause);
@@ -190,13 +202,18 @@ export class JoinedGroup {
     }
     const hadData =
       this.storage.durable && predecessor !== undefined && predecessor.instance !== noInstance;
-    if (hadData && !joinsOnly && log.stored === undefined && predecessor.joins === undefined) {
+    if (
+      hadData &&
+      !joinsOnly &&
+      opened.log.stored === undefined &&
+      predecessor.joins === undefined
+    ) {
       joinsOnly = true; // beginning the group again would split it
       context.log.warn("the log of a group was removed: the member gets the data from others", {
         group,
       });
     }
-    const member = create(log, predecessor, joinsOnly);
+    const member = create(opened, predecessor, joinsOnly);
     member.onConflict = (conflict) => this.#met(member, conflict);
     member.onOutdated = () => this.#rejoin(member);
     member.onStopped = (cause, mayContinue) => this.#reopen(member, cause, mayContinue);
@@ -204,6 +221,30 @@ export class JoinedGroup {
     this.#present = member;
     for (const follow of [...this.#followers]) follow(member);
     return member;
+  }
+
+  async #openStorage(): Promise<OpenedStorage> {
+    const log = await this.#openLog();
+    let stored: StoredMachine | "log-changed" | undefined;
+    try {
+      stored = await this.#openMachine(log);
+    } catch (error) {
+      await log.close().catch(() => {}); // report the first failure
+      throw error;
+    }
+    if (stored !== "log-changed") return { log, stored };
+    await log.close();
+    return this.#openStorage();
+  }
+
+  async #openMachine(log: GroupLog): Promise<StoredMachine | "log-changed" | undefined> {
+    const { folder } = log;
+    const { openMachine, hash } = this.#init;
+    if (folder === undefined || this.preference === "witness") return undefined;
+    if (openMachine !== undefined) return openStoredMachine(log, folder, openMachine, hash);
+    if (folder.checkpoint === undefined) return undefined;
+    const message = `the state in ${folder.place} is in the files of a persistent machine, but this definition of the machine has no \`open\`: use the definition that wrote it`;
+    throw new MosaikError("INCOMPATIBLE", message, { detail: "format" });
   }
 
   async #openLog(): Promise<GroupLog> {

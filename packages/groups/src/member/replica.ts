@@ -7,7 +7,9 @@ import type { RaftEntry } from "../raft/log.ts";
 import { cutRecords, RecordJoiner } from "../snapshots/snapshot-file.ts";
 import { type MachineDefinition, Rejection, type StateMachine } from "../state-machine.ts";
 import { snapshotChunkBytesMax } from "../storage/port.ts";
+import type { MachineFolder } from "./machine-folder.ts";
 import { Sessions, type Verdict } from "./sessions.ts";
+import type { StoredMachine } from "./stored-state.ts";
 
 /** The result of a command: the same on every member. */
 export type Outcome<Result> =
@@ -41,10 +43,13 @@ export type OnThrow = (error: unknown, position: number) => void;
  * hash.
  * 2. Never throws for a command: one that cannot be decoded, throws, or has a result that cannot be
  * encoded is rejected, on every member alike.
+ * 3. Throws once the files of a persistent machine have failed. That happens at one member only, so it
+ * must never decide the outcome of a command.
  */
 export class Replica<Command, Result, Query, Answer> {
   readonly #definition: MachineDefinition<Command, Result, Query, Answer>;
   readonly #onThrow: OnThrow;
+  readonly #files: Pick<MachineFolder, "check"> | undefined;
   #machine: StateMachine<Command, Result, Query, Answer>;
   #sessions = new Sessions();
   #hash = new StateHash();
@@ -56,17 +61,23 @@ export class Replica<Command, Result, Query, Answer> {
 
   /**
    * With `startsOver`, another replica's state is shown until `begin` is called or a snapshot is
-   * restored.
+   * restored. With `stored`, the state is that of a persistent machine.
    */
   constructor(
     definition: MachineDefinition<Command, Result, Query, Answer>,
     onThrow: OnThrow,
     startsOver = false,
+    stored?: StoredMachine,
   ) {
     this.#definition = definition;
-    this.#onThrow = onThrow;
+    this.#files = stored?.folder;
+    this.#onThrow = (error, position) => {
+      this.#files?.check(error);
+      onThrow(error, position);
+    };
     this.#startsOver = startsOver;
-    this.#machine = detached(() => definition.create());
+    this.#machine = stored?.current.machine ?? detached(() => definition.create());
+    if (stored?.checkpoint) this.#set(stored.checkpoint.state);
     if (this.versions !== undefined) this.versions.isShown = !startsOver;
   }
 
@@ -90,9 +101,21 @@ export class Replica<Command, Result, Query, Answer> {
     return this.#position;
   }
 
+  /** The present state. It changes with the next entry. */
+  get state(): ReplicatedState<StateMachine<Command, Result, Query, Answer>> {
+    return {
+      machine: this.#machine,
+      sessions: this.#sessions,
+      hash: this.#hash,
+      position: this.#position,
+    };
+  }
+
   /** Queries the machine. @throws errors of the machine. */
   query(query: Query): Answer {
-    return detached(() => this.#machine.query(query));
+    const answer = detached(() => this.#machine.query(query));
+    this.#files?.check();
+    return answer;
   }
 
   /** Applies the next entry. Returns the result if it holds commands. */
@@ -101,6 +124,8 @@ export class Replica<Command, Result, Query, Answer> {
     this.#position = entry.index;
     const applied = entry.kind === "command" ? this.#applyFrame(entry) : undefined;
     if (entry.index % stateHashInterval === 0) this.#compare();
+    // The machine may have caught the failure of its files, and returned a result or a rejection.
+    this.#files?.check();
     return applied;
   }
 
@@ -130,15 +155,15 @@ export class Replica<Command, Result, Query, Answer> {
 
   /**
    * The present state in chunks of {@link snapshotChunkBytesMax}, to be read while further entries
-   * are applied. It yields `undefined` where a pause is possible. @throws errors of the machine.
+   * are applied. It yields `undefined` where a pause is possible.
+   *
+   * @param chunks - the machine's snapshot, if the caller has just taken it.
+   * @throws errors of the machine.
    */
-  snapshot(): Iterable<Uint8Array | undefined> {
-    const records = captureState({
-      machine: this.#machine,
-      sessions: this.#sessions,
-      hash: this.#hash,
-      position: this.#position,
-    });
+  snapshot(
+    chunks: Iterable<Uint8Array> = unchanging(this.#machine),
+  ): Iterable<Uint8Array | undefined> {
+    const records = inTurn(ownRecords(this.state), chunks);
     return cutRecords(records, snapshotChunkBytesMax);
   }
 
@@ -150,15 +175,24 @@ export class Replica<Command, Result, Query, Answer> {
    * captured at an earlier one.
    */
   startRestore(position: number): SnapshotSink {
-    return new SnapshotRestore(this.#definition.create(), (state) => {
-      this.#machine = state.machine;
-      this.#sessions = state.sessions;
-      this.#hash = state.hash;
-      this.#position = position;
-      this.#stateHash = undefined;
-      this.#unsettled = false;
-      this.#begin();
-    });
+    return new SnapshotRestore(this.#definition.create(), (state) =>
+      this.adopt({ ...state, position }),
+    );
+  }
+
+  /** Replaces the state, and tells its machine that it is in use. */
+  adopt(state: ReplicatedState<StateMachine<Command, Result, Query, Answer>>): void {
+    this.#set(state);
+    this.#begin();
+  }
+
+  #set(state: ReplicatedState<StateMachine<Command, Result, Query, Answer>>): void {
+    this.#machine = state.machine;
+    this.#sessions = state.sessions;
+    this.#hash = state.hash;
+    this.#position = state.position;
+    this.#stateHash = undefined;
+    this.#unsettled = false;
   }
 
   #applyFrame(entry: RaftEntry): Applied<Result> | undefined {
@@ -261,15 +295,15 @@ export interface ReplicatedState<Machine> {
 const format = 1;
 
 /**
- * The present state as records: a head, one per session, then the machine's chunks. They may be
- * read later and still show the state at the call.
+ * The group's own part of a state: a head, and one record per session. In a snapshot the machine's chunks
+ * follow. The records may be read later and still show the state at the call.
  */
-function captureState(state: ReplicatedState<Pick<AnyMachine, "snapshot">>): Iterable<Uint8Array> {
+export function ownRecords(state: ReplicatedState<unknown>): Iterable<Uint8Array> {
   const { size, horizon, records } = state.sessions.capture();
   const [a, b] = state.hash.words;
   const head = new ByteWriter(29).u8(format).position(state.position).u32(a).u32(b);
   head.position(horizon).u32(size);
-  return inTurn([head.finish()], records, unchanging(state.machine));
+  return inTurn([head.finish()], records);
 }
 
 /** The part at the start of a snapshot that is compared, bytes. */

@@ -7,6 +7,7 @@ import {
   verifyEveryMs,
 } from "../config.ts";
 import type { GroupLog } from "../storage/port.ts";
+import type { Checkpoints } from "./checkpoints.ts";
 import type { GroupStatusSource } from "./status.ts";
 
 /** The alarm of a disk that is too slow. */
@@ -14,6 +15,8 @@ const slowWrites = `writing to the disk takes more than ${slowWriteMs / 1_000} s
 
 export interface StorageWatchInit {
   readonly storage: Pick<GroupLog, "verify" | "lowSpace">;
+  /** The files of a persistent machine, which are verified after the log. */
+  readonly checkpoints?: Pick<Checkpoints, "verify"> | undefined;
   readonly clock: Clock;
   readonly log: Logger;
   readonly alarms: Pick<GroupStatusSource, "raiseAlarm" | "clearAlarm">;
@@ -39,7 +42,10 @@ export class StorageWatch {
 
   constructor(init: StorageWatchInit) {
     this.#init = init;
-    this.#repeat(verifyEveryMs, () => init.storage.verify());
+    this.#repeat(verifyEveryMs, async () => {
+      await init.storage.verify();
+      await init.checkpoints?.verify();
+    });
     void this.#checkSpace();
     this.#repeat(spaceEveryMs, () => this.#checkSpace());
     this.#repeat(slowWriteEveryMs, async () => this.written(init.writingMs()));

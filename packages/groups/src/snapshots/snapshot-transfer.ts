@@ -508,6 +508,8 @@ export interface SnapshotCacheInit {
   readonly clock: Clock;
   /** SHA-256. */
   readonly hash: Hash;
+  /** Makes a snapshot of a persistent machine, whose log has a checkpoint instead of a snapshot. */
+  readonly exportSnapshot?: (() => Promise<SnapshotSource>) | undefined;
 }
 
 /**
@@ -518,6 +520,8 @@ export class SnapshotCache {
   readonly #init: SnapshotCacheInit;
   /** By position and term, least recently used first. */
   readonly #held = new Map<string, PinnedSnapshot>();
+  /** The request for the current snapshot, which all members share that need one meanwhile. */
+  #opening: Promise<PinnedSnapshot | undefined> | undefined;
   #isWatching = false;
   #isClosed = false;
 
@@ -532,7 +536,11 @@ export class SnapshotCache {
 
   /** The current snapshot. */
   latest(): Promise<PinnedSnapshot | undefined> {
-    return this.#open(() => true);
+    const { exportSnapshot } = this.#init;
+    this.#opening ??= this.#open(() => true, exportSnapshot).finally(() => {
+      this.#opening = undefined;
+    });
+    return this.#opening;
   }
 
   /** Extends the life of a pinned snapshot and returns it. */
@@ -559,8 +567,11 @@ export class SnapshotCache {
     for (const held of [...this.#held.values()]) this.drop(held);
   }
 
-  async #open(isWanted: (name: SnapshotName) => boolean): Promise<PinnedSnapshot | undefined> {
-    const source = await this.#init.storage.openSnapshot();
+  async #open(
+    isWanted: (name: SnapshotName) => boolean,
+    make?: () => Promise<SnapshotSource>,
+  ): Promise<PinnedSnapshot | undefined> {
+    const source = (await this.#init.storage.openSnapshot()) ?? (await make?.());
     if (source === undefined) return undefined;
     const known = this.use(source.meta);
     if (known !== undefined || this.#isClosed || !isWanted(source.meta)) {

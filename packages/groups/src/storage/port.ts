@@ -1,4 +1,5 @@
 import type { GroupId, PeerId } from "@mosaik/primitives";
+import type { Directory } from "@mosaik/storage";
 import type { SnapshotMeta } from "../raft/log.ts";
 import type { Persist, StoredState } from "../raft/node.ts";
 
@@ -83,6 +84,8 @@ export interface GroupLog {
    * member confirmed may be missing.
    */
   readonly isCopy: boolean;
+  /** The folder of the log, in which a persistent machine keeps its files. Absent if the storage has no files. */
+  readonly folder?: LogFolder | undefined;
   /** Accepts the log as it is: `isCopy` is false from the next opening on. */
   acceptCopy(): Promise<void>;
   /**
@@ -111,10 +114,34 @@ export interface GroupLog {
   verify(): Promise<void>;
   /** The folder of the log if little space is left for it. Absent where that is not known. */
   lowSpace?(): Promise<string | undefined>;
-  /** Opens the current snapshot, if there is one. */
+  /** Opens the current snapshot, if there is one and it is not a checkpoint. */
   openSnapshot(): Promise<SnapshotSource | undefined>;
   /** Waits for pending writes and closes the log. Idempotent. */
   close(): Promise<void>;
+}
+
+/** A checkpoint of a persistent machine. For the log it is a snapshot whose state is kept elsewhere. */
+export interface SavedCheckpoint {
+  readonly meta: SnapshotMeta;
+  /** The name of the machine's files. */
+  readonly files: string;
+}
+
+/** The folder of an open log, which it shares with a persistent machine. */
+export interface LogFolder {
+  readonly directory: Directory;
+  /** The absolute path of the folder. A simulated disk has none. */
+  readonly path: string | undefined;
+  /** The folder's name in errors. */
+  readonly place: string;
+  /** The current snapshot, if it is a checkpoint. */
+  readonly checkpoint: SavedCheckpoint | undefined;
+  /**
+   * Makes a checkpoint that the machine has synced the current snapshot, and keeps the log after it. It can
+   * replace a snapshot with chunks at the same position. Resolves to false, and changes nothing, if the current
+   * snapshot is newer or the log does not belong to an instance of its group yet.
+   */
+  saveCheckpoint(checkpoint: SavedCheckpoint): Promise<boolean>;
 }
 
 /** A snapshot that is being written. */
@@ -127,6 +154,11 @@ export interface SnapshotStage {
   write(chunk: Uint8Array): Promise<void>;
   /** Makes it durable, ready to be installed. */
   finish(): Promise<void>;
+  /**
+   * Ends the stage without installing it or making it durable, and opens it for reading. It is removed
+   * when the source is closed, or at the next start.
+   */
+  detach(): Promise<SnapshotSource>;
   /** Removes it, finished or not, unless it is installed. Idempotent. */
   discard(): Promise<void>;
 }

@@ -34,6 +34,8 @@ export interface SnapshotRecord {
   readonly id: number;
   readonly chunks: number;
   readonly bytes: number;
+  /** In a checkpoint, which has no chunks: the name of the files in which the machine keeps the state. */
+  readonly files?: string;
 }
 
 /** The state of the log before a record, without its entries. It replaces all earlier records. */

@@ -1,11 +1,14 @@
 import { concatBytes, encodeUtf8, equalBytes, MosaikError } from "@mosaik/primitives";
 import type { SnapshotMeta } from "../raft/log.ts";
+import { noInstance } from "../raft/membership.ts";
 import type { StoredState } from "../raft/node.ts";
 import { type ChunkStore, type LogBackend, storageFailure } from "./backend.ts";
 import {
   type GroupLog,
   type LogBatch,
+  type LogFolder,
   type LogOpening,
+  type SavedCheckpoint,
   type SnapshotSource,
   type SnapshotStage,
   snapshotChunkBytesMax,
@@ -30,6 +33,8 @@ export interface WriteAheadLogInit extends LogOpening {
   readonly backend: LogBackend;
   /** The folder or database of the log, for errors. */
   readonly place: string;
+  /** The folder of a backend that keeps files. */
+  readonly folder?: Pick<LogFolder, "directory" | "path">;
   readonly hash: Hash;
   /** Size of a segment after which a new one starts, bytes. */
   readonly segmentBytesMax: number;
@@ -117,6 +122,23 @@ class WriteAheadLog implements GroupLog {
     return this.#manifest.incarnation;
   }
 
+  get folder(): LogFolder | undefined {
+    const { folder, place } = this.#init;
+    if (folder === undefined) return undefined;
+    const manifest = this.#manifest;
+    return {
+      ...folder,
+      place,
+      get checkpoint() {
+        const { snapshot } = manifest;
+        return snapshot?.files === undefined
+          ? undefined
+          : { meta: snapshot.meta, files: snapshot.files };
+      },
+      saveCheckpoint: (checkpoint) => this.#serial(() => this.#saveCheckpoint(checkpoint)),
+    };
+  }
+
   get isCopy(): boolean {
     return this.#isCopy;
   }
@@ -170,6 +192,16 @@ class WriteAheadLog implements GroupLog {
       await this.#write({ snapshot, entries: [] });
       return true;
     });
+  }
+
+  async #saveCheckpoint({ meta, files }: SavedCheckpoint): Promise<boolean> {
+    const { snapshot, hard } = this.#manifest;
+    if (meta.index < (snapshot?.meta.index ?? 0)) return false;
+    // A new member applies committed entries before it has stored which instance they are from. After a
+    // crash it would then have a state, and still take part in bootstrapping another instance.
+    if ((hard?.instance ?? noInstance) === noInstance) return false;
+    await this.#write({ snapshot: { meta, id: 0, chunks: 0, bytes: 0, files }, entries: [] });
+    return true;
   }
 
   async openSnapshot(): Promise<SnapshotSource | undefined> {
@@ -337,6 +369,7 @@ export interface SnapshotCalls {
   readonly write: (chunk: number, bytes: Uint8Array) => Promise<void>;
   readonly finish: () => Promise<void>;
   readonly discard: () => Promise<void>;
+  readonly detach: () => SnapshotSource;
 }
 
 /** A snapshot that is being written: chunk by chunk, then finished or discarded. */
@@ -345,7 +378,7 @@ export class StagedSnapshot implements SnapshotStage {
   /** The id of its chunks in the backend. */
   readonly id: number;
   readonly #acts: SnapshotCalls;
-  #state: "open" | "finished" | "discarded" = "open";
+  #state: "open" | "finished" | "detached" | "discarded" = "open";
   #chunks = 0;
   #bytes = 0;
   #last: Promise<void> = Promise.resolve();
@@ -380,6 +413,13 @@ export class StagedSnapshot implements SnapshotStage {
     if (this.#state !== "open") throw new RangeError(`the stage is ${this.#state}`);
     await this.#next(() => this.#acts.finish());
     if (this.#state === "open") this.#state = "finished";
+  }
+
+  async detach(): Promise<SnapshotSource> {
+    await this.#last;
+    if (this.#state !== "open") throw new RangeError(`the stage is ${this.#state}`);
+    this.#state = "detached";
+    return this.#acts.detach();
   }
 
   async discard(): Promise<void> {
@@ -447,6 +487,10 @@ export class SnapshotStore {
         this.#guard(() => this.#chunks.writeChunk(id, chunk, this.#sealed(id, chunk, bytes))),
       finish: () => this.#guard(() => this.#chunks.syncSnapshot(id)),
       discard: () => this.#discard(stage),
+      detach: () => {
+        this.#stages.delete(stage);
+        return this.#source(stage.record);
+      },
     });
     this.#stages.add(stage);
     return stage;
@@ -469,7 +513,8 @@ export class SnapshotStore {
       this.#stages.delete(stage);
       if (stage.id !== record.id) this.#obsolete.add(stage.id);
     }
-    if (before && !this.#readers.has(before.id)) this.#obsolete.add(before.id);
+    if (before && before.files === undefined && !this.#readers.has(before.id))
+      this.#obsolete.add(before.id);
   }
 
   /** Removes obsolete chunks. */
@@ -488,7 +533,11 @@ export class SnapshotStore {
   /** Opens the current snapshot. */
   open(): SnapshotSource | undefined {
     const record = this.#current;
-    if (!record) return undefined;
+    return record && record.files === undefined ? this.#source(record) : undefined;
+  }
+
+  /** Opens a snapshot. Unless it is the current one, it is removed when its last reader closes it. */
+  #source(record: SnapshotRecord): SnapshotSource {
     this.#readers.set(record.id, (this.#readers.get(record.id) ?? 0) + 1);
     let isOpen = true;
     return {

@@ -11,6 +11,8 @@ export const goalsExpected: readonly string[] = [
   "disk lost",
   "disk restored",
   "damage found",
+  "persistent machine",
+  "machine failed to read",
   "crashed in a disk call",
   "deployed",
   "deployed with kills",

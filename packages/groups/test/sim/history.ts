@@ -1,5 +1,6 @@
 import { fail, MosaikError, ok } from "@mosaik/primitives";
-import { defineMachine, type MachineDefinition } from "../../src/index.ts";
+import { defineMachine, type MachineDefinition, type StateMachine } from "../../src/index.ts";
+import { type ModelOptions, openModel } from "../model-machine.ts";
 
 /** A command to the replicated registers. */
 export interface Command {
@@ -108,29 +109,36 @@ export class History {
     return path.reverse();
   }
 
-  /** The state machine of the members. Its snapshots are padded with `ballastBytes`. */
-  machine(ballastBytes: number): RegistersMachine {
+  /**
+   * The state machine of a member. Its snapshots are padded with `ballastBytes`. With `model` it is a
+   * persistent machine.
+   */
+  machine(ballastBytes: number, model?: ModelOptions): RegistersMachine {
+    const padding = new Uint8Array(ballastBytes);
     return defineMachine("registers", {
       commandCodec: { id: "command", encode: encodeCommand, decode: decodeCommand },
       resultCodec: { id: "bit", encode: (bit) => Uint8Array.of(bit), decode: decodeBit },
-      create: () => {
-        let version = this.root;
-        let isNew = true;
-        return {
-          apply: (command, { position, term }) => {
-            version = this.apply(version, command, position, term);
-            return version.result;
-          },
-          query: (key) => ({ version: version.number, value: version.registers[key] ?? 0 }),
-          snapshot: () => [numberBytes(version.number), new Uint8Array(ballastBytes)],
-          restore: (chunk) => {
-            if (isNew) version = this.at(numberOf(chunk));
-            isNew = false; // the other chunks are padding
-          },
-          fingerprint: () => numberBytes(version.number),
-        };
-      },
+      create: () => this.#create([padding]),
+      ...(model && { open: (files) => openModel(files, this.#create([]), { ...model, padding }) }),
     });
+  }
+
+  #create(padding: readonly Uint8Array[]): StateMachine<Command, number, number, Reading> {
+    let version = this.root;
+    let isNew = true;
+    return {
+      apply: (command, { position, term }) => {
+        version = this.apply(version, command, position, term);
+        return version.result;
+      },
+      query: (key) => ({ version: version.number, value: version.registers[key] ?? 0 }),
+      snapshot: () => [numberBytes(version.number), ...padding],
+      restore: (chunk) => {
+        if (isNew) version = this.at(numberOf(chunk));
+        isNew = false; // the other chunks are padding
+      },
+      fingerprint: () => numberBytes(version.number),
+    };
   }
 }
 

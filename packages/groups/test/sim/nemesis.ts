@@ -59,6 +59,7 @@ export class Nemesis {
       node.diskSlowness = 1;
       node.isDiskFull = false;
       node.nextDiskFault = undefined;
+      node.failsNextRead = false;
       node.crashAtCall = Number.POSITIVE_INFINITY;
     }
   }
@@ -184,7 +185,8 @@ export class Nemesis {
         });
       case "failed-disk":
         node.hadDiskFault = true;
-        node.nextDiskFault = random.next() < 0.5 ? "failed" : "full";
+        if (node.isPersistent && random.next() < 0.5) node.failsNextRead = true;
+        else node.nextDiskFault = random.next() < 0.5 ? "failed" : "full";
         return;
       case "disk-crash":
         if (node.plan.durable) node.crashAtCall = randomInteger(random, 1, 40);

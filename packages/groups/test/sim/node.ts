@@ -1,5 +1,13 @@
 import type { Discovery } from "@mosaik/discovery";
-import { encodeUtf8, isMosaikError, type PeerId, peerId, sha256 } from "@mosaik/primitives";
+import {
+  encodeUtf8,
+  isMosaikError,
+  type PeerId,
+  peerId,
+  randomInteger,
+  sha256,
+} from "@mosaik/primitives";
+import { checkpointBytes } from "../../src/config.ts";
 import { GroupKey, type Groups, groups, type LogStorage } from "../../src/index.ts";
 import {
   type CrashOutcome,
@@ -11,6 +19,7 @@ import {
 } from "../../src/storage/memory/index.ts";
 import { Application, type RegistersGroup } from "./application.ts";
 import type { View } from "./gossip.ts";
+import type { RegistersMachine } from "./history.ts";
 import { Process, tagOf } from "./process.ts";
 import type { Simulation } from "./simulation.ts";
 import type { NodePlan } from "./swarm.ts";
@@ -43,6 +52,8 @@ export class SimNode {
   diskSlowness = 1;
   /** The result of the next write or sync, if that is to fail. */
   nextDiskFault: DiskCallResult | undefined;
+  /** True if the next read of its persistent machine is to fail. */
+  failsNextRead = false;
   /** True if its disk ever failed: its process may then log errors. */
   hadDiskFault = false;
   /** True if its log was damaged and the damage was not detected yet. */
@@ -97,6 +108,13 @@ export class SimNode {
   /** True if its process runs. */
   get isUp(): boolean {
     return this.process !== undefined;
+  }
+
+  /** True if its machine keeps the state in files. Every fourth identity has one in memory all the same. */
+  get isPersistent(): boolean {
+    const { durable, preference } = this.plan;
+    if (!this.#sim.swarm.faults.has("persistent") || !durable) return false;
+    return preference !== "witness" && (this.#sim.twinsOf(this)[0] ?? this).number % 4 !== 3;
   }
 
   /** True if it has noticed another process with its identity. */
@@ -171,11 +189,13 @@ export class SimNode {
     this.#disk.restore(backup);
   }
 
-  /** Damages a byte in the log of a node that is down. */
+  /** Damages a byte in the log, or in the files of the machine, of a node that is down. */
   corrupt(): boolean {
     const { groupId, world } = this.#sim;
     if (!groupId) return false;
-    const files = this.#disk.files(groupId).filter(({ name }) => name.startsWith("log-"));
+    const isState = this.isPersistent && world.random("corruption").next() < 0.5;
+    const prefix = isState ? "state-" : "log-";
+    const files = this.#disk.files(groupId).filter(({ name }) => name.startsWith(prefix));
     const [file] = files;
     if (!file || file.bytes < 700) return false;
     const offset = Math.floor(world.random("corruption").next() * (file.bytes - 600));
@@ -237,9 +257,27 @@ export class SimNode {
     await this.application.run();
   }
 
+  #machine(): RegistersMachine {
+    const { swarm, history, world, goals } = this.#sim;
+    if (!this.isPersistent) return history.machine(swarm.ballastBytes);
+    goals.add("persistent machine");
+    // From never full, to full after each command.
+    const sizes = [1, checkpointBytes / 8, checkpointBytes];
+    return history.machine(swarm.ballastBytes, {
+      bytesPerChange: sizes[randomInteger(world.random("changes"), 0, 2)] ?? 1,
+      readFault: () => {
+        if (!this.failsNextRead) return undefined;
+        this.failsNextRead = false;
+        goals.add("machine failed to read");
+        return Object.assign(new Error("the disk failed"), { code: "EIO" });
+      },
+    });
+  }
+
   /** Joins the group, with new attempts while the storage cannot be opened. */
   async #join(process: Process, service: Groups): Promise<RegistersGroup | undefined> {
-    const { swarm, registersMachine } = this.#sim;
+    const { swarm } = this.#sim;
+    const machine = this.#machine();
     const { preference, durable } = this.plan;
     const storage: LogStorage = durable
       ? memoryStorage({ disk: this.#disk, tuning: { segmentBytesMax: 2_048 } })
@@ -250,7 +288,7 @@ export class SimNode {
         const names = Array.from({ length: founders }, (_, number) => tagOf(number));
         const isOther = swarm.faults.has("configure") && this.number % 2 === 1;
         const heartbeatMs = timings.heartbeatMs / (isOther ? 2 : 1); // the group's settings replace it
-        const own = { key, machine: registersMachine, storage, preference, tuning: limits };
+        const own = { key, machine, storage, preference, tuning: limits };
         return await service.join({
           ...own,
           timings: { ...timings, heartbeatMs },

@@ -3,8 +3,8 @@ import type { SimPlan } from "./simulation.ts";
 /** Kinds of faults that came later than the first regressions: those runs are repeated without them. */
 const without = ["clone", "shared-disk", "full-disk", "busy-clients"] as const;
 
-/** Runs that once had a violation. */
-export const regressions: readonly SimPlan[] = [
+/** Runs that once had a violation, with machines in memory. */
+const inMemory: readonly SimPlan[] = [
   // Two of three in-memory members closed while cut off, and the third waited forever.
   { seed: 10_000_981, without },
   // A member whose disk failed while it fetched a snapshot continued as if it were healthy.
@@ -56,4 +56,11 @@ export const regressions: readonly SimPlan[] = [
   { seed: 32_019_998 },
   // One of three disks was damaged while another member ran twice: the group may stop, but must stay safe.
   { seed: 34_002_523 },
+];
+
+/** Runs that once had a violation. */
+export const regressions: readonly SimPlan[] = [
+  ...inMemory.map(
+    (plan): SimPlan => ({ ...plan, without: [...(plan.without ?? []), "persistent"] }),
+  ),
 ];

@@ -10,7 +10,7 @@ import type { GroupStatus, MemberId } from "../../src/index.ts";
 import type { Application, RegistersGroup } from "./application.ts";
 import { describeItems } from "./describe-frames.ts";
 import { Gossip, type SeedAccess } from "./gossip.ts";
-import { History, type RegistersMachine } from "./history.ts";
+import { History } from "./history.ts";
 import { InvariantChecker } from "./invariant-checker.ts";
 import { Ledger } from "./ledger.ts";
 import type { Item } from "./link-end.ts";
@@ -87,7 +87,6 @@ export class Simulation {
   readonly gossip: Gossip;
   readonly ledger = new Ledger();
   readonly history: History;
-  readonly registersMachine: RegistersMachine;
   readonly checker: InvariantChecker;
   readonly goals = new Set<string>();
   readonly environment: Environment;
@@ -107,7 +106,7 @@ export class Simulation {
     this.world = world;
     const drawn = drawSwarm(world.random("swarm"));
     this.swarm = reduced(options.swarm?.(drawn) ?? drawn, options);
-    const { delayMs, ballastBytes, faults } = this.swarm;
+    const { delayMs, faults } = this.swarm;
     const watch = (from: number, to: number, items: readonly Item[]): void => {
       for (const line of describeItems(items)) {
         this.trace(
@@ -120,7 +119,6 @@ export class Simulation {
     const lateMs = faults.has("slow-gossip") ? 3_000 : 20;
     this.gossip = new Gossip({ world, network: this.network, lateMs });
     this.history = new History((version) => this.checker.forked(version));
-    this.registersMachine = this.history.machine(ballastBytes);
     this.checker = new InvariantChecker(this);
     this.environment = {
       world,

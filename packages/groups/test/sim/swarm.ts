@@ -43,6 +43,7 @@ export const laterFaultKinds = [
   "full-disk",
   "configure",
   "busy-clients", // operations of one application overlap
+  "persistent", // members with a disk keep their state in files
 ] as const;
 
 /** A kind of fault. */
@@ -56,6 +57,7 @@ const lasting = new Set<FaultKind>([
   "short-pauses",
   "torn-writes",
   "busy-clients",
+  "persistent",
 ]);
 
 /** True for faults that last for the whole run; others are injected one by one. */
@@ -146,6 +148,8 @@ export function drawSwarm(random: Random): Swarm {
     fsyncMs: pick(random, [0.5, 2, 10]),
     ballastBytes: pick(random, [0, 0, 1_000, 50_000]),
   } satisfies Swarm;
-  const later = laterFaultKinds.filter(() => random.next() < 0.2);
+  const later = laterFaultKinds.filter(
+    (kind) => random.next() < (kind === "persistent" ? 0.5 : 0.2),
+  );
   return { ...swarm, faults: new Set([...swarm.faults, ...later]) };
 }

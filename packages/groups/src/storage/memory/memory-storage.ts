@@ -39,7 +39,15 @@ function diskStorage(disk: MemoryDisk, segmentBytesMax: number): LogStorage {
       const directory = orFail(() => disk.open(opening.group));
       const backend = new FileLogBackend(directory, growthBytes);
       const place = `the log of group ${opening.group}`;
-      return openWriteAheadLog({ ...opening, backend, place, hash: systemSha256, segmentBytesMax });
+      const folder = { directory, path: undefined };
+      return openWriteAheadLog({
+        ...opening,
+        backend,
+        place,
+        folder,
+        hash: systemSha256,
+        segmentBytesMax,
+      });
     },
     destroy: async (group) => orFail(() => disk.destroy(group)),
     archive: async (group, label) => orFail(() => disk.archive(group, label)),

@@ -72,6 +72,7 @@ export function fileStorage(directory: string, options: FileStorageOptions = {})
           ...opening,
           backend,
           place,
+          folder: { directory, path: place },
           hash: systemSha256,
           segmentBytesMax,
           pauseMarks,

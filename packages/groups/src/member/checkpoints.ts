@@ -1,0 +1,322 @@
+import { type Clock, detached, invariant, type Logger, type Timer } from "@mosaik/primitives";
+import { checkpointAfterMs, checkpointBytes, verifyPauseFactor } from "../config.ts";
+import type { RaftEntry, SnapshotMeta } from "../raft/log.ts";
+import type { GroupLog, SnapshotSource } from "../storage/port.ts";
+import type { Hash } from "../storage/records.ts";
+import { TimeSlicer } from "./apply-queue.ts";
+import { type AnyPersistentMachine, type OpenState, stateClosed } from "./machine-folder.ts";
+import {
+  ownRecords,
+  type Replica,
+  type ReplicatedState,
+  SnapshotRestore,
+  type SnapshotSink,
+} from "./replica.ts";
+import { encodeRecord, type StoredMachine } from "./stored-state.ts";
+
+export interface CheckpointsInit {
+  readonly stored: StoredMachine;
+  // biome-ignore lint/suspicious/noExplicitAny: the types are those of the stored machine
+  readonly replica: Pick<Replica<any, any, any, any>, "state" | "adopt" | "snapshot">;
+  readonly storage: Pick<GroupLog, "incarnation" | "stageSnapshot">;
+  readonly clock: Clock;
+  readonly hash: Hash;
+  readonly log: Logger;
+  /** Called when a checkpoint is durable, so that the log before it is no longer needed. */
+  readonly saved: (meta: SnapshotMeta, stateBytes: number) => void;
+  /** Called when the files have failed: the member must stop. */
+  readonly failed: (error: unknown) => void;
+}
+
+/** A snapshot that is being loaded, into memory or into files. */
+export interface SnapshotLoader extends Pick<SnapshotSink, "take"> {
+  /** Waits until there is room for the next chunk. */
+  drain?(): Promise<void>;
+  /** Completes the loading. Gives false, and changes nothing, if chunks are missing. */
+  finish(): boolean | Promise<boolean>;
+  /** Removes what was loaded, unless it has replaced the state. */
+  close?(): Promise<void>;
+}
+
+const beforeFirstEntry: SnapshotMeta = {
+  index: 0,
+  term: 0,
+  configuration: { members: [] },
+  configurationIndex: 0,
+};
+
+/** The record of a checkpoint in the middle of loading a snapshot. Such files are never opened again. */
+const noRecord = new Uint8Array();
+
+/**
+ * Keeps a persistent machine and the log of its member in step.
+ *
+ * 1. A checkpoint has two steps. The machine syncs its state together with the position, and then the log
+ * records that position and the name of the files. Only the second step lets the log be compacted.
+ * 2. The log alone says which files are current. A snapshot is loaded into new files, and replaces the
+ * state with the one record that names them. Until then the log keeps the snapshot, and a restart loads it again.
+ * 3. The machine buffers at most two checkpoints' worth of changes: one that is being written, and the next.
+ */
+export class Checkpoints {
+  readonly #init: CheckpointsInit;
+  #current: OpenState;
+  /** The position of the machine's state, as a snapshot of it would be described. */
+  #meta: SnapshotMeta;
+  /** The last entry applied since `#meta` was brought up to date. */
+  #lastEntry: RaftEntry | undefined;
+  /** The position of the last checkpoint that was started. */
+  #startedIndex: number;
+  /** The checkpoint that is being written. It never rejects. */
+  #writing: Promise<void> | undefined;
+  #isRequested = false;
+  #timer: Timer | undefined;
+  /** The machine whose files are known to have durable names. */
+  #named: OpenState | undefined;
+  /** The last snapshot that was asked for. It never rejects. */
+  #exporting: Promise<unknown> = Promise.resolve();
+  #isStopped = false;
+
+  constructor(init: CheckpointsInit) {
+    const { folder, current, checkpoint } = init.stored;
+    this.#init = init;
+    this.#current = current;
+    this.#meta = checkpoint?.meta ?? beforeFirstEntry;
+    this.#startedIndex = this.#meta.index;
+    // The failure is reported from inside the machine, whose caller does not expect the member to stop under it.
+    folder.onFailure = (error) => init.clock.soon(() => init.failed(error));
+  }
+
+  /** While the machine's buffer is full, a promise for the moment at which entries may be applied again. */
+  get backpressure(): Promise<void> | undefined {
+    return this.#writing !== undefined && isFull(this.#current) ? this.#writing : undefined;
+  }
+
+  /**
+   * Called after each entry was applied.
+   *
+   * @param isRequested - true if the log has grown so long that it should be compacted up to this entry.
+   */
+  applied(entry: RaftEntry, isRequested: boolean): void {
+    const { index, term, configuration } = entry;
+    this.#lastEntry = entry;
+    if (configuration) this.#meta = { index, term, configuration, configurationIndex: index };
+    this.#isRequested ||= isRequested;
+    this.#review();
+  }
+
+  /**
+   * True if the machine has the state of a snapshot already, so that nothing has to be loaded: it was opened at
+   * that checkpoint, or has loaded a later snapshot that arrived right after this one. It is then told that it is in use.
+   */
+  resumes({ index }: SnapshotMeta): boolean {
+    const { replica } = this.#init;
+    if (replica.state.position < index) return false;
+    replica.adopt(replica.state);
+    return true;
+  }
+
+  /**
+   * Starts to load a snapshot into new files. With `meta` they replace the present state when they are
+   * complete. Without it they only prove that the machine can load the snapshot.
+   */
+  async startRestore(meta?: SnapshotMeta): Promise<SnapshotLoader> {
+    const { folder } = this.#init.stored;
+    const next = await folder.create();
+    let state: ReplicatedState<AnyPersistentMachine> | undefined;
+    const restore = new SnapshotRestore(next.machine, (restored) => {
+      state = restored;
+    });
+    let writing: Promise<void> | undefined;
+    return {
+      take: (chunk) => {
+        if (!next.isOpen) throw stateClosed();
+        return restore.take(chunk);
+      },
+      drain: async () => {
+        if (!next.isOpen || !isFull(next)) return;
+        await writing;
+        writing = folder.checkpoint(next, noRecord);
+        writing.catch(() => {}); // the folder has recorded it, and the next call throws it
+      },
+      finish: async () => {
+        await writing;
+        folder.check();
+        if (!restore.finish() || state === undefined) return false;
+        if (meta !== undefined) await this.#install(next, { ...state, position: meta.index }, meta);
+        return true;
+      },
+      close: async () => {
+        // An installation that has failed may have reached the log all the same. The next opening decides.
+        const mayBeNamed = meta !== undefined && state !== undefined;
+        if (!mayBeNamed) await folder.remove(next);
+      },
+    };
+  }
+
+  /**
+   * Copies the present state to a snapshot in the log's storage, which is removed when it is closed. The
+   * machine's files are thus read at the speed of the disk, however slow the receiver is. One snapshot is
+   * made at a time.
+   */
+  exportSnapshot(): Promise<SnapshotSource> {
+    const exported = this.#exporting.then(() => {
+      const state = this.#current;
+      return state.use(() => this.#export(state));
+    });
+    this.#exporting = exported.catch(() => {}); // the caller handles it
+    return exported;
+  }
+
+  /** Reads the machine's files again, in time slices. Rejects if they are damaged. */
+  async verify(): Promise<void> {
+    const { clock, stored } = this.#init;
+    const state = this.#current;
+    if (!state.isOpen) return;
+    await state.use(async () => {
+      const slices = new TimeSlicer(clock, verifyPauseFactor);
+      try {
+        for await (const _ of state.machine.verify()) {
+          await slices.pause();
+          if (!state.isOpen) break;
+        }
+      } catch (cause) {
+        throw stored.folder.failed(cause);
+      }
+    });
+  }
+
+  /** Starts no more checkpoints. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  /**
+   * Closes the machine.
+   *
+   * @param saves - true to take a last checkpoint, so that the next start has nothing to apply again. It
+   * must be false if the member has stopped because of an error, since its state may be wrong.
+   */
+  async close(saves: boolean): Promise<void> {
+    const { stored, log } = this.#init;
+    this.stop();
+    await this.#writing;
+    if (saves && this.#hasChanged) {
+      await this.#checkpoint().catch((error: unknown) => {
+        log.warn("the last checkpoint failed; the next start applies the log again", { error });
+      });
+    }
+    await stored.folder.close();
+  }
+
+  get #position(): SnapshotMeta {
+    if (this.#lastEntry === undefined) return this.#meta;
+    const { index, term } = this.#lastEntry;
+    return { ...this.#meta, index, term };
+  }
+
+  get #hasChanged(): boolean {
+    return (this.#lastEntry ?? this.#meta).index > this.#startedIndex;
+  }
+
+  /** Starts a checkpoint if one is due, or makes sure that one will be. */
+  #review(): void {
+    if (this.#writing !== undefined || this.#isStopped || !this.#hasChanged) return;
+    if (!this.#isRequested && !isFull(this.#current)) {
+      this.#timer ??= this.#init.clock.after(checkpointAfterMs, () => {
+        this.#timer = undefined;
+        this.#isRequested = true;
+        this.#review();
+      });
+      return;
+    }
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    this.#isRequested = false;
+    this.#writing = this.#checkpoint().then(
+      () => {
+        this.#writing = undefined;
+        this.#review();
+      },
+      (error: unknown) => this.#init.failed(error),
+    );
+  }
+
+  async #checkpoint(): Promise<void> {
+    const meta = this.#position;
+    this.#startedIndex = meta.index;
+    const current = this.#current;
+    const isNewest = await this.#write(current, this.#init.replica.state, meta);
+    if (isNewest && !this.#isStopped) this.#init.saved(meta, current.machine.stateBytes);
+  }
+
+  /** Takes both steps of a checkpoint. Resolves to false if the log has no use for it. */
+  async #write(
+    files: OpenState,
+    state: ReplicatedState<unknown>,
+    meta: SnapshotMeta,
+  ): Promise<boolean> {
+    const { stored, storage, hash } = this.#init;
+    invariant(state.position === meta.index, "a checkpoint is taken between two entries");
+    const record = encodeRecord(
+      { incarnation: storage.incarnation, meta },
+      ownRecords(state),
+      hash,
+    );
+    await stored.folder.checkpoint(files, record);
+    if (this.#named !== files) {
+      await stored.log.directory.sync().catch((cause: unknown) => {
+        throw stored.folder.failed(cause);
+      });
+      this.#named = files;
+    }
+    return stored.log.saveCheckpoint({ meta, files: files.name });
+  }
+
+  async #install(
+    next: OpenState,
+    state: ReplicatedState<AnyPersistentMachine>,
+    meta: SnapshotMeta,
+  ): Promise<void> {
+    const { stored, replica } = this.#init;
+    // If the log has no use for this checkpoint, it has a newer snapshot, which is loaded next.
+    await next.use(() => this.#write(next, state, meta));
+    if (this.#isStopped) return;
+    const former = this.#current;
+    this.#current = next;
+    this.#meta = meta;
+    this.#lastEntry = undefined;
+    this.#startedIndex = meta.index;
+    replica.adopt(state);
+    // Removing a large file takes long, and the member has entries to catch up with.
+    stored.folder.remove(former).catch(() => {}); // the folder reports it
+  }
+
+  async #export(state: OpenState): Promise<SnapshotSource> {
+    const { stored, replica, storage, clock } = this.#init;
+    stored.folder.check();
+    if (this.#isStopped) throw stateClosed();
+    const stage = storage.stageSnapshot(this.#position);
+    try {
+      using view = detached(() => state.machine.snapshot());
+      const slices = new TimeSlicer(clock);
+      for (const chunk of replica.snapshot(view)) {
+        if (chunk === undefined) await slices.pause();
+        else await stage.write(chunk);
+        if (!state.isOpen) throw stateClosed();
+      }
+      // The machine may have swallowed an error, and left out what it could not read.
+      stored.folder.check();
+      return await stage.detach();
+    } catch (error) {
+      await stage.discard().catch(() => {}); // it is removed at the next start
+      // A failure of the machine's files or of the log stops the member. The caller would only report it.
+      if (state.isOpen) stored.folder.check(error);
+      throw error;
+    }
+  }
+}
+
+function isFull({ machine }: OpenState): boolean {
+  return machine.unsavedBytes >= checkpointBytes;
+}
