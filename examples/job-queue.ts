@@ -20,7 +20,7 @@ if (role === "worker") {
       await setTimeout(1_000, undefined, { signal });
       return `the report for ${month}`;
     },
-    { leaseMs: 3_000 }, // kill this process during a job: three seconds later, it runs elsewhere
+    { concurrency: 1 }, // kill this process during a job: within three seconds, it runs elsewhere
   );
 } else {
   console.log(`now run, once or more: node jobs.mts worker ${node.invite()}`);

@@ -56,6 +56,10 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
     meaning: "All attempts of a job have failed. The queue keeps it as a dead letter.",
     hint: "read the error, remove its cause, then send the job back: mosaik queue retry QUEUE JOB",
   },
+  JOB_CANCELLED: {
+    meaning: "The job was cancelled, or it was replaced or removed while it was running.",
+    hint: "if a cancelled job should run after all, send it back: mosaik queue retry QUEUE JOB",
+  },
   LEASE_LOST: {
     meaning: "This node lost its leadership, lock or job, and another node may have taken over.",
     hint: "stop the work when its signal aborts; do not block the event loop for longer than the lease",

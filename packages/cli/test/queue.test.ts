@@ -48,6 +48,11 @@ test("queues and their failed jobs are listed, and jobs are sent back", async ()
   isBroken = false;
   await golden("retry", ["mails", "bob"], ["mails"], ["mails", "ann"]);
   await golden("remove", ["mails", "ann"], ["mails", "ann"]);
+  const later = ["mails", '"zoe"', "--id", "zoe", "--delay", "5m", "--priority", "-1"];
+  await golden("add", later, later, ["mails", "zoe"], ["letters", '"zoe"']);
+  await golden("cancel", ["mails", "zoe"], ["mails", "zoe"]);
+  await (await node.open(Mails)).add("max", { id: "max", delayMs: 300_000 });
+  await golden("promote", ["mails", "max"], ["mails", "zoe"]);
   await golden("pause", ["mails"], ["letters"]);
   await golden("drain", ["mails"], ["letters"]);
   await golden("resume", ["mails"], ["letters"]);

@@ -2,8 +2,6 @@
 export const retryDefaults = { attempts: 5, backoffMs: 1_000, backoffMaxMs: 3_600_000 } as const;
 /** The largest fraction that is taken off a retry delay, so that jobs that failed together do not return together. */
 export const retryJitter = 0.2;
-/** The defaults of `retain`. */
-export const jobRetainDefaults = { jobs: 1_000, forMs: 86_400_000 } as const;
 
 /**
  * How long a worker's lease lasts after its last renewal, in milliseconds. It is longer than the lease of a lock:
@@ -13,12 +11,19 @@ export const workerLeaseMsDefault = 15_000;
 /** The range of a worker's `leaseMs`. */
 export const workerLeaseMsMin = 1_000;
 export const workerLeaseMsMax = 86_400_000;
-/** The longest `timeoutMs`, which is the longest time that a timer of JavaScript can wait: almost 25 days. */
-export const jobTimeoutMsMax: number = 2 ** 31 - 1;
+/**
+ * How long after its assignment a handler may still start, in milliseconds. An assignment that arrives later is given
+ * back, because its job may have been cancelled or taken away meanwhile.
+ */
+export const startWithinMsDefault = 1_000;
+/** The events that may wait for the reader of `worker.events()`. Beyond that the oldest are dropped. */
+export const workerEventsMax = 1_000;
 /** The pause before a worker repeats a request that has failed. */
 export const workerBackoff = { firstMs: 100, longestMs: 2_000 } as const;
-/** How long a closing worker waits for the data nodes to store its last outcomes, in milliseconds. */
-export const closeReportsMs = 10_000;
+/** How long a closing worker waits for its handlers, in milliseconds. Kubernetes kills a process after 30 seconds. */
+export const closeTimeoutMsDefault = 25_000;
+/** How long a closing worker waits at least, and at most, for its last outcomes to be stored, in milliseconds. */
+export const closeReportsMs = { least: 1_000, most: 10_000 } as const;
 /** How long a closing worker then waits for the release of its lease, in milliseconds. */
 export const closeReleaseMs = 1_000;
 

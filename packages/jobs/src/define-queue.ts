@@ -4,7 +4,7 @@ import {
   checkCollectionName,
   type KeyspaceClient,
 } from "@mosaik/keyspace";
-import { addJobs, queueLimits } from "@mosaik/keyspace/queue";
+import { addJobs, defaultQueueRules, queueLimits } from "@mosaik/keyspace/queue";
 import {
   type Codec,
   checkDefineArguments,
@@ -16,23 +16,10 @@ import {
   type Schema,
   type SchemaOption,
 } from "@mosaik/primitives";
-import { jobRetainDefaults, jobTimeoutMsMax, retryDefaults, retryJitter } from "./config.ts";
-import type { JobOptions } from "./job.ts";
+import type { JobOptions, JobRetry } from "./job.ts";
 import { decodeJobId, JobFormat, jobOptions } from "./job-format.ts";
 import { Queue, type WorkerRules } from "./queue.ts";
-
-/** How often, and when, a job runs again after its handler has thrown. */
-export interface JobRetry {
-  /** The number of runs that may fail. The last of them makes the job a dead letter. Default: 5. */
-  readonly attempts?: number | undefined;
-  /**
-   * The delay after the first failure, in milliseconds. It doubles with each further failure, and up to 20 % is taken
-   * off at random. Default: 1,000.
-   */
-  readonly backoffMs?: number | undefined;
-  /** The longest delay, in milliseconds. Default: one hour. */
-  readonly backoffMaxMs?: number | undefined;
-}
+import { orEndless, readSettings } from "./settings.ts";
 
 /** A rate limit: within any period of `perMs` milliseconds, at most `jobs` runs start on all workers together. */
 export interface JobRate {
@@ -40,11 +27,11 @@ export interface JobRate {
   readonly perMs: number;
 }
 
-/** Which completed jobs a queue keeps. A job is removed as soon as it exceeds either limit. Each may be `Infinity`. */
+/** Which ended jobs a queue keeps. A job is removed as soon as it exceeds either limit. Each may be `Infinity`. */
 export interface JobRetention {
-  /** How many of the latest completed jobs are kept. Default: 1,000. */
+  /** How many of the latest jobs are kept. */
   readonly jobs?: number | undefined;
-  /** How long a completed job is kept, in milliseconds. Default: 24 hours. */
+  /** How long a job is kept after it has ended, in milliseconds. */
   readonly forMs?: number | undefined;
 }
 
@@ -64,15 +51,27 @@ export interface QueueOptions<Value, Result, Input = Value, Returned = Result> {
   readonly timeoutMs?: number | undefined;
   /** Default: no rate limit. */
   readonly rate?: JobRate | undefined;
-  /** Dead letters are not affected: they stay until they are retried or removed. */
+  /**
+   * The most jobs that are running on all workers together. A run stops counting when it ends, times out, is cancelled
+   * or loses its lease, even if its handler ignores its signal. Default: no limit.
+   */
+  readonly globalConcurrency?: number | undefined;
+  /**
+   * The most unfinished jobs: waiting, delayed and running. Adding another fails with `REJECTED`, whose `data.reason` is
+   * `full`. Default: no limit.
+   */
+  readonly capacity?: number | undefined;
+  /** The retention of completed jobs, and separately of cancelled jobs. Default: 1,000 jobs, for 24 hours. */
   readonly retain?: JobRetention | undefined;
+  /** The retention of dead letters. **Beyond it they are removed for good.** Default: 100,000 jobs, for 30 days. */
+  readonly retainFailed?: JobRetention | undefined;
 }
 
 /** A queue inside a transaction, from `tx.open`. */
 export interface TransactionQueue<Input> {
   /**
    * Adds a job if, and only if, the transaction commits. It never causes a conflict. If the id is taken, the transaction
-   * commits without adding the job; if the queue is draining, the transaction fails with `REJECTED`.
+   * commits without adding the job; if the queue is draining or full, the transaction fails with `REJECTED`.
    *
    * @returns the id of the job.
    * @throws as `Queue.add` does for a bad value or option.
@@ -95,7 +94,10 @@ const queueOptions: OptionNames<QueueOptions<never, never>> = {
   retry: true,
   timeoutMs: true,
   rate: true,
+  globalConcurrency: true,
+  capacity: true,
   retain: true,
+  retainFailed: true,
 };
 
 /**
@@ -103,7 +105,8 @@ const queueOptions: OptionNames<QueueOptions<never, never>> = {
  * becomes a dead letter.
  *
  * A queue is identified by its name alone, and releases may differ in every option but `codec`. `retry` and `timeoutMs`
- * are those of the worker that runs the job. `rate` and `retain` are those of the worker that was started last.
+ * are those of the worker that runs the job. `rate`, `globalConcurrency` and the retention are those of the worker that
+ * was started last. `capacity` is that of the node that adds the job.
  *
  * @throws `TypeError` for an unknown option, and `RangeError` for an option that is out of range.
  * @example
@@ -132,15 +135,17 @@ export function defineQueue<Value, Result = unknown, Input = Value, Returned = R
   checkDefineArguments("defineQueue", name, options, queueOptions);
   checkCollectionName(name);
   const owner = `defineQueue("${name}")`;
-  const { schema, result, codec } = options;
+  const { schema, result, codec, capacity } = options;
   checkType(`schema of ${owner}`, "a schema", schema, schema !== undefined);
   checkSchemas(owner, options, ["schema", "result"]);
   const rules = readRules(options);
+  if (capacity !== undefined) checkInteger("capacity", capacity, 1);
   const format = new JobFormat(
     name,
     schema as Schema<Value>, // only the type of its input is forgotten
     result as Schema<Result> | undefined,
     codec,
+    capacity,
   );
   const queue = { name, kind: "queue", codec: format.codecId };
   return {
@@ -157,41 +162,46 @@ export function defineQueue<Value, Result = unknown, Input = Value, Returned = R
   };
 }
 
-function readRules({
-  retry,
-  rate,
-  retain,
-  timeoutMs,
-}: Omit<QueueOptions<never, never>, "schema" | "result">): WorkerRules {
-  checkOptions("retry", retry, retryDefaults);
+function readRules(options: Omit<QueueOptions<never, never>, "schema" | "result">): WorkerRules {
+  const { rate, globalConcurrency } = options;
+  const defaults = defaultQueueRules;
+  const retain = readRetention("retain", options.retain, defaults.retainJobs, defaults.retainMs);
+  const retainFailed = readRetention(
+    "retainFailed",
+    options.retainFailed,
+    defaults.retainFailedJobs,
+    defaults.retainFailedMs,
+  );
   checkOptions("rate", rate, { jobs: true, perMs: true });
-  checkOptions("retain", retain, jobRetainDefaults);
-  const { durationMs } = queueLimits;
-  const attempts = orEndless(retry?.attempts ?? retryDefaults.attempts, Number.MAX_SAFE_INTEGER);
-  const firstMs = retry?.backoffMs ?? retryDefaults.backoffMs;
-  // A first delay of more than the default limit is meant as it is written.
-  const longestMs = retry?.backoffMaxMs ?? Math.max(firstMs, retryDefaults.backoffMaxMs);
-  const retainJobs = orEndless(retain?.jobs ?? jobRetainDefaults.jobs, Number.MAX_SAFE_INTEGER);
-  const retainMs = orEndless(retain?.forMs ?? jobRetainDefaults.forMs, durationMs);
-  checkInteger("retry.attempts", attempts, 1);
-  checkInteger("retry.backoffMs", firstMs, 0, durationMs);
-  checkInteger("retry.backoffMaxMs", longestMs, 0, durationMs);
-  checkInteger("retain.jobs", retainJobs, 0);
-  checkInteger("retain.forMs", retainMs, 0, durationMs);
-  if (timeoutMs !== undefined) checkInteger("timeoutMs", timeoutMs, 1, jobTimeoutMsMax);
   if (rate !== undefined) {
     checkInteger("rate.jobs", rate.jobs, 1);
-    checkInteger("rate.perMs", rate.perMs, 1, durationMs);
+    checkInteger("rate.perMs", rate.perMs, 1, queueLimits.durationMs);
   }
+  if (globalConcurrency !== undefined) checkInteger("globalConcurrency", globalConcurrency, 1);
   return {
-    attempts,
-    backoff: { firstMs, longestMs, jitter: retryJitter },
-    timeoutMs,
-    rules: { retainJobs, retainMs, rateJobs: rate?.jobs ?? 0, rateMs: rate?.perMs ?? 0 },
+    settings: readSettings(options) ?? {},
+    rules: {
+      retainJobs: retain.jobs,
+      retainMs: retain.forMs,
+      retainFailedJobs: retainFailed.jobs,
+      retainFailedMs: retainFailed.forMs,
+      rateJobs: rate?.jobs ?? 0,
+      rateMs: rate?.perMs ?? 0,
+      concurrency: globalConcurrency ?? 0,
+    },
   };
 }
 
-/** Replaces `Infinity`, which cannot be stored, with a limit that is never reached. */
-function orEndless(value: number, endless: number): number {
-  return value === Number.POSITIVE_INFINITY ? endless : value;
+function readRetention(
+  name: string,
+  given: JobRetention | undefined,
+  defaultJobs: number,
+  defaultMs: number,
+): { readonly jobs: number; readonly forMs: number } {
+  checkOptions(name, given, { jobs: true, forMs: true });
+  const jobs = orEndless(given?.jobs ?? defaultJobs, Number.MAX_SAFE_INTEGER);
+  const forMs = orEndless(given?.forMs ?? defaultMs, queueLimits.durationMs);
+  checkInteger(`${name}.jobs`, jobs, 0);
+  checkInteger(`${name}.forMs`, forMs, 0, queueLimits.durationMs);
+  return { jobs, forMs };
 }

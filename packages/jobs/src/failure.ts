@@ -1,5 +1,6 @@
 import { queueLimits } from "@mosaik/keyspace/queue";
-import { summarizeValue } from "@mosaik/primitives";
+import { checkOptions, type OptionNames, summarizeValue } from "@mosaik/primitives";
+import { checkDueTime } from "./settings.ts";
 
 /**
  * An error that ends the retries of a job. If a handler throws it, the job becomes a dead letter at once.
@@ -31,6 +32,71 @@ export function isPermanent(thrown: unknown): boolean {
     );
   } catch {
     return false; // a proxy or a getter that throws
+  }
+}
+
+/** Options of a {@link RetryLaterError}. Give either `delayMs` or `at`. */
+export interface RetryLaterOptions extends ErrorOptions {
+  /** How long the job waits before its next attempt, in milliseconds. */
+  readonly delayMs?: number | undefined;
+  /** When the job may run again, by the clocks of the data nodes. */
+  readonly at?: Date | undefined;
+}
+
+const retryLaterOptions: OptionNames<RetryLaterOptions> = { delayMs: true, at: true, cause: true };
+
+/**
+ * An error that says when its job should run again, in place of the backoff, as after an HTTP 429. It counts as a failed
+ * attempt, so a job that is always put off still ends.
+ *
+ * @throws `TypeError` or `RangeError` from the constructor, unless it gets either a valid `delayMs` or a valid `at`.
+ * @example
+ * ```ts
+ * import { createNode, defineQueue, RetryLaterError } from "mosaik";
+ * import { z } from "zod";
+ *
+ * await using node = await createNode({ network: "shop", data: "memory" });
+ * const hooks = await node.open(defineQueue("hooks", { schema: z.url(), retry: { attempts: 20 } }));
+ * hooks.work(async (url, { signal }) => {
+ *   const response = await fetch(url, { method: "POST", signal });
+ *   if (response.status !== 429) return response.status;
+ *   const seconds = Number(response.headers.get("retry-after")) || 60;
+ *   throw new RetryLaterError("too many requests", { delayMs: seconds * 1_000 });
+ * });
+ * ```
+ */
+export class RetryLaterError extends Error {
+  override name = "RetryLaterError";
+  readonly delayMs: number | undefined;
+  readonly at: Date | undefined;
+
+  constructor(message: string, options: RetryLaterOptions) {
+    super(message, options);
+    checkOptions("RetryLaterError", options, retryLaterOptions);
+    if (options?.delayMs === undefined && options?.at === undefined) {
+      throw new TypeError("a RetryLaterError needs delayMs or at");
+    }
+    checkDueTime(options);
+    this.delayMs = options.delayMs;
+    this.at = options.at;
+  }
+}
+
+/**
+ * The pause that a thrown {@link RetryLaterError} asks for, in milliseconds; `undefined` for anything else. The error may
+ * come from another copy of this package.
+ */
+export function requestedDelayMs(thrown: unknown, wallMs: number): number | undefined {
+  try {
+    const isRetryLater =
+      thrown instanceof RetryLaterError ||
+      (thrown instanceof Error && thrown.name === "RetryLaterError");
+    if (!isRetryLater) return undefined;
+    const { delayMs, at } = thrown as RetryLaterError; // only its name says so, and so the result is checked
+    const ms = Math.ceil(delayMs ?? Number(at) - wallMs);
+    return Number.isNaN(ms) ? undefined : Math.min(Math.max(0, ms), queueLimits.durationMs);
+  } catch {
+    return undefined; // a proxy or a getter that throws
   }
 }
 

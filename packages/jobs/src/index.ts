@@ -1,5 +1,6 @@
 export {
   type JobCounts,
+  type JobError,
   type JobState,
   jobStates,
   type QueueMode,
@@ -9,13 +10,19 @@ export {
   defineQueue,
   type JobRate,
   type JobRetention,
-  type JobRetry,
   type QueueDefinition,
   type QueueOptions,
   type TransactionQueue,
 } from "./define-queue.ts";
-export { PermanentError } from "./failure.ts";
-export type { AddedJob, Job, JobOptions, JobStatus } from "./job.ts";
+export { PermanentError, RetryLaterError, type RetryLaterOptions } from "./failure.ts";
+export type { AddedJob, Job, JobOptions, JobRetry, JobStatus } from "./job.ts";
 export type { JobScheduleOptions, ListJobsOptions, Queue } from "./queue.ts";
 export type { QueueChange, QueueEvent, QueueWatchOptions } from "./watch.ts";
-export type { JobHandler, JobRun, JobWorker, WorkOptions } from "./worker.ts";
+export type {
+  CloseWorkerOptions,
+  JobHandler,
+  JobRun,
+  JobWorker,
+  WorkerEvent,
+  WorkOptions,
+} from "./worker-api.ts";

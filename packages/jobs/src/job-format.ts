@@ -11,6 +11,7 @@ import {
   type Schema,
 } from "@mosaik/primitives";
 import type { Job, JobOptions, JobStatus } from "./job.ts";
+import { checkDueTime, readSettings } from "./settings.ts";
 
 /** The names of {@link JobOptions}. */
 export const jobOptions: OptionNames<JobOptions> = {
@@ -18,11 +19,16 @@ export const jobOptions: OptionNames<JobOptions> = {
   priority: true,
   delayMs: true,
   at: true,
+  retry: true,
+  timeoutMs: true,
+  replace: "boolean",
 };
 
 /** Checks, encodes and decodes what the jobs of one queue carry. */
 export class JobFormat<Value, Result> {
   readonly codecId: string;
+  /** The `capacity` of the definition, which travels with each new job. */
+  readonly capacity: number | undefined;
   readonly #queue: string;
   readonly #values: Values<Value>;
   readonly #results: Values<Result>;
@@ -33,7 +39,9 @@ export class JobFormat<Value, Result> {
     schema: Schema<Value>,
     result: Schema<Result> | undefined,
     codec: Codec | undefined,
+    capacity: number | undefined,
   ) {
+    this.capacity = capacity;
     this.#queue = queue;
     this.#values = new Values(queue, schema, codec);
     this.#results = new Values(queue, result, codec, "result");
@@ -44,17 +52,12 @@ export class JobFormat<Value, Result> {
 
   /** @throws `TypeError` or `RangeError` for a bad option; `INVALID_VALUE` or `TOO_LARGE` for a bad value. */
   newJob(value: unknown, options: JobOptions | undefined, random: Random): NewJob {
-    const { id, priority, delayMs, at } = options ?? {};
+    const { id, priority, delayMs, at, replace } = options ?? {};
     const key = encodeJobId(id === undefined ? encodeHex(random.bytes(12)) : id);
     if (priority !== undefined) checkPriority(priority);
-    if (delayMs !== undefined && !(Number.isFinite(delayMs) && delayMs <= queueLimits.durationMs)) {
-      throw new RangeError(`delayMs must be a number of at most 100 years, got ${delayMs}`);
-    }
-    if (at !== undefined) {
-      checkType("at", "a Date", at, at instanceof Date);
-      if (Number.isNaN(at.getTime())) throw new RangeError("at must be a valid Date");
-      if (delayMs !== undefined) throw new TypeError("a job takes delayMs or at, but not both");
-    }
+    checkDueTime({ delayMs, at });
+    if (replace === true && id === undefined)
+      throw new TypeError("replace needs the id of the job to replace");
     return {
       id: key,
       value: this.encodeValue(value, id),
@@ -62,6 +65,9 @@ export class JobFormat<Value, Result> {
       // A delay that was computed from a time may have passed, and may have a fraction.
       delayMs: delayMs === undefined ? undefined : Math.max(0, Math.ceil(delayMs)),
       atMs: at?.getTime(),
+      settings: options && readSettings(options),
+      replace,
+      capacity: this.capacity,
     };
   }
 

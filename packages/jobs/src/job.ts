@@ -13,7 +13,7 @@ export interface JobStatus<Result = unknown> {
   readonly failures: number;
   /** The number of runs that were lost with their workers since then. The fifth makes the job a dead letter. */
   readonly losses: number;
-  /** The last error, with its stack and its causes, cut to 4,096 characters. */
+  /** The last error, with its stack and its causes, cut to 4,096 characters. `queue.errors()` has earlier ones. */
   readonly error: string | undefined;
   /** What the handler last passed to `run.progress()`, while the job is running. */
   readonly progress: unknown;
@@ -34,8 +34,21 @@ export interface Job<Value, Result = unknown> extends JobStatus<Result> {
 
 /** What `add()` resolves with. */
 export interface AddedJob<Value, Result = unknown> extends Job<Value, Result> {
-  /** False if the queue had a job with this id already. This is then that job, and nothing was changed. */
+  /** False if the queue had a job with this id already, and `replace` was not set. This is then that job, and nothing was changed. */
   readonly isNew: boolean;
+}
+
+/** How often, and when, a job runs again after its handler has thrown or timed out. */
+export interface JobRetry {
+  /** The number of runs that may fail. The last of them makes the job a dead letter. Default: 5. */
+  readonly attempts?: number | undefined;
+  /**
+   * The delay after the first failure, in milliseconds. It doubles with each further failure, and up to 20 % is taken
+   * off at random. Default: 1,000.
+   */
+  readonly backoffMs?: number | undefined;
+  /** The longest delay, in milliseconds. Default: one hour. */
+  readonly backoffMaxMs?: number | undefined;
 }
 
 /** Options of a new job. */
@@ -52,4 +65,14 @@ export interface JobOptions {
   readonly delayMs?: number | undefined;
   /** When the job may start, by the clocks of the data nodes. Give either this or `delayMs`. */
   readonly at?: Date | undefined;
+  /** The attempts and the backoff of this job. What it leaves out is taken from the definition. */
+  readonly retry?: JobRetry | undefined;
+  /** How long a run of this job may take, in milliseconds. Default: the `timeoutMs` of the definition. */
+  readonly timeoutMs?: number | undefined;
+  /**
+   * Whether this job takes the place of the job with the same `id`, in any state. If that job is running, its signal
+   * aborts. Those who wait for it get the result of this job. Together with `delayMs` this **debounces**: each call
+   * starts the delay again, and only the last value runs. Default: false.
+   */
+  readonly replace?: boolean | undefined;
 }

@@ -14,12 +14,16 @@ import {
   addJob,
   addJobs,
   addScheduledJob,
+  cancelJobs,
   getJob,
+  getJobErrors,
   getQueueStatus,
   type JobCounts,
+  type JobError,
   type JobPage,
   type JobState,
   jobStates,
+  promoteJobs,
   type QueueMode,
   type QueueStatus,
   queueLimits,
@@ -35,16 +39,11 @@ import type { AddedJob, Job, JobOptions } from "./job.ts";
 import { checkPriority, encodeJobId, type JobFormat, jobOptions } from "./job-format.ts";
 import { type AwaitedJob, waitForOutput } from "./wait-for.ts";
 import { type QueueEvent, QueueWatch, type QueueWatchOptions } from "./watch.ts";
-import {
-  type JobHandler,
-  type JobWorker,
-  Worker,
-  type WorkerInit,
-  type WorkOptions,
-} from "./worker.ts";
+import { Worker, type WorkerInit } from "./worker.ts";
+import type { JobHandler, JobWorker, WorkOptions } from "./worker-api.ts";
 
 /** The options of a definition that its workers apply. */
-export type WorkerRules = Pick<WorkerInit<unknown>, "rules" | "attempts" | "backoff" | "timeoutMs">;
+export type WorkerRules = Pick<WorkerInit<unknown>, "rules" | "settings">;
 
 /** Options of `queue.jobs()`. */
 export interface ListJobsOptions extends WaitOptions {
@@ -93,9 +92,10 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    * Adds a job. Resolves once a majority of the data nodes has stored it, not when it has run.
    *
    * @param value - at most 500 KiB when it is encoded.
-   * @returns The job. If one with this `id` exists already, that job, unchanged and with `isNew: false`.
-   * @throws `INVALID_VALUE` or `TOO_LARGE` for the value, and `REJECTED` while the queue is draining. `NO_QUORUM`: the
-   * job was not added; try again. `UNKNOWN_OUTCOME`: it may have been added; retry only with the same `id`.
+   * @returns The job. If one with this `id` exists already, that job, unchanged and with `isNew: false`,
+   * unless `replace` is set.
+   * @throws `INVALID_VALUE` or `TOO_LARGE` for the value, and `REJECTED` while the queue is draining or full.
+   * `NO_QUORUM`: the job was not added; try again. `UNKNOWN_OUTCOME`: it may have been added; retry only with the same `id`.
    * @example
    * ```ts
    * import { createNode, defineQueue } from "mosaik";
@@ -182,8 +182,9 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    *
    * @param job - the job, or its id. With the job that `add()` returned, the result is found even if the retention has
    * just removed it.
-   * @throws `JOB_FAILED` if the job becomes a dead letter, with its error in `data.error`. `NOT_FOUND` if the queue does
-   * not have it, or it is removed. `UNREADABLE_VALUE` if the result does not fit this node's schema.
+   * @throws `JOB_FAILED` if the job becomes a dead letter, with its error in `data.error`. `JOB_CANCELLED` if it is
+   * cancelled. `NOT_FOUND` if the queue does not have it, or it is removed. `UNREADABLE_VALUE` if the result does not
+   * fit this node's schema.
    */
   async waitFor(job: string | AwaitedJob, options?: WaitOptions): Promise<Result> {
     checkOptions("waitFor()", options, waitOptions);
@@ -204,14 +205,36 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     return stored && this.#format.job(stored);
   }
 
+  /**
+   * The errors of a job's failed and lost runs, oldest first. A job keeps its last 20, also after it is completed or
+   * retried. The list is empty if the queue does not have the job.
+   *
+   * @example
+   * ```ts
+   * import { createNode, defineQueue } from "mosaik";
+   * import { z } from "zod";
+   *
+   * await using node = await createNode({ network: "shop", data: "memory" });
+   * const mails = await node.open(defineQueue("mails", { schema: z.string() }));
+   * for (const { attempt, atMs, error } of await mails.errors("welcome:ann")) {
+   *   console.log(`attempt ${attempt} at ${new Date(atMs).toISOString()}: ${error}`);
+   * }
+   * ```
+   */
+  async errors(id: string, options?: WaitOptions): Promise<JobError[]> {
+    checkOptions("errors()", options, waitOptions);
+    return this.#run(getJobErrors, encodeJobId(id), options);
+  }
+
   /** The number of jobs in each state. The counts are stored, so this is cheap for a queue of any size. */
   async counts(options?: WaitOptions): Promise<JobCounts> {
     checkOptions("counts()", options, waitOptions);
-    const { waiting, delayed, running, completed, failed } = (await this.status(options)).counts;
-    return { waiting, delayed, running, completed, failed };
+    const { waiting, delayed, running, completed, failed, cancelled } = (await this.status(options))
+      .counts;
+    return { waiting, delayed, running, completed, failed, cancelled };
   }
 
-  /** The mode of the queue, the number of its workers, and its {@link counts}. */
+  /** The mode of the queue, its {@link counts}, its workers and stuck handlers, and the age of its oldest waiting job. */
   async status(options?: WaitOptions): Promise<QueueStatus> {
     checkOptions("status()", options, waitOptions);
     return this.#run(getQueueStatus, null, options);
@@ -263,17 +286,52 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     return new QueueWatch(this.#client, this.#queue, this.#format, options ?? {});
   }
 
-  /** Lets a dead letter wait again, with all its attempts. Returns false if the job is not a dead letter. */
+  /** Lets a dead letter or a cancelled job wait again, with all its attempts. Returns false for any other job. */
   async retry(id: string, options?: WaitOptions): Promise<boolean> {
     return (await this.#changeJobs("retry()", retryJobs, [id], options)) === 1;
   }
 
-  /** Retries many dead letters, 256 in each write, and returns their number. */
+  /** Retries many dead letters or cancelled jobs, 256 in each write, and returns their number. */
   retryMany(ids: Iterable<string>, options?: WaitOptions): Promise<number> {
     return this.#changeJobs("retryMany()", retryJobs, ids, options);
   }
 
-  /** Removes a job in any state, and returns whether there was one. If it is running, the signal of its run aborts. */
+  /** Ends the delay of a job, or the pause before its next attempt. Returns false if the job is not delayed. */
+  async promote(id: string, options?: WaitOptions): Promise<boolean> {
+    return (await this.#changeJobs("promote()", promoteJobs, [id], options)) === 1;
+  }
+
+  /**
+   * Cancels a waiting, delayed or running job. It stays in the state `cancelled` for as long as `retain` says, and keeps
+   * its id. If it is running, the signal of its run aborts with `JOB_CANCELLED`, and its result is ignored. This call
+   * does not wait for the handler to stop.
+   *
+   * @returns false if the job has ended already, or the queue does not have it.
+   * @example
+   * ```ts
+   * import { createNode, defineQueue } from "mosaik";
+   * import { z } from "zod";
+   *
+   * await using node = await createNode({ network: "shop", data: "memory" });
+   * const reminders = await node.open(defineQueue("reminders", { schema: z.string() }));
+   * await reminders.add("ann", { id: "cart:ann", delayMs: 3_600_000 });
+   * await reminders.cancel("cart:ann");
+   * console.log((await reminders.get("cart:ann"))?.state); // cancelled
+   * ```
+   */
+  async cancel(id: string, options?: WaitOptions): Promise<boolean> {
+    return (await this.#changeJobs("cancel()", cancelJobs, [id], options)) === 1;
+  }
+
+  /** Cancels many jobs, 256 in each write, and returns the number of those that had not ended. */
+  cancelMany(ids: Iterable<string>, options?: WaitOptions): Promise<number> {
+    return this.#changeJobs("cancelMany()", cancelJobs, ids, options);
+  }
+
+  /**
+   * Removes a job in any state without leaving a record, and returns whether there was one. If it is running, the signal
+   * of its run aborts.
+   */
   async remove(id: string, options?: WaitOptions): Promise<boolean> {
     return (await this.#changeJobs("remove()", removeJobs, [id], options)) === 1;
   }
@@ -288,7 +346,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    * add it exactly once, even while no other node runs, until {@link unschedule} is called.
    *
    * A call replaces the schedule with the same name, so every node may make it when it starts. If the data nodes were
-   * down, one job makes up for all the missed times. Times at which the queue is draining are skipped.
+   * down, one job makes up for all the missed times. Times at which the queue is draining or full are skipped.
    *
    * @param name - 1 to 200 characters.
    * @param cron - five fields, or six with the seconds first.
@@ -314,7 +372,8 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     checkType("the name of a schedule", "a string", name, typeof name === "string");
     checkInteger("the length of a schedule's name", name.length, 1, queueLimits.scheduleNameLength);
     checkPriority(priority);
-    const job = { name, atMs: 0, value: this.#format.encodeValue(value, name), priority };
+    const { capacity } = this.#format;
+    const job = { name, atMs: 0, value: this.#format.encodeValue(value, name), priority, capacity };
     const action = call(this.#queue, addScheduledJob, job);
     await putSchedule(this.#client, { name, cron, timeZone, action }, { signal });
   }

@@ -23,7 +23,7 @@ import { workerBackoff } from "./config.ts";
 export interface RegistrationListener {
   /** A run was assigned. It is called once for each token. `assignment` is missing if it was revoked meanwhile. */
   assigned(token: number, id: Key, assignment: JobAssignment | undefined): void;
-  /** The job of an earlier assignment was removed. */
+  /** The job of an earlier assignment was cancelled, replaced or removed. */
   revoked(token: number): void;
   /** An assignment is gone, because its run was reported or the lease has ended. */
   deleted(token: number): void;

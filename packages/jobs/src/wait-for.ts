@@ -1,5 +1,5 @@
 import { type CollectionRef, call, type KeyspaceClient } from "@mosaik/keyspace";
-import { decodeJob, getJob, type JobRecord, queueKeys } from "@mosaik/keyspace/queue";
+import { decodeJob, getJob, hasEnded, type JobRecord, queueKeys } from "@mosaik/keyspace/queue";
 import { abortable, isMosaikError, MosaikError, sleep } from "@mosaik/primitives";
 import { workerBackoff } from "./config.ts";
 import { encodeJobId } from "./job-format.ts";
@@ -14,7 +14,7 @@ export interface AwaitedJob {
  * Waits until a job is completed, and returns its encoded result. It follows the changes of that job alone, so its cost
  * does not depend on the traffic of the queue.
  *
- * @throws `JOB_FAILED`, `NOT_FOUND`, `CLOSED` or `DATA_LOST`; the reason of the signal.
+ * @throws `JOB_FAILED`, `JOB_CANCELLED`, `NOT_FOUND`, `CLOSED` or `DATA_LOST`; the reason of the signal.
  */
 export async function waitForOutput(
   client: KeyspaceClient,
@@ -36,7 +36,7 @@ export async function waitForOutput(
           for (const change of changes) {
             if (change.kind !== "put") return resolve("gone");
             const job = decodeJob(change.entry.value);
-            if (hasEnded(job)) return resolve(job);
+            if (hasEnded(job.state)) return resolve(job);
           }
           if (reached >= until) resolve("gone");
         },
@@ -68,7 +68,9 @@ export async function waitForOutput(
         const replayed = version ? await follow(version - 1, point.version) : "gone";
         return replayed === "resync" ? "gone" : replayed;
       }
-      const followed = hasEnded(job) ? job : await follow(point.version, Number.POSITIVE_INFINITY);
+      const followed = hasEnded(job.state)
+        ? job
+        : await follow(point.version, Number.POSITIVE_INFINITY);
       if (followed !== "resync") return followed;
     }
   };
@@ -76,15 +78,16 @@ export async function waitForOutput(
   const job = await end();
   if (job === "gone") {
     const message =
-      `the queue "${queue.name}" has no job "${id}". It was never added, it was removed, or it was completed too ` +
-      "long ago for the queue's `retain`";
+      `the queue "${queue.name}" has no job "${id}". It was never added, it was removed, or it has ended too ` +
+      "long ago for the queue's retention";
     throw new MosaikError("NOT_FOUND", message, { data });
   }
   if (job.state === "completed") return job.output;
+  if (job.state === "cancelled") {
+    throw new MosaikError("JOB_CANCELLED", `the job "${id}" in "${queue.name}" was cancelled`, {
+      data,
+    });
+  }
   const message = `the job "${id}" in "${queue.name}" has failed: ${job.error.split("\n", 1)[0]}`;
   throw new MosaikError("JOB_FAILED", message, { data: { ...data, error: job.error } });
-}
-
-function hasEnded({ state }: JobRecord): boolean {
-  return state === "completed" || state === "failed";
 }

@@ -7,7 +7,7 @@ import { decodeJobId, type JobFormat } from "./job-format.ts";
 
 /** A change of a queue. */
 export type QueueChange<Result = unknown> =
-  /** A job was added or has changed. Its value is left out, because it never changes; `get()` has it. */
+  /** A job was added or has changed. Its value is left out, because it may be large; `get()` has it. */
   | { readonly kind: "set"; readonly job: JobStatus<Result> }
   /** A job was removed, by a call or by the retention. */
   | { readonly kind: "removed"; readonly id: string }

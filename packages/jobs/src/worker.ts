@@ -1,16 +1,20 @@
-import { type CollectionRef, call, type Key, type KeyspaceClient } from "@mosaik/keyspace";
+import { call, type Key, type WaitOptions } from "@mosaik/keyspace";
 import {
   type JobAssignment,
   type QueueRules,
+  queueLimits,
   type Report,
   registerWorker,
   reportRuns,
+  type StartedRun,
+  type WorkerState,
 } from "@mosaik/keyspace/queue";
 import {
-  type BackoffPolicy,
   backoffMs,
+  checkInteger,
+  checkOptions,
   condition,
-  detached,
+  EventStream,
   isMosaikError,
   MosaikError,
   OncePerTurn,
@@ -18,86 +22,35 @@ import {
   type Timer,
   WatchSource,
   waitAtMost,
+  waitOptions,
 } from "@mosaik/primitives";
 import { inBatches } from "./batches.ts";
-import { closeReleaseMs, closeReportsMs, workerBackoff } from "./config.ts";
-import { describeFailure, isPermanent } from "./failure.ts";
-import { decodeJobId, type JobFormat } from "./job-format.ts";
+import {
+  closeReleaseMs,
+  closeReportsMs,
+  closeTimeoutMsDefault,
+  workerBackoff,
+  workerEventsMax,
+} from "./config.ts";
 import { Registration } from "./registration.ts";
-
-/** One run of a job, as its handler sees it. */
-export interface JobRun {
-  /** The id of the job. */
-  readonly id: string;
-  /** The number of this run among the runs of the job, from 1. */
-  readonly attempt: number;
-  /**
-   * A fencing token: no other run has it, even of a job with the same id, and every later run has a higher one. Pass
-   * it to the resources that the job changes, and let them refuse a lower token than they have seen.
-   */
-  readonly token: number;
-  /**
-   * Aborts when the handler should stop. Whatever it returns or throws after that is ignored. The reason is a
-   * `MosaikError`: `TIMEOUT` after the queue's `timeoutMs`, `NOT_FOUND` if the job was removed, `LEASE_LOST` if the job
-   * may be running elsewhere, and `CLOSED` if the node is closing.
-   */
-  readonly signal: AbortSignal;
-  /**
-   * Reports progress, which others see as `job.progress`. Of several reports in a short time, only the last is stored.
-   *
-   * @param value - anything that superjson can encode, up to 256 KiB.
-   * @throws `INVALID_VALUE` or `TOO_LARGE`.
-   */
-  progress(value: unknown): void;
-}
-
-/** A function that runs a job and returns its result. If it throws, the attempt has failed. */
-export type JobHandler<Value, Result> = (value: Value, run: JobRun) => Result | PromiseLike<Result>;
-
-/** Options of `queue.work()`. */
-export interface WorkOptions {
-  /** The most handlers that run at the same time, from 1 to 1,000. Default: 1. */
-  readonly concurrency?: number | undefined;
-  /**
-   * How long the worker may be silent before its jobs run elsewhere, in milliseconds, from 1,000 to 24 hours. A job
-   * may take longer, because the lease is renewed, but **a handler must not block the event loop for that long.** The
-   * jobs of a process that has died do not wait for the lease, as long as its machine is up. Default: 15,000.
-   */
-  readonly leaseMs?: number | undefined;
-}
-
-/** A worker of a queue. It runs jobs until it or its node is closed, and outlasts all other failures. */
-export interface JobWorker extends AsyncDisposable {
-  /** The number of handlers that are running, including those that have not returned since their signal aborted. */
-  readonly running: number;
-  /**
-   * Shuts the worker down gracefully: it starts no more jobs, waits for its handlers, and stores their outcomes. It does
-   * not wait for a handler whose signal has aborted. It never rejects, and it also ends if the data nodes are away.
-   */
-  close(): Promise<void>;
-}
+import { Run, type RunInit } from "./run.ts";
+import { orEndless } from "./settings.ts";
+import { StartDeadline } from "./start-deadline.ts";
+import type { CloseWorkerOptions, JobWorker, WorkerEvent } from "./worker-api.ts";
 
 /** The settings of a {@link Worker}. */
-export interface WorkerInit<Value> {
-  readonly client: KeyspaceClient;
-  readonly queue: CollectionRef;
-  readonly format: JobFormat<Value, unknown>;
-  readonly handler: JobHandler<Value, unknown>;
+export interface WorkerInit<Value> extends RunInit<Value> {
   readonly rules: QueueRules;
-  readonly attempts: number;
-  readonly backoff: BackoffPolicy;
-  readonly timeoutMs: number | undefined;
   readonly concurrency: number;
   readonly leaseMs: number;
 }
 
-/** An assignment whose end has not been decided yet. */
-interface Run {
+/** A job that the worker holds, and whose end it has not reported yet. */
+interface Held<Value> {
   readonly registration: Registration;
   readonly key: Key;
-  readonly token: number;
-  readonly controller: AbortController;
-  timeout: Timer | undefined;
+  /** It is missing until the handler starts. */
+  run: Run<Value> | undefined;
 }
 
 /** A report that the data nodes have not confirmed, with the number of the worker that was given the run. */
@@ -109,24 +62,29 @@ interface PendingReport {
 /**
  * A worker. The data nodes push assignments to it, and it reports how each run has ended.
  *
- * 1. A handler starts only while the lease is held under which its job was assigned.
- * 2. A handler keeps its slot until it returns. If it has outlived its assignment, the worker asks for one job less.
+ * 1. A handler starts only while the lease is held under which its job was assigned, and only soon after that.
+ * 2. A handler keeps its slot until it returns. If it has outlived its run, it is stuck, and the worker asks for one job
+ *    less.
  * 3. One request is under way at a time. Reports that arise meanwhile share the next one, and are sent until they are
  *    confirmed; the queue counts each of them once.
  */
 export class Worker<Value> implements JobWorker {
   readonly #init: WorkerInit<Value>;
-  readonly #runs = new Map<number, Run>();
+  readonly #held = new Map<number, Held<Value>>();
+  /** The tokens of the runs whose handlers have not returned. */
+  readonly #handlers = new Set<number>();
   /** The latest report of each run, by its token. */
   readonly #reports = new Map<number, PendingReport>();
-  /** The runs whose handlers have not returned. */
-  readonly #handlers = new Set<Run>();
+  /** The starts that the rate limit has not heard of. */
+  readonly #started: StartedRun[] = [];
+  readonly #startDeadline: StartDeadline;
+  readonly #streams = new Set<EventStream<WorkerEvent>>();
   /** Changes whenever `close()` may be able to go on. */
   readonly #progress = new WatchSource(0);
   readonly #sending: OncePerTurn;
   #registration: Registration | undefined;
-  /** The slots that the queue is known to have for this worker; `undefined` if that has to be confirmed. */
-  #confirmedSlots: number | undefined;
+  /** What the queue is known to have stored about this worker; `undefined` if that has to be confirmed. */
+  #confirmed: WorkerState | undefined;
   #hasJoined = false;
   #isBusy = false;
   #failures = 0;
@@ -135,8 +93,10 @@ export class Worker<Value> implements JobWorker {
   #closing: Promise<void> | undefined;
 
   constructor(init: WorkerInit<Value>) {
+    const { clock } = init.client.context;
     this.#init = init;
-    this.#sending = new OncePerTurn(init.client.context.clock, () => void this.#send());
+    this.#startDeadline = new StartDeadline(clock, init.leaseMs);
+    this.#sending = new OncePerTurn(clock, () => void this.#send());
     this.#sending.schedule();
   }
 
@@ -144,8 +104,30 @@ export class Worker<Value> implements JobWorker {
     return this.#handlers.size;
   }
 
-  close(): Promise<void> {
-    this.#closing ??= this.#close();
+  get stuck(): number {
+    let stuck = 0;
+    for (const token of this.#handlers) if (!this.#held.has(token)) stuck++;
+    return stuck;
+  }
+
+  events(options?: WaitOptions): AsyncIterableIterator<WorkerEvent> {
+    checkOptions("events()", options, waitOptions);
+    const events = new EventStream<WorkerEvent>({
+      backlogMax: workerEventsMax,
+      lagged: (missed) => ({ kind: "lagged", missed }),
+      onEnd: (stream) => this.#streams.delete(stream),
+      signal: options?.signal,
+    });
+    if (this.#state === "closed") events.end();
+    if (!events.ended) this.#streams.add(events);
+    return events;
+  }
+
+  async close(options?: CloseWorkerOptions): Promise<void> {
+    checkOptions("close()", options, { timeoutMs: true });
+    const timeoutMs = orEndless(options?.timeoutMs ?? closeTimeoutMsDefault, queueLimits.timeoutMs);
+    checkInteger("timeoutMs", timeoutMs, 0, queueLimits.timeoutMs);
+    this.#closing ??= this.#close(timeoutMs);
     return this.#closing;
   }
 
@@ -153,21 +135,32 @@ export class Worker<Value> implements JobWorker {
     return this.close();
   }
 
-  async #close(): Promise<void> {
+  async #close(timeoutMs: number): Promise<void> {
     const { clock, log } = this.#init.client.context;
+    const queue = this.#init.queue.name;
+    const endMs = clock.monotonic() + timeoutMs;
+    const until = (ms: number, holds: () => boolean): Promise<boolean> =>
+      waitAtMost(clock, ms, Promise.resolve(condition(this.#progress, holds)));
     if (this.#state === "working") this.#state = "stopping";
     this.#changed();
-    await condition(this.#progress, () =>
-      [...this.#runs.values()].every(({ controller }) => controller.signal.aborted),
-    );
-    const reported = condition(this.#progress, () => this.#reports.size === 0);
-    if (!(await waitAtMost(clock, closeReportsMs, Promise.resolve(reported)))) {
+    if (!(await until(timeoutMs, () => this.#held.size === 0))) {
+      // The release of the lease gives these jobs back.
+      const jobs = this.#abortAll(
+        new MosaikError("CLOSED", "the worker was closed before the job had finished"),
+      );
+      log.warn("a worker has closed before its jobs had finished, so they will run again", {
+        queue,
+        jobs,
+        timeoutMs,
+      });
+    }
+    const { least, most } = closeReportsMs;
+    const reportsMs = Math.min(Math.max(endMs - clock.monotonic(), least), most);
+    if (!(await until(reportsMs, () => this.#reports.size === 0))) {
+      const jobs = this.#reports.size;
       log.warn(
         "a worker has closed before its last outcomes were stored, so those jobs may run again",
-        {
-          queue: this.#init.queue.name,
-          jobs: this.#reports.size,
-        },
+        { queue, jobs },
       );
     }
     const releasing = this.#registration?.lease.release();
@@ -179,6 +172,7 @@ export class Worker<Value> implements JobWorker {
     this.#state = "closed";
     this.#pause?.cancel();
     this.#reports.clear();
+    for (const stream of [...this.#streams]) stream.end();
     this.#changed();
   }
 
@@ -187,12 +181,23 @@ export class Worker<Value> implements JobWorker {
     if (this.#state !== "working") this.#progress.set(this.#progress.value + 1);
   }
 
-  /** The number of assignments that this worker has room for. */
-  #slots(): number {
-    if (this.#state !== "working") return 0;
-    let slots = this.#init.concurrency;
-    for (const { token } of this.#handlers) if (!this.#runs.has(token)) slots--;
-    return slots;
+  #emit(event: WorkerEvent): void {
+    for (const stream of this.#streams) stream.push(event);
+  }
+
+  #ownState(): WorkerState {
+    const { stuck } = this;
+    const slots = this.#state === "working" ? this.#init.concurrency - stuck : 0;
+    return { slots, stuck, startWithinMs: this.#startDeadline.withinMs };
+  }
+
+  #hasNews(): boolean {
+    const { slots, stuck } = this.#ownState();
+    return (
+      this.#started.length > 0 ||
+      this.#confirmed?.slots !== slots ||
+      this.#confirmed.stuck !== stuck
+    );
   }
 
   /** Makes the next request, if one is needed. Reports go first, so that a finished job is not assigned again. */
@@ -203,9 +208,9 @@ export class Worker<Value> implements JobWorker {
     let request: Promise<void>;
     if (first !== undefined) request = this.#report(first.worker);
     else if (registration === undefined && this.#state === "working") request = this.#join();
-    else if (registration !== undefined && this.#confirmedSlots !== this.#slots()) {
+    else if (registration !== undefined && this.#hasNews())
       request = this.#report(registration.number);
-    } else return;
+    else return;
     this.#isBusy = true;
     try {
       await request;
@@ -230,158 +235,126 @@ export class Worker<Value> implements JobWorker {
 
   async #join(): Promise<void> {
     const { client, queue, leaseMs, rules } = this.#init;
-    const slots = this.#slots();
-    const { lease, output: number } = await client.leases.grant(
+    const state = this.#ownState();
+    let answered = (_now: number): void => {};
+    const { lease, output } = await client.leases.grant(
       { leaseMs, collection: queue, key: "", isExclusive: false },
-      (id) => call(queue, registerWorker, { lease: id, slots, rules, isNew: !this.#hasJoined }),
+      (id) => {
+        // The request leaves only now, after the search for a data node.
+        answered = this.#startDeadline.beginRequest();
+        return call(queue, registerWorker, { lease: id, state, rules, isNew: !this.#hasJoined });
+      },
     );
+    answered(output.now);
     this.#hasJoined = true;
     if (this.#state === "closed") return lease.release();
-    const registration: Registration = new Registration(client, queue, lease, number, {
-      assigned: (token, id, assignment) => this.#assigned(registration, token, id, assignment),
+    const registration: Registration = new Registration(client, queue, lease, output.worker, {
+      assigned: (token, key, assignment) => {
+        this.#held.set(token, { registration, key, run: undefined });
+        // The changes that have arrived with this one may revoke it, so the handler starts after all of them.
+        queueMicrotask(() => this.#start(token, assignment));
+      },
       revoked: (token) => {
-        const reason = new MosaikError("NOT_FOUND", "the job was removed from its queue");
-        const run = this.#runs.get(token);
-        if (run !== undefined) abort(run, reason);
-        this.#changed();
+        const run = this.#held.get(token)?.run;
+        this.#decline(token);
+        run?.abort(new MosaikError("JOB_CANCELLED", "the job was cancelled, replaced or removed"));
       },
       deleted: (token) => {
-        if (this.#runs.has(token)) lease.lose("the data nodes have ended it");
+        if (this.#held.has(token)) lease.lose("the data nodes have ended it");
       },
       missed: () => {
-        this.#confirmedSlots = undefined;
+        this.#confirmed = undefined;
         this.#changed();
       },
     });
     this.#registration = registration;
-    this.#confirmedSlots = slots;
+    this.#confirmed = state;
     onAbort(lease.signal, (reason) => this.#leaseEnded(reason));
     // A lease that is lost from the start counts as a failure, so that the next attempt comes after a pause.
     lease.signal.throwIfAborted();
   }
 
   #leaseEnded(reason: unknown): void {
-    const runs = [...this.#runs.values()];
     this.#registration = undefined;
-    this.#runs.clear();
-    for (const run of runs) {
-      run.timeout?.cancel();
-      abort(run, reason);
-    }
+    const abortedRuns = this.#abortAll(reason);
     // A lease is released only when the worker or its node closes.
     if (isMosaikError(reason, "CLOSED")) return this.#end();
+    this.#emit({ kind: "lease-lost", reason });
     this.#init.client.context.log.warn("a worker has lost its lease, and will register again", {
       queue: this.#init.queue.name,
-      abortedRuns: runs.length,
+      abortedRuns,
       reason: String(reason),
     });
     this.#changed();
+  }
+
+  /** Gives up all jobs without a report, and returns their number. */
+  #abortAll(reason: unknown): number {
+    const held = [...this.#held.values()];
+    this.#held.clear();
+    for (const { run } of held) run?.abort(reason);
+    return held.length;
   }
 
   async #report(worker: number): Promise<void> {
     const { client, queue } = this.#init;
     const own = [...this.#reports.values()].filter((pending) => pending.worker === worker);
     const [batch = []] = inBatches(own, ({ report }) => bytesOf(report));
-    const slots = this.#slots();
     const reports = batch.map(({ report }) => report);
-    this.#confirmedSlots = undefined;
-    const isRegistered = await client.run(call(queue, reportRuns, { worker, slots, reports }));
+    // These are sent only once. If they get lost, the rate limit assumes the latest possible starts.
+    const started = this.#started.splice(0, queueLimits.batchJobs);
+    const answered = this.#startDeadline.beginRequest();
+    const state = this.#ownState();
+    this.#confirmed = undefined;
+    const { isRegistered, now } = await client.run(
+      call(queue, reportRuns, { worker, state, started, reports }),
+    );
+    answered(now);
     for (const pending of batch) {
       const { token } = pending.report;
       if (this.#reports.get(token) === pending) this.#reports.delete(token);
     }
     if (this.#registration?.number !== worker) return;
-    if (isRegistered) this.#confirmedSlots = slots;
+    if (isRegistered) this.#confirmed = state;
     else this.#registration.lease.lose("the queue no longer knows this worker");
   }
 
-  #assigned(
-    registration: Registration,
-    token: number,
-    key: Key,
-    assignment: JobAssignment | undefined,
-  ): void {
-    const run = { registration, key, token, controller: new AbortController(), timeout: undefined };
-    this.#runs.set(token, run);
-    // The changes that have arrived with this one may revoke it, so the handler starts after all of them.
-    queueMicrotask(() => {
-      if (!registration.lease.isHeld) return;
-      const isWanted = this.#state === "working" && this.#handlers.size < this.#init.concurrency;
-      if (isWanted && assignment !== undefined && !run.controller.signal.aborted) {
-        void this.#run(run, assignment);
-      } else this.#decide(run, { kind: "declined", id: key, token });
+  #start(token: number, assignment: JobAssignment | undefined): void {
+    const held = this.#held.get(token);
+    if (held === undefined || !held.registration.lease.isHeld) return;
+    const hasSlot = this.#state === "working" && this.#handlers.size < this.#init.concurrency;
+    if (!hasSlot || assignment === undefined || !this.#startDeadline.allows(assignment)) {
+      return this.#decline(token);
+    }
+    if (assignment.isRateLimited) {
+      this.#started.push([token, assignment.startBy]);
+      this.#changed();
+    }
+    const listener = {
+      report: (report: Report) => this.#addReport(report),
+      emit: (event: WorkerEvent) => this.#emit(event),
+    };
+    held.run = new Run(this.#init, listener, held.key, token, assignment);
+    this.#handlers.add(token);
+    void held.run.execute(() => {
+      this.#handlers.delete(token);
+      this.#changed();
     });
   }
 
-  async #run(run: Run, { attempt, failures, value }: JobAssignment): Promise<void> {
-    const { client, format, handler, timeoutMs } = this.#init;
-    const { key, token, registration } = run;
-    const { signal } = run.controller;
-    const id = decodeJobId(key);
-    const fail = (thrown: unknown, isFinal: boolean): void =>
-      this.#fail(run, attempt, failures + 1, thrown, isFinal);
-    const progress = (progress: unknown): void => {
-      const output = format.encodeProgress(progress, id);
-      if (!this.#runs.has(token)) return;
-      const report = { kind: "progress", id: key, token, output } as const;
-      this.#reports.set(token, { worker: registration.number, report });
-      this.#changed();
-    };
-    if (timeoutMs !== undefined) {
-      run.timeout = client.context.clock.after(timeoutMs, () => {
-        const message = `the job ran for longer than its timeoutMs of ${timeoutMs} ms`;
-        const error = new MosaikError("TIMEOUT", message);
-        if (!signal.aborted) fail(error, false);
-        abort(run, error);
-      });
-    }
-    this.#handlers.add(run);
-    let hasReturned = false;
-    try {
-      const result = await detached(() =>
-        handler(format.decodeValue(value, id), { id, attempt, token, signal, progress }),
-      );
-      hasReturned = true;
-      if (!signal.aborted) {
-        const output = format.encodeResult(result, id);
-        this.#decide(run, { kind: "completed", id: key, token, output });
-      }
-    } catch (thrown) {
-      // The work has been done, so another attempt would repeat it and then fail in the same way.
-      const message = "the handler has succeeded, but its result cannot be stored";
-      if (hasReturned) fail(new Error(message, { cause: thrown }), true);
-      else if (!signal.aborted) fail(thrown, isPermanent(thrown));
-    }
-    this.#handlers.delete(run);
-    // If the run is still undecided, its job was removed, and only the slot remains to be freed.
-    this.#decide(run, { kind: "declined", id: key, token });
+  #decline(token: number): void {
+    const held = this.#held.get(token);
+    if (held !== undefined) this.#addReport({ kind: "declined", id: held.key, token });
+  }
+
+  /** Queues a report about a job that the worker holds. Every report but progress gives the job up. */
+  #addReport(report: Report): void {
+    const held = this.#held.get(report.token);
+    if (held === undefined) return;
+    if (report.kind !== "progress") this.#held.delete(report.token);
+    this.#reports.set(report.token, { worker: held.registration.number, report });
     this.#changed();
   }
-
-  #fail(run: Run, attempt: number, failures: number, thrown: unknown, isFinal: boolean): void {
-    const { client, queue, attempts, backoff } = this.#init;
-    const { log, random } = client.context;
-    const error = describeFailure(thrown);
-    const retryInMs =
-      isFinal || failures >= attempts ? null : Math.ceil(backoffMs(backoff, failures, random));
-    const inOneLine = error.replace(/\n\s*/g, " ");
-    const facts = { queue: queue.name, id: decodeJobId(run.key), attempt, error: inOneLine };
-    if (retryInMs === null) log.warn("a job has failed, and is a dead letter now", facts);
-    else log.warn("a job has failed, and will be retried", { ...facts, retryInMs });
-    this.#decide(run, { kind: "failed", id: run.key, token: run.token, error, retryInMs });
-  }
-
-  /** Ends a run with a report, unless it has ended. */
-  #decide(run: Run, report: Report): void {
-    if (!this.#runs.delete(run.token)) return;
-    run.timeout?.cancel();
-    this.#reports.set(run.token, { worker: run.registration.number, report });
-    this.#changed();
-  }
-}
-
-function abort({ controller }: Run, reason: unknown): void {
-  detached(() => controller.abort(reason));
 }
 
 function bytesOf(report: Report): number {

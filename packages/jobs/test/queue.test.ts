@@ -18,8 +18,14 @@ it("a job runs once on one of the workers, which take turns, and its result reac
       [1, 3],
       [2, 4],
     ]);
-    const counts = { waiting: 0, delayed: 0, running: 0, completed: 4, failed: 0 };
-    expect(await queue.status()).toEqual({ mode: "running", workers: 2, counts });
+    const counts = { waiting: 0, delayed: 0, running: 0, completed: 4, failed: 0, cancelled: 0 };
+    expect(await queue.status()).toEqual({
+      mode: "running",
+      workers: 2,
+      counts,
+      stuck: 0,
+      oldestWaitingMs: 0,
+    });
   }));
 
 it("a job is a plain object, and its id makes it unique", () =>
@@ -131,8 +137,157 @@ it("the rate limit holds in every period, also after a rest", () =>
     await queue.addMany(Array.from({ length: 30 }, (_, value) => ({ value })));
     await cluster.until(() => times.length === 31, 6_000);
     const spans = times.slice(10).map((time, at) => time - (times[at] ?? 0));
-    // The data nodes keep the limit exactly. The latency of the network differs by a few milliseconds.
-    expect(Math.min(...spans)).toBeGreaterThan(1_990);
+    expect(Math.min(...spans)).toBeGreaterThanOrEqual(2_000);
+  }));
+
+it.each([900, 3_000])("the rate limit holds when assignments are held up for %i ms", (stallMs) =>
+  withQueue({}, async (queue, cluster) => {
+    const node = await cluster.client();
+    const times: number[] = [];
+    const own = await node.open(numbers({ rate: { jobs: 5, perMs: 500 } }));
+    own.work(() => times.push(node.clock.monotonic()), { concurrency: 50 });
+    await untilWorkers(queue, cluster, 1);
+    {
+      using _ = cluster.memory.partition([node.peer]);
+      await queue.addMany(Array.from({ length: 30 }, (_, value) => ({ value })));
+      await cluster.sleep(stallMs);
+    }
+    await cluster.until(() => times.length === 30, 10_000);
+    const spans = times.slice(5).map((time, at) => time - (times[at] ?? 0));
+    expect(Math.min(...spans)).toBeGreaterThanOrEqual(500);
+  }),
+);
+
+it("the global concurrency holds over all workers, and a lost worker's share is used again", () =>
+  withQueue({ globalConcurrency: 3 }, async (queue, cluster) => {
+    const node = await cluster.client();
+    const doomed = (await node.open(numbers({ globalConcurrency: 3 }))).work(hang, {
+      concurrency: 2,
+    });
+    await queue.addMany(Array.from({ length: 9 }, (_, value) => ({ value })));
+    await cluster.until(() => doomed.running === 2);
+    const other = queue.work(hang, { concurrency: 8 });
+    await cluster.sleep(1_000);
+    expect(other.running).toBe(1);
+    cluster.kill(node);
+    await cluster.sleep(3_000);
+    expect(other.running).toBe(3);
+  }));
+
+it("a full queue refuses new jobs, but not duplicates or replacements", () =>
+  withQueue({ capacity: 2 }, async (queue) => {
+    await queue.addMany([
+      { value: 1, id: "a" },
+      { value: 2, id: "b", delayMs: 60_000 },
+    ]);
+    await expect(queue.add(3)).rejects.toMatchObject({
+      code: "REJECTED",
+      data: { reason: "full" },
+    });
+    expect(await queue.add(4, { id: "a" })).toMatchObject({ isNew: false });
+    expect(await queue.add(5, { id: "a", replace: true })).toMatchObject({ isNew: true, value: 5 });
+    await queue.cancel("a");
+    await expect(queue.addMany([{ value: 6 }, { value: 7 }])).rejects.toThrow("capacity is 2");
+    expect(await queue.add(8)).toMatchObject({ isNew: true });
+  }));
+
+it("a cancelled job leaves a record, aborts its run, and can be retried", () =>
+  withQueue({}, async (queue, cluster) => {
+    const signals: AbortSignal[] = [];
+    queue.work(
+      (_value, { signal, attempt }) =>
+        signals.push(signal) && cluster.sleep(1_000).then(() => attempt),
+    );
+    const jobs = [await queue.add(1), await queue.add(2), await queue.add(3, { delayMs: 500 })];
+    const ids = jobs.map(({ id }) => id);
+    const waits = Promise.allSettled(jobs.map((job) => queue.waitFor(job)));
+    expect(await queue.cancelMany([...ids, "unknown"])).toBe(3);
+    expect(await waits).toMatchObject(Array(3).fill({ reason: { code: "JOB_CANCELLED" } }));
+    await cluster.sleep(3_000);
+    expect(signals.map(({ reason }) => reason.code)).toEqual(["JOB_CANCELLED"]);
+    expect(await collect(queue.jobs("cancelled"))).toMatchObject([
+      { value: 1 },
+      { value: 2 },
+      { value: 3 },
+    ]);
+    const [first = ""] = ids;
+    expect([await queue.cancel(first), await queue.retry(first)]).toEqual([false, true]);
+    expect(await queue.waitFor(first)).toBe(2);
+  }));
+
+it("a promoted job starts at once", () =>
+  withQueue({}, async (queue, cluster) => {
+    queue.work((value) => value);
+    const job = await queue.add(1, { delayMs: 3_600_000 });
+    expect([await queue.promote(job.id), await queue.promote(job.id)]).toEqual([true, false]);
+    expect(await cluster.within(100, queue.waitFor(job))).toBe(1);
+  }));
+
+it("replacing a delayed job debounces it, and all who wait get the last result", () =>
+  withQueue({}, async (queue, cluster) => {
+    const ran: number[] = [];
+    queue.work((value) => ran.push(value) && value);
+    const debounced = { id: "index", delayMs: 1_000, replace: true };
+    const waits: Promise<unknown>[] = [];
+    for (const value of [1, 2, 3]) {
+      waits.push(queue.waitFor(await queue.add(value, debounced)));
+      await cluster.sleep(800);
+    }
+    expect(await Promise.all(waits)).toEqual([3, 3, 3]);
+    expect(await queue.waitFor(await queue.add(4, debounced))).toBe(4);
+    expect(ran).toEqual([3, 4]);
+    expect(await queue.counts()).toMatchObject({ delayed: 0, completed: 1 });
+  }));
+
+it("replacing a running job aborts its run, whose result is ignored", () =>
+  withQueue({}, async (queue, cluster) => {
+    const signals: AbortSignal[] = [];
+    queue.work(
+      (value, { signal }) => signals.push(signal) && cluster.sleep(value).then(() => value),
+      { concurrency: 2 },
+    );
+    const job = await queue.add(1_000, { id: "same" });
+    await cluster.until(() => signals.length === 1);
+    await queue.add(2_000, { id: "same", replace: true });
+    expect(await queue.waitFor(job)).toBe(2_000);
+    expect(signals.map(({ aborted }) => aborted)).toEqual([true, false]);
+  }));
+
+it("dead letters and cancelled jobs are kept up to a number and a time, and leave nothing behind", () =>
+  withQueue(
+    {
+      retry: { attempts: 2, backoffMs: 0 },
+      retain: { jobs: 1, forMs: 5_000 },
+      retainFailed: { jobs: 2, forMs: 9_000 },
+    },
+    async (queue, cluster) => {
+      const node = await cluster.client();
+      const entries = async () =>
+        (await node.data.list()).find(({ name }) => name === "jobs")?.entries;
+      queue.work(() => Promise.reject(new Error("broken")));
+      for (const value of [1, 2, 3]) {
+        await queue.waitFor(await queue.add(value)).catch(() => {});
+        await queue.cancel((await queue.add(value, { delayMs: 1_000 })).id);
+      }
+      expect(await collect(queue.jobs("failed"))).toMatchObject([{ value: 2 }, { value: 3 }]);
+      expect(await collect(queue.jobs("cancelled"))).toMatchObject([{ value: 3 }]);
+      await cluster.sleep(6_000);
+      expect(await queue.counts()).toMatchObject({ failed: 2, cancelled: 0 });
+      await cluster.sleep(4_000);
+      // The head of the queue, and the three entries of its worker.
+      expect(await entries()).toBe(4);
+    },
+  ));
+
+it("the status has the age of the oldest waiting job, whatever its priority", () =>
+  withQueue({}, async (queue, cluster) => {
+    await queue.add(1);
+    await cluster.sleep(5_000);
+    await queue.addMany([
+      { value: 2, priority: 1 },
+      { value: 3, priority: -1 },
+    ]);
+    expect(Math.round((await queue.status()).oldestWaitingMs / 1_000)).toBe(5);
   }));
 
 it("completed jobs are kept up to a number, by the rules of the worker that was started last", () =>
@@ -196,6 +351,8 @@ it("a bad job is refused at the call, and the jobs beside it are added", () =>
       queue.add(6, { delayMs: Number.NaN }),
       queue.add(7, { at: new Date("never") }),
       queue.addMany([{ value: 8 }, { value: 9, id: "" }]),
+      queue.add(9, { retry: { backoffMs: Number.NaN } }),
+      queue.add(9, { replace: true }),
       queue.add(10, { id: "cut 😀".slice(0, 5) }),
     ]);
     expect(outcomes.map((it) => (it.status === "rejected" ? String(it.reason) : "added"))).toEqual([
@@ -207,6 +364,8 @@ it("a bad job is refused at the call, and the jobs beside it are added", () =>
       expect.stringContaining("RangeError: delayMs must be"),
       "RangeError: at must be a valid Date",
       expect.stringContaining("1 to 256 characters"),
+      expect.stringContaining("RangeError: retry.backoffMs must be"),
+      "TypeError: replace needs the id of the job to replace",
       "added",
     ]);
     expect(await queue.counts()).toMatchObject({ waiting: 2 });

@@ -1,9 +1,12 @@
-import type { ChangeListener } from "@mosaik/keyspace";
+import { type ChangeListener, queueMetrics } from "@mosaik/keyspace";
+import { InMemoryMeter, type Metric } from "@mosaik/primitives";
 import { expect, it, vi } from "vitest";
 import { z } from "zod";
 import { inCluster, leaderOf } from "../../keyspace/test/cluster.ts";
-import { type JobRun, PermanentError } from "../src/index.ts";
+import { defineQueue, type JobRun, PermanentError, RetryLaterError } from "../src/index.ts";
 import { collect, hang, numbers, recordingLogger, untilWorkers, withQueue } from "./setup.ts";
+
+const Outbox = defineQueue("outbox", { schema: z.string() });
 
 it("a failing job is logged and retried with growing delays, until it is a dead letter that can be retried", () =>
   withQueue({}, async (queue, cluster) => {
@@ -35,6 +38,118 @@ it("a failing job is logged and retried with growing delays, until it is a dead 
     expect([await queue.retry("seven"), await queue.retry("seven")]).toEqual([true, false]);
     expect(await queue.waitFor("seven")).toBe("done");
     expect(await queue.get("seven")).toMatchObject({ attempt: 4, failures: 0 });
+    expect(await queue.errors("seven")).toEqual(
+      [1, 2, 3].map((attempt) => ({
+        attempt,
+        atMs: expect.any(Number),
+        error: expect.stringMatching(new RegExp(`^Error: broken ${attempt}\\n +at `)),
+      })),
+    );
+  }));
+
+it("a job has its own attempts, backoff and timeout, and keeps its last 20 errors", () =>
+  withQueue({ retry: { attempts: 1, backoffMs: 60_000 } }, async (queue, cluster) => {
+    queue.work(
+      (_value, { signal }) => new Promise((resolve) => signal.addEventListener("abort", resolve)),
+    );
+    const job = await queue.add(1, { retry: { attempts: 23, backoffMaxMs: 10 }, timeoutMs: 50 });
+    await expect(cluster.within(3_000, queue.waitFor(job))).rejects.toThrow("timeoutMs of 50 ms");
+    const attempts = (await queue.errors(job.id)).map(({ attempt }) => attempt);
+    expect(attempts).toEqual(Array.from({ length: 20 }, (_, at) => at + 4));
+  }));
+
+it("a handler can name the time of its next attempt, but cannot put its job off for ever", () =>
+  withQueue({ retry: { attempts: 3 } }, async (queue, cluster) => {
+    const clock = cluster.world.clock();
+    const startMs = clock.now();
+    const seconds: number[] = [];
+    queue.work((_value, { attempt }) => {
+      seconds.push(Math.round((clock.now() - startMs) / 1_000));
+      const options = attempt === 1 ? { delayMs: 7_000 } : { at: new Date(startMs + 20_000) };
+      throw new RetryLaterError("too many requests", options);
+    });
+    await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("too many requests");
+    expect(seconds).toEqual([0, 7, 20]);
+    expect(() => new RetryLaterError("later", { delayMs: Number.NaN })).toThrow("delayMs must be");
+  }));
+
+it("a worker emits an event at the start and at the end of each run, and measures its runs", () =>
+  withQueue({}, async (queue, cluster) => {
+    const meter = new InMemoryMeter();
+    const own = await (await cluster.client({ meter })).open(numbers());
+    const error = new Error("once");
+    const worker = own.work((value, { attempt }) =>
+      value === 2 ? hang() : attempt === 1 && Promise.reject(error),
+    );
+    const events = collect(worker.events());
+    await queue.waitFor(await queue.add(1, { id: "a" }));
+    await queue.add(2, { id: "b" });
+    await cluster.until(() => worker.running === 1);
+    await queue.cancel("b");
+    await worker.close();
+    expect(await events).toMatchObject([
+      { kind: "started", id: "a", attempt: 1 },
+      { kind: "failed", id: "a", error, retryInMs: expect.any(Number) },
+      { kind: "started", id: "a", attempt: 2 },
+      { kind: "completed", id: "a", attempt: 2 },
+      { kind: "started", id: "b" },
+      { kind: "aborted", id: "b", reason: { code: "JOB_CANCELLED" } },
+    ]);
+    const measured = (wanted: Metric) => meter.snapshots.find(({ metric }) => metric === wanted);
+    expect(measured(queueMetrics.failures)?.numbers.get("jobs")).toBe(1);
+    expect(measured(queueMetrics.waitTime)?.distributions.get("jobs")?.count).toBe(3);
+    expect(measured(queueMetrics.runTime)?.distributions.get("jobs")?.count).toBe(2);
+  }));
+
+it("the transaction of a run that has lost its job writes nothing, although its signal has not aborted yet", () =>
+  withQueue({}, async (queue, cluster) => {
+    const node = await cluster.client();
+    const outbox = await node.open(Outbox);
+    const runs: JobRun[] = [];
+    (await node.open(numbers())).work((_value, run) => runs.push(run) && hang());
+    await queue.add(1, { id: "order" });
+    await cluster.until(() => runs.length === 1);
+    const write = (value: string) => runs[0]?.transaction((tx) => tx.open(Outbox).add(value));
+    await write("in time");
+    let late: Promise<unknown> | undefined;
+    {
+      using _ = cluster.memory.partition([node.peer]);
+      await queue.add(2, { id: "order", replace: true });
+      late = write("too late");
+      await cluster.sleep(100);
+      expect(runs[0]?.signal.aborted).toBe(false);
+    }
+    await expect(late).rejects.toMatchObject({ code: "LEASE_LOST" });
+    await expect(write("later still")).rejects.toMatchObject({ code: "JOB_CANCELLED" });
+    expect(await collect(outbox.jobs("waiting"))).toMatchObject([{ value: "in time" }]);
+  }));
+
+it("a job that was cancelled while its assignment was held up does not start", () =>
+  withQueue({}, async (queue, cluster) => {
+    const node = await cluster.client();
+    const started: number[] = [];
+    (await node.open(numbers())).work((value) => started.push(value), { concurrency: 2 });
+    await untilWorkers(queue, cluster, 1);
+    {
+      using _ = cluster.memory.partition([node.peer]);
+      await queue.addMany([
+        { value: 1, id: "cancelled" },
+        { value: 2, id: "kept" },
+      ]);
+      await queue.cancel("cancelled");
+      await cluster.sleep(1_500);
+    }
+    await queue.waitFor("kept");
+    expect([started, (await queue.get("kept"))?.attempt]).toEqual([[2], 1]);
+  }));
+
+it("a worker behind a link that is slower than its deadline for starting still runs jobs", () =>
+  withQueue({}, async (queue, cluster) => {
+    queue.work((value) => value);
+    await untilWorkers(queue, cluster, 1);
+    cluster.memory.change({ latencyMs: [650, 700] });
+    for (const value of [1, 2])
+      expect(await cluster.within(20_000, queue.waitFor(await queue.add(value)))).toBe(value);
   }));
 
 it("a dead letter keeps the reason, whatever its handler throws", () =>
@@ -83,6 +198,22 @@ it("a PermanentError, or a result that cannot be stored, makes a dead letter aft
     ]);
   }));
 
+it("a result that refers to itself or throws when it is read does not repeat its job", () =>
+  withQueue({}, async (queue) => {
+    class Reply {
+      request = { reply: this };
+    }
+    const throwing = {
+      get body() {
+        throw new Error("consumed");
+      },
+    };
+    const ran: number[] = [];
+    queue.work((at) => ran.push(at) && [new Reply(), throwing, "fine"][at]);
+    for (const at of [0, 1, 2]) await queue.waitFor(await queue.add(at)).catch(() => {});
+    expect(ran).toEqual([0, 1, 2]);
+  }));
+
 it("a run that times out is aborted and retried, and keeps its slot until its handler returns", () =>
   withQueue({ timeoutMs: 1_000, retry: { backoffMs: 0 } }, async (queue, cluster) => {
     const runs: JobRun[] = [];
@@ -94,7 +225,9 @@ it("a run that times out is aborted and retried, and keeps its slot until its ha
     await cluster.sleep(3_000);
     expect([runs.length, worker.running, runs[0]?.signal.reason.code]).toEqual([1, 1, "TIMEOUT"]);
     expect(await queue.get(job.id)).toMatchObject({ state: "waiting", attempt: 1, failures: 1 });
+    expect([worker.stuck, (await queue.status()).stuck]).toEqual([1, 1]);
     expect(await queue.waitFor(job)).toBe(2);
+    expect([worker.stuck, (await queue.status()).stuck]).toEqual([0, 0]);
   }));
 
 it("a removed job is aborted and keeps its slot, and its run cannot report on a new job with its id", () =>
@@ -110,7 +243,7 @@ it("a removed job is aborted and keeps its slot, and its run cannot report on a 
     expect(await queue.remove("same")).toBe(true);
     const job = await queue.add(2, { id: "same" });
     await cluster.sleep(500);
-    expect([runs.length, runs[0]?.signal.reason.code]).toEqual([1, "NOT_FOUND"]);
+    expect([runs.length, runs[0]?.signal.reason.code]).toEqual([1, "JOB_CANCELLED"]);
     expect(await collect(queue.jobs("running"))).toEqual([]);
     expect(await queue.waitFor(job)).toBe(2);
     expect(runs[1]?.attempt).toBe(1);
@@ -212,6 +345,49 @@ it("a job that kills its workers becomes a dead letter, and the jobs that died w
       { status: "fulfilled" },
     ]);
     expect(deaths).toBe(5);
+  }));
+
+it("a long job is not blamed for a series of jobs that kill its workers", () =>
+  withQueue({}, async (queue, cluster) => {
+    let isDone = false;
+    const supervise = async (): Promise<void> => {
+      const node = await cluster.client();
+      const handler = async (value: number): Promise<void> => {
+        await new Promise<void>((resolve) => node.clock.after(value ? 5_000 : 100, resolve));
+        isDone ||= value !== 0;
+        if (isDone) return;
+        cluster.kill(node);
+        // Each poisonous job is followed by one that nobody suspects yet.
+        await queue.add(0, { id: "poison", replace: true });
+        await cluster.sleep(1_500);
+        await supervise();
+      };
+      (await node.open(numbers())).work(handler, { concurrency: 4 });
+    };
+    const job = await queue.add(1);
+    await queue.add(0, { id: "poison" });
+    await supervise();
+    await queue.waitFor(job);
+    expect(await queue.get(job.id)).toMatchObject({ state: "completed", losses: 4 });
+    expect(await queue.errors(job.id)).toHaveLength(4);
+  }));
+
+it("a worker that is closed gives back the jobs that do not finish in time", () =>
+  withQueue({}, async (queue, cluster) => {
+    const signals: AbortSignal[] = [];
+    const worker = queue.work((ms, { signal }) => signals.push(signal) && cluster.sleep(ms), {
+      concurrency: 2,
+    });
+    await queue.addMany([
+      { value: 1_000, id: "quick" },
+      { value: 60_000, id: "slow" },
+    ]);
+    await cluster.until(() => worker.running === 2);
+    await cluster.within(2_100, worker.close({ timeoutMs: 2_000 }));
+    expect(signals.map(({ reason }) => reason?.code)).toEqual([undefined, "CLOSED"]);
+    expect(await queue.get("quick")).toMatchObject({ state: "completed" });
+    expect(await queue.get("slow")).toMatchObject({ state: "waiting", failures: 0, losses: 0 });
+    expect(await queue.status()).toMatchObject({ workers: 0, stuck: 0 });
   }));
 
 it("a closed worker finishes its runs first, and a closed node gives them back at once", () =>

@@ -38,6 +38,7 @@ export {
 export { type ClientReport, ClientSection } from "./diagnostics/client-section.ts";
 export { keyspaceMetrics, queueMetrics } from "./diagnostics/metrics.ts";
 export {
+  AddJobAction,
   ChangeQueueAction,
   type CollectionReport,
   CollectionsSection,

@@ -95,6 +95,7 @@ export { memoryStorage } from "@mosaik/groups/memory";
 export type {
   AddedJob,
   JobCounts,
+  JobError,
   JobHandler,
   JobOptions,
   JobState,
@@ -106,6 +107,7 @@ export type {
   QueueOptions,
   QueueStatus,
   TransactionQueue,
+  WorkerEvent,
   WorkOptions,
 } from "@mosaik/jobs";
 export {

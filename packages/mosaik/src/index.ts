@@ -77,6 +77,7 @@ export {
   type JobWorker,
   PermanentError,
   type Queue,
+  RetryLaterError,
 } from "@mosaik/jobs";
 export type {
   Leadership,

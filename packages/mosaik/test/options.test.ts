@@ -133,6 +133,7 @@ it("every function refuses an option that it does not have", () =>
       (wrong) => defineQueue("a", { ...values, retry: wrong }),
       (wrong) => defineQueue("a", { ...values, rate: wrong }),
       (wrong) => defineQueue("a", { ...values, retain: wrong }),
+      (wrong) => defineQueue("a", { ...values, retainFailed: wrong }),
 
       (wrong) => streams(wrong),
       (wrong) => streams({ tuning: wrong }),

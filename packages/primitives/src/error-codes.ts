@@ -61,6 +61,11 @@ export type ErrorCode =
    */
   | "JOB_FAILED"
   /**
+   * The job was cancelled, so it has no result. It is also the reason of a run's aborted signal after
+   * its job was cancelled, replaced or removed. Stop the work; retry the job if it should run after all.
+   */
+  | "JOB_CANCELLED"
+  /**
    * This node no longer holds the leadership or the job that it was working under, and another node
    * may have taken over. It is the reason of an aborted signal. Stop the work at once.
    */

@@ -1,15 +1,20 @@
-import { createCommand, Option } from "@commander-js/extra-typings";
-import { acting, inspecting, listing, parseCount } from "../config/options.ts";
+import { createCommand, InvalidArgumentError, Option } from "@commander-js/extra-typings";
+import { acting, inspecting, listing, parseCount, parseDuration } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 
 /** The `queue` command. */
 export function queueCommand(environment: Environment) {
   return createCommand("queue")
-    .description("inspect job queues, and send failed jobs back")
+    .description("inspect job queues, and add, cancel or retry jobs")
     .addCommand(ls(environment))
     .addCommand(jobs(environment))
+    .addCommand(add(environment))
     .addCommand(retry(environment))
-    .addCommand(remove(environment))
+    .addCommand(change(environment, "promote", "end the delay of jobs"))
+    .addCommand(
+      change(environment, "cancel", "cancel jobs and keep a record; running ones are aborted"),
+    )
+    .addCommand(change(environment, "remove", "remove jobs from a queue; running ones are aborted"))
     .addCommand(mode(environment, "pause", "start no more jobs; running ones continue"))
     .addCommand(mode(environment, "drain", "accept no more jobs; those in the queue still run"))
     .addCommand(mode(environment, "resume", "accept and start jobs again"));
@@ -37,6 +42,7 @@ function jobs(environment: Environment) {
         "running",
         "completed",
         "failed",
+        "cancelled",
       ] as const),
     )
     .option("--limit <number>", "largest number of jobs to print (default: 64)", parseCount)
@@ -46,9 +52,32 @@ function jobs(environment: Environment) {
     });
 }
 
+function add(environment: Environment) {
+  return acting(createCommand("add"))
+    .description("add a job to a queue; only its worker checks the value against the schema")
+    .argument("<name>", nameText)
+    .argument("<value>", "value of the job as JSON")
+    .option("--id <id>", "id that deduplicates the job (default: a new one)")
+    .option(
+      "--priority <number>",
+      "jobs with a higher priority start first (default: 0)",
+      parsePriority,
+    )
+    .option("--delay <duration>", "time before the job may start, such as 30s", parseDuration)
+    .action(async (name, value, options) => {
+      const { addJobToQueue } = await import("../queues/change.ts");
+      await addJobToQueue(environment, name, value, options);
+    });
+}
+
+function parsePriority(text: string): number {
+  if (/^-?\d{1,15}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError("expected an integer");
+}
+
 function retry(environment: Environment) {
   return acting(createCommand("retry"))
-    .description("send failed jobs back to their queue, with all their attempts")
+    .description("send failed or cancelled jobs back to their queue, with all their attempts")
     .argument("<name>", nameText)
     .argument("[jobs...]", "ids of the jobs; without any, all failed ones")
     .action(async (name, ids, options) => {
@@ -57,14 +86,18 @@ function retry(environment: Environment) {
     });
 }
 
-function remove(environment: Environment) {
-  return acting(createCommand("remove"))
-    .description("remove jobs from a queue; running ones are aborted")
+function change(
+  environment: Environment,
+  kind: "promote" | "cancel" | "remove",
+  description: string,
+) {
+  return acting(createCommand(kind))
+    .description(description)
     .argument("<name>", nameText)
     .argument("<jobs...>", "ids of the jobs")
     .action(async (name, ids, options) => {
       const { changeQueue } = await import("../queues/change.ts");
-      await changeQueue(environment, name, { change: "remove", ids }, options);
+      await changeQueue(environment, name, { change: kind, ids }, options);
     });
 }
 

@@ -1,4 +1,5 @@
-import { ChangeQueueAction } from "@mosaik/keyspace";
+import { randomBytes } from "node:crypto";
+import { AddJobAction, ChangeQueueAction } from "@mosaik/keyspace";
 import type { ActFlags } from "../config/options.ts";
 import { openToWrite } from "../data/data-nodes.ts";
 import { paced } from "../data/paced.ts";
@@ -11,7 +12,7 @@ import { getQueue } from "./show.ts";
 
 /** A change of a queue. Without ids, `retry` means all failed jobs. */
 export interface QueueEdit {
-  readonly change: "retry" | "remove" | "pause" | "drain" | "resume";
+  readonly change: "retry" | "promote" | "cancel" | "remove" | "pause" | "drain" | "resume";
   readonly ids: readonly string[];
 }
 
@@ -19,6 +20,13 @@ export interface QueueEdit {
 const batchJobs = 256;
 
 const modes = { pause: "paused", drain: "draining", resume: "running" } as const;
+/** What each change does to jobs, and which jobs it applies to. */
+const jobChanges = {
+  retry: { done: "sent back", jobs: "failed or cancelled jobs" },
+  promote: { done: "promoted", jobs: "delayed jobs" },
+  cancel: { done: "cancelled", jobs: "unfinished jobs" },
+  remove: { done: "removed", jobs: "jobs" },
+} as const;
 const countOf = (count: number): string => `${count} ${count === 1 ? "job" : "jobs"}`;
 
 /** Changes a queue or some of its jobs, and prints the number of changed jobs. */
@@ -40,7 +48,7 @@ export async function changeQueue(
         )
       ).changed;
     };
-    if (change !== "retry" && change !== "remove") {
+    if (change === "pause" || change === "drain" || change === "resume") {
       await act();
       const mode = modes[change];
       return printer.one({ queue, mode }, () => [[{ text: `${queue}: ${mode}` }]]);
@@ -53,11 +61,39 @@ export async function changeQueue(
     for (let at = 0; at < wanted; at += batchJobs) {
       count += await act(ids.length > 0 ? ids.slice(at, at + batchJobs) : undefined);
     }
-    const text = `${countOf(count)} ${change === "retry" ? "sent back" : "removed"}`;
+    const { done, jobs } = jobChanges[change];
+    const text = `${countOf(count)} ${done}`;
     printer.one({ queue, count }, () => [[{ text }]]);
     if (ids.length > 0 && count === 0) {
-      const jobs = change === "retry" ? "failed jobs" : "jobs";
       throw new CliError("NOT_FOUND", `'${queue}' has no ${jobs} with these ids`);
     }
+  });
+}
+
+/** Adds a job, and prints its id. */
+export async function addJobToQueue(
+  environment: Environment,
+  queue: string,
+  value: string,
+  options: ActFlags & {
+    readonly id?: string | undefined;
+    readonly priority?: number | undefined;
+    readonly delay?: number | undefined;
+  },
+): Promise<void> {
+  // The id is chosen here, so that a repeated request cannot add a second job.
+  const { id = randomBytes(12).toString("hex"), priority = 0, delay: delayMs = 0 } = options;
+  const printer = new Printer(environment, options);
+  await withNode(environment, options, async (session) => {
+    await using dataNode = await openToWrite(environment, options, session);
+    await getQueue(session, dataNode, queue);
+    const input = { queue, id, value, priority, delayMs };
+    const { isNew } = await paced(session.deadline, (signal) =>
+      dataNode.act(AddJobAction, input, { signal }),
+    );
+    const text = isNew
+      ? `added the job '${id}'`
+      : `the job '${id}' exists already, and was not changed`;
+    printer.one({ queue, id, isNew }, () => [[{ text }]]);
   });
 }

@@ -11,7 +11,8 @@ import { type Column, notice, Printer } from "../output/printer.ts";
 import { repeat } from "../output/repeat.ts";
 
 type QueueStatus = NonNullable<CollectionReport["queue"]>;
-type QueueRow = QueueStatus["counts"] & Omit<QueueStatus, "counts"> & { readonly name: string };
+type QueueRow = QueueStatus["counts"] &
+  Pick<QueueStatus, "mode" | "workers"> & { readonly name: string };
 
 /** The number of jobs that are listed without `--limit`. */
 const jobsDefault = 64;
@@ -72,7 +73,14 @@ export async function listJobs(
   environment: Environment,
   name: string,
   options: InspectFlags & {
-    readonly state?: "waiting" | "delayed" | "running" | "completed" | "failed" | undefined;
+    readonly state?:
+      | "waiting"
+      | "delayed"
+      | "running"
+      | "completed"
+      | "failed"
+      | "cancelled"
+      | undefined;
     readonly limit?: number | undefined;
   },
 ): Promise<void> {

@@ -27,15 +27,22 @@ export function getCollection(machine: KeyspaceMachine, name: string): Collectio
 /** A page of the application's collections and queues, from the name `start` on. */
 export function describeCollections(
   machine: KeyspaceMachine,
+  now: number,
   start = "",
 ): Infer<typeof CollectionsSection.value> {
   const all = applicationCollections(machine).filter(({ name }) => name >= start);
   const next = all[browseLimits.collections]?.name;
-  const collections = all.slice(0, browseLimits.collections).map((one) => reportOf(machine, one));
+  const collections = all
+    .slice(0, browseLimits.collections)
+    .map((one) => reportOf(machine, one, now));
   return { collections, ...(next !== undefined && { next }) };
 }
 
-function reportOf(machine: KeyspaceMachine, collection: CollectionInfo): CollectionReport {
+function reportOf(
+  machine: KeyspaceMachine,
+  collection: CollectionInfo,
+  now: number,
+): CollectionReport {
   const { name, kind, codec, bytes, limit } = collection;
   const shared = { name, kind, codec, bytes, ...(limit && { limit }) };
   const table = machine.view(collection);
@@ -43,7 +50,7 @@ function reportOf(machine: KeyspaceMachine, collection: CollectionInfo): Collect
     const size = layouts.get(kind)?.size(table) ?? table.count();
     return { ...shared, size };
   }
-  const queue = readQueueStatus(table);
+  const queue = readQueueStatus(table, now);
   const size = jobStates.reduce((sum, state) => sum + queue.counts[state], 0);
   return { ...shared, size, queue };
 }

@@ -1,14 +1,41 @@
-import type { Infer } from "@mosaik/primitives";
-import { decodeKey, encodeKey } from "../encoding/key-format.ts";
-import { decodeJob, idInIndex, indexPrefixes } from "../kinds/queue/layout.ts";
-import { readJobPage, removeJobs, retryJobs, setQueueMode } from "../kinds/queue/operations.ts";
-import { type Call, call } from "../operation.ts";
+import { type Infer, superjsonCodec } from "@mosaik/primitives";
+import { queueAlarms } from "../config.ts";
+import { decodeKey, encodeKey, encodeKeyPrefix } from "../encoding/key-format.ts";
+import {
+  decodeJob,
+  idInIndex,
+  indexPrefixes,
+  type QueueStatus,
+  queueKeys,
+  readErrors,
+  readQueueHead,
+  readQueueStatus,
+} from "../kinds/queue/layout.ts";
+import {
+  addJobs,
+  cancelJobs,
+  type JobPage,
+  promoteJobs,
+  readJob,
+  readJobPage,
+  removeJobs,
+  retryJobs,
+  type StoredJob,
+  setQueueMode,
+} from "../kinds/queue/operations.ts";
+import { type Call, type CollectionRef, call } from "../operation.ts";
 import type { KeyspaceMachine } from "../state/machine.ts";
-import { prefixRange, take } from "../table.ts";
-import { findCollection } from "./collections.ts";
+import { prefixRange, type ReadonlyTable, take } from "../table.ts";
+import { applicationCollections, findCollection } from "./collections.ts";
 import { browseLimits } from "./limits.ts";
-import type { ChangeQueueAction, JobReport, JobsSection } from "./sections.ts";
-import { valueText } from "./values.ts";
+import type {
+  AddJobAction,
+  ChangeQueueAction,
+  DataNodeReport,
+  JobReport,
+  JobsSection,
+} from "./sections.ts";
+import { valueBytes, valueText } from "./values.ts";
 
 /** A job has a shortened value and an error of up to 4,096 characters each, so this many always fit into a message. */
 const jobsPerPage = 32;
@@ -16,38 +43,133 @@ const jobsPerPage = 32;
 /** A page of the jobs of a queue. A queue that does not exist has no jobs. */
 export function describeJobs(
   machine: KeyspaceMachine,
-  { queue: name, state, start, limit = jobsPerPage }: Infer<typeof JobsSection.query>,
+  query: Infer<typeof JobsSection.query>,
 ): Infer<typeof JobsSection.value> {
-  const queue = findCollection(machine, name);
+  const { state = "failed", id, prefix, start } = query;
+  const queue = findCollection(machine, query.queue);
   if (queue?.kind !== "queue") return { jobs: [] };
+  const table = machine.view(queue);
+  if (id !== undefined) {
+    const job = readJob(table, encodeKey(id));
+    return { jobs: job === undefined ? [] : [detailOf(queue, table, job)] };
+  }
   const { store, head } = machine;
   const context = { now: head.now, collections: () => store.list(), has: store.has.bind(store) };
-  const request = { state, start, limit: Math.min(limit, jobsPerPage) };
-  const page = readJobPage.run(machine.view(queue), request, context, queue);
-  const jobs = page.jobs.map(({ id, record, value }): JobReport => {
-    const { priority, attempt, failures, losses, atMs, error } = decodeJob(record);
-    const facts = { state, priority, attempt, failures, losses, atMs, error };
-    return { id: String(decodeKey(id)), ...facts, ...valueText(queue, value) };
-  });
+  const limit = Math.min(query.limit ?? jobsPerPage, jobsPerPage);
+  const page =
+    prefix === undefined
+      ? readJobPage.run(table, { state, start, limit }, context, queue)
+      : searchJobs(table, prefix, start ?? "", limit);
+  const jobs = page.jobs.map((job) => reportOf(queue, job));
   return { jobs, ...(page.next !== undefined && { next: page.next }) };
 }
 
+function searchJobs(table: ReadonlyTable, prefix: string, start: string, limit: number): JobPage {
+  const first = encodeKeyPrefix(prefix);
+  const range = {
+    ...prefixRange(queueKeys.job + first),
+    start: queueKeys.job + (start > first ? start : first),
+  };
+  const ids = take(table, range, limit + 1).map(([key]) => key.slice(queueKeys.job.length));
+  const jobs = ids.slice(0, limit).flatMap((id) => readJob(table, id) ?? []);
+  const next = ids[limit];
+  return { jobs, ...(next !== undefined && { next }) };
+}
+
+function reportOf(queue: CollectionRef, { id, record, value }: StoredJob): JobReport {
+  const { state, priority, attempt, failures, losses, atMs, error } = decodeJob(record);
+  const facts = { state, priority, attempt, failures, losses, atMs, error };
+  return { id: String(decodeKey(id)), ...facts, ...valueText(queue, value) };
+}
+
+function detailOf(queue: CollectionRef, table: ReadonlyTable, stored: StoredJob): JobReport {
+  const job = decodeJob(stored.record);
+  // Progress is encoded with superjson, whatever the codec of the queue is.
+  const codec = job.state === "completed" ? queue.codec : superjsonCodec.id;
+  const output = job.output === null ? undefined : valueText({ ...queue, codec }, job.output).value;
+  return {
+    ...reportOf(queue, stored),
+    errors: readErrors(table, job),
+    ...(output !== undefined && { output }),
+  };
+}
+
+/** The status of each queue, by its name. */
+export function queueStatuses(machine: KeyspaceMachine, now: number): Map<string, QueueStatus> {
+  const queues = applicationCollections(machine).filter(({ kind }) => kind === "queue");
+  return new Map(queues.map((queue) => [queue.name, readQueueStatus(machine.view(queue), now)]));
+}
+
+/** The queues that need attention, for the health verdict. */
+export function troubledQueues(
+  machine: KeyspaceMachine,
+  now: number,
+): NonNullable<DataNodeReport["troubledQueues"]> {
+  const troubled: NonNullable<DataNodeReport["troubledQueues"]> = [];
+  for (const queue of applicationCollections(machine)) {
+    if (queue.kind !== "queue") continue;
+    const table = machine.view(queue);
+    const head = readQueueHead(table);
+    // Handlers often need a moment to stop, and workers are away during a deployment.
+    const stuck = now - head.stuckSince >= queueAlarms.stuckMs ? head.stuck : 0;
+    const status = head.workers === 0 ? readQueueStatus(table, now) : undefined;
+    const isUnserved =
+      status !== undefined &&
+      status.mode !== "paused" &&
+      status.oldestWaitingMs >= queueAlarms.unservedMs;
+    const unserved = isUnserved ? head.counts.waiting : 0;
+    const deadLetters = head.counts.failed;
+    if (deadLetters + stuck + unserved > 0)
+      troubled.push({ name: queue.name, deadLetters, stuck, unserved });
+    if (troubled.length >= browseLimits.troubledQueues) break;
+  }
+  return troubled;
+}
+
 const modes = { pause: "paused", drain: "draining", resume: "running" } as const;
+const jobChanges = {
+  retry: retryJobs,
+  promote: promoteJobs,
+  cancel: cancelJobs,
+  remove: removeJobs,
+} as const;
 
 /** The call that carries out a change of a queue. @throws `RangeError` if there is no such queue. */
 export function queueCall(
   machine: KeyspaceMachine,
   { queue: name, change, ids }: Infer<typeof ChangeQueueAction.input>,
 ): Call {
+  const queue = getQueue(machine, name);
+  if (change === "pause" || change === "drain" || change === "resume")
+    return call(queue, setQueueMode, modes[change]);
+  if (ids !== undefined)
+    return call(
+      queue,
+      jobChanges[change],
+      ids.map((id) => encodeKey(id)),
+    );
+  if (change !== "retry") throw new RangeError(`the ids of the jobs to ${change} are missing`);
+  const failed = take(machine.view(queue), prefixRange(indexPrefixes.failed), browseLimits.rows);
+  return call(
+    queue,
+    retryJobs,
+    failed.map(([key]) => idInIndex(key)),
+  );
+}
+
+/** The call that adds a job. @throws `RangeError` if there is no such queue, or the value cannot be encoded. */
+export function addJobCall(
+  machine: KeyspaceMachine,
+  { queue: name, id, value, priority, delayMs }: Infer<typeof AddJobAction.input>,
+): Call {
+  const queue = getQueue(machine, name);
+  return call(queue, addJobs, [
+    { id: encodeKey(id), value: valueBytes(queue, value), priority, delayMs },
+  ]);
+}
+
+function getQueue(machine: KeyspaceMachine, name: string): CollectionRef {
   const queue = findCollection(machine, name);
   if (queue?.kind !== "queue") throw new RangeError(`there is no job queue "${name}"`);
-  if (change !== "retry" && change !== "remove") return call(queue, setQueueMode, modes[change]);
-  const keys = ids?.map((id) => encodeKey(id));
-  if (change === "remove") {
-    if (keys === undefined) throw new RangeError("the ids of the jobs to remove are missing");
-    return call(queue, removeJobs, keys);
-  }
-  const failed = () =>
-    take(machine.view(queue), prefixRange(indexPrefixes.failed), browseLimits.rows);
-  return call(queue, retryJobs, keys ?? failed().map(([key]) => idInIndex(key)));
+  return queue;
 }

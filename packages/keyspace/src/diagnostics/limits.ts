@@ -8,6 +8,8 @@ export const browseLimits = {
   rowsDefault: 64,
   /** The most collections in one answer. */
   collections: 1_000,
+  /** The most queues with a problem that a data node names. */
+  troubledQueues: 16,
   /** The most waiters of a lock that are named. */
   waiters: 8,
   /** The longest name or message, in characters. */

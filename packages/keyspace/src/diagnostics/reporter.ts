@@ -6,16 +6,17 @@ import { metricsIntervalMs } from "../config.ts";
 import type { KeyspaceMember } from "../data-node/member.ts";
 import { dropCollection } from "../kinds/common.ts";
 import { leasesCollection } from "../kinds/leases.ts";
-import { jobStates, readQueueStatus } from "../kinds/queue/layout.ts";
+import { jobStates } from "../kinds/queue/layout.ts";
 import { type Call, call } from "../operation.ts";
 import type { DataNodeStatus } from "../wire.ts";
 import { applicationCollections, describeCollections, getCollection } from "./collections.ts";
 import { describeLocks, describeSchedules } from "./coordination.ts";
 import { countChanged, describeEntries, editCalls } from "./entries.ts";
-import { describeJobs, queueCall } from "./jobs.ts";
+import { addJobCall, describeJobs, queueCall, queueStatuses, troubledQueues } from "./jobs.ts";
 import { browseLimits } from "./limits.ts";
 import { keyspaceMetrics, queueMetrics } from "./metrics.ts";
 import {
+  AddJobAction,
   ChangeQueueAction,
   CollectionsSection,
   type DataNodeReport,
@@ -61,7 +62,7 @@ export class Reporter implements Disposable {
     this.#registered = [
       diagnostics.addSection(DataNodeSection, () => this.#report()),
       diagnostics.addSection(CollectionsSection, (query) =>
-        describeCollections(node.machine, query?.start),
+        describeCollections(node.machine, node.status().now, query?.start),
       ),
       diagnostics.addSection(EntriesSection, (query) => describeEntries(node.machine, query)),
       diagnostics.addSection(JobsSection, (query) => describeJobs(node.machine, query)),
@@ -74,6 +75,10 @@ export class Reporter implements Disposable {
       diagnostics.addAction(DropCollectionAction, async ({ collection }) => {
         const dropping = call(getCollection(node.machine, collection), dropCollection, null);
         return { version: (await write([dropping])).version };
+      }),
+      diagnostics.addAction(AddJobAction, async (input) => {
+        const [added] = (await write([addJobCall(node.machine, input)])).outputs;
+        return { isNew: added === 1 };
       }),
       diagnostics.addAction(ChangeQueueAction, async (input) => {
         const [output] = (await write([queueCall(node.machine, input)])).outputs;
@@ -95,6 +100,7 @@ export class Reporter implements Disposable {
     const [, entries, bytes] = machine.store.totals;
     const { quota } = machine;
     const [smallest] = machine.head.quota.capacities;
+    const troubled = troubledQueues(machine, now);
     return {
       group: group.id,
       role: role === "leader" ? "leader" : isVoter ? "voter" : "spare",
@@ -119,6 +125,7 @@ export class Reporter implements Disposable {
           areJobsHeld: quota.exceeds(1),
         },
       }),
+      ...(troubled.length > 0 && { troubledQueues: troubled }),
     };
   }
 
@@ -132,16 +139,16 @@ export class Reporter implements Disposable {
       meter.gauge(keyspaceMetrics.quota).set(report.quota.limitBytes);
     }
 
-    const { machine } = this.#node;
-    const queues = applicationCollections(machine).filter(({ kind }) => kind === "queue");
-    const counts = new Map(
-      queues.map((queue) => [queue.name, readQueueStatus(machine.view(queue)).counts]),
-    );
+    const statuses = queueStatuses(this.#node.machine, report.now);
     // A gauge cannot be removed, so those of a dropped queue go to zero.
-    for (const name of new Set([...this.#queues, ...counts.keys()])) {
+    for (const name of new Set([...this.#queues, ...statuses.keys()])) {
+      const status = statuses.get(name);
       for (const state of jobStates)
-        meter.gauge(queueMetrics[state], name).set(counts.get(name)?.[state] ?? 0);
+        meter.gauge(queueMetrics[state], name).set(status?.counts[state] ?? 0);
+      meter.gauge(queueMetrics.workers, name).set(status?.workers ?? 0);
+      meter.gauge(queueMetrics.stuck, name).set(status?.stuck ?? 0);
+      meter.gauge(queueMetrics.oldestWaiting, name).set((status?.oldestWaitingMs ?? 0) / 1_000);
     }
-    this.#queues = new Set(counts.keys());
+    this.#queues = new Set(statuses.keys());
   }
 }

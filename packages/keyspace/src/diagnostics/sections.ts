@@ -2,6 +2,7 @@ import { defineAction, defineSection } from "@mosaik/transport/advanced";
 import * as v from "valibot";
 import { ttlMsMax } from "../config.ts";
 import { jobStates } from "../kinds/queue/layout.ts";
+import { queueLimits } from "../kinds/queue/limits.ts";
 import { browseLimits } from "./limits.ts";
 
 const text = v.pipe(v.string(), v.maxLength(browseLimits.textLength));
@@ -47,6 +48,19 @@ const dataNode = v.object({
       areJobsHeld: v.boolean(),
     }),
   ),
+  /** Up to 16 job queues that need attention. It is absent if none does. */
+  troubledQueues: v.optional(
+    v.array(
+      v.object({
+        name: text,
+        deadLetters: count,
+        /** Handlers that have not returned since their signal aborted, if there have been some for a minute. */
+        stuck: count,
+        /** Waiting jobs, if the queue has no worker and one of them has waited for five minutes. */
+        unserved: count,
+      }),
+    ),
+  ),
 });
 
 /** A data node as {@link DataNodeSection} reports it. */
@@ -79,7 +93,10 @@ const collection = v.object({
         running: count,
         completed: count,
         failed: count,
+        cancelled: count,
       }),
+      stuck: count,
+      oldestWaitingMs: count,
     }),
   ),
 });
@@ -189,6 +206,9 @@ const job = v.object({
   atMs: count,
   error: v.string(),
   ...shownValue,
+  /** Only for a query by `id`: the result or the progress as text, and the errors of the last 20 runs. */
+  output: v.optional(v.string()),
+  errors: v.optional(v.array(v.object({ attempt: count, atMs: count, error: v.string() }))),
 });
 
 /** A job as {@link JobsSection} reports it. */
@@ -199,18 +219,45 @@ export const JobsSection = defineSection("keyspace.jobs", {
   version: 1,
   isContent: true,
   value: v.object({ jobs: v.array(job), next: v.optional(keyText) }),
-  query: v.object({ queue: text, state: v.picklist(jobStates), start: v.optional(keyText), limit }),
+  query: v.object({
+    queue: text,
+    /** Default: `failed`. */
+    state: v.optional(v.picklist(jobStates)),
+    /** In place of a state: the jobs whose ids begin with this text, sorted by id. */
+    prefix: v.optional(text),
+    /** In place of a state: the job with this id, in detail. */
+    id: v.optional(text),
+    start: v.optional(keyText),
+    limit,
+  }),
 });
 
 /**
- * Retries or removes jobs, or changes the mode of a queue, and returns the number of changed jobs. Without `ids`,
+ * Adds a job to a queue that exists, unless its id is taken. Data nodes have no definitions, so neither the schema nor
+ * the capacity of the queue is checked.
+ */
+export const AddJobAction = defineAction("keyspace.add-job", {
+  version: 1,
+  input: v.object({
+    queue: text,
+    id: v.pipe(v.string(), v.minLength(1), v.maxLength(queueLimits.idLength)),
+    /** A value as `parseValue` reads it. */
+    value: v.string(),
+    priority: v.optional(v.pipe(v.number(), v.safeInteger())),
+    delayMs: v.optional(count),
+  }),
+  output: v.object({ isNew: v.boolean() }),
+});
+
+/**
+ * Retries, promotes, cancels or removes jobs, or changes the mode of a queue, and returns the number of changed jobs. Without `ids`,
  * `retry` takes the 256 jobs that failed first.
  */
 export const ChangeQueueAction = defineAction("keyspace.change-queue", {
   version: 1,
   input: v.object({
     queue: text,
-    change: v.picklist(["retry", "remove", "pause", "drain", "resume"]),
+    change: v.picklist(["retry", "promote", "cancel", "remove", "pause", "drain", "resume"]),
     ids: v.optional(v.pipe(v.array(text), v.maxLength(browseLimits.rows))),
   }),
   output: v.object({ changed: count }),

@@ -2,7 +2,7 @@ import { dataNodeOffer } from "@mosaik/keyspace";
 import { formatBytes } from "@mosaik/primitives";
 import type { ObservedGroup } from "./group-health.ts";
 import type { Look, ObservedNode } from "./network-state.ts";
-import { type FoundProblem, found, listOf } from "./problem.ts";
+import { countOf, type FoundProblem, found, listOf } from "./problem.ts";
 
 /** The time in which a data node that is starting or restarting appears in the catalog, in milliseconds. */
 const startMs = 5_000;
@@ -18,6 +18,7 @@ export function dataProblems(look: Look, groups: readonly ObservedGroup[]): Foun
     ...lost(look),
     ...full(look),
     ...unserved(look, groups),
+    ...ofQueues(look),
   ];
 }
 
@@ -134,4 +135,39 @@ function unserved(look: Look, groups: readonly ObservedGroup[]): FoundProblem[] 
       graceMs: startMs,
     }),
   ];
+}
+
+/** Dead letters and jobs that are stuck. All data nodes report the same, so the leader speaks for them if it can. */
+function ofQueues(look: Look): FoundProblem[] {
+  const reports = look.nodes.flatMap(({ dataNode }) => dataNode ?? []);
+  const report = reports.find(({ role }) => role === "leader") ?? reports[0];
+  const problems: FoundProblem[] = [];
+  for (const { name, deadLetters, stuck, unserved } of report?.troubledQueues ?? []) {
+    const warn = (kind: string, texts: Pick<FoundProblem, "title" | "evidence" | "remedy">) =>
+      problems.push(
+        found({ id: `${kind} ${name}`, severity: "warning", subject: network, ...texts }),
+      );
+    if (deadLetters > 0) {
+      warn("dead letters", {
+        title: `The queue ${name} has dead letters`,
+        evidence: `${countOf(deadLetters, "job")} failed for good`,
+        remedy: `read the errors with \`mosaik queue jobs ${name}\`, then retry or remove the jobs`,
+      });
+    }
+    if (stuck > 0) {
+      warn("stuck handlers", {
+        title: `The queue ${name} has stuck handlers`,
+        evidence: `${countOf(stuck, "handler")} did not return after being aborted, and each keeps a slot of its worker`,
+        remedy: "restart those workers, and let the handler pass run.signal to what it waits for",
+      });
+    }
+    if (unserved > 0) {
+      warn("no worker", {
+        title: `The queue ${name} has jobs but no worker`,
+        evidence: `it has ${countOf(unserved, "waiting job")}, and the oldest has waited for more than 5 minutes`,
+        remedy: "start a worker, or pause the queue if this is intended",
+      });
+    }
+  }
+  return problems;
 }

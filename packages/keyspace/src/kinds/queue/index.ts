@@ -4,10 +4,13 @@ export {
   decodeAssignment,
   decodeJob,
   decodeMode,
+  hasEnded,
   idInIndex,
   type JobAssignment,
   type JobCounts,
+  type JobError,
   type JobRecord,
+  type JobSettings,
   type JobState,
   jobStates,
   type QueueMode,
@@ -16,14 +19,18 @@ export {
   queueKeys,
   tokenInAssignment,
 } from "./layout.ts";
-export { queueLimits } from "./limits.ts";
+export { defaultQueueRules, queueLimits } from "./limits.ts";
 export {
   addJob,
   addJobs,
   addScheduledJob,
+  cancelJobs,
+  checkRun,
   getJob,
+  getJobErrors,
   getQueueStatus,
   type JobPage,
+  promoteJobs,
   readJobPage,
   registerWorker,
   removeJobs,
@@ -32,4 +39,4 @@ export {
   type StoredJob,
   setQueueMode,
 } from "./operations.ts";
-export type { NewJob, Report } from "./queue-write.ts";
+export type { NewJob, Report, StartedRun, WorkerState } from "./queue-write.ts";

@@ -7,13 +7,14 @@
  * | `sm` | the mode, unless it is `running` |
  * | `sj` id | the {@link JobRecord}; watchers follow the prefix `s` |
  * | `v` id | the value of the job, which is written once |
+ * | `e` order, number | a {@link JobError} of the job with that order |
  * | `w` rank, order, id | nothing: the index of waiting jobs |
- * | `d`, `c` or `f` time, order, id | nothing: the indexes of delayed, completed and failed jobs |
+ * | `d`, `c`, `f` or `x` time, order, id | nothing: the indexes of delayed, completed, failed and cancelled jobs |
  * | `a` worker, token, id | an {@link JobAssignment}, or nothing if it was revoked; each worker follows its own prefix |
  * | `k` worker | the {@link WorkerRecord} |
  * | `o` worker | nothing: the index of workers with a free slot |
  * | `l` lease id | the number of the worker that holds the lease |
- * | `r` time | the number of jobs that started then, while they count against the rate limit |
+ * | `r` time, token | nothing: a run that has started by then, while it counts against the rate limit |
  * | `t` | nothing: it expires when the queue next has something to do |
  *
  * @module
@@ -22,8 +23,10 @@ import {
   counterKey,
   counterKeyBytes,
   type Key,
+  prefixRange,
   type ReadonlyTable,
   readCounter,
+  take,
 } from "../../table.ts";
 import { decodeData, encodeData } from "../../wire.ts";
 import { queueLimits } from "./limits.ts";
@@ -35,18 +38,32 @@ import { queueLimits } from "./limits.ts";
  * - `delayed`: it waits for its start time, or for its next attempt.
  * - `running`: a worker has it.
  * - `completed`: its handler has returned.
- * - `failed`: it is a dead letter, and stays until it is retried or removed.
+ * - `failed`: it is a dead letter, and runs again only if it is retried.
+ * - `cancelled`: it was cancelled, and runs again only if it is retried.
  */
-export type JobState = "waiting" | "delayed" | "running" | "completed" | "failed";
+export type JobState = "waiting" | "delayed" | "running" | "completed" | "failed" | "cancelled";
 
 /** All states of a job. */
-export const jobStates: readonly ["waiting", "delayed", "running", "completed", "failed"] = [
+export const jobStates: readonly [
   "waiting",
   "delayed",
   "running",
   "completed",
   "failed",
+  "cancelled",
+] = ["waiting", "delayed", "running", "completed", "failed", "cancelled"];
+
+/** The states of jobs that have ended, to which the retention applies. */
+export const endStates: readonly ["completed", "failed", "cancelled"] = [
+  "completed",
+  "failed",
+  "cancelled",
 ];
+
+/** Whether a job has ended, and will not run unless it is retried. */
+export function hasEnded(state: JobState): state is (typeof endStates)[number] {
+  return state === "completed" || state === "failed" || state === "cancelled";
+}
 
 /**
  * What a queue does. `running`: it accepts and starts jobs. `paused`: it accepts jobs, but starts none. `draining`: it
@@ -63,15 +80,46 @@ export interface QueueStatus {
   /** The number of workers that hold a lease. */
   readonly workers: number;
   readonly counts: JobCounts;
+  /** The number of handlers that have not returned since their signal aborted. Each keeps a slot of its worker. */
+  readonly stuck: number;
+  /**
+   * How long the oldest waiting job has been waiting for a worker, in milliseconds; 0 if none is. It is found among the
+   * next few jobs of each priority.
+   */
+  readonly oldestWaitingMs: number;
 }
 
 /** The rules that hold for a queue as a whole. Workers store them, because data nodes have no definitions. */
 export interface QueueRules {
+  /** The retention of completed jobs, and of cancelled jobs. */
   readonly retainJobs: number;
   readonly retainMs: number;
+  /** The retention of dead letters. */
+  readonly retainFailedJobs: number;
+  readonly retainFailedMs: number;
   /** The most jobs that start within `rateMs`; 0 if there is no limit. */
   readonly rateJobs: number;
   readonly rateMs: number;
+  /** The most jobs that are running on all workers together; 0 if there is no limit. */
+  readonly concurrency: number;
+}
+
+/** The settings that one job has in place of those of its worker's definition. */
+export interface JobSettings {
+  readonly attempts?: number | undefined;
+  readonly backoffMs?: number | undefined;
+  readonly backoffMaxMs?: number | undefined;
+  readonly timeoutMs?: number | undefined;
+}
+
+/** A run of a job that has failed, or was lost with its worker. */
+export interface JobError {
+  /** The number of the run, from 1. */
+  readonly attempt: number;
+  /** When it ended, in milliseconds since 1970. */
+  readonly atMs: number;
+  /** What was thrown, with its stack, its causes and the members of an `AggregateError`, cut to 4,096 characters. */
+  readonly error: string;
 }
 
 /** The counters and rules of a queue. */
@@ -80,7 +128,10 @@ export interface QueueHead {
   workers: number;
   /** The worker that was given a job last. Workers take turns. */
   lastWorker: number;
-  /** The sum of the entries that count starts against the rate limit. */
+  /** The stuck handlers of all workers, and since when there have been any. */
+  stuck: number;
+  stuckSince: number;
+  /** The number of runs that count against the rate limit. */
   recentStarts: number;
   /** When the timer expires; 0 if it is not set. */
   wakeAt: number;
@@ -94,7 +145,10 @@ export interface JobRecord {
   readonly priority: number;
   /** Its place among all jobs that were ever added. */
   readonly order: number;
-  /** The version of the write that added it. It tells apart jobs that have used the same id. */
+  /**
+   * The version of the write that added it, or the unfinished job that it has replaced. It tells apart jobs that have
+   * used the same id.
+   */
   readonly addedIn: number;
   /** When it entered its state; for a delayed job, when it is due. */
   readonly atMs: number;
@@ -104,7 +158,10 @@ export interface JobRecord {
   /** The worker and the token of its latest run; 0 if there was none, or if that run has reported its end. */
   readonly worker: number;
   readonly token: number;
+  /** The last error, and the number of errors so far. */
   readonly error: string;
+  readonly errors: number;
+  readonly settings: JobSettings | null;
   /** The result of a completed job, or the progress of a running one. */
   readonly output: Uint8Array | null;
 }
@@ -117,12 +174,25 @@ export interface WorkerRecord {
   assigned: number;
   /** The token of the suspect job that it runs; 0 if there is none. */
   suspectToken: number;
+  /** Whether that is the last run of its job, beside which the worker gets no other job. */
+  isReserved: boolean;
+  /** As the worker has reported them. */
+  stuck: number;
+  startWithinMs: number;
 }
 
 /** What a worker needs to run a job. */
 export interface JobAssignment {
   readonly attempt: number;
   readonly failures: number;
+  readonly settings: JobSettings | null;
+  /** How long the job has waited for this run, in milliseconds. */
+  readonly waitedMs: number;
+  /** When it was assigned, and the latest time at which the handler may start. */
+  readonly assignedAt: number;
+  readonly startBy: number;
+  /** Whether the run counts against a rate limit, so that the worker should report its start. */
+  readonly isRateLimited: boolean;
   readonly value: Uint8Array;
 }
 
@@ -133,6 +203,7 @@ export const queueKeys = {
   mode: "sm",
   job: "sj",
   value: "v",
+  error: "e",
   assignment: "a",
   worker: "k",
   freeWorker: "o",
@@ -148,25 +219,41 @@ export const indexPrefixes: Readonly<Record<JobState, Key>> = {
   running: queueKeys.assignment,
   completed: "c",
   failed: "f",
+  cancelled: "x",
 };
 
 /** The value of the entries that consist of their key alone. */
 export const nothing: Uint8Array = new Uint8Array(0);
 
-/** The first key of the waiting jobs that are not suspects. */
-export const firstUnsuspectedKey: Key = indexPrefixes.waiting + counterKey(1);
+/**
+ * The ranks at the front of the waiting jobs. `suspect`: the job has lost so many runs that it may be what kills its
+ * workers. `lastRun`: one more lost run makes it a dead letter. The other jobs follow by their priorities.
+ */
+export const ranks = { lastRun: 0, suspect: 1, firstPriority: 2 } as const;
 
-/** Whether a job has lost so many runs that it may be what kills its workers. */
-export function isSuspectJob({ losses }: JobRecord): boolean {
-  return losses >= queueLimits.suspectLosses;
+/** The rank of a job while it is waiting. Lower ranks start first. */
+export function rankOf({ losses, priority }: JobRecord): number {
+  if (losses >= queueLimits.losses - 1) return ranks.lastRun;
+  if (losses >= queueLimits.suspectLosses) return ranks.suspect;
+  return ranks.firstPriority + queueLimits.priority - priority;
+}
+
+/** The key of an error of a job. Errors are numbered from 0. */
+export function errorKey({ order }: JobRecord, number: number): Key {
+  return queueKeys.error + counterKey(order) + counterKey(number);
+}
+
+/** The keys of the errors that a job keeps, oldest first. */
+export function errorKeys(job: JobRecord): Key[] {
+  const kept = Math.min(job.errors, queueLimits.errorsKept);
+  return Array.from({ length: kept }, (_, at) => errorKey(job, job.errors - kept + at));
 }
 
 /** The key of a job in the index of its state. */
 export function indexKey(id: Key, job: JobRecord): Key {
-  const { state, priority, order, atMs } = job;
+  const { state, order, atMs } = job;
   if (state === "running") return assignmentKey(job.worker, job.token, id);
-  let rank = atMs;
-  if (state === "waiting") rank = isSuspectJob(job) ? 0 : 1 + queueLimits.priority - priority;
+  const rank = state === "waiting" ? rankOf(job) : atMs;
   return indexPrefixes[state] + counterKey(rank) + counterKey(order) + id;
 }
 
@@ -190,16 +277,38 @@ export function tokenInAssignment(key: Key): number {
   return readCounter(key, 1 + counterKeyBytes);
 }
 
+type PackedAssignment = [
+  attempt: number,
+  failures: number,
+  settings: JobSettings | null,
+  waitedMs: number,
+  assignedAt: number,
+  startBy: number,
+  isRateLimited: boolean,
+  value: Uint8Array,
+];
+
 /** Encodes an assignment. */
-export function encodeAssignment({ attempt, failures, value }: JobAssignment): Uint8Array {
-  return encodeData([attempt, failures, value]);
+export function encodeAssignment(assignment: JobAssignment): Uint8Array {
+  const packed: PackedAssignment = [
+    assignment.attempt,
+    assignment.failures,
+    assignment.settings,
+    assignment.waitedMs,
+    assignment.assignedAt,
+    assignment.startBy,
+    assignment.isRateLimited,
+    assignment.value,
+  ];
+  return encodeData(packed);
 }
 
 /** Decodes an assignment, or returns `undefined` if it was revoked. */
 export function decodeAssignment(bytes: Uint8Array): JobAssignment | undefined {
   if (bytes.byteLength === 0) return undefined;
-  const [attempt, failures, value] = decodeData<[number, number, Uint8Array]>(bytes);
-  return { attempt, failures, value };
+  const [attempt, failures, settings, waitedMs, assignedAt, startBy, isRateLimited, value] =
+    decodeData<PackedAssignment>(bytes);
+  return { attempt, failures, settings, waitedMs, assignedAt, startBy, isRateLimited, value };
 }
 
 type PackedJob = [
@@ -214,6 +323,8 @@ type PackedJob = [
   worker: number,
   token: number,
   error: string,
+  errors: number,
+  settings: JobSettings | null,
   output: Uint8Array | null,
 ];
 
@@ -231,6 +342,8 @@ export function encodeJob(job: JobRecord): Uint8Array {
     job.worker,
     job.token,
     job.error,
+    job.errors,
+    job.settings,
     job.output,
   ];
   return encodeData(packed);
@@ -250,6 +363,8 @@ export function decodeJob(bytes: Uint8Array): JobRecord {
     worker,
     token,
     error,
+    errors,
+    settings,
     output,
   ] = decodeData<PackedJob>(bytes);
   return {
@@ -264,42 +379,84 @@ export function decodeJob(bytes: Uint8Array): JobRecord {
     worker,
     token,
     error,
+    errors,
+    settings,
     output,
   };
 }
 
+type PackedWorker = [
+  slots: number,
+  assigned: number,
+  suspectToken: number,
+  isReserved: boolean,
+  stuck: number,
+  startWithinMs: number,
+];
+
 /** Encodes the record of a worker. */
-export function encodeWorker({ slots, assigned, suspectToken }: WorkerRecord): Uint8Array {
-  return encodeData([slots, assigned, suspectToken]);
+export function encodeWorker(worker: WorkerRecord): Uint8Array {
+  const { slots, assigned, suspectToken, isReserved, stuck, startWithinMs } = worker;
+  const packed: PackedWorker = [slots, assigned, suspectToken, isReserved, stuck, startWithinMs];
+  return encodeData(packed);
 }
 
 /** Decodes the record of a worker. */
 export function decodeWorker(bytes: Uint8Array): WorkerRecord {
-  const [slots, assigned, suspectToken] = decodeData<[number, number, number]>(bytes);
-  return { slots, assigned, suspectToken };
+  const [slots, assigned, suspectToken, isReserved, stuck, startWithinMs] =
+    decodeData<PackedWorker>(bytes);
+  return { slots, assigned, suspectToken, isReserved, stuck, startWithinMs };
 }
 
-type PackedHead = [
-  counts: [waiting: number, delayed: number, running: number, completed: number, failed: number],
-  workers: number,
-  lastWorker: number,
-  recentStarts: number,
-  wakeAt: number,
-  rules: [retainJobs: number, retainMs: number, rateJobs: number, rateMs: number] | null,
+type PackedRules = [
+  retainJobs: number,
+  retainMs: number,
+  retainFailedJobs: number,
+  retainFailedMs: number,
+  rateJobs: number,
+  rateMs: number,
+  concurrency: number,
 ];
 
-const emptyHead: PackedHead = [[0, 0, 0, 0, 0], 0, 0, 0, 0, null];
+type PackedHead = [
+  counts: [
+    waiting: number,
+    delayed: number,
+    running: number,
+    completed: number,
+    failed: number,
+    cancelled: number,
+  ],
+  workers: number,
+  lastWorker: number,
+  stuck: number,
+  stuckSince: number,
+  recentStarts: number,
+  wakeAt: number,
+  rules: PackedRules | null,
+];
+
+const emptyHead: PackedHead = [[0, 0, 0, 0, 0, 0], 0, 0, 0, 0, 0, 0, null];
 
 /** Encodes the head of a queue. */
 export function encodeQueueHead(head: QueueHead): Uint8Array {
   const { counts, rules } = head;
   const packed: PackedHead = [
-    [counts.waiting, counts.delayed, counts.running, counts.completed, counts.failed],
+    [
+      counts.waiting,
+      counts.delayed,
+      counts.running,
+      counts.completed,
+      counts.failed,
+      counts.cancelled,
+    ],
     head.workers,
     head.lastWorker,
+    head.stuck,
+    head.stuckSince,
     head.recentStarts,
     head.wakeAt,
-    rules ? [rules.retainJobs, rules.retainMs, rules.rateJobs, rules.rateMs] : null,
+    rules ? packRules(rules) : null,
   ];
   return encodeData(packed);
 }
@@ -307,20 +464,32 @@ export function encodeQueueHead(head: QueueHead): Uint8Array {
 /** Reads the head of a queue. The result is a copy that the caller may change. */
 export function readQueueHead(table: ReadonlyTable): QueueHead {
   const entry = table.get(queueKeys.head);
-  const [counts, workers, lastWorker, recentStarts, wakeAt, rules] = entry
+  const [counts, workers, lastWorker, stuck, stuckSince, recentStarts, wakeAt, rules] = entry
     ? decodeData<PackedHead>(entry.value)
     : emptyHead;
-  const [waiting, delayed, running, completed, failed] = counts;
+  const [waiting, delayed, running, completed, failed, cancelled] = counts;
   return {
-    counts: { waiting, delayed, running, completed, failed },
+    counts: { waiting, delayed, running, completed, failed, cancelled },
     workers,
     lastWorker,
+    stuck,
+    stuckSince,
     recentStarts,
     wakeAt,
-    rules: rules
-      ? { retainJobs: rules[0], retainMs: rules[1], rateJobs: rules[2], rateMs: rules[3] }
-      : undefined,
+    rules: rules ? unpackRules(rules) : undefined,
   };
+}
+
+function packRules(rules: QueueRules): PackedRules {
+  const { retainJobs, retainMs, retainFailedJobs, retainFailedMs, rateJobs, rateMs, concurrency } =
+    rules;
+  return [retainJobs, retainMs, retainFailedJobs, retainFailedMs, rateJobs, rateMs, concurrency];
+}
+
+function unpackRules(packed: PackedRules): QueueRules {
+  const [retainJobs, retainMs, retainFailedJobs, retainFailedMs, rateJobs, rateMs, concurrency] =
+    packed;
+  return { retainJobs, retainMs, retainFailedJobs, retainFailedMs, rateJobs, rateMs, concurrency };
 }
 
 /** Decodes the entry of the mode. A queue without that entry is running. */
@@ -328,8 +497,41 @@ export function decodeMode(bytes: Uint8Array | undefined): QueueMode {
   return bytes === undefined ? "running" : decodeData<QueueMode>(bytes);
 }
 
-/** Reads the status of a queue, in constant time. */
-export function readQueueStatus(table: ReadonlyTable): QueueStatus {
-  const { counts, workers } = readQueueHead(table);
-  return { mode: decodeMode(table.get(queueKeys.mode)?.value), workers, counts };
+/** Reads the errors that a job keeps, oldest first. */
+export function readErrors(table: ReadonlyTable, job: JobRecord): JobError[] {
+  return errorKeys(job).flatMap((key) => {
+    const entry = table.get(key);
+    return entry ? [decodeData<JobError>(entry.value)] : [];
+  });
+}
+
+/** Reads the status of a queue at a time. Its cost does not depend on the size of the queue. */
+export function readQueueStatus(table: ReadonlyTable, now: number): QueueStatus {
+  const { counts, workers, stuck } = readQueueHead(table);
+  const mode = decodeMode(table.get(queueKeys.mode)?.value);
+  const oldestWaitingMs = counts.waiting === 0 ? 0 : now - waitingSince(table, now);
+  return { mode, workers, counts, stuck, oldestWaitingMs };
+}
+
+/** How many priorities, and how many jobs of each, are searched for the job that has waited longest. */
+const oldestSearch = { ranks: 8, jobs: 4 } as const;
+
+/**
+ * Since when the oldest job has been waiting. An index for this would slow down every job, so it looks at the next jobs
+ * of the lowest priorities, which are those that starve.
+ */
+function waitingSince(table: ReadonlyTable, now: number): number {
+  let range = prefixRange(indexPrefixes.waiting);
+  let since = now;
+  for (let left = oldestSearch.ranks; left > 0; left--) {
+    const [last] = take(table, { ...range, reverse: true }, 1);
+    if (last === undefined) break;
+    const rank = last[0].slice(0, 1 + counterKeyBytes);
+    for (const [key] of take(table, prefixRange(rank), oldestSearch.jobs)) {
+      const record = table.get(queueKeys.job + idInIndex(key));
+      if (record !== undefined) since = Math.min(since, decodeJob(record.value).atMs);
+    }
+    range = { ...range, end: rank };
+  }
+  return since;
 }

@@ -12,6 +12,8 @@ export const queueLimits: {
   readonly outputBytes: number;
   /** The longest stored error, in characters. */
   readonly errorLength: number;
+  /** The number of failed or lost runs whose errors a job keeps. Older errors make room. */
+  readonly errorsKept: number;
   /** The highest priority. Its negative is the lowest. */
   readonly priority: number;
   /** The longest delay, retention or period of a rate limit, in milliseconds: a hundred years. */
@@ -26,12 +28,17 @@ export const queueLimits: {
   readonly losses: number;
   /** After this many lost runs a job is suspected of killing its workers, and never runs beside another suspect. */
   readonly suspectLosses: number;
+  /** How long a job waits for an idle worker before its last run, in milliseconds. A supervisor restarts one by then. */
+  readonly idleWorkerWaitMs: number;
+  /** The longest `timeoutMs`, which is the longest time that a timer of JavaScript can wait: almost 25 days. */
+  readonly timeoutMs: number;
 } = {
   idLength: 256,
   scheduleNameLength: 200,
   valueBytes: 500 * KiB,
   outputBytes: 256 * KiB,
   errorLength: 4_096,
+  errorsKept: 20,
   priority: 1e15,
   durationMs: 100 * 365 * 86_400_000,
   concurrency: 1_000,
@@ -39,4 +46,18 @@ export const queueLimits: {
   startedBytes: 1_024 * KiB,
   losses: 5,
   suspectLosses: 2,
+  idleWorkerWaitMs: 60_000,
+  timeoutMs: 2 ** 31 - 1,
 };
+
+/** The rules of a queue whose definition names none, and of one that has not had a worker yet. */
+export const defaultQueueRules = {
+  retainJobs: 1_000,
+  retainMs: 86_400_000,
+  // Dead letters are work that was not done, so they stay long enough for somebody to come back from a holiday.
+  retainFailedJobs: 100_000,
+  retainFailedMs: 30 * 86_400_000,
+  rateJobs: 0,
+  rateMs: 0,
+  concurrency: 0,
+} as const;

@@ -16,18 +16,27 @@ import {
 import { type Key, keyAfter, prefixRange, type ReadonlyTable, type Table } from "../../table.ts";
 import { leaseIdSchema, leasesCollection, readLease } from "../leases.ts";
 import {
+  decodeJob,
   idInIndex,
   indexPrefixes,
+  type JobError,
   type JobState,
   jobStates,
   type QueueMode,
   type QueueRules,
   type QueueStatus,
   queueKeys,
+  readErrors,
   readQueueStatus,
 } from "./layout.ts";
 import { queueLimits } from "./limits.ts";
-import { type NewJob, QueueWrite, type Report } from "./queue-write.ts";
+import {
+  type NewJob,
+  QueueWrite,
+  type Report,
+  type StartedRun,
+  type WorkerState,
+} from "./queue-write.ts";
 
 /** A job as it travels to a client. */
 export interface StoredJob {
@@ -50,7 +59,12 @@ const batchOf = <Item>(item: v.GenericSchema<unknown, Item>) =>
 // A character of an id takes up to three bytes.
 const idSchema = v.pipe(keySchema, v.maxLength(4 * queueLimits.idLength), v.check(isEncodedText));
 const durationSchema = upTo(queueLimits.durationMs);
-const slotsSchema = upTo(queueLimits.concurrency);
+const positiveSchema = v.pipe(counterSchema, v.minValue(1));
+const workerStateSchema = v.object({
+  slots: upTo(queueLimits.concurrency),
+  stuck: upTo(queueLimits.concurrency),
+  startWithinMs: durationSchema,
+});
 const valueSchema = bytesUpTo(queueLimits.valueBytes);
 const outputSchema = bytesUpTo(queueLimits.outputBytes);
 const prioritySchema = v.pipe(
@@ -67,8 +81,18 @@ const newJobSchema = v.object({
   priority: v.optional(prioritySchema),
   delayMs: v.optional(durationSchema),
   atMs: v.optional(timeSchema),
+  settings: v.optional(
+    v.object({
+      attempts: v.optional(positiveSchema),
+      backoffMs: v.optional(durationSchema),
+      backoffMaxMs: v.optional(durationSchema),
+      timeoutMs: v.optional(v.pipe(positiveSchema, v.maxValue(queueLimits.timeoutMs))),
+    }),
+  ),
+  replace: v.optional(v.boolean()),
+  capacity: v.optional(counterSchema),
 });
-const runEntries = { id: keySchema, token: v.pipe(counterSchema, v.minValue(1)) };
+const runEntries = { id: keySchema, token: positiveSchema };
 const reportSchema = v.variant("kind", [
   v.object({ kind: v.literal("completed"), ...runEntries, output: v.nullable(outputSchema) }),
   v.object({ kind: v.literal("progress"), ...runEntries, output: outputSchema }),
@@ -84,7 +108,7 @@ const reportSchema = v.variant("kind", [
 /** The job that {@link addJob} has added or found. The value of a new job is not sent back. */
 type AddOutput = Omit<StoredJob, "id" | "value"> & { readonly existingValue?: Uint8Array };
 
-/** Adds a job, unless its id is taken. */
+/** Adds a job, unless its id is taken and it replaces nothing. */
 export const addJob: WriteOperation<NewJob, AddOutput> = defineWrite(
   "queue.add",
   newJobSchema,
@@ -112,6 +136,7 @@ export const addScheduledJob: WriteOperation<
     readonly atMs: number;
     readonly value: Uint8Array;
     readonly priority: number;
+    readonly capacity?: number | undefined;
   },
   void
 > = defineWrite(
@@ -121,19 +146,38 @@ export const addScheduledJob: WriteOperation<
     atMs: timeSchema,
     value: valueSchema,
     priority: prioritySchema,
+    capacity: v.optional(counterSchema),
   }),
-  (table, { name, atMs, value, priority }, context) => {
+  (table, { name, atMs, value, priority, capacity }, context) => {
     const id = encodeKey(`${name}@${formatIsoTime(atMs)}`);
-    change(table, context, (queue) => queue.add({ id, value, priority }));
+    change(table, context, (queue) => queue.add({ id, value, priority, capacity }));
   },
 );
 
-/** Lets dead letters wait again, and returns their number. */
+/** Lets dead letters and cancelled jobs wait again, and returns their number. */
 export const retryJobs: WriteOperation<readonly Key[], number> = defineWrite(
   "queue.retry",
   batchOf(keySchema),
   (table, ids: readonly Key[], context) =>
     change(table, context, (queue) => ids.filter((id) => queue.retry(id)).length),
+  "always",
+);
+
+/** Ends the delay of jobs, and returns the number of those that were delayed. */
+export const promoteJobs: WriteOperation<readonly Key[], number> = defineWrite(
+  "queue.promote",
+  batchOf(keySchema),
+  (table, ids: readonly Key[], context) =>
+    change(table, context, (queue) => ids.filter((id) => queue.promote(id)).length),
+  "always",
+);
+
+/** Cancels jobs, and returns the number of those that had not ended. */
+export const cancelJobs: WriteOperation<readonly Key[], number> = defineWrite(
+  "queue.cancel",
+  batchOf(keySchema),
+  (table, ids: readonly Key[], context) =>
+    change(table, context, (queue) => ids.filter((id) => queue.cancel(id)).length),
   "always",
 );
 
@@ -155,31 +199,34 @@ export const setQueueMode: WriteOperation<QueueMode, boolean> = defineWrite(
 );
 
 /**
- * Registers a worker under its lease, and returns its number, which is the version of this write. Its rules replace
- * the stored ones only if it `isNew`: a worker of an old release that renews its registration must not undo a rollout.
+ * Registers a worker under its lease, and returns the time and its number, which is the version of this write. Its
+ * rules replace the stored ones only if it `isNew`: a worker of an old release that renews its registration must not undo a rollout.
  */
 export const registerWorker: WriteOperation<
   {
     readonly lease: string;
-    readonly slots: number;
+    readonly state: WorkerState;
     readonly rules: QueueRules;
     readonly isNew: boolean;
   },
-  number
+  { readonly worker: number; readonly now: number }
 > = defineWrite(
   "queue.register",
   v.object({
     lease: leaseIdSchema,
-    slots: slotsSchema,
+    state: workerStateSchema,
     rules: v.object({
       retainJobs: counterSchema,
       retainMs: durationSchema,
+      retainFailedJobs: counterSchema,
+      retainFailedMs: durationSchema,
       rateJobs: counterSchema,
       rateMs: durationSchema,
+      concurrency: counterSchema,
     }),
     isNew: v.boolean(),
   }),
-  (table, { lease, slots, rules, isNew }, context, collection) => {
+  (table, { lease, state, rules, isNew }, context, collection) => {
     // Without a lease for this very queue, nothing would ever remove the worker.
     const entry = context.table(leasesCollection).get(lease);
     const guarded = entry && readLease(entry).collection;
@@ -189,26 +236,46 @@ export const registerWorker: WriteOperation<
     }
     return change(table, context, (queue) => {
       queue.setRules(rules, isNew);
-      return queue.join(lease, slots);
+      return { worker: queue.join(lease, state), now: context.now };
     });
   },
   "always",
 );
 
-/** Applies the reports of a worker and sets its slots. Returns false if the worker is no longer registered. */
+/** Applies the reports of a worker. Returns the time, and whether the worker is still registered. */
 export const reportRuns: WriteOperation<
-  { readonly worker: number; readonly slots: number; readonly reports: readonly Report[] },
-  boolean
+  {
+    readonly worker: number;
+    readonly state: WorkerState;
+    readonly started: readonly StartedRun[];
+    readonly reports: readonly Report[];
+  },
+  { readonly isRegistered: boolean; readonly now: number }
 > = defineWrite(
   "queue.report",
-  v.object({ worker: counterSchema, slots: slotsSchema, reports: batchOf(reportSchema) }),
-  (table, { worker, slots, reports }, context) =>
+  v.object({
+    worker: counterSchema,
+    state: workerStateSchema,
+    started: batchOf(v.tuple([counterSchema, counterSchema])),
+    reports: batchOf(reportSchema),
+  }),
+  (table, { worker, state, started, reports }, context) =>
     change(table, context, (queue) => {
+      for (const run of started) queue.started(run);
       for (const report of reports) queue.report(worker, report);
-      return queue.setSlots(worker, slots);
+      return { isRegistered: queue.update(worker, state), now: context.now };
     }),
   "always",
 );
+
+/** Fails with `LEASE_LOST` unless a run still holds its job. As a part of a write, it fences the whole write. */
+export const checkRun: ReadOperation<{ readonly id: Key; readonly token: number }, void> =
+  defineRead("queue.check-run", v.object(runEntries), (table, { id, token }) => {
+    const entry = table.get(queueKeys.job + id);
+    const job = entry && decodeJob(entry.value);
+    if (job?.state === "running" && job.token === token) return;
+    throw new MosaikError("LEASE_LOST", "this run no longer holds its job, so nothing was written");
+  });
 
 /** Reads one job. */
 export const getJob: ReadOperation<Key, StoredJob | undefined> = defineRead(
@@ -217,11 +284,21 @@ export const getJob: ReadOperation<Key, StoredJob | undefined> = defineRead(
   readJob,
 );
 
+/** Reads the errors that a job keeps, oldest first. A job that does not exist has none. */
+export const getJobErrors: ReadOperation<Key, JobError[]> = defineRead(
+  "queue.errors",
+  keySchema,
+  (table, id) => {
+    const entry = table.get(queueKeys.job + id);
+    return entry === undefined ? [] : readErrors(table, decodeJob(entry.value));
+  },
+);
+
 /** Reads the mode and the counts. */
 export const getQueueStatus: ReadOperation<null, QueueStatus> = defineRead(
   "queue.status",
   v.null(),
-  readQueueStatus,
+  (table, _input, { now }) => readQueueStatus(table, now),
 );
 
 /** Some of the jobs in a state. If more may follow, `next` is the `start` of the next page. */
@@ -265,11 +342,15 @@ export const queueKind: Kind = {
     addJobs,
     addScheduledJob,
     retryJobs,
+    promoteJobs,
+    cancelJobs,
     removeJobs,
     setQueueMode,
     registerWorker,
     reportRuns,
+    checkRun,
     getJob,
+    getJobErrors,
     getQueueStatus,
     readJobPage,
   ],
@@ -290,7 +371,8 @@ function change<Output>(
   return output;
 }
 
-function readJob(table: ReadonlyTable, id: Key): StoredJob | undefined {
+/** Reads a job with its value. */
+export function readJob(table: ReadonlyTable, id: Key): StoredJob | undefined {
   const record = table.get(queueKeys.job + id);
   const value = table.get(queueKeys.value + id);
   if (record === undefined || value === undefined) return undefined;

@@ -21,22 +21,28 @@ import {
   encodeJob,
   encodeQueueHead,
   encodeWorker,
-  firstUnsuspectedKey,
+  endStates,
+  errorKey,
+  errorKeys,
+  hasEnded,
   idInIndex,
   indexKey,
   indexPrefixes,
-  isSuspectJob,
+  type JobError,
   type JobRecord,
+  type JobSettings,
   nothing,
   type QueueHead,
   type QueueMode,
   type QueueRules,
   queueKeys,
+  rankOf,
+  ranks,
   readQueueHead,
   tokenInAssignment,
   type WorkerRecord,
 } from "./layout.ts";
-import { queueLimits } from "./limits.ts";
+import { defaultQueueRules, queueLimits } from "./limits.ts";
 
 /** A job to add. */
 export interface NewJob {
@@ -46,7 +52,25 @@ export interface NewJob {
   readonly delayMs?: number | undefined;
   /** The calendar time at which it may start, in milliseconds since 1970. It takes the place of `delayMs`. */
   readonly atMs?: number | undefined;
+  readonly settings?: JobSettings | undefined;
+  /** Whether it takes the place of a job with the same id. */
+  readonly replace?: boolean | undefined;
+  /** The job is refused if the queue has this many unfinished jobs. */
+  readonly capacity?: number | undefined;
 }
+
+/** What a worker says about itself in each of its requests. */
+export interface WorkerState {
+  /** The number of assignments that it wants at a time. */
+  readonly slots: number;
+  /** The number of its handlers that have not returned since their signal aborted. */
+  readonly stuck: number;
+  /** How long after an assignment it may still start the handler, in milliseconds. */
+  readonly startWithinMs: number;
+}
+
+/** A run of a rate-limited queue whose handler has started, with the `startBy` of its assignment. */
+export type StartedRun = readonly [token: number, startBy: number];
 
 /** What a worker says about one of its runs. Every kind but `progress` ends the run and frees its slot. */
 export type Report = { readonly id: Key; readonly token: number } & (
@@ -54,9 +78,11 @@ export type Report = { readonly id: Key; readonly token: number } & (
   | { readonly kind: "completed"; readonly output: Uint8Array | null }
   /** Without `retryInMs`, the job becomes a dead letter. */
   | { readonly kind: "failed"; readonly error: string; readonly retryInMs: number | null }
-  /** The handler was never called, or its job was removed. It does not count as an attempt. */
+  /** The handler was never called, or its job was taken away. It does not count as an attempt. */
   | { readonly kind: "declined" }
 );
+
+type EndState = (typeof endStates)[number];
 
 /** The fields of a job that no run may report on. */
 const withoutRun = { worker: 0, token: 0, output: null } as const;
@@ -85,34 +111,66 @@ export class QueueWrite {
     this.#mode = decodeMode(table.get(queueKeys.mode)?.value);
   }
 
-  /** Adds a job, and returns false if its id is taken. @throws `REJECTED` while the queue is draining. */
-  add({ id, value, priority = 0, delayMs = 0, atMs }: NewJob): boolean {
-    if (this.#job(id) !== undefined) return false;
-    if (this.#mode === "draining") {
-      const message = "the queue is draining, and accepts no jobs until resume() is called";
-      throw new MosaikError("REJECTED", message, { data: { reason: "draining" } });
-    }
+  /**
+   * Adds a job, and returns false if its id is taken and it replaces nothing.
+   *
+   * @throws `REJECTED` while the queue is draining or full.
+   */
+  add(job: NewJob): boolean {
+    const { id, value, priority = 0, delayMs = 0, atMs, settings = null } = job;
+    const existing = this.#job(id);
+    if (existing !== undefined && job.replace !== true) return false;
+    const unfinished = existing === undefined || hasEnded(existing.state) ? undefined : existing;
+    this.#checkRoom(unfinished === undefined ? job.capacity : undefined);
+    if (unfinished !== undefined) {
+      // The record is overwritten rather than deleted, so those who wait for the job get the result of its replacement.
+      this.#revoke(id, unfinished);
+      this.#deleteErrors(unfinished);
+    } else if (existing !== undefined) this.remove(id);
     const context = this.#context;
+    const due = this.#dueIn(atMs === undefined ? delayMs : Math.ceil(atMs - context.wallMs));
     this.#table.put(queueKeys.value + id, value);
-    this.#move(id, undefined, {
-      ...withoutRun,
-      ...this.#dueIn(atMs === undefined ? delayMs : Math.ceil(atMs - context.wallMs)),
+    this.#move(id, unfinished, {
+      state: due.state,
       priority,
       order: context.nextToken(),
-      addedIn: context.version,
+      addedIn: unfinished?.addedIn ?? context.version,
+      atMs: due.atMs,
       attempt: 0,
       failures: 0,
       losses: 0,
+      worker: 0,
+      token: 0,
       error: "",
+      errors: 0,
+      settings,
+      output: null,
     });
     return true;
   }
 
-  /** Lets a dead letter wait again, and returns false for any other job. */
+  /** Lets a dead letter or a cancelled job wait again, and returns false for any other job. */
   retry(id: Key): boolean {
     const job = this.#job(id);
-    if (job?.state !== "failed") return false;
+    if (job?.state !== "failed" && job?.state !== "cancelled") return false;
     this.#move(id, job, { ...job, ...withoutRun, ...this.#dueIn(0), failures: 0, losses: 0 });
+    return true;
+  }
+
+  /** Ends the delay of a job, and returns false if it is not delayed. */
+  promote(id: Key): boolean {
+    const job = this.#job(id);
+    if (job?.state !== "delayed") return false;
+    this.#move(id, job, { ...job, ...this.#dueIn(0) });
+    return true;
+  }
+
+  /** Cancels a job, and returns false if there is none or it has ended. */
+  cancel(id: Key): boolean {
+    const job = this.#job(id);
+    if (job === undefined || hasEnded(job.state)) return false;
+    this.#revoke(id, job);
+    this.#move(id, job, { ...job, ...withoutRun, state: "cancelled", atMs: this.#context.now });
     return true;
   }
 
@@ -120,14 +178,14 @@ export class QueueWrite {
   remove(id: Key): boolean {
     const job = this.#job(id);
     if (job === undefined) return false;
-    // Those who wait for the job must see its completion, even if retention removes it in the same write.
+    // Those who wait for the job must see how it has ended, even if retention removes it in the same write.
     if (this.#changedJobs.delete(id)) this.#table.put(queueKeys.job + id, encodeJob(job));
     this.#table.delete(queueKeys.job + id);
     this.#table.delete(queueKeys.value + id);
+    this.#deleteErrors(job);
     this.#head.counts[job.state]--;
-    // The handler may take a while to stop, so the assignment is only revoked, and keeps the worker's slot.
-    if (job.state === "running") this.#table.put(indexKey(id, job), nothing);
-    else this.#table.delete(indexKey(id, job));
+    this.#revoke(id, job);
+    if (job.state !== "running") this.#table.delete(indexKey(id, job));
     return true;
   }
 
@@ -144,27 +202,37 @@ export class QueueWrite {
   setRules(rules: QueueRules, replaces: boolean): void {
     if (!replaces && this.#head.rules !== undefined) return;
     this.#head.rules = rules;
-    this.#expireCompleted();
+    this.#expireEnded();
   }
 
   /** Registers the worker that holds a lease, and returns its number. */
-  join(lease: string, slots: number): number {
+  join(lease: string, state: WorkerState): number {
     const number = this.#context.version;
     if (this.#table.get(queueKeys.lease + lease) !== undefined || this.#worker(number)) {
       throw new MosaikError("ALREADY_EXISTS", "a lease or a write can register only one worker");
     }
     this.#table.put(queueKeys.lease + lease, encodeData(number));
-    this.#workers.set(number, { slots: 0, assigned: 0, suspectToken: 0 });
+    this.#workers.set(number, {
+      slots: 0,
+      assigned: 0,
+      suspectToken: 0,
+      isReserved: false,
+      stuck: 0,
+      startWithinMs: 0,
+    });
     this.#head.workers++;
-    this.setSlots(number, slots);
+    this.update(number, state);
     return number;
   }
 
-  /** Changes the number of jobs that a worker wants at a time, and returns false if it is not registered. */
-  setSlots(number: number, slots: number): boolean {
+  /** Stores what a worker says about itself, and returns false if it is not registered. */
+  update(number: number, { slots, stuck, startWithinMs }: WorkerState): boolean {
     const worker = this.#worker(number);
-    if (worker !== undefined) this.#changeWorker(number, worker, { slots });
-    return worker !== undefined;
+    if (worker === undefined) return false;
+    if (this.#head.stuck === 0 && stuck > 0) this.#head.stuckSince = this.#context.now;
+    this.#head.stuck += stuck - worker.stuck;
+    this.#changeWorker(number, worker, { slots, stuck, startWithinMs });
+    return true;
   }
 
   /** Removes the worker whose lease has ended, and gives its jobs back. */
@@ -180,6 +248,7 @@ export class QueueWrite {
       const job = this.#job(id);
       if (job?.token === tokenInAssignment(key)) this.#giveBack(id, job, isLost);
     }
+    this.#head.stuck -= this.#worker(number)?.stuck ?? 0;
     table.delete(queueKeys.lease + lease);
     table.delete(queueKeys.worker + counterKey(number));
     table.delete(queueKeys.freeWorker + counterKey(number));
@@ -212,8 +281,20 @@ export class QueueWrite {
         const { error, retryInMs } = report;
         const next =
           retryInMs === null ? ({ state: "failed", atMs } as const) : this.#dueIn(retryInMs);
-        this.#move(id, job, { ...job, ...withoutRun, ...next, error, failures: job.failures + 1 });
+        const failed = { ...this.#withError(job, error), failures: job.failures + 1 };
+        this.#move(id, job, { ...failed, ...withoutRun, ...next });
       }
+    }
+  }
+
+  /**
+   * Notes that a handler has started. Until then, the rate limit has to assume the latest start that the assignment
+   * allows. Counting from the assignment instead would let a delayed start and the next timely ones fall into one period.
+   */
+  started([token, startBy]: StartedRun): void {
+    const startedBy = this.#context.now + 1; // the time is rounded down
+    if (startedBy < startBy && this.#table.delete(startKey(startBy, token))) {
+      this.#table.put(startKey(startedBy, token), nothing);
     }
   }
 
@@ -224,14 +305,14 @@ export class QueueWrite {
       const job = this.#indexedJob(id);
       this.#move(id, job, { ...job, state: "waiting" });
     }
-    this.#expireCompleted();
+    this.#expireEnded();
   }
 
   /** Starts the jobs that can start, applies the retention, and stores the records. */
   finish(): void {
     const table = this.#table;
     this.#startJobs();
-    this.#trimCompleted();
+    for (const state of endStates) this.#trim(state);
     for (const [id, job] of this.#changedJobs) table.put(queueKeys.job + id, encodeJob(job));
     for (const [number, worker] of this.#workers) {
       table.put(queueKeys.worker + counterKey(number), encodeWorker(worker));
@@ -257,7 +338,7 @@ export class QueueWrite {
 
   /** Changes the state of a job. The index of running jobs consists of the assignments, which the callers maintain. */
   #move(id: Key, before: JobRecord | undefined, after: JobRecord): void {
-    const { counts, rules } = this.#head;
+    const { counts } = this.#head;
     if (before !== undefined) {
       counts[before.state]--;
       if (before.state !== "running") this.#table.delete(indexKey(id, before));
@@ -266,7 +347,36 @@ export class QueueWrite {
     if (after.state !== "running") this.#table.put(indexKey(id, after), nothing);
     this.#changedJobs.set(id, after);
     if (after.state === "delayed") this.#wakeBy(after.atMs);
-    if (after.state === "completed" && rules) this.#wakeBy(after.atMs + rules.retainMs);
+    if (hasEnded(after.state)) this.#wakeBy(after.atMs + this.#retention(after.state).forMs);
+  }
+
+  #checkRoom(capacity = Number.POSITIVE_INFINITY): void {
+    if (this.#mode === "draining") {
+      const message = "the queue is draining, and accepts no jobs until resume() is called";
+      throw new MosaikError("REJECTED", message, { data: { reason: "draining" } });
+    }
+    const { waiting, delayed, running } = this.#head.counts;
+    if (waiting + delayed + running < capacity) return;
+    const message = `the queue is full: its capacity is ${capacity} unfinished jobs; try again later, or start more workers`;
+    throw new MosaikError("REJECTED", message, { data: { reason: "full", capacity } });
+  }
+
+  /** Takes a running job from its worker. The assignment keeps its slot, because the handler may take a while to stop. */
+  #revoke(id: Key, job: JobRecord): void {
+    if (job.state === "running") this.#table.put(indexKey(id, job), nothing);
+  }
+
+  /** Stores the error of the latest run of a job, and returns the job with it. */
+  #withError(job: JobRecord, error: string): JobRecord {
+    const stored: JobError = { attempt: job.attempt, atMs: this.#context.now, error };
+    this.#table.put(errorKey(job, job.errors), encodeData(stored));
+    const oldest = job.errors - queueLimits.errorsKept;
+    if (oldest >= 0) this.#table.delete(errorKey(job, oldest));
+    return { ...job, error, errors: job.errors + 1 };
+  }
+
+  #deleteErrors(job: JobRecord): void {
+    if (job.errors > 0) for (const key of errorKeys(job)) this.#table.delete(key);
   }
 
   #dueIn(delayMs: number): Pick<JobRecord, "state" | "atMs"> {
@@ -276,15 +386,25 @@ export class QueueWrite {
       : { state: "waiting", atMs: now };
   }
 
-  /** The job keeps the token of its run, so that a result which is on its way still counts. */
+  /** A job that waits again keeps the token of its run, so that a result which is on its way still counts. */
   #giveBack(id: Key, job: JobRecord, isLost: boolean): void {
-    const losses = job.losses + Number(isLost);
-    const returned = { ...job, ...this.#dueIn(0), losses, output: null };
-    if (losses < queueLimits.losses) return this.#move(id, job, returned);
+    const returned = { ...job, ...this.#dueIn(0), output: null };
+    if (!isLost) return this.#move(id, job, returned);
+    const losses = job.losses + 1;
+    if (losses < queueLimits.losses) {
+      const error =
+        "the run was lost, because its worker crashed, was cut off, or was blocked for longer than its leaseMs";
+      return this.#move(id, job, { ...this.#withError(returned, error), losses });
+    }
     const error =
       `the job has lost its worker ${losses} times. It may be crashing the process, or blocking the event loop for ` +
       "longer than the worker's leaseMs";
-    this.#move(id, job, { ...returned, state: "failed", error });
+    this.#move(id, job, {
+      ...this.#withError(returned, error),
+      ...withoutRun,
+      state: "failed",
+      losses,
+    });
   }
 
   #worker(number: number): WorkerRecord | undefined {
@@ -297,8 +417,8 @@ export class QueueWrite {
   #changeWorker(number: number, before: WorkerRecord, changes: Partial<WorkerRecord>): void {
     const after = { ...before, ...changes };
     this.#workers.set(number, after);
-    const isFree = after.assigned < after.slots;
-    if (isFree === before.assigned < before.slots) return;
+    const isFree = hasFreeSlot(after);
+    if (isFree === hasFreeSlot(before)) return;
     const key = queueKeys.freeWorker + counterKey(number);
     if (isFree) this.#table.put(key, nothing);
     else this.#table.delete(key);
@@ -308,25 +428,31 @@ export class QueueWrite {
     if (!this.#table.delete(assignmentKey(number, token, id))) return;
     const worker = this.#worker(number);
     invariant(worker !== undefined, "an assignment belongs to a registered worker");
-    const suspectToken = worker.suspectToken === token ? 0 : worker.suspectToken;
-    this.#changeWorker(number, worker, { assigned: worker.assigned - 1, suspectToken });
+    const assigned = worker.assigned - 1;
+    if (worker.suspectToken !== token) this.#changeWorker(number, worker, { assigned });
+    else this.#changeWorker(number, worker, { assigned, suspectToken: 0, isReserved: false });
   }
 
   /** Assigns waiting jobs to the workers with free slots. */
   #startJobs(): void {
     const head = this.#head;
     if (this.#mode === "paused" || head.counts.waiting === 0 || head.workers === 0) return;
-    const permits = this.#permits();
+    const { rateJobs, rateMs, concurrency } = this.#rules();
+    const runningMax = concurrency === 0 ? Number.POSITIVE_INFINITY : concurrency;
+    this.#forgetStarts();
     let range = prefixRange(indexPrefixes.waiting);
     let started = 0;
     let bytes = 0;
-    let isOutOfPermits = false;
-    while (head.counts.waiting > 0) {
+    while (head.counts.waiting > 0 && head.counts.running < runningMax) {
       let number = this.#nextFreeWorker(head.lastWorker);
       const key = number === undefined ? undefined : this.#firstKey(range);
       if (key === undefined) break;
-      isOutOfPermits = started >= permits;
-      if (isOutOfPermits) break;
+      if (rateJobs > 0 && head.recentStarts >= rateJobs) {
+        const oldest = this.#firstKey(prefixRange(queueKeys.starts));
+        invariant(oldest !== undefined, "the runs that count against the rate limit are stored");
+        this.#wakeBy(readCounter(oldest, 1) + rateMs);
+        break;
+      }
       if (started >= queueLimits.batchJobs || bytes >= queueLimits.startedBytes) {
         this.#wakeBy(this.#context.now);
         break;
@@ -336,15 +462,17 @@ export class QueueWrite {
         this.#wakeBy(this.#context.now + reserveRetryMs);
         break;
       }
-      if (key < firstUnsuspectedKey) number = this.#nextWorkerWithoutSuspect();
+      const rank = readCounter(key, 1);
+      if (rank < ranks.firstPriority)
+        number = this.#workerForSuspect(this.#indexedJob(idInIndex(key)));
       // Suspects that no worker can take must not hold up the other jobs.
-      if (number === undefined) range = { ...range, start: firstUnsuspectedKey };
+      if (number === undefined)
+        range = { ...range, start: indexPrefixes.waiting + counterKey(rank + 1) };
       else {
         bytes += this.#assign(idInIndex(key), number);
         started++;
       }
     }
-    this.#countStarts(started, isOutOfPermits);
   }
 
   /** Starts a run, and returns the size of the job's value. */
@@ -358,12 +486,36 @@ export class QueueWrite {
     const attempt = job.attempt + 1;
     const atMs = this.#context.now;
     this.#move(id, job, { ...job, state: "running", atMs, attempt, worker: number, token });
+    const startBy = atMs + worker.startWithinMs;
+    const isRateLimited = this.#rules().rateJobs > 0;
+    const { failures, settings } = job;
+    const waitedMs = atMs - job.atMs;
     this.#table.put(
       assignmentKey(number, token, id),
-      encodeAssignment({ attempt, failures: job.failures, value }),
+      encodeAssignment({
+        attempt,
+        failures,
+        settings,
+        waitedMs,
+        assignedAt: atMs,
+        startBy,
+        isRateLimited,
+        value,
+      }),
     );
-    const suspectToken = isSuspectJob(job) ? token : worker.suspectToken;
-    this.#changeWorker(number, worker, { assigned: worker.assigned + 1, suspectToken });
+    if (isRateLimited) {
+      this.#table.put(startKey(startBy, token), nothing);
+      this.#head.recentStarts++;
+    }
+    const assigned = worker.assigned + 1;
+    const rank = rankOf(job);
+    if (rank >= ranks.firstPriority) this.#changeWorker(number, worker, { assigned });
+    else
+      this.#changeWorker(number, worker, {
+        assigned,
+        suspectToken: token,
+        isReserved: rank === ranks.lastRun,
+      });
     this.#head.lastWorker = number;
     return value.byteLength;
   }
@@ -376,54 +528,61 @@ export class QueueWrite {
     return key === undefined ? undefined : readCounter(key, 1);
   }
 
-  #nextWorkerWithoutSuspect(): number | undefined {
-    const free = take(this.#table, prefixRange(queueKeys.freeWorker), queueLimits.batchJobs);
-    return free
-      .map(([key]) => readCounter(key, 1))
-      .find((number) => this.#worker(number)?.suspectToken === 0);
-  }
-
-  /** The number of jobs that may start now. The window slides, so the limit holds for every period of its length. */
-  #permits(): number {
-    const head = this.#head;
-    const { rateJobs = 0, rateMs = 0 } = head.rules ?? {};
-    if (head.recentStarts > 0) {
-      const end = queueKeys.starts + counterKey(Math.max(0, this.#context.now - rateMs + 1));
-      const over = take(this.#table, { start: queueKeys.starts, end }, queueLimits.batchJobs);
-      for (const [key, { value }] of over) {
-        this.#table.delete(key);
-        head.recentStarts -= decodeData<number>(value);
-      }
+  /**
+   * The worker for a job that may be killing its workers. Suspects run apart from each other. Before a loss would make
+   * it a dead letter, a job gets a worker to itself, so that it is not blamed for a neighbour that nobody suspects yet.
+   */
+  #workerForSuspect(job: JobRecord): number | undefined {
+    const keys = take(this.#table, prefixRange(queueKeys.freeWorker), queueLimits.batchJobs);
+    const free = keys.map(([key]) => readCounter(key, 1));
+    if (rankOf(job) === ranks.lastRun) {
+      const idle = free.find((number) => this.#worker(number)?.assigned === 0);
+      if (idle !== undefined) return idle;
+      // The workers of a busy queue are never idle, and the job must still end.
+      const waitsUntil = job.atMs + queueLimits.idleWorkerWaitMs;
+      if (this.#context.now < waitsUntil) return void this.#wakeBy(waitsUntil);
     }
-    return rateJobs === 0 ? Number.POSITIVE_INFINITY : rateJobs - head.recentStarts;
+    return free.find((number) => this.#worker(number)?.suspectToken === 0);
   }
 
-  #countStarts(started: number, isOutOfPermits: boolean): void {
-    const { rules } = this.#head;
-    if (rules === undefined || rules.rateJobs === 0) return;
-    if (started > 0) {
-      const key = queueKeys.starts + counterKey(this.#context.now);
-      const earlier = this.#table.get(key);
-      this.#table.put(key, encodeData(started + (earlier ? decodeData<number>(earlier.value) : 0)));
-      this.#head.recentStarts += started;
+  /** Removes the starts that no longer count. The window slides, so the limit holds for every period of its length. */
+  #forgetStarts(): void {
+    if (this.#head.recentStarts === 0) return;
+    const end =
+      queueKeys.starts + counterKey(Math.max(0, this.#context.now - this.#rules().rateMs + 1));
+    for (const [key] of take(
+      this.#table,
+      { start: queueKeys.starts, end },
+      queueLimits.batchJobs,
+    )) {
+      this.#table.delete(key);
+      this.#head.recentStarts--;
     }
-    const oldest = isOutOfPermits ? this.#firstKey(prefixRange(queueKeys.starts)) : undefined;
-    if (oldest !== undefined) this.#wakeBy(readCounter(oldest, 1) + rules.rateMs);
   }
 
-  /** Removes the completed jobs that are older than the retention allows. */
-  #expireCompleted(): void {
-    const { rules } = this.#head;
-    if (rules === undefined) return;
-    for (const id of this.#takeDue("completed", rules.retainMs)) this.remove(id);
+  #rules(): QueueRules {
+    return this.#head.rules ?? defaultQueueRules;
   }
 
-  /** Removes the oldest completed jobs beyond the number that the retention allows. */
-  #trimCompleted(): void {
-    const { counts, rules } = this.#head;
-    const excess = rules === undefined ? 0 : counts.completed - rules.retainJobs;
+  #retention(state: EndState): { readonly jobs: number; readonly forMs: number } {
+    const rules = this.#rules();
+    return state === "failed"
+      ? { jobs: rules.retainFailedJobs, forMs: rules.retainFailedMs }
+      : { jobs: rules.retainJobs, forMs: rules.retainMs };
+  }
+
+  /** Removes the jobs that have ended longer ago than the retention allows. */
+  #expireEnded(): void {
+    for (const state of endStates) {
+      for (const id of this.#takeDue(state, this.#retention(state).forMs)) this.remove(id);
+    }
+  }
+
+  /** Removes the oldest jobs in a state beyond the number that the retention allows. */
+  #trim(state: EndState): void {
+    const excess = this.#head.counts[state] - this.#retention(state).jobs;
     if (excess <= 0) return;
-    const range = prefixRange(indexPrefixes.completed);
+    const range = prefixRange(indexPrefixes[state]);
     for (const [key] of take(this.#table, range, Math.min(excess, queueLimits.batchJobs))) {
       this.remove(idInIndex(key));
     }
@@ -431,7 +590,7 @@ export class QueueWrite {
   }
 
   /** A batch of the jobs in a state whose time lies `afterMs` in the past. It sets the timer for the next such job. */
-  #takeDue(state: "delayed" | "completed", afterMs: number): Key[] {
+  #takeDue(state: "delayed" | EndState, afterMs: number): Key[] {
     const due: Key[] = [];
     let nextAt: number | undefined;
     for (const [key] of this.#table.scan(prefixRange(indexPrefixes[state]))) {
@@ -463,4 +622,12 @@ export class QueueWrite {
     for (const [key] of this.#table.scan(range)) return key;
     return undefined;
   }
+}
+
+function hasFreeSlot({ assigned, slots, isReserved }: WorkerRecord): boolean {
+  return assigned < slots && !isReserved;
+}
+
+function startKey(atMs: number, token: number): Key {
+  return queueKeys.starts + counterKey(atMs) + counterKey(token);
 }

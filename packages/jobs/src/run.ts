@@ -1,0 +1,200 @@
+import {
+  type CollectionRef,
+  call,
+  type Key,
+  type KeyspaceClient,
+  queueMetrics,
+  runTransaction,
+} from "@mosaik/keyspace";
+import {
+  checkRun,
+  type JobAssignment,
+  type JobSettings,
+  type Report,
+} from "@mosaik/keyspace/queue";
+import { checkType, detached, MosaikError, type Timer } from "@mosaik/primitives";
+import { describeFailure, isPermanent, requestedDelayMs } from "./failure.ts";
+import { decodeJobId, type JobFormat } from "./job-format.ts";
+import { mergeSettings, retryDelayMs } from "./settings.ts";
+import type { JobHandler, JobRun, WorkerEvent } from "./worker-api.ts";
+
+/** What all runs of a worker share. */
+export interface RunInit<Value> {
+  readonly client: KeyspaceClient;
+  readonly queue: CollectionRef;
+  readonly format: JobFormat<Value, unknown>;
+  readonly handler: JobHandler<Value, unknown>;
+  /** The settings of the definition. */
+  readonly settings: JobSettings;
+}
+
+/** What a {@link Run} tells its worker. */
+export interface JobRunListener {
+  /** The run has made progress, or has ended by itself. */
+  report(report: Report): void;
+  emit(event: WorkerEvent): void;
+}
+
+/** One call of the handler. It ends once: with the outcome of the handler, with its timeout, or when it is aborted. */
+export class Run<Value> {
+  readonly #init: RunInit<Value>;
+  readonly #listener: JobRunListener;
+  readonly #key: Key;
+  readonly #id: string;
+  readonly #token: number;
+  readonly #assignment: JobAssignment;
+  readonly #settings: JobSettings;
+  readonly #controller = new AbortController();
+  #timeout: Timer | undefined;
+  #hasEnded = false;
+
+  constructor(
+    init: RunInit<Value>,
+    listener: JobRunListener,
+    key: Key,
+    token: number,
+    assignment: JobAssignment,
+  ) {
+    this.#init = init;
+    this.#listener = listener;
+    this.#key = key;
+    this.#id = decodeJobId(key);
+    this.#token = token;
+    this.#assignment = assignment;
+    this.#settings = mergeSettings(init.settings, assignment.settings);
+  }
+
+  /**
+   * Calls the handler. It never rejects.
+   *
+   * @param returned - called when the handler has returned or thrown, which may be long after the run has ended.
+   */
+  async execute(returned: () => void): Promise<void> {
+    const { client, queue, format, handler } = this.#init;
+    const { clock, meter } = client.context;
+    const { attempt, waitedMs, value } = this.#assignment;
+    const { timeoutMs } = this.#settings;
+    if (timeoutMs !== undefined)
+      this.#timeout = clock.after(timeoutMs, () => this.#timedOut(timeoutMs));
+    meter.histogram(queueMetrics.waitTime, queue.name).observe(waitedMs / 1_000);
+    this.#listener.emit({ kind: "started", id: this.#id, attempt });
+    const startedMs = clock.monotonic();
+    try {
+      this.#complete(
+        await detached(() => handler(format.decodeValue(value, this.#id), this.#forHandler())),
+      );
+    } catch (thrown) {
+      this.#fail(thrown, isPermanent(thrown));
+    }
+    returned();
+    meter
+      .histogram(queueMetrics.runTime, queue.name)
+      .observe((clock.monotonic() - startedMs) / 1_000);
+  }
+
+  /** Takes the job from the run, unless the run has ended. Nothing is reported. */
+  abort(reason: unknown): void {
+    if (!this.#end()) return;
+    this.#listener.emit({
+      kind: "aborted",
+      id: this.#id,
+      attempt: this.#assignment.attempt,
+      reason,
+    });
+    detached(() => this.#controller.abort(reason));
+  }
+
+  #forHandler(): JobRun {
+    const { client, queue, format } = this.#init;
+    const id = this.#key;
+    const token = this.#token;
+    const { signal } = this.#controller;
+    return {
+      id: this.#id,
+      attempt: this.#assignment.attempt,
+      token,
+      signal,
+      progress: (value) => {
+        const output = format.encodeProgress(value, this.#id);
+        if (!this.#hasEnded) this.#listener.report({ kind: "progress", id, token, output });
+      },
+      transaction: async (callback, options) => {
+        checkType(
+          "the callback of transaction()",
+          "a function",
+          callback,
+          typeof callback === "function",
+        );
+        return runTransaction(
+          client,
+          async (tx) => {
+            signal.throwIfAborted();
+            const value = await callback(tx);
+            // After a timeout the fence still passes, until the data nodes have heard of the failure.
+            signal.throwIfAborted();
+            return value;
+          },
+          options,
+          [call(queue, checkRun, { id, token })],
+        );
+      },
+    };
+  }
+
+  #complete(result: unknown): void {
+    if (this.#hasEnded) return;
+    let output: Uint8Array | null;
+    try {
+      output = this.#init.format.encodeResult(result, this.#id);
+    } catch (cause) {
+      // The work has been done, so another attempt would repeat it and then fail in the same way.
+      const message = "the handler has succeeded, but its result cannot be stored";
+      return this.#fail(new Error(message, { cause }), true);
+    }
+    this.#end();
+    this.#listener.emit({ kind: "completed", id: this.#id, attempt: this.#assignment.attempt });
+    this.#listener.report({ kind: "completed", id: this.#key, token: this.#token, output });
+  }
+
+  #timedOut(timeoutMs: number): void {
+    const error = new MosaikError(
+      "TIMEOUT",
+      `the job ran for longer than its timeoutMs of ${timeoutMs} ms`,
+    );
+    this.#fail(error, false);
+    detached(() => this.#controller.abort(error));
+  }
+
+  #fail(thrown: unknown, isFinal: boolean): void {
+    if (!this.#end()) return;
+    const { client, queue } = this.#init;
+    const { log, meter, random } = client.context;
+    const { attempt, failures } = this.#assignment;
+    const error = describeFailure(thrown);
+    const backoffMs = isFinal ? undefined : retryDelayMs(this.#settings, failures + 1, random);
+    const retryInMs =
+      backoffMs === undefined
+        ? undefined
+        : (requestedDelayMs(thrown, client.time().wallMs) ?? backoffMs);
+    this.#listener.report({
+      kind: "failed",
+      id: this.#key,
+      token: this.#token,
+      error,
+      retryInMs: retryInMs ?? null,
+    });
+    this.#listener.emit({ kind: "failed", id: this.#id, attempt, error: thrown, retryInMs });
+    meter.counter(queueMetrics.failures, queue.name).add();
+    const facts = { queue: queue.name, id: this.#id, attempt, error: error.replace(/\n\s*/g, " ") };
+    if (retryInMs === undefined) log.warn("a job has failed, and is a dead letter now", facts);
+    else log.warn("a job has failed, and will be retried", { ...facts, retryInMs });
+  }
+
+  /** Ends the run, and returns false if it had ended. */
+  #end(): boolean {
+    if (this.#hasEnded) return false;
+    this.#hasEnded = true;
+    this.#timeout?.cancel();
+    return true;
+  }
+}

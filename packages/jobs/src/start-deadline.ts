@@ -1,0 +1,54 @@
+import type { JobAssignment } from "@mosaik/keyspace/queue";
+import type { Clock } from "@mosaik/primitives";
+import { startWithinMsDefault } from "./config.ts";
+
+/**
+ * Decides whether an assignment is still recent enough to start its handler.
+ *
+ * A valid lease is not enough for that. After a partition an assignment arrives late, just before the message that its
+ * job was cancelled long ago, and together with so many others that their starts would exceed the rate limit.
+ */
+export class StartDeadline {
+  readonly #clock: Clock;
+  readonly #longestMs: number;
+  /** The time of the key space is at most this far ahead of the monotonic clock. */
+  #aheadMs = 0;
+  /** The number of requests in a row that gave late assignments back. */
+  #lateRequests = 0;
+  #hasSeenLate = false;
+
+  constructor(clock: Clock, longestMs: number) {
+    this.#clock = clock;
+    this.#longestMs = longestMs;
+  }
+
+  /**
+   * How long after an assignment the worker may start its handler. It doubles while all assignments come too late, so
+   * that a worker behind a slow link still gets work.
+   */
+  get withinMs(): number {
+    return Math.min(
+      startWithinMsDefault * 2 ** Math.max(0, this.#lateRequests - 1),
+      this.#longestMs,
+    );
+  }
+
+  /** Call it before each request. It returns the function that takes the time in the answer. */
+  beginRequest(): (now: number) => void {
+    if (this.#hasSeenLate) this.#lateRequests++;
+    this.#hasSeenLate = false;
+    const sentMs = this.#clock.monotonic();
+    // The time was taken after the request was sent, so this errs on the side of a late assignment.
+    return (now) => {
+      this.#aheadMs = now + 1 - sentMs;
+    };
+  }
+
+  /** Whether the handler of an assignment may start now. */
+  allows({ assignedAt, startBy }: JobAssignment): boolean {
+    const now = this.#clock.monotonic() + this.#aheadMs;
+    if (now > startBy) this.#hasSeenLate = true;
+    else if (now <= assignedAt + startWithinMsDefault) this.#lateRequests = 0;
+    return now <= startBy;
+  }
+}
