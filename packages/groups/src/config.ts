@@ -24,6 +24,10 @@ export type GroupTuning = Partial<
     | "inflightMessagesMax"
     | "snapshotEntries"
     | "snapshotTrailing"
+    | "snapshotLogBytes"
+    | "logMemoryBytes"
+    | "heldLogBytes"
+    | "applyBacklogBytes"
     | "snapshotTimeoutMs"
     | "peerFetchEntries"
   >
@@ -73,7 +77,7 @@ export const commandsBytesMax: number = 16 * 1_024 * 1_024;
 export const batchCommandsMax = 1_024;
 /**
  * Commands and bytes of a log entry in which commands of one turn of the event loop share a position. More would save
- * little, and the log between two snapshots, which counts entries, would grow.
+ * little.
  */
 export const sharedFrameCommandsMax = 16;
 export const sharedFrameBytesMax: number = 16 * 1_024;
@@ -89,6 +93,8 @@ export const sessionsMax = 4_096;
  * larger by itself is not remembered.
  */
 export const answerBytesMax: number = 256 * 1_024;
+/** Bytes of remembered results of all sessions. Beyond it, those of the least recently used sessions are forgotten. */
+export const allAnswersBytesMax: number = 16 * 1_024 * 1_024;
 
 /**
  * Shortest event loop delay, ms, that is subtracted from the silence of other members. Too small:
@@ -159,20 +165,18 @@ export const stateChunkBytesMax: number = 1_024 * 1_024;
 export const snapshotChunksMax: number = 2 ** 14;
 /**
  * Wait before the next attempt after a snapshot failed, ms; it doubles up to the maximum. Too
- * small: a lasting failure costs work all the time; too large: the log, which is in memory, grows.
+ * small: a lasting failure costs work all the time; too large: the log grows.
  */
 export const snapshotBackoff = { firstMs: 1_000, longestMs: 300_000 } as const;
 /**
- * Chunks requested from one member at a time: enough for a round trip, and heartbeats wait for no
- * more.
+ * Chunks requested from one member at a time: 4 MiB per round trip. Heartbeats do not wait behind
+ * them, because a chunk is only sent when the link's queue has room.
  */
-export const snapshotChunksPerMember = 4;
-/**
- * Shortest interval between two chunks that a member sends, ms: 25 MB/s, about a fifth of its
- * processor. Smaller: commands wait at both ends of the transfer; larger: a large state takes
- * longer.
- */
-export const snapshotChunkIntervalMs = 10;
+export const snapshotChunksPerMember = 16;
+/** Chunk hashes in one frame of an offer: 512 KiB, for 4 GiB of state. Larger states take several frames. */
+export const offerHashesMax: number = 2 ** 14;
+/** Chunks of a snapshot that a member accepts an offer for: 1 TiB, whose hashes take 128 MiB of memory. */
+export const offerChunksMax: number = 2 ** 22;
 /** Chunks requested from all members, or waiting for an earlier one, at a time: 8 MiB in memory. */
 export const snapshotWindowChunks = 32;
 /**
@@ -214,6 +218,12 @@ export const conflictHeartbeats = 40;
  * behind.
  */
 export const currentHeartbeats = 10;
+/**
+ * A member is catching up, and not online, once its state is older than `fallenBehindMs`, and until it
+ * is at most `caughtUpMs` old. The distance between the two keeps `online` from flickering.
+ */
+export const fallenBehindMs = 5_000;
+export const caughtUpMs = 1_000;
 /**
  * Longest wait of `close()` for another member to take over the vote, ms, in addition to an
  * election timeout. Too small: on a busy machine voters that close together leave a group without a

@@ -61,6 +61,14 @@ const membership = v.object({
   /** The member that an observer receives committed entries from. */
   source: v.optional(text),
   online: v.boolean(),
+  /** The progress of a member that is catching up: bytes of a snapshot, or entries of the log. */
+  catchUp: v.optional(
+    v.object({
+      phase: v.picklist(["waiting", "download", "restore", "log"]),
+      done: count,
+      total: count,
+    }),
+  ),
   /** True if the storage outlives the process. */
   durable: v.boolean(),
   alarms: v.array(v.object({ peer: text, kind: text, reason: text, count })),
@@ -96,7 +104,8 @@ const entry = v.object({
 export type GroupLogEntry = v.InferOutput<typeof entry>;
 
 /**
- * Log entries of a group from a position on, at most 64. Entries covered by a snapshot are gone.
+ * Log entries of a group from a position on, at most 64. Only the entries in memory are
+ * available: the newest 12 to 16 MiB, without those that a snapshot has replaced.
  */
 export const GroupLogSection = defineSection("groups.log", {
   version: 1,
@@ -301,6 +310,7 @@ function describeMembership(
 ): GroupMembership {
   const {
     bonds: _,
+    catchUp,
     reason,
     leader,
     source,
@@ -320,6 +330,7 @@ function describeMembership(
     conflicts: [...conflicts],
     alarms: [...alarms],
     members: Object.fromEntries(members.map(describeMember)),
+    ...(catchUp === undefined ? {} : { catchUp }),
     ...(settings === undefined ? {} : { settings }),
     ...(reason === undefined ? {} : { reason }),
     ...(leader === undefined ? {} : { leader }),

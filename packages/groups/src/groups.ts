@@ -135,6 +135,20 @@ export interface GroupAlarm {
   readonly count: number;
 }
 
+/** How far a member is with catching up. The phases follow each other in this order, and some may be skipped. */
+export interface CatchUpProgress {
+  /**
+   * - `waiting`: it has found its leader and received nothing yet. The leader may be preparing a snapshot.
+   * - `download`: it downloads a snapshot.
+   * - `restore`: it loads a snapshot into the state machine.
+   * - `log`: it fetches and applies the log. `total` grows with further writes.
+   */
+  readonly phase: "waiting" | "download" | "restore" | "log";
+  /** The finished and the whole work of this phase: bytes for a snapshot, entries for the log, 0 while waiting. */
+  readonly done: number;
+  readonly total: number;
+}
+
 /** The state of a group as this member sees it. */
 export interface GroupStatus {
   readonly state: "running" | "halted" | "closed";
@@ -185,10 +199,15 @@ export interface GroupStatus {
   /** The member that an observer receives committed entries from; `undefined` at other members. */
   readonly source: MemberId | undefined;
   /**
-   * True if this member leads, or follows a leader, and has all entries that were committed when it
-   * joined or started.
+   * True if this member leads, or follows a leader, has all entries that were committed when it
+   * joined or started, and is not catching up.
    */
   readonly online: boolean;
+  /**
+   * The progress of this member while it is catching up, otherwise `undefined`. A member catches up
+   * after it has joined or started, if it needs a snapshot, and if it falls more than 5 seconds behind.
+   */
+  readonly catchUp: CatchUpProgress | undefined;
   /**
    * True if another member may be stopped now: this one is online and has all committed entries,
    * every voter answers, and no spare waits for a free vote.

@@ -27,6 +27,7 @@ export {
 } from "./group-key.ts";
 export type {
   Answered,
+  CatchUpProgress,
   Group,
   GroupAlarm,
   GroupConditions,

@@ -280,6 +280,10 @@ const tuningNames: OptionNames<GroupTuning> = {
   inflightMessagesMax: true,
   snapshotEntries: true,
   snapshotTrailing: true,
+  snapshotLogBytes: true,
+  logMemoryBytes: true,
+  heldLogBytes: true,
+  applyBacklogBytes: true,
   snapshotTimeoutMs: true,
   peerFetchEntries: true,
 };

@@ -186,7 +186,8 @@ describe("a malicious member", () => {
           const configuration = { members: [] };
           const meta = { index: 2 ** 40, term: 1, configurationIndex: 1, configuration };
           const message = { kind: "snapshot", ...envelope, term: term + ahead, meta } as const;
-          return { kind: "snapshot-offer", message, hashes: new Uint8Array(320) };
+          const sizes = { bytes: 100, chunks: 10, firstChunk: 0 };
+          return { kind: "snapshot-offer", message, ...sizes, hashes: new Uint8Array(320) };
         }),
         { kind: "snapshot-chunk", index: 2 ** 40, term: 1, chunk: 0, bytes: new Uint8Array(10) },
         {

@@ -4,7 +4,13 @@ export {
   type ExplainDisconnectOptions,
   explainDisconnect,
 } from "./connectivity.ts";
-export { compareStates, formatMargin, type GroupHealth } from "./health/group-health.ts";
+export {
+  catchUpShare,
+  compareStates,
+  formatCatchUp,
+  formatMargin,
+  type GroupHealth,
+} from "./health/group-health.ts";
 export { assessNetwork, type NetworkHealth, type RoleHealth } from "./health/network-health.ts";
 export {
   accessAfter,

@@ -1,3 +1,4 @@
+import { type CatchUpProgress, GroupsSection } from "@mosaik/groups";
 import {
   type CollectionReport,
   CollectionsSection,
@@ -9,6 +10,8 @@ import { type Snapshot, sectionOf } from "./snapshot.ts";
 /** A data node that can be inspected. */
 export interface DataNode extends DataNodeReport {
   readonly peer: string;
+  /** Its progress while it is catching up with the other data nodes. */
+  readonly catchUp?: CatchUpProgress | undefined;
 }
 
 /** The shared data of a network. */
@@ -24,7 +27,9 @@ export interface SharedData {
 export function sharedDataOf(snapshot: Snapshot): SharedData | undefined {
   const dataNodes = [...snapshot.peers.values()].flatMap((peer) => {
     const report = sectionOf(peer, DataNodeSection);
-    return report === undefined ? [] : [{ ...report, peer: peer.id }];
+    if (report === undefined) return [];
+    const catchUp = sectionOf(peer, GroupsSection)?.[report.group]?.catchUp;
+    return [{ ...report, peer: peer.id, catchUp }];
   });
   const [source] = [...dataNodes].sort((a, b) => rank(b) - rank(a) || b.version - a.version);
   if (source === undefined) return undefined;

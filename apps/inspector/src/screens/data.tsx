@@ -7,6 +7,7 @@ import {
 } from "@mosaik/keyspace";
 import { type DataNode, type SharedData, sharedDataOf } from "../model/data.ts";
 import { nameIn } from "../model/identity.ts";
+import { CatchUpBar } from "../parts/catch-up.tsx";
 import { type Column, DataTable } from "../parts/data-table.tsx";
 import { formatBytes, formatCount, formatDateTime } from "../parts/format.ts";
 import { Link, PeerLink, peerColumn } from "../parts/peer.tsx";
@@ -84,8 +85,10 @@ const dataNodeColumns: readonly Column<DataNode>[] = [
     name: "state",
     title: "State",
     by: ({ problem = "" }) => problem,
-    cell: ({ problem }) =>
-      problem === undefined ? "ready" : <strong class="bad">not ready</strong>,
+    cell: ({ problem, catchUp }) => {
+      if (problem === undefined) return "ready";
+      return catchUp ? <CatchUpBar progress={catchUp} /> : <strong class="bad">not ready</strong>;
+    },
   },
   textColumn("storage", "Storage", ({ durable }) => (durable ? "disk" : "memory only")),
   countColumn("bytes", "Size", ({ bytes }) => bytes, formatBytes),

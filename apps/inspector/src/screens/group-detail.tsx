@@ -7,6 +7,7 @@ import { nameIn, writerIn } from "../model/identity.ts";
 import { leaderTermsOf } from "../model/leader-terms.ts";
 import { sanitize } from "../model/sanitize.ts";
 import { ActionButton } from "../parts/action-button.tsx";
+import { CatchUpBar } from "../parts/catch-up.tsx";
 import { type Column, DataTable } from "../parts/data-table.tsx";
 import { formatBytes, formatClock, formatCount, formatRtt, formatSpan } from "../parts/format.ts";
 import { Link, PeerLink, peerColumn } from "../parts/peer.tsx";
@@ -79,6 +80,8 @@ const columns: readonly Column<Member>[] = [
     cell: ({ own }) =>
       own === undefined ? (
         dash
+      ) : own.catchUp !== undefined ? (
+        <CatchUpBar progress={own.catchUp} />
       ) : own.checkpoint === undefined ? (
         <NotYet />
       ) : (

@@ -1,9 +1,10 @@
 import type { DataNodeReport } from "@mosaik/keyspace";
 import { formatMargin } from "@mosaik/operations";
-import { formatBytes } from "@mosaik/primitives";
+import { formatBytes, type PeerId } from "@mosaik/primitives";
 import type { InspectFlags, ListFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
+import { type CatchingUp, catchUpColumns } from "../groups/catch-up.ts";
 import { findGroup, type GroupView, readGroupViews } from "../groups/views.ts";
 import { type CliNode, type NodeSession, withNode } from "../network/join.ts";
 import { readDisappeared } from "../network/names.ts";
@@ -13,11 +14,12 @@ import { repeat } from "../output/repeat.ts";
 import { readDataNodes } from "./data-nodes.ts";
 
 /** A data node. One that does not answer has only what the others know about it. */
-type DataNodeRow = Partial<DataNodeReport> & {
-  readonly peer: string;
-  readonly name: string;
-  readonly state: "ready" | "not ready" | "not inspected" | "missing";
-};
+type DataNodeRow = Partial<DataNodeReport> &
+  CatchingUp & {
+    readonly peer: string;
+    readonly name: string;
+    readonly state: "ready" | "catching up" | "not ready" | "not inspected" | "missing";
+  };
 
 /** Prints the data nodes, and how many of them may fail. */
 export async function dataStatus(
@@ -33,7 +35,8 @@ export async function dataStatus(
         reports[0][1].group,
       );
       await readDisappeared(environment, options, session);
-      printer.list("dataNodes", rowsOf(new Map(reports), group), columns);
+      const rows = rowsOf(new Map(reports), group);
+      printer.list("dataNodes", rows, [...columns, ...catchUpColumns(rows)]);
 
       const isServed = reports.some(([, { problem }]) => problem === undefined);
       const problem = isServed ? undefined : reports[0][1].problem;
@@ -61,15 +64,19 @@ export async function readKeyspaceGroup(
   return findGroup(await readGroupViews(environment, options, session), group);
 }
 
-function rowsOf(reports: ReadonlyMap<string, DataNodeReport>, { best }: GroupView): DataNodeRow[] {
+function rowsOf(
+  reports: ReadonlyMap<string, DataNodeReport>,
+  { best, views }: GroupView,
+): DataNodeRow[] {
   const rows = new Map<string, DataNodeRow>();
   for (const { peer, voting, bonded } of Object.values(best.view.members)) {
     const state = bonded ? "not inspected" : "missing";
     rows.set(peer, { peer, name: peerLabel(peer), state, role: voting ? "voter" : "spare" });
   }
   for (const [peer, report] of reports) {
-    const state = report.problem === undefined ? "ready" : "not ready";
-    rows.set(peer, { peer, name: peerLabel(peer), state, ...report });
+    const catchUp = views.get(peer as PeerId)?.catchUp;
+    const state = report.problem === undefined ? "ready" : catchUp ? "catching up" : "not ready";
+    rows.set(peer, { peer, name: peerLabel(peer), state, ...report, ...(catchUp && { catchUp }) });
   }
   return [...rows.values()].sort((a, b) => (a.name + a.peer < b.name + b.peer ? -1 : 1));
 }

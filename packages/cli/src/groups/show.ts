@@ -12,6 +12,7 @@ import { peerLabel, writerLabel } from "../output/peer-label.ts";
 import { type Column, notice, Printer, shortenId } from "../output/printer.ts";
 import { repeat } from "../output/repeat.ts";
 import { marginStyle } from "../terminal/overview.ts";
+import { type CatchingUp, catchUpColumns } from "./catch-up.ts";
 import { findGroup, type GroupView, observersOf, readGroupViews } from "./views.ts";
 
 interface GroupRow {
@@ -78,7 +79,7 @@ const groupColumns: readonly Column<GroupRow>[] = [
   { title: "FAULT TOLERANCE", of: formatMargin, style: marginStyle },
 ];
 
-interface MemberRow {
+interface MemberRow extends CatchingUp {
   readonly [name: string]: unknown;
   readonly peer: string;
   readonly name: string;
@@ -108,7 +109,8 @@ export async function groupStatus(
     repeat(environment, printer, options.watch, async () => {
       const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
       await readDisappeared(environment, options, session);
-      printer.list("members", memberRows(group), memberColumns);
+      const rows = memberRows(group);
+      printer.list("members", rows, [...memberColumns, ...catchUpColumns(rows)]);
       const { health, problems } = group;
       const text = [formatMargin(health), ...problems.map(({ title }) => title)].join("; ");
       if (options.check && problems.length > 0) throw new CliError("UNHEALTHY", text);
@@ -143,6 +145,7 @@ function memberRow(
     commit: own.commit,
     applied: own.applied,
     observers: own.observers,
+    ...(own.catchUp === undefined ? {} : { catchUp: own.catchUp }),
     ...(own.checkpoint === undefined ? {} : { checkpoint: own.checkpoint }),
   };
   return {

@@ -1,5 +1,6 @@
 import { concatBytes, encodeUtf8, seededRandom } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
+import type { RaftEntry } from "../raft/log.ts";
 import { configuration, memberId } from "../raft/membership.ts";
 import {
   type GroupLog,
@@ -289,6 +290,34 @@ function snapshotTests(declare: StorageTest): void {
     expect(again.stored?.entries).toEqual(entriesOf(4, 3));
     expect(await read(again)).toEqual(one);
   });
+
+  declare(
+    "entries are read back after truncations and snapshots, until they are compacted",
+    async (fixture) => {
+      const log = await fixture.open();
+      if (log.readEntries === undefined) return;
+      const readFrom = async (first: number, last: number): Promise<RaftEntry[]> => {
+        const entries: RaftEntry[] = [];
+        while (first + entries.length <= last) {
+          const more = (await log.readEntries?.(first + entries.length, last, 150)) ?? [];
+          expect([1, 2, 3]).toContain(more.length);
+          entries.push(...more);
+        }
+        return entries;
+      };
+      for (let index = 1; index < 60; index += 5) {
+        await log.append(batchOf({ entries: entriesOf(index, 5) }));
+      }
+      expect(await readFrom(1, 60)).toEqual(entriesOf(1, 60));
+      await log.append(batchOf({ truncateFrom: 58, entries: entriesOf(58, 4, 2) }));
+      expect(await readFrom(57, 61)).toEqual([...entriesOf(57, 1), ...entriesOf(58, 4, 2)]);
+      await log.append(batchOf({ truncateFrom: 23, entries: entriesOf(23, 30, 3) }));
+      await stage(log, metaOf(50, 3), [one]);
+      await log.saveSnapshot(metaOf(50, 3));
+      await log.append(batchOf({ compactTo: 7 }));
+      expect(await readFrom(8, 52)).toEqual([...entriesOf(8, 15), ...entriesOf(23, 30, 3)]);
+    },
+  );
 
   declare(
     "a snapshot that is ahead of the log, or of another branch, replaces it",

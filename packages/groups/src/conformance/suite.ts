@@ -146,10 +146,18 @@ export function* workload(count: number, random: Random): Generator<StorageOpera
     const from = installed ? installed.index + 1 : (cut ?? end + 1);
     const entries = entriesOf(from, pick(4), term);
     const at = isSaved ? base + 1 + pick(end - base) : 0;
+    // Every third batch compacts, so that some segments stay although a snapshot covers them.
+    const compactTo = number % 3 === 0 && !installed ? base : undefined;
     const operation = operationOf({
       batch: isSaved
         ? undefined
-        : batchOf({ hard: hardOf(term, base), snapshot: installed, truncateFrom: cut, entries }),
+        : batchOf({
+            hard: hardOf(term, base),
+            snapshot: installed,
+            truncateFrom: cut,
+            entries,
+            compactTo,
+          }),
       saved: isSaved ? metaOf(at, model.termAt(at)) : undefined,
       chunks: installed || isSaved ? chunksOf(number, pick(4)) : [],
       isPauseAfter: pick(10) === 0,

@@ -7,9 +7,11 @@ import {
   snapshotSliceMs,
 } from "../config.ts";
 import { UnknownVersion } from "../machine-versions.ts";
+import { raftLimits } from "../raft/limits.ts";
 import type { RaftEntry, SnapshotMeta } from "../raft/log.ts";
-import { logBytesMax, writesPerLogByte } from "../raft/log.ts";
+import { entryBytes, rangeBytes, writesPerLogByte } from "../raft/log.ts";
 import type { GroupLog } from "../storage/port.ts";
+import type { SnapshotProgress } from "./catch-up.ts";
 import type { Checkpoints, SnapshotLoader } from "./checkpoints.ts";
 import type { Applied, Replica, StateHashRecord } from "./replica.ts";
 
@@ -74,8 +76,11 @@ type Step =
 export class ApplyQueue<Result> {
   readonly #init: ApplyQueueInit<Result>;
   #waiting: Step[] = [];
+  #waitingBytes = 0;
   #running = false;
   #reading = false;
+  /** The bytes that were read of the snapshot that is being restored, and its size. */
+  #restored = { done: 0, total: 0 };
   #saving = false;
   /**
    * Failed snapshots since the last success, and the time before which none is tried, monotonic ms.
@@ -101,6 +106,16 @@ export class ApplyQueue<Result> {
     return this.#position;
   }
 
+  /** The size of the entries that wait to be applied, in bytes. */
+  get waitingBytes(): number {
+    return this.#waitingBytes;
+  }
+
+  /** The progress of the snapshot that is being restored. */
+  get restoring(): SnapshotProgress {
+    return this.#reading ? { phase: "restore", ...this.#restored } : undefined;
+  }
+
   /** True if entries wait to be applied. */
   get isBehind(): boolean {
     return this.#reading || this.#waiting.length > 0;
@@ -112,6 +127,7 @@ export class ApplyQueue<Result> {
    */
   push(entries: readonly RaftEntry[], snapshot?: SnapshotMeta, when: "now" | "soon" = "now"): void {
     this.#waiting.push({ kind: "entries", entries, snapshot });
+    this.#waitingBytes += rangeBytes(entries);
     if (this.#running) return;
     if (when === "now") return this.#runNow();
     this.#running = true;
@@ -119,8 +135,8 @@ export class ApplyQueue<Result> {
   }
 
   /**
-   * Replaces the state by a snapshot: the own one at full speed; one from another member once it is
-   * durable, and with pauses, since the group is in use meanwhile.
+   * Replaces the state by a snapshot, once that is durable. The event loop turns between slices, but
+   * there are no pauses: the member is not online meanwhile, and the log to catch up on grows.
    */
   restore(meta: SnapshotMeta, durable: Promise<void> | undefined): void {
     this.#waiting.push({ kind: "restore", meta, durable });
@@ -138,11 +154,12 @@ export class ApplyQueue<Result> {
     const { replica, checkpoints, listener } = this.#init;
     for (const [number, entry] of entries.entries()) {
       if (this.#closed) return;
-      if (entry.index <= this.#position) continue;
       if (this.#isTurnOver() || checkpoints?.backpressure) {
         this.#waiting.unshift({ kind: "entries", entries: entries.slice(number), snapshot });
         break;
       }
+      this.#waitingBytes -= entryBytes(entry);
+      if (entry.index <= this.#position) continue;
       this.#turnBytes += entry.data.byteLength;
       this.#spareBytes = Math.max(0, this.#spareBytes - entry.data.byteLength);
       this.#position = entry.index;
@@ -197,17 +214,17 @@ export class ApplyQueue<Result> {
 
   async #read(meta: SnapshotMeta, durable: Promise<void> | undefined): Promise<void> {
     this.#reading = true;
+    this.#restored = { done: 0, total: 0 };
     await durable;
     const { replica, checkpoints, listener } = this.#init;
     if (this.#closed) return;
     if (replica === undefined) this.#position = meta.index;
     else if (checkpoints?.resumes(meta)) this.#position = replica.position;
     else {
-      const slices = new TimeSlicer(this.#init.clock, durable ? snapshotPauseFactor : 0);
-      const bytes = await this.#restore(replica, slices);
+      const bytes = await this.#restore(replica, new TimeSlicer(this.#init.clock));
       if (this.#closed) return;
       this.#position = replica.position;
-      this.#spareBytes = Math.min(bytes / writesPerLogByte, logBytesMax);
+      this.#spareBytes = Math.min(bytes / writesPerLogByte, raftLimits.snapshotLogBytesMax);
     }
     this.#reading = false;
     listener.restored();
@@ -229,6 +246,7 @@ export class ApplyQueue<Result> {
         const chunk = await source.read(at);
         if (this.#closed) return bytes;
         bytes += chunk.byteLength;
+        this.#restored = { done: bytes, total: source.bytes };
         for (const isOurs of restoring.take(chunk)) {
           if (!isOurs) throw notOurs();
           await slices.pause();

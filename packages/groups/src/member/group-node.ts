@@ -83,6 +83,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   readonly #statusSource: GroupStatusSource;
   #failure: MosaikError | undefined;
   #hasStopped = false;
+  #isBacklogFull = false;
   /**
    * Resolves when the commands of a replaced member have been applied here, and this state is
    * shown.
@@ -107,7 +108,12 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.#log = context.log.child(identity.announced.slice(0, 8));
     this.id = memberId(context.peer, storage.incarnation);
     const positionOf = (member: MemberId): number | undefined => this.#driver.positionOf(member);
-    this.#statusSource = new GroupStatusSource({ me: this.id, clock, positionOf });
+    this.#statusSource = new GroupStatusSource({
+      me: this.id,
+      clock,
+      positionOf,
+      snapshotProgress: () => this.#snapshots.download ?? this.#queue.restoring,
+    });
     const { predecessor, stored } = init;
     this.replica = new Replica(
       definition,
@@ -362,7 +368,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     return { commands, reads, logs, term, instance, position, hadDuplicate };
   }
 
-  /** Log entries from a position on, as far as they are not covered by a snapshot. */
+  /** Log entries from a position on, as far as they are in memory. */
   entries(from: number, countMax: number): readonly RaftEntry[] {
     return this.#driver.entries(from, countMax);
   }
@@ -391,6 +397,10 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.#snapshots.lost(member);
     this.#driver.post({ kind: "bond", member, memberKind: "data", up: false });
     this.#updateObstacle();
+  }
+
+  drained(): void {
+    this.#snapshots.drained();
   }
 
   /** Consecutive Raft messages are handled as one step. */
@@ -453,6 +463,15 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
    */
   apply(entries: readonly RaftEntry[], snapshot: SnapshotMeta | undefined, writes: boolean): void {
     this.#queue.push(entries, snapshot, writes ? "soon" : "now");
+    this.#reviewBacklog();
+  }
+
+  /** Tells the core when the state machine falls too far behind the log, and when it has recovered. */
+  #reviewBacklog(): void {
+    const isFull = this.#queue.waitingBytes > this.#init.limits.applyBacklogBytes;
+    if (isFull === this.#isBacklogFull) return;
+    this.#isBacklogFull = isFull;
+    this.#driver.post({ kind: "apply-backlog", isFull });
   }
 
   outcome(outcome: Parameters<LeaderClient["outcome"]>[0]): void {
@@ -542,6 +561,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   }
 
   advanced(): void {
+    this.#reviewBacklog();
     this.reads.advanced();
     this.#carryover?.look();
     if (this.#queue.isBehind) return;

@@ -3,7 +3,7 @@ import { offlineText } from "./group-problems.ts";
 
 function withoutLeader(...answering: boolean[]): string {
   const members = answering.map((bonded) => ({ voting: true, bonded }));
-  return offlineText({ members, reason: undefined, leader: undefined, lag: 0 });
+  return offlineText({ members, reason: undefined, catchUp: undefined });
 }
 
 it("a member without a leader asks for more voters only where no majority answers", () => {

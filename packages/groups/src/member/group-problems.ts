@@ -41,6 +41,8 @@ export class GroupProblems {
       this.#offline = undefined;
       this.#show("group.offline", undefined);
     } else {
+      // A member that waited for the others may have found them, and is catching up now.
+      if (this.#shown.has("group.offline")) this.#show("group.offline", offlineText(status.value));
       this.#offline ??= this.#context.clock.after(notBegunReportMs, () => {
         const { seeds, connections } = this.#context;
         const hasJoined = seeds.length === 0 || connections.value.size > 0; // else the seeds are reported
@@ -76,16 +78,16 @@ export class GroupProblems {
 export function offlineText({
   members,
   reason,
-  leader,
-  lag,
+  catchUp,
 }: {
   readonly members: readonly Pick<GroupMember, "voting" | "bonded">[];
-} & Pick<GroupStatus, "reason" | "leader" | "lag">): string {
+} & Pick<GroupStatus, "reason" | "catchUp">): string {
   if (reason !== undefined) {
     return `a group has not begun, so it accepts no writes: ${reason}; start the other members`;
   }
-  if (leader !== undefined && lag > 0)
-    return `a member of a group has not caught up after a minute: ${lag} entries are missing, so its reads are outdated`;
+  if (catchUp !== undefined) {
+    return "a member of a group is still catching up, so its reads are outdated; `mosaik groups status` shows its progress";
+  }
   const voters = members.filter(({ voting }) => voting);
   const present = voters.filter(({ bonded }) => bonded);
   const count = `${present.length} of ${voters.length} voters answer`;

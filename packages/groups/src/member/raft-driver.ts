@@ -16,6 +16,7 @@ import type { Append, InstallSnapshot, Message } from "../raft/messages.ts";
 import {
   type Effects,
   type Input,
+  type LogRead,
   type NamedFounders,
   type Persist,
   type ProposalOutcome,
@@ -133,7 +134,7 @@ export class RaftDriver {
     return this.#init.node.isLeaving(member);
   }
 
-  /** Log entries from a position on, as far as they are not covered by a snapshot. */
+  /** Log entries from a position on, as far as they are in memory. */
   entries(from: number, countMax: number): readonly RaftEntry[] {
     return this.#init.node.entries(from, countMax);
   }
@@ -188,6 +189,7 @@ export class RaftDriver {
   #perform(effects: Effects): void {
     const { listener } = this.#init;
     if (effects.persist) this.#persist(effects.persist);
+    for (const read of effects.logReads) this.#readLog(read);
     for (const { to, message } of effects.sends) this.#send(to, message);
     this.#releaseEncoded();
     if (this.#shared.size > 0) this.#shared.clear(); // it allocates, also when empty
@@ -217,12 +219,23 @@ export class RaftDriver {
         if (batch.snapshot) this.#nowInForce(batch.snapshot.index);
         this.post({ kind: "persisted", sequence });
       },
-      (error: unknown) => {
-        if (this.#mailbox.closed) return;
-        this.post({ kind: "storage-failed" });
-        listener.storageFailed(error);
-      },
+      (error: unknown) => this.#storageFailed(error),
     );
+  }
+
+  #readLog(read: LogRead): void {
+    const { storage, clock } = this.#init;
+    storage.readEntries?.(read.from, read.to, read.bytesMax).then(
+      // A cached read needs no I/O. Without a turn of the event loop, a whole window would be sent at once.
+      (entries) => clock.soon(() => this.post({ kind: "log-read", read, entries })),
+      (error: unknown) => this.#storageFailed(error),
+    );
+  }
+
+  #storageFailed(error: unknown): void {
+    if (this.#mailbox.closed) return;
+    this.post({ kind: "storage-failed" });
+    this.#init.listener.storageFailed(error);
   }
 
   /** Resolves when a snapshot is current; `undefined` if it already is, as at the start. */
@@ -385,6 +398,7 @@ export function createRaftNode(init: RaftNodeInit, id: MemberId): RaftNode {
     freshInstance: instanceName(clock.now(), encodeHex(random.bytes(12)), isVolatile),
     named,
     isVolatile,
+    canReadLog: storage.readEntries !== undefined,
     level: init.protocol.version,
     isCopy: storage.isCopy || (kind !== "observer" && predecessor?.hadDuplicate === true),
     term: isNewcomer ? 0 : (predecessor?.term ?? 0),

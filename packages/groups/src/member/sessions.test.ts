@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { answerBytesMax, sessionsMax, stateChunkBytesMax } from "../config.ts";
+import { allAnswersBytesMax, answerBytesMax, sessionsMax, stateChunkBytesMax } from "../config.ts";
 import type { CommandFrame } from "../peers/frames.ts";
 import { Sessions, type SessionsCapture } from "./sessions.ts";
 
@@ -20,6 +20,26 @@ function copy(sessions: Sessions): Sessions {
 }
 
 describe("sessions", () => {
+  it("the results of all sessions together are bounded in bytes, alike in a restored copy", () => {
+    const outcomes = [new Uint8Array(200 * 1_024)];
+    const keys = Array.from({ length: 100 }, (_, at) => frame(`s${at}`, 1).session);
+    const use = (sessions: Sessions, some: readonly string[]): Sessions => {
+      for (const key of some) {
+        sessions.admit(frame(key, 1), 1);
+        sessions.answer(key, { sequence: 1, position: 1, outcomes });
+      }
+      return sessions;
+    };
+    const rememberedBy = (sessions: Sessions): string[] =>
+      keys.filter((key) => sessions.lookUp(key, 1) !== "forgotten");
+    const sessions = use(new Sessions(), keys.slice(0, 50));
+    const remembered = rememberedBy(use(copy(sessions), keys.slice(50)));
+    expect(rememberedBy(use(sessions, keys.slice(50)))).toEqual(remembered);
+    expect(remembered).toEqual(keys.slice(21));
+    expect(remembered.length * 200 * 1_024).toBeLessThan(allAnswersBytesMax);
+    expect(sessions.admit(frame("s0", 1), 2)).toBe("duplicate");
+  });
+
   it("a retry is not applied again, and gets the same result", () => {
     const sessions = new Sessions();
     const answer = { sequence: 1, position: 7, outcomes: [Uint8Array.of(1, 2)] };

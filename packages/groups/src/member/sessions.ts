@@ -1,5 +1,5 @@
 import { type ByteReader, ByteWriter, decodeTotal } from "../bytes.ts";
-import { answerBytesMax, commandsMax, sessionsMax } from "../config.ts";
+import { allAnswersBytesMax, answerBytesMax, commandsMax, sessionsMax } from "../config.ts";
 import { type CommandFrame, readSession, writeSession } from "../peers/frames.ts";
 
 /** The remembered result of a frame: one encoded outcome per command. */
@@ -50,6 +50,8 @@ export class Sessions {
   #latest: string | undefined;
   /** Position up to which sessions may have been forgotten. */
   #horizon = 0;
+  /** The size of the remembered results of all sessions, in bytes. */
+  #answerBytes = 0;
 
   get size(): number {
     return this.#sessions.size;
@@ -67,7 +69,7 @@ export class Sessions {
     session.usedAt = position;
     if (session !== known || key !== this.#latest) this.#use(key, session);
     if (settled > session.last) session.last = settled;
-    forget(session, settled);
+    this.#answerBytes -= forget(session, settled);
     if (sequence <= session.last) return "duplicate";
     if (sequence > session.last + 1 || sequence - settled > commandsMax) return "gap";
     session.last = sequence;
@@ -84,7 +86,22 @@ export class Sessions {
     if (bytes > answerBytesMax) return;
     session.answers.push(answer);
     session.answerBytes += bytes;
-    if (session.answerBytes > answerBytesMax) forget(session, 0);
+    this.#answerBytes += bytes;
+    if (session.answerBytes > answerBytesMax) this.#answerBytes -= forget(session, 0);
+    if (this.#answerBytes > allAnswersBytesMax) this.#forgetOldestAnswers();
+  }
+
+  /**
+   * Forgets the results of the least recently used sessions. The sessions stay, so their commands are
+   * still applied only once. It frees a quarter of the limit, because it has to walk over all sessions.
+   */
+  #forgetOldestAnswers(): void {
+    for (const [key, session] of this.#sessions) {
+      if (this.#answerBytes <= 0.75 * allAnswersBytesMax) return;
+      if (session.answerBytes === 0) continue;
+      this.#answerBytes -= session.answerBytes;
+      this.#sessions.set(key, { ...session, answers: [], answerBytes: 0, isShared: false });
+    }
   }
 
   /** The remembered result of a frame. `forgotten`: it was applied, but its result is not known. */
@@ -104,6 +121,7 @@ export class Sessions {
   /** Clears the sessions, and sets a horizon that was captured. */
   begin(horizon: number): void {
     this.#sessions.clear();
+    this.#answerBytes = 0;
     this.#latest = undefined;
     this.#horizon = horizon;
   }
@@ -113,6 +131,7 @@ export class Sessions {
     const known = decodeTotal(record, readRecord);
     if (known === undefined || this.#sessions.size >= sessionsMax) return false;
     this.#sessions.set(...known);
+    this.#answerBytes += known[1].answerBytes;
     this.#latest = undefined;
     return true;
   }
@@ -122,7 +141,8 @@ export class Sessions {
     this.#sessions.set(key, session);
     this.#latest = key;
     if (this.#sessions.size <= sessionsMax) return;
-    for (const [oldest, { usedAt }] of this.#sessions) {
+    for (const [oldest, { usedAt, answerBytes }] of this.#sessions) {
+      this.#answerBytes -= answerBytes;
       this.#sessions.delete(oldest);
       this.#horizon = Math.max(this.#horizon, usedAt);
       return;
@@ -167,9 +187,9 @@ function readRecord(reader: ByteReader): [string, Session] {
   return [key, { last, usedAt, answers, answerBytes, isShared: false }];
 }
 
-/** Removes the results up to a sequence, and further old ones while there are too many bytes. */
-function forget(session: Session, upTo: number): void {
-  const { answers } = session;
+/** Removes the results up to a sequence, and further old ones while there are too many bytes. Returns the bytes freed. */
+function forget(session: Session, upTo: number): number {
+  const { answers, answerBytes: before } = session;
   let count = 0;
   for (const answer of answers) {
     if (answer.sequence > upTo && session.answerBytes <= answerBytesMax) break;
@@ -177,6 +197,7 @@ function forget(session: Session, upTo: number): void {
     count++;
   }
   if (count > 0) answers.splice(0, count);
+  return before - session.answerBytes;
 }
 
 /** Upper bound of its size in a record, bytes. */

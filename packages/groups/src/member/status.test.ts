@@ -8,7 +8,12 @@ import { GroupStatusSource } from "./status.ts";
 it("a member that continues the group is online, although it had not all that its former leader had", () => {
   const fixture = new NodeFixture(me, logOf(1, 1));
   const clock = new World({ seed: 1 }).clock();
-  const source = new GroupStatusSource({ me, clock, positionOf: () => undefined });
+  const source = new GroupStatusSource({
+    me,
+    clock,
+    positionOf: () => undefined,
+    snapshotProgress: () => undefined,
+  });
   const bonds = { revision: 0, peers: [], bondsOf: () => [], versionOf: () => 0 };
   const isOnline = (): boolean => {
     fixture.sent();

@@ -21,6 +21,7 @@ import {
 } from "../raft/membership.ts";
 import { staysAlone } from "../raft/membership-changes.ts";
 import type { RaftStatus } from "../raft/node.ts";
+import { CatchUp, type SnapshotProgress } from "./catch-up.ts";
 import type { GroupProblems } from "./group-problems.ts";
 
 /** The initial status. */
@@ -43,6 +44,7 @@ const blankStatus: GroupStatus = {
   observers: 0,
   source: undefined,
   online: false,
+  catchUp: undefined,
   settled: false,
   alarms: [],
 };
@@ -94,6 +96,7 @@ export interface GroupStatusSourceInit {
   readonly clock: Clock;
   /** The last position at which a member's log matches this leader's. */
   readonly positionOf: (member: MemberId) => number | undefined;
+  readonly snapshotProgress: () => SnapshotProgress;
 }
 
 /** A contact with a peer in another instance of the group. */
@@ -109,6 +112,7 @@ export class GroupStatusSource {
   readonly #init: GroupStatusSourceInit;
   /** Other instances of the group, with the last contact to each of their peers. */
   readonly #conflicts = new Map<string, Map<string, Contact>>();
+  readonly #catchUp = new CatchUp();
   #alarms: readonly GroupAlarm[] = [];
   #positions = new Map<MemberId, FollowerPosition>();
   #positionsAtMs = Number.NEGATIVE_INFINITY;
@@ -178,6 +182,10 @@ export class GroupStatusSource {
     if (hasAll(raft, applied)) this.#currentAtMs = now;
     const isCurrent = now - this.#currentAtMs <= currentHeartbeats * raft.limits.heartbeatMs;
     const { role, term, leader, instance, configuration, obstacle, observers, source } = raft;
+    const hasStarted = this.#takesPart(raft, applied);
+    const snapshot = this.#init.snapshotProgress();
+    const lag = lagOf(raft, applied);
+    this.#catchUp.update({ raft, applied, lag, snapshot, hasStarted, nowMs: now });
     const shown = [
       role,
       term,
@@ -187,7 +195,8 @@ export class GroupStatusSource {
       obstacle,
       observers,
       source,
-      this.#takesPart(raft, applied),
+      hasStarted,
+      this.#catchUp.progress,
       raft.settings,
       raft.isChanging,
       isCurrent,
@@ -208,7 +217,8 @@ export class GroupStatusSource {
     const bonds = same(links.peers, before.bonds);
     const members = this.#membersOf(raft, links, bonds);
     const { role, term, leader, instance, lastIndex, commit, observers, source } = raft;
-    const online = leader !== undefined && this.#takesPart(raft, applied);
+    const online =
+      leader !== undefined && this.#takesPart(raft, applied) && !this.#catchUp.isBehind;
     const next: GroupStatus = {
       state: "running",
       reason: raft.obstacle,
@@ -228,6 +238,7 @@ export class GroupStatusSource {
       observers,
       source,
       online,
+      catchUp: this.#catchUp.progress,
       settled: online && isCurrent && this.#isSettled(raft, members),
       alarms: same(this.#alarms, before.alarms),
     };
@@ -304,7 +315,13 @@ export class GroupStatusSource {
   #stopped(end: Pick<GroupStatus, "state" | "reason" | "haltedBy">): void {
     const { value } = this.watch;
     if (value.state !== "running") return;
-    const gone = { leader: undefined, bonds: [], online: false, settled: false };
+    const gone = {
+      leader: undefined,
+      bonds: [],
+      online: false,
+      catchUp: undefined,
+      settled: false,
+    };
     this.watch.set({ ...value, ...gone, role: "follower", ...end });
   }
 
@@ -419,6 +436,7 @@ export function reportChanges(
 /** True if the facts that problems rest on are the same. Most changes are of positions only. */
 function haveSameProblems(one: GroupStatus, other: GroupStatus): boolean {
   const isSame = one.state === other.state && one.online === other.online;
+  if (one.catchUp?.phase !== other.catchUp?.phase) return false;
   return isSame && one.conflicts === other.conflicts && one.alarms === other.alarms;
 }
 

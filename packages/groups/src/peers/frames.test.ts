@@ -2,7 +2,7 @@ import { digest } from "@mosaik/primitives";
 import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { frameBytesMax, snapshotChunksMax } from "../config.ts";
+import { frameBytesMax, offerChunksMax, offerHashesMax } from "../config.ts";
 import { noData } from "../raft/log.ts";
 import { configuration, type InstanceId, type MemberKind, memberId } from "../raft/membership.ts";
 import type { InstallSnapshot, Message } from "../raft/messages.ts";
@@ -142,7 +142,8 @@ const frames: fc.Arbitrary<Frame> = fc.oneof(
     .record({ message: of("snapshot", { meta }), count: fc.nat(3) })
     .map(({ message, count }): Frame => {
       const hashes = new Uint8Array(32 * count).fill(7);
-      return { kind: "snapshot-offer", message: message as InstallSnapshot, hashes }; // made as one
+      const sizes = { bytes: 1_000 * count, chunks: count + 2, firstChunk: 1 };
+      return { kind: "snapshot-offer", message: message as InstallSnapshot, ...sizes, hashes }; // made as one
     }),
   fc
     .record({ index: position, term: position, chunk: fc.nat() })
@@ -213,13 +214,24 @@ describe("frames", () => {
       term: 3,
       meta: { index: 5, term: 2, configurationIndex: 1, configuration: configuration([]) },
     };
-    const offer = (bytes: number): Uint8Array =>
-      payloadOf({ kind: "snapshot-offer", message, hashes: new Uint8Array(bytes) });
-    const largest = offer(32 * snapshotChunksMax);
+    const offer = (bytes: number, chunks = offerChunksMax): Uint8Array => {
+      const hashes = new Uint8Array(bytes);
+      return payloadOf({
+        kind: "snapshot-offer",
+        message,
+        bytes: 0,
+        chunks,
+        firstChunk: 0,
+        hashes,
+      });
+    };
+    const largest = offer(32 * offerHashesMax);
     expect(decodeFrame(largest)?.kind).toBe("snapshot-offer");
     expect(largest.byteLength).toBeLessThan(frameBytesMax / 2 + 1_024);
     expect(decodeFrame(offer(33))).toBeUndefined();
-    expect(decodeFrame(offer(32 * snapshotChunksMax + 32))).toBeUndefined();
+    expect(decodeFrame(offer(64, 1))).toBeUndefined();
+    expect(decodeFrame(offer(64, offerChunksMax + 1))).toBeUndefined();
+    expect(decodeFrame(offer(32 * offerHashesMax + 32))).toBeUndefined();
     const bare: Frame = { kind: "raft", message };
     expect(decodeFrame(payloadOf(bare))).toBeUndefined();
   });

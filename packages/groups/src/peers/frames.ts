@@ -6,7 +6,7 @@ import {
   writeFrameHeader,
 } from "@mosaik/transport/advanced";
 import { ByteReader, ByteWriter, decodeTotal } from "../bytes.ts";
-import { batchCommandsMax, snapshotChunksMax } from "../config.ts";
+import { batchCommandsMax, offerChunksMax, offerHashesMax } from "../config.ts";
 import {
   memberBytesMax,
   messageKindsMax,
@@ -63,11 +63,15 @@ export type Frame =
     }
   /**
    * The leader offers a snapshot, which is installed by `message` once the receiver has all chunks.
-   * `hashes`: the SHA-256 of each chunk, concatenated.
+   * `hashes`: the SHA-256 of each chunk from `firstChunk` on, concatenated. If they do not reach up to
+   * `chunks`, further frames follow. `bytes`: the size of the snapshot.
    */
   | {
       readonly kind: "snapshot-offer";
       readonly message: InstallSnapshot;
+      readonly bytes: number;
+      readonly chunks: number;
+      readonly firstChunk: number;
       readonly hashes: Uint8Array;
     }
   /** Requests a chunk of a snapshot from any member. */
@@ -221,7 +225,7 @@ function writeBody(writer: ByteWriter, frame: Exclude<Frame, { kind: "raft" }>):
       writer.position(frame.position).text(frame.hash).text(frame.instance);
       return;
     case "snapshot-offer":
-      writer.bytes(frame.hashes);
+      writer.position(frame.bytes).u32(frame.chunks).u32(frame.firstChunk).bytes(frame.hashes);
       return writeMessage(writer, frame.message);
     case "snapshot-fetch":
       writeName(writer, frame).u32(frame.chunk);
@@ -318,11 +322,14 @@ function readName(reader: ByteReader): SnapshotName {
 }
 
 function readOffer(reader: ByteReader): Frame | undefined {
+  const [bytes, chunks, firstChunk] = [reader.position(), reader.u32(), reader.u32()];
   const hashes = reader.bytes();
-  const { byteLength } = hashes;
-  if (byteLength % hashBytes > 0 || byteLength > snapshotChunksMax * hashBytes) return undefined;
+  const count = hashes.byteLength / hashBytes;
+  if (!Number.isInteger(count) || count > offerHashesMax) return undefined;
+  if (chunks > offerChunksMax || firstChunk + count > chunks) return undefined;
   const message = readMessage(reader, snapshotNumber);
-  return message?.kind === "snapshot" ? { kind: "snapshot-offer", message, hashes } : undefined;
+  if (message?.kind !== "snapshot") return undefined;
+  return { kind: "snapshot-offer", message, bytes, chunks, firstChunk, hashes };
 }
 
 /** The content of a command entry: commands with the session data that identifies retries. */

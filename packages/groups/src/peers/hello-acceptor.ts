@@ -41,6 +41,7 @@ export class HelloAcceptor {
         if (ended !== undefined) next?.closed(ended); // it closed before
       },
       data: () => link.close("protocol-violation", "data before the handshake was complete"),
+      drained: () => {},
       closed: (reason) => {
         introduced();
         ended = reason;

@@ -32,6 +32,8 @@ export interface PeerLinksListener {
   down(member: MemberId): void;
   /** Frames of a member, in order. */
   received(member: MemberId, frames: readonly Frame[]): void;
+  /** A send queue that `isFull` reported as full has room again. */
+  drained(): void;
   /** A peer violated the protocol. */
   alarm(peer: PeerId, reason: string): void;
 }
@@ -318,6 +320,11 @@ export class PeerLinks {
     this.#init.listener.received(member, frames);
   }
 
+  /** Handles room in the send queue of a link. */
+  drained(): void {
+    this.#init.listener.drained();
+  }
+
   /** Handles the peers that the other end has bonds with. */
   announced(bond: PeerLink, peers: readonly Uint8Array[]): void {
     if (bond.memberKind === "observer") return;
@@ -530,6 +537,7 @@ export class PeerLink {
       if (message.kind === "bonds" && !this.link.closed) this.#owner.announced(this, message.peers);
     },
     data: (frames: Uint8Array, count: number) => this.#data(frames, count),
+    drained: () => this.#owner.drained(),
     closed: (reason: CloseReason) => {
       this.#deadline.cancel();
       this.#owner.ended(this, reason);

@@ -41,6 +41,8 @@ export interface RaftInit {
   readonly freshInstance: InstanceId;
   /** True if the storage forgets everything when the process stops. Default: false. */
   readonly isVolatile?: boolean;
+  /** True if the driver performs `logReads`, so that old entries need not stay in memory. Default: false. */
+  readonly canReadLog?: boolean;
   /**
    * Named founders, and this node's place among them. Default: any node may bootstrap the group.
    */
@@ -86,6 +88,10 @@ export type Input =
   | { readonly kind: "read"; readonly id: number; readonly follower?: ReadFollower | undefined }
   /** All persist effects up to this sequence are durable. */
   | { readonly kind: "persisted"; readonly sequence: number }
+  /** The answer to a log read. `entries` is empty if they were compacted meanwhile. */
+  | { readonly kind: "log-read"; readonly read: LogRead; readonly entries: readonly RaftEntry[] }
+  /** The committed entries that wait for the state machine have passed their limit, or are below it again. */
+  | { readonly kind: "apply-backlog"; readonly isFull: boolean }
   /** A write or sync failed: final for this run. */
   | { readonly kind: "storage-failed" }
   /** A local snapshot of this size is durable; the log before it may be removed. */
@@ -152,6 +158,17 @@ export interface Persist {
   readonly compactTo: number | undefined;
 }
 
+/**
+ * A request for durable entries that are no longer in memory, to be sent to `member`: the entry at
+ * `from`, and those after it up to `to` that fit into `bytesMax`. Answered by `log-read`.
+ */
+export interface LogRead {
+  readonly member: MemberId;
+  readonly from: number;
+  readonly to: number;
+  readonly bytesMax: number;
+}
+
 /** The reason why a proposal or read was refused. */
 export type Refusal = "not-leader" | "transferring" | "overloaded" | "too-large" | "halted";
 
@@ -213,6 +230,7 @@ export type RoleName = "follower" | "candidate" | "leader";
 export interface Effects {
   readonly sends: readonly Outgoing[];
   readonly persist: Persist | undefined;
+  readonly logReads: readonly LogRead[];
   /** Replace the machine's state by the current snapshot. */
   readonly restore: SnapshotMeta | undefined;
   /** Newly committed entries, in order, each once. */

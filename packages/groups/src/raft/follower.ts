@@ -41,6 +41,11 @@ function acceptsLeader(core: Core, from: MemberId, term: number): boolean {
 }
 
 function confirm(core: Core, to: MemberId, index: number): void {
+  // Backpressure: without confirmations the leader's window fills up, and it sends no more entries.
+  if (core.isBacklogFull) {
+    core.withheld = { to, index: Math.max(index, core.withheld?.index ?? 0) };
+    return;
+  }
   core.sendAfter(core.durability.generation, to, {
     kind: "append-reply",
     instance: core.instance,
@@ -50,6 +55,16 @@ function confirm(core: Core, to: MemberId, index: number): void {
     hintIndex: 0,
     hintTerm: 0,
   });
+}
+
+/** Starts or ends the backpressure from the state machine. */
+export function onApplyBacklog(core: Core, isFull: boolean): void {
+  core.isBacklogFull = isFull;
+  if (isFull) return;
+  const { withheld } = core;
+  core.withheld = undefined;
+  if (withheld && withheld.to === core.leader) confirm(core, withheld.to, withheld.index);
+  core.observer?.resume(core);
 }
 
 function refuse(core: Core, to: MemberId, prevIndex: number, hintIndex: number): void {
@@ -347,7 +362,7 @@ export function onFetch(core: Core, from: MemberId, message: Fetch): void {
   const { log, limits } = core;
   const { fromIndex } = message;
   const to = Math.min(message.toIndex, core.commit);
-  const has = fromIndex > log.baseIndex && fromIndex <= to && core.kind !== "witness";
+  const has = fromIndex > log.evictedIndex && fromIndex <= to && core.kind !== "witness";
   const most = Math.min(limits.fetchEntriesMax, to - fromIndex + 1);
   core.send(from, {
     kind: "fetch-reply",

@@ -80,6 +80,7 @@ export function onPropose(core: Core, id: number, commands: readonly Uint8Array[
   if (core.halted !== undefined) return core.refuse(id, "halted");
   if (role.state !== "leader" || commands.length === 0) return core.refuse(id, "not-leader");
   if (role.transfer || role.isLeaving) return core.refuse(id, "transferring");
+  if (core.isBacklogFull) return core.refuse(id, "overloaded");
   let bytes = 0;
   for (const command of commands) {
     if (command.byteLength > limits.commandBytesMax) return core.refuse(id, "too-large");

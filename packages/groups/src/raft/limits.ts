@@ -71,10 +71,30 @@ export interface RaftLimits {
    */
   readonly snapshotEntries: number;
   readonly snapshotTrailing: number;
+  /**
+   * A snapshot is due after this many bytes of log, however few entries they are. For a large state
+   * the limit grows to half of the state's size, up to `snapshotLogBytesMax`. The trailing entries
+   * may take a quarter of `snapshotLogBytes`. Local.
+   */
+  readonly snapshotLogBytes: number;
+  readonly snapshotLogBytesMax: number;
+  /**
+   * Bytes of log that stay in memory if the storage can read entries back. Members that lag by more
+   * are served from disk. Local.
+   */
+  readonly logMemoryBytes: number;
+  /**
+   * Bytes of committed entries that may wait for the state machine. Beyond this, a follower delays
+   * its confirmations and a leader refuses proposals (backpressure). Local.
+   */
+  readonly applyBacklogBytes: number;
   /** Time limit for a snapshot transfer without progress, ms. Local. */
   readonly snapshotTimeoutMs: number;
-  /** Bytes of log that a leader keeps for members that are receiving a snapshot. Local. */
-  readonly snapshotHeldBytesMax: number;
+  /**
+   * Bytes of log that are held for a member that is catching up, in addition to twice the size of
+   * the state. Local.
+   */
+  readonly heldLogBytes: number;
   /** Lag in entries from which on a member also fetches the log from others; 0: never. Local. */
   readonly peerFetchEntries: number;
   /** Entries up to one checkpoint. */
@@ -204,7 +224,11 @@ export const raftLimits: RaftLimits = {
   snapshotEntries: 10_000,
   snapshotTrailing: 1_000,
   snapshotTimeoutMs: 10_000,
-  snapshotHeldBytesMax: 64 * 1_024 * 1_024,
+  snapshotLogBytes: 32 * 1_024 * 1_024,
+  snapshotLogBytesMax: 256 * 1_024 * 1_024,
+  logMemoryBytes: 16 * 1_024 * 1_024,
+  applyBacklogBytes: 32 * 1_024 * 1_024,
+  heldLogBytes: 64 * 1_024 * 1_024,
   peerFetchEntries: 4_096,
   checkpointEntriesMax: 16_384,
   fetchEntriesMax: 2_048,

@@ -2,52 +2,80 @@ import { type Digest, encodeHex, encodeUtf8, invariant, sha256 } from "@mosaik/p
 import { type RaftLimits, settingNames } from "./limits.ts";
 import type { Configuration, InstanceId, Member, MemberId } from "./membership.ts";
 
+/** Consecutive entries of one term that are only on disk. */
+interface Span {
+  readonly firstIndex: number;
+  readonly term: number;
+  lastIndex: number;
+  bytes: number;
+}
+
+/** The size at which a span ends, in bytes. A gigabyte of log on disk needs 4,096 spans. */
+const spanBytes = 256 * 1_024;
+
 /**
- * The part of the log that is in memory: the entries after the base, which a snapshot covers.
+ * The log after its base, which a snapshot covers. The newest entries are in memory. Older entries
+ * may have been evicted: they are only on disk, and the log knows just their terms and sizes.
  *
  * 1. Entries are contiguous: the entry after index i is i + 1, the first one base + 1.
  * 2. Terms never decrease along the log.
+ * 3. Only entries that are committed and durable are evicted, so they never change.
  */
 export class Log {
   #entries: RaftEntry[] = [];
+  #spans: Span[] = [];
   #baseIndex = 0;
   #baseTerm = 0;
+  #evictedIndex = 0;
+  #memoryBytes = 0;
 
-  /** The position before the first entry in memory; covered by a snapshot, or 0. */
+  /** The position before the first entry; covered by a snapshot, or 0. */
   get baseIndex(): number {
     return this.#baseIndex;
   }
 
+  /** The position before the first entry in memory. It is the base if no entry is evicted. */
+  get evictedIndex(): number {
+    return this.#evictedIndex;
+  }
+
+  /** The size of the entries in memory, in bytes. */
+  get memoryBytes(): number {
+    return this.#memoryBytes;
+  }
+
   /** The last position; the base if the log is empty. */
   get lastIndex(): number {
-    return this.#baseIndex + this.#entries.length;
+    return this.#evictedIndex + this.#entries.length;
   }
 
   get lastTerm(): number {
-    return this.#entries.at(-1)?.term ?? this.#baseTerm;
+    return this.#entries.at(-1)?.term ?? this.#spans.at(-1)?.term ?? this.#baseTerm;
   }
 
   /** The term at a position, if known: from the base to the end. */
   termAt(index: number): number | undefined {
-    if (index === this.#baseIndex) return this.#baseTerm;
-    return this.#entries[index - this.#baseIndex - 1]?.term;
+    if (index > this.#evictedIndex) return this.at(index)?.term;
+    if (index > this.#baseIndex) return this.#spanAt(index)?.term;
+    return index === this.#baseIndex ? this.#baseTerm : undefined;
   }
 
   /** The entry at a position, if it is in memory. */
   at(index: number): RaftEntry | undefined {
-    return this.#entries[index - this.#baseIndex - 1];
+    return this.#entries[index - this.#evictedIndex - 1];
   }
 
   append(entry: RaftEntry): void {
     invariant(entry.index === this.lastIndex + 1, "log entries are contiguous");
     invariant(entry.term >= this.lastTerm, "log terms never fall");
     this.#entries.push(entry);
+    this.#memoryBytes += entryBytes(entry);
   }
 
   /** Removes all entries from a position on. */
   truncateFrom(index: number): void {
-    invariant(index > this.#baseIndex, "what a snapshot covers is not truncated");
-    this.#entries.length = Math.min(this.#entries.length, index - this.#baseIndex - 1);
+    invariant(index > this.#evictedIndex, "what is compacted or evicted is not truncated");
+    this.#memoryBytes -= rangeBytes(this.#entries.splice(index - this.#evictedIndex - 1));
   }
 
   /** Entries from a position on: at least one if there is one, then as many as fit. */
@@ -69,14 +97,59 @@ export class Log {
 
   /** Entries of a range of positions in memory, both ends included. */
   range(from: number, to: number): RaftEntry[] {
-    return this.#entries.slice(from - this.#baseIndex - 1, to - this.#baseIndex);
+    invariant(from > this.#evictedIndex, "only entries in memory are read");
+    return this.#entries.slice(from - this.#evictedIndex - 1, to - this.#evictedIndex);
+  }
+
+  /**
+   * Goes back from the position `to` for as many entries as fit into `bytesMax`, and returns the
+   * position before them: `after` at the lowest. The sizes of evicted entries are estimates.
+   */
+  reachBack(after: number, to: number, bytesMax: number): number {
+    const lowest = Math.max(after, this.#baseIndex);
+    let left = bytesMax;
+    let index = to;
+    while (index > lowest) {
+      const entry = this.at(index);
+      const span = entry ? undefined : this.#spanAt(index);
+      const each = entry ? entryBytes(entry) : span && averageBytes(span);
+      invariant(each !== undefined, "a position of the log is in memory or evicted");
+      const count = span ? index - Math.max(lowest, span.firstIndex - 1) : 1;
+      if (count * each > left) return index - Math.floor(left / each);
+      left -= count * each;
+      index -= count;
+    }
+    return index;
+  }
+
+  /** Evicts the oldest entries, up to `indexMax` at most, until `bytesMax` bytes are left in memory. */
+  evict(indexMax: number, bytesMax: number): void {
+    let count = 0;
+    for (const entry of this.#entries) {
+      if (entry.index > indexMax || this.#memoryBytes <= bytesMax) break;
+      const { index, term } = entry;
+      const bytes = entryBytes(entry);
+      const span = this.#spans.at(-1);
+      if (span?.term === term && span.bytes < spanBytes) {
+        span.lastIndex = index;
+        span.bytes += bytes;
+      } else this.#spans.push({ firstIndex: index, lastIndex: index, term, bytes });
+      this.#memoryBytes -= bytes;
+      count++;
+    }
+    this.#entries.splice(0, count);
+    this.#evictedIndex += count;
   }
 
   /** Removes entries up to a position. */
   compactTo(index: number): void {
     const term = this.termAt(index);
     if (index <= this.#baseIndex || term === undefined) return;
-    this.#entries.splice(0, index - this.#baseIndex);
+    this.#spans = this.#spans.filter(({ lastIndex }) => lastIndex > index);
+    if (index > this.#evictedIndex) {
+      this.#memoryBytes -= rangeBytes(this.#entries.splice(0, index - this.#evictedIndex));
+      this.#evictedIndex = index;
+    }
     this.#baseIndex = index;
     this.#baseTerm = term;
   }
@@ -84,6 +157,9 @@ export class Log {
   /** Restarts the log after a snapshot. */
   reset(index: number, term: number): void {
     this.#entries = [];
+    this.#spans = [];
+    this.#memoryBytes = 0;
+    this.#evictedIndex = index;
     this.#baseIndex = index;
     this.#baseTerm = term;
   }
@@ -97,6 +173,21 @@ export class Log {
     while (at > this.#baseIndex && (this.termAt(at) ?? 0) > term) at--;
     return at;
   }
+
+  /** The span of an evicted position, found by binary search. */
+  #spanAt(index: number): Span | undefined {
+    let [low, high] = [0, this.#spans.length - 1];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if ((this.#spans[middle]?.lastIndex ?? 0) < index) low = middle + 1;
+      else high = middle;
+    }
+    return this.#spans[low];
+  }
+}
+
+function averageBytes({ firstIndex, lastIndex, bytes }: Span): number {
+  return bytes / (lastIndex - firstIndex + 1);
 }
 
 /**
@@ -188,16 +279,18 @@ export interface Acceptor {
 
 /** Bytes that snapshots may write per byte of the log. */
 export const writesPerLogByte = 4;
-/**
- * Bytes of log after which a snapshot is due however large the state is, since the log is in
- * memory.
- */
-export const logBytesMax: number = 256 * 1_024 * 1_024;
+
+/** The limits that decide when a snapshot is due. */
+type SnapshotLimits = Pick<
+  RaftLimits,
+  "snapshotEntries" | "snapshotLogBytes" | "snapshotLogBytesMax"
+>;
 
 /**
- * The decision when snapshots are due: at every multiple of `snapshotEntries`, or, if the last
- * snapshot was large compared with the log since, at every second, fourth, … multiple. So members
- * with the same log choose the same positions, or every second one of each other's.
+ * Decides when snapshots are due: at every multiple of `snapshotEntries`. If the last snapshot was
+ * large compared with the log since, only every second, fourth, … multiple is used. If entries are
+ * so large that the log would pass its limit in bytes, the multiples of a smaller power of two are
+ * used. So members with the same log choose the same positions, or every second of each other's.
  */
 export class SnapshotPolicy {
   #snapshotBytes = 0;
@@ -205,6 +298,11 @@ export class SnapshotPolicy {
   #entries = 0;
   /** True if the last requested snapshot was not taken. */
   #isOverdue = false;
+
+  /** The size of the state at the last snapshot, in bytes. */
+  get stateBytes(): number {
+    return this.#snapshotBytes;
+  }
 
   /** Counts entries that are being applied. */
   applying(entries: readonly RaftEntry[]): void {
@@ -235,14 +333,43 @@ export class SnapshotPolicy {
     return [this.#snapshotBytes, this.#logBytes, this.#entries, this.#isOverdue];
   }
 
-  /** The present distance of snapshots: `every` times a power of two. */
-  stride(every: number): number {
-    if (this.#entries === 0 || this.#isOverdue) return every;
-    const bytesBetween = (this.#logBytes / this.#entries) * every;
+  /** Counts entries that are being applied, and returns the position among them at which a snapshot is due. */
+  due(entries: readonly RaftEntry[], limits: SnapshotLimits): number | undefined {
+    const last = entries.at(-1)?.index;
+    if (last === undefined) return undefined;
+    this.applying(entries);
+    let at = last - (last % this.stride(limits));
+    if (at <= last - entries.length) {
+      // The stride rests on the average size, which lags when large entries follow many small entries.
+      if (this.#logBytes <= this.#logBytesMax(limits)) return undefined;
+      at = last;
+    }
+    this.requested(entries.filter(({ index }) => index > at));
+    return at;
+  }
+
+  /** The present distance of snapshots, in entries. */
+  stride(limits: SnapshotLimits): number {
+    const every = limits.snapshotEntries;
+    if (this.#entries === 0) return every;
+    const bytesMax = this.#logBytesMax(limits);
+    const average = this.#logBytes / this.#entries;
+    const bytesBetween = average * every;
+    // A few large entries right after a snapshot say little about the average, so they shorten nothing.
+    if (bytesBetween > bytesMax && this.#logBytes >= bytesMax / 4) {
+      return 2 ** Math.max(0, Math.floor(Math.log2(bytesMax / average)));
+    }
+    if (this.#isOverdue) return every;
     const wanted = this.#snapshotBytes / writesPerLogByte;
     let stride = 1;
-    while (stride * bytesBetween < wanted && 2 * stride * bytesBetween <= logBytesMax) stride *= 2;
+    while (stride * bytesBetween < wanted && 2 * stride * bytesBetween <= bytesMax) stride *= 2;
     return stride * every;
+  }
+
+  /** The most log between two snapshots, in bytes. It grows with the state, so that snapshots stay affordable. */
+  #logBytesMax({ snapshotLogBytes, snapshotLogBytesMax }: SnapshotLimits): number {
+    const forState = (2 * this.#snapshotBytes) / writesPerLogByte;
+    return Math.max(snapshotLogBytes, Math.min(forState, snapshotLogBytesMax));
   }
 }
 

@@ -12,6 +12,7 @@ import {
   sayHello,
 } from "./bootstrap.ts";
 import { refusalOf } from "./codec.ts";
+import { dueSnapshot, evictEntries, onSnapshotSaved } from "./compaction.ts";
 import type { Effects, Input, RaftInit, RaftStatus } from "./effects.ts";
 import {
   campaign,
@@ -23,7 +24,14 @@ import {
   onVoteRequest,
 } from "./election.ts";
 import { fingerprint } from "./fingerprint.ts";
-import { onAppend, onCheckpoint, onFetch, onHeartbeat, onSnapshot } from "./follower.ts";
+import {
+  onAppend,
+  onApplyBacklog,
+  onCheckpoint,
+  onFetch,
+  onHeartbeat,
+  onSnapshot,
+} from "./follower.ts";
 import {
   advanceCommit,
   beginRound,
@@ -37,11 +45,11 @@ import {
   onRead,
   onTransfer,
 } from "./leader.ts";
-import { entryBytes, type RaftEntry, type SnapshotMeta } from "./log.ts";
+import type { RaftEntry } from "./log.ts";
 import { isSuccessor, type MemberId, type MemberKind, noInstance } from "./membership.ts";
 import type { BootstrapReply, BootstrapRequest, Message } from "./messages.ts";
 import { ObserverRole } from "./observer.ts";
-import { ObserverFeed, replicate } from "./replication.ts";
+import { ObserverFeed, onLogRead, replicate } from "./replication.ts";
 import { Core, joinInstance, type Leader } from "./state.ts";
 
 export type * from "./effects.ts";
@@ -99,11 +107,13 @@ export class RaftNode {
     const halted = core.halted !== undefined;
     if (!halted) core.feed.send(core);
     const persist = halted ? undefined : core.durability.next(() => core.hardState(), core.now);
-    const { sends, outcomes, reads, events, restore } = core;
+    const { sends, logReads, outcomes, reads, events, restore } = core;
     const before = core.applyingIndex;
     const apply = core.log.range(before + 1, core.commit);
     core.applyingIndex = core.commit;
+    evictEntries(core);
     core.sends = [];
+    core.logReads = [];
     core.outcomes = [];
     core.reads = [];
     core.events = [];
@@ -111,6 +121,7 @@ export class RaftNode {
     checkStep(core, this.#before);
     return {
       persist,
+      logReads,
       sends,
       restore,
       apply,
@@ -177,10 +188,10 @@ export class RaftNode {
     return this.#core.leaving.has(member);
   }
 
-  /** Log entries from a position on, as far as they are not covered by a snapshot. */
+  /** Log entries from a position on, as far as they are in memory. */
   entries(from: number, countMax: number): readonly RaftEntry[] {
-    const { baseIndex, lastIndex } = this.#core.log;
-    const first = Math.max(from, baseIndex + 1);
+    const { evictedIndex, lastIndex } = this.#core.log;
+    const first = Math.max(from, evictedIndex + 1);
     return this.#core.log.range(first, Math.min(lastIndex, first + countMax - 1));
   }
 
@@ -210,6 +221,10 @@ export class RaftNode {
         return onRead(core, input.id, input.follower);
       case "persisted":
         return this.#persisted(input.sequence);
+      case "log-read":
+        return onLogRead(core, input.read, input.entries);
+      case "apply-backlog":
+        return onApplyBacklog(core, input.isFull);
       case "storage-failed":
         return core.halt("storage failed");
       case "bond":
@@ -413,6 +428,7 @@ function obstacleOf(core: Core): string | undefined {
   if (core.isCopy) {
     return "its data was copied or restored, or its key was used twice: waiting for a leader or for all voters";
   }
+  if (core.leader !== undefined) return undefined; // the group exists, even if its snapshot is still on the way
   if (joins !== undefined && !core.isFounded) return `waiting for a leader of instance ${joins}`;
   if (core.joinsOnly && !core.isFounded) {
     return "its former data was set aside: waiting for a member that has the data";
@@ -471,65 +487,6 @@ function positionOf(core: Core, member: MemberId): number | undefined {
   return progress?.answered === true ? progress.match : undefined;
 }
 
-/*
- * The policy for snapshots and for truncating the log. Snapshots are taken at the same positions on
- * every member, so that a member that lags can fetch one from several others (R13); the distance
- * grows with the size of the state. Once a snapshot is durable, the log before it is removed,
- * except for a number of trailing entries, which save members that lag slightly from a snapshot,
- * and for entries that members with a snapshot in transfer will need next.
- */
-
-/** The snapshot to take while entries are being applied, if one is due. */
-function dueSnapshot(core: Core, entries: readonly RaftEntry[]): SnapshotMeta | undefined {
-  const { snapshotPolicy: pace, applyingIndex: handed, limits } = core;
-  pace.applying(entries);
-  const at = handed - (handed % pace.stride(limits.snapshotEntries));
-  if (at <= handed - entries.length) return undefined;
-  pace.requested(entries.filter(({ index }) => index > at));
-  return snapshotMeta(core, at);
-}
-
-/** Handles a durable local snapshot. */
-function onSnapshotSaved(core: Core, meta: SnapshotMeta, bytes: number): void {
-  core.snapshotPolicy.saved(bytes);
-  if (meta.index <= (core.snapshot?.index ?? 0) || meta.index > core.commit) return;
-  core.snapshot = meta;
-  const durable = Math.min(meta.index, core.applyingIndex, core.durability.durableIndex);
-  const to = Math.min(durable - core.limits.snapshotTrailing, neededAfter(core));
-  if (to <= core.log.baseIndex) return;
-  core.log.compactTo(to);
-  core.membership.compactTo(to);
-  core.durability.compacted(to);
-}
-
-/**
- * The lowest end of the snapshots that members are receiving: later entries must be kept for them.
- */
-function neededAfter(core: Core): number {
-  const { role, log, limits } = core;
-  let after = Math.min(...core.feed.snapshotsUnderWay(core.now));
-  const progress = role.state === "leader" ? role.progress.values() : [];
-  for (const { snapshot, lastContactMs: contactMs } of progress) {
-    const isThere = core.now - contactMs < limits.snapshotTimeoutMs;
-    if (snapshot && isThere) after = Math.min(after, snapshot.index);
-  }
-  if (after === Number.POSITIVE_INFINITY) return after;
-  let bytes = 0;
-  for (let index = log.lastIndex; index > after; index--) {
-    const entry = log.at(index);
-    bytes += entry ? entryBytes(entry) : 0;
-    if (bytes > limits.snapshotHeldBytesMax) return index;
-  }
-  return after;
-}
-
-function snapshotMeta(core: Core, index: number): SnapshotMeta | undefined {
-  const term = core.log.termAt(index);
-  if (term === undefined) return undefined;
-  const step = core.membership.at(index);
-  return { index, term, configuration: step.configuration, configurationIndex: step.index };
-}
-
 /** The values of a member after its last step that may never decrease. */
 interface Watermark {
   instance: string;
@@ -549,6 +506,7 @@ function checkStep(core: Core, before: Watermark): void {
   invariant(core.commit <= log.lastIndex, "what is committed is in the log");
   invariant(core.applyingIndex <= core.commit, "only what is committed is applied");
   invariant(log.baseIndex <= core.commit, "only what is committed is covered by a snapshot");
+  invariant(log.evictedIndex <= core.applyingIndex, "only what is applied leaves the memory");
   invariant(core.durability.durableIndex <= log.lastIndex, "what is durable is in the log");
   invariant(log.lastTerm <= core.term, "no entry is later than the term");
   if (role.state === "leader") {
@@ -565,9 +523,9 @@ function checkStep(core: Core, before: Watermark): void {
 /** Checks the invariants that need a walk through the log: for tests and simulation. */
 function checkWhole(core: Core): void {
   const { log, membership, role } = core;
-  let term = log.termAt(log.baseIndex) ?? 0;
-  let latest = membership.at(log.baseIndex).index;
-  for (let index = log.baseIndex + 1; index <= log.lastIndex; index++) {
+  let term = log.termAt(log.evictedIndex) ?? 0;
+  let latest = membership.at(log.evictedIndex).index;
+  for (let index = log.evictedIndex + 1; index <= log.lastIndex; index++) {
     const entry = log.at(index);
     invariant(entry?.index === index && entry.term >= term, "a log is contiguous, its terms rise");
     term = entry.term;

@@ -91,6 +91,11 @@ export class ObserverRole {
     this.#movedMs = core.now;
   }
 
+  /** Confirms the entries that it left unconfirmed while its backlog was full. */
+  resume(core: Core): void {
+    this.#say(core, "further");
+  }
+
   /** Installs a staged snapshot if it is ahead. */
   restored(core: Core, { meta, instance }: InstallSnapshot): void {
     if (instance !== core.instance) return;
@@ -106,7 +111,8 @@ export class ObserverRole {
     this.#deadlineMs = now + limits.electionMinMs;
     if (now - core.leaderContactMs > sourceTimeoutMs(core)) core.setLeader(undefined);
     const most = this.#review(core);
-    if (core.commit >= most) this.#movedMs = now;
+    // While it applies a backlog, the source is not to blame, and another source holds no log for it.
+    if (core.commit >= most || core.isBacklogFull) this.#movedMs = now;
     const isStuck = now - this.#movedMs > limits.snapshotTimeoutMs;
     const source = this.#source;
     if (
@@ -241,7 +247,7 @@ export class ObserverRole {
       core.commitTo(log.lastIndex);
       this.#movedMs = core.now;
     }
-    if (answered) this.#say(core, "further");
+    if (answered && !core.isBacklogFull) this.#say(core, "further");
   }
 }
 

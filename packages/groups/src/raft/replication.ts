@@ -1,4 +1,5 @@
 import { invariant } from "@mosaik/primitives";
+import type { LogRead } from "./effects.ts";
 import { observerMessageBytes, observerSendMs, observerWindowBytes } from "./limits.ts";
 import { entryBytes, noData, type RaftEntry, type SnapshotMeta } from "./log.ts";
 import { isMajority, type MemberId, reachedBy } from "./membership.ts";
@@ -49,6 +50,11 @@ export class Progress {
   /** Start of the time in which `match` has not moved although it is behind the commit index. */
   laggingSinceMs: number;
   matchSeen = 0;
+  /** True once it needed a snapshot or evicted entries. The log is then held for it while it answers. */
+  isCatchingUp = false;
+  /** Evicted entries that were read from disk for it and are not sent yet. */
+  loaded: readonly RaftEntry[] = [];
+  isLoading = false;
   #ends: number[] = [];
   #sizes: number[] = [];
   #bytes = 0;
@@ -87,6 +93,7 @@ export class Progress {
 
   /** Records that the log matches up to `index`, and is durable there. */
   matched(index: number): void {
+    if (this.snapshot !== undefined) this.sentCommit = 0; // a member forgets it when it installs a snapshot
     this.snapshot = undefined;
     if (index > this.match) this.nextCheckpoint = undefined;
     this.match = Math.max(this.match, index);
@@ -121,6 +128,7 @@ export class Progress {
     this.state = "snapshot";
     this.snapshotDeadlineMs = deadlineMs;
     this.snapshot = snapshot;
+    this.isCatchingUp ||= snapshot !== undefined;
   }
 
   /** The whole state except times. */
@@ -134,6 +142,7 @@ export class Progress {
     this.#ends = [];
     this.#sizes = [];
     this.#bytes = 0;
+    this.loaded = [];
     this.probing = false;
   }
 }
@@ -173,9 +182,58 @@ function replicateTo(core: Core, leader: Leader, to: MemberId, progress: Progres
     if (!isNew && !tells && progress.state !== "probe") return;
     if (isNew && offerCheckpoint(core, leader, to, progress)) return;
     const most = Math.min(limits.appendEntriesMax, end - prevIndex);
-    const entries = log.slice(progress.next, most, limits.appendBytesMax);
+    const entries = nextEntries(core, to, progress, most, limits.appendBytesMax);
+    if (entries === undefined) return;
     const sent = isWitness ? entries.map(withoutData) : entries;
     sendAppend(core, to, progress, prevTerm, sent, isNew || progress.state === "probe");
+  }
+}
+
+/**
+ * The next entries for a member. If they are evicted and not loaded yet, it requests them from the
+ * disk and returns `undefined`. Each member has one read at a time, of two messages.
+ */
+function nextEntries(
+  core: Core,
+  member: MemberId,
+  progress: Progress,
+  entriesMax: number,
+  bytesMax: number,
+): readonly RaftEntry[] | undefined {
+  const { log } = core;
+  const { next, loaded } = progress;
+  if (next > log.evictedIndex) return log.slice(next, entriesMax, bytesMax);
+  progress.isCatchingUp = true;
+  if (loaded[0]?.index === next) {
+    let bytes = 0;
+    const beyond = loaded.findIndex((entry, at) => {
+      bytes += entryBytes(entry);
+      return at > 0 && (at >= entriesMax || bytes > bytesMax);
+    });
+    const count = beyond < 0 ? loaded.length : beyond;
+    progress.loaded = loaded.slice(count);
+    return loaded.slice(0, count);
+  }
+  if (!progress.isLoading) {
+    progress.isLoading = true;
+    core.logReads.push({ member, from: next, to: log.evictedIndex, bytesMax: 2 * bytesMax });
+  }
+  return undefined;
+}
+
+/** Handles entries that were read from disk. They are sent with the next effects. */
+export function onLogRead(core: Core, read: LogRead, entries: readonly RaftEntry[]): void {
+  const { role, log, feed } = core;
+  const isCompacted = read.from <= log.baseIndex;
+  // Entries with the same position and term are equal, so this proves that they are those of our log.
+  const isOurs = (entry: RaftEntry, at: number): boolean =>
+    entry.index === read.from + at && entry.term === log.termAt(entry.index);
+  invariant(isCompacted || (entries.length > 0 && entries.every(isOurs)), "the disk has the log");
+  const ofMember = role.state === "leader" ? role.progress.get(read.member) : undefined;
+  for (const progress of [ofMember, feed.wake(read.member)]) {
+    if (!progress?.isLoading) continue;
+    progress.isLoading = false;
+    progress.loaded = !isCompacted && progress.next === read.from ? entries : [];
   }
 }
 
@@ -236,6 +294,7 @@ function offerCheckpoint(core: Core, leader: Leader, to: MemberId, progress: Pro
   if (limits.peerFetchEntries === 0 || behind < limits.peerFetchEntries) return false;
   if (progress.state !== "replicate" || progress.inflight > 0) return false;
   if (progress.checkpointIndex > progress.match) return false;
+  if (progress.match < core.log.evictedIndex) return false; // digests are made of entries in memory
   progress.nextCheckpoint ??= { end: checkpointEnd(core, progress.match), ranges: [] };
   const { end, ranges } = progress.nextCheckpoint;
   const providers = [...leader.progress]
@@ -290,7 +349,7 @@ function rangeEnd({ limits, log }: Core, position: number): number {
   const { fetchEntriesMax, fetchBytesMax } = limits;
   const blockStart = position - ((position - 1) % fetchEntriesMax);
   const blockEnd = blockStart + fetchEntriesMax - 1;
-  for (let from = Math.max(blockStart, log.baseIndex + 1); ; ) {
+  for (let from = Math.max(blockStart, log.evictedIndex + 1); ; ) {
     const end = log.endOf(from, blockEnd - from + 1, fetchBytesMax);
     if (end >= position) return end;
     from = end + 1;
@@ -403,7 +462,13 @@ export class ObserverFeed {
     else if (want === "begin") this.#followers.set(from, startAfter(index, core.now));
     else if (progress === undefined) return;
     else if (index < progress.next) progress.matched(index);
-    else this.#followers.set(from, startAfter(index, core.now)); // it has received more from another member
+    else {
+      // It has installed a snapshot, or has received more from another member.
+      const later = startAfter(index, core.now);
+      later.isCatchingUp = progress.isCatchingUp;
+      this.#followers.set(from, later);
+      core.send(from, statusMessage(core)); // it needs the commit index, even if no entries follow
+    }
     this.#isAsked = want !== "end" || this.#isAsked;
   }
 
@@ -417,15 +482,22 @@ export class ObserverFeed {
   retry(observer: MemberId): void {
     const progress = this.#followers.get(observer);
     if (progress?.state !== "snapshot") return;
+    const offered = progress.snapshot;
     progress.matched(progress.match);
+    progress.snapshot = offered; // the same snapshot is offered again, so that its download continues
     this.#isAsked = true;
   }
 
-  /** The last positions of snapshots that are being sent to observers. */
-  *snapshotsUnderWay(nowMs: number): Iterable<number> {
-    for (const { snapshot, snapshotDeadlineMs } of this.#followers.values()) {
-      if (snapshot && nowMs < snapshotDeadlineMs) yield snapshot.index;
-    }
+  /** The progress of the observers that follow this member. */
+  get progress(): Iterable<Progress> {
+    return this.#followers.values();
+  }
+
+  /** Returns the progress of an observer, and makes the next `send` look for entries to send. */
+  wake(observer: MemberId): Progress | undefined {
+    const progress = this.#followers.get(observer);
+    this.#isAsked ||= progress !== undefined;
+    return progress;
   }
 
   /** Sends due messages. */
@@ -476,10 +548,11 @@ function sendEntries(
   const { limits, log, commit } = core;
   const { inflightMessagesMax: messagesMax } = limits;
   while (progress.next <= commit && progress.hasRoom(messagesMax, observerWindowBytes)) {
-    if (log.termAt(progress.next - 1) === undefined) return offerSnapshot(core, to, progress);
+    if (log.termAt(progress.next - 1) === undefined) return sendSnapshot(core, to, progress);
     const answered = !progress.hasRoom(messagesMax / 2 - 1, observerWindowBytes / 2);
     const name = `${progress.next} ${answered}`;
-    const message = made.get(name) ?? entriesMessage(core, progress.next, answered);
+    const message = made.get(name) ?? entriesMessage(core, to, progress, answered);
+    if (message === undefined) return;
     made.set(name, message);
     core.send(to, message);
     const bytes = message.entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
@@ -487,17 +560,17 @@ function sendEntries(
   }
 }
 
-function offerSnapshot(core: Core, to: MemberId, progress: Progress): void {
-  const { snapshot: meta, instance, term, now, limits } = core;
-  if (meta === undefined) return;
-  progress.awaitSnapshot(now + limits.snapshotTimeoutMs, meta);
-  core.send(to, { kind: "snapshot", instance, term, meta });
-}
-
-function entriesMessage(core: Core, from: number, answered: boolean): Committed {
+function entriesMessage(
+  core: Core,
+  to: MemberId,
+  progress: Progress,
+  answered: boolean,
+): Committed | undefined {
   const { log, limits, commit } = core;
+  const from = progress.next;
   const most = Math.min(limits.appendEntriesMax, commit - from + 1);
-  const entries = log.slice(from, most, observerMessageBytes);
+  const entries = nextEntries(core, to, progress, most, observerMessageBytes);
+  if (entries === undefined) return undefined;
   const prevTerm = log.termAt(from - 1) ?? 0;
   return { ...statusMessage(core), prevIndex: from - 1, prevTerm, entries, answered };
 }

@@ -3,6 +3,7 @@ import { AdaptiveTimeout } from "./adaptive-timeout.ts";
 import type { GroupBootstrap } from "./bootstrap.ts";
 import { DurabilityTracker } from "./durability.ts";
 import type {
+  LogRead,
   NamedFounders,
   Outgoing,
   ProposalOutcome,
@@ -76,6 +77,12 @@ export class Core {
   readonly leaving = new Map<MemberId, "removed" | "retired">();
   /** True if the storage forgets everything when the process stops. */
   readonly isVolatile: boolean;
+  /** True if evicted entries can be read back from the storage. */
+  readonly canReadLog: boolean;
+  /** True while too many committed entries wait for the state machine. */
+  isBacklogFull = false;
+  /** The latest confirmation that is withheld from the leader until the backlog has room. */
+  withheld: { readonly to: MemberId; readonly index: number } | undefined;
   /** True while the stored state may be older than what this member has confirmed (R19). */
   isCopy: boolean;
   /** The term in which it voted as a copy, for a member that has the longest log of all. */
@@ -118,6 +125,7 @@ export class Core {
   /** The current snapshot, durable here. */
   snapshot: SnapshotMeta | undefined;
   sends: Outgoing[] = [];
+  logReads: LogRead[] = [];
   outcomes: ProposalOutcome[] = [];
   reads: ReadOutcome[] = [];
   events: RaftEvent[] = [];
@@ -140,6 +148,7 @@ export class Core {
     this.rangeDigests = new RangeDigests(this.hash);
     this.freshInstance = init.freshInstance;
     this.isVolatile = init.isVolatile ?? false;
+    this.canReadLog = init.canReadLog ?? false;
     const wasSuspect = init.stored?.hard.mayHaveLostData === true;
     this.isCopy = wasSuspect || (init.isCopy === true && init.stored !== undefined);
     this.namedFounders = init.named;
@@ -274,6 +283,7 @@ export class Core {
     this.term = term;
     this.vote = undefined;
     this.logFetch = undefined;
+    this.withheld = undefined;
     this.durability.dropHeld();
     this.durability.hardChanged();
   }
@@ -443,6 +453,7 @@ export function install(core: Core, meta: SnapshotMeta): void {
   core.rebase(meta);
   core.commit = meta.index;
   core.applyingIndex = meta.index;
+  core.sentCommit = 0; // it dates from before the download, and would hide how far behind this member is
   core.restore = meta;
   core.snapshot = meta;
   core.durability.installed(meta);

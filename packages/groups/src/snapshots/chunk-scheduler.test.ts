@@ -37,18 +37,20 @@ describe("the chunks of a snapshot", () => {
   });
 
   it("are requested from the leader if no other member has them, and later from the others again", () => {
-    const fetching = plan(6, leader, one);
+    const first = snapshotChunksPerMember;
+    const fetching = plan(first + 2, leader, one);
     fetching.requests(0);
     fetching.unavailable(one, 10);
     expect(fetching.requests(10)[0]).toEqual({ to: leader, chunk: 0 });
-    for (const chunk of [0, 1, 2, 3]) fetching.arrived(leader, chunk, bytesOf(chunk), 5_000);
+    for (let chunk = 0; chunk < first; chunk++)
+      fetching.arrived(leader, chunk, bytesOf(chunk), 5_000);
     expect(fetching.requests(5_000)).toEqual([
-      { to: one, chunk: 4 },
-      { to: leader, chunk: 5 },
+      { to: one, chunk: first },
+      { to: leader, chunk: first + 1 },
     ]);
-    fetching.arrived(one, 4, bytesOf(4), 5_001);
+    fetching.arrived(one, first, bytesOf(first), 5_001);
     fetching.removeProvider(leader, 5_001);
-    expect(fetching.requests(5_001)).toEqual([{ to: one, chunk: 5 }]);
+    expect(fetching.requests(5_001)).toEqual([{ to: one, chunk: first + 1 }]);
   });
 
   it("are requested from another member after a timeout, and accepted if they arrive later", () => {

@@ -30,6 +30,12 @@ test("an offer of a snapshot that the member has is answered again, since the fi
     install: (from, offered) => installed.push([from, offered]),
     storageFailed: () => {},
   });
-  receiver.offered(leader, { kind: "snapshot-offer", message, hashes: new Uint8Array(32) });
+  const sizes = { bytes: 100, chunks: 1, firstChunk: 0 };
+  receiver.offered(leader, {
+    kind: "snapshot-offer",
+    message,
+    ...sizes,
+    hashes: new Uint8Array(32),
+  });
   expect(installed).toEqual([[leader, message]]);
 });

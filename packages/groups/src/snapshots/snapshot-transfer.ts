@@ -1,5 +1,6 @@
 import {
   type Clock,
+  concatBytes,
   equalBytes,
   isMosaikError,
   type Logger,
@@ -7,14 +8,14 @@ import {
   type Timer,
 } from "@mosaik/primitives";
 import {
+  offerHashesMax,
   pinnedSnapshotIdleMs,
   pinnedSnapshotsMax,
-  snapshotChunkIntervalMs,
   snapshotChunksPerMember,
-  snapshotPauseFactor,
   snapshotProgressMs,
 } from "../config.ts";
 import { TimeSlicer } from "../member/apply-queue.ts";
+import type { SnapshotProgress } from "../member/catch-up.ts";
 import type { Frame, SnapshotName } from "../peers/frames.ts";
 import type { MemberId, MemberKind } from "../raft/membership.ts";
 import type { InstallSnapshot } from "../raft/messages.ts";
@@ -71,6 +72,16 @@ export class SnapshotTransfer {
   /** Handles the installation of the staged snapshot. */
   installed(): void {
     this.#receiver.installed();
+  }
+
+  /** The progress of the download of a snapshot, in bytes; `undefined` without a download. */
+  get download(): SnapshotProgress {
+    return this.#receiver.download;
+  }
+
+  /** Handles room in a send queue that was full. */
+  drained(): void {
+    this.#sender.serve();
   }
 
   /** Handles a new bond. */
@@ -142,6 +153,8 @@ export class SnapshotSender {
   readonly #cache: SnapshotCache;
   /** The latest offer to each member that is being prepared. */
   readonly #offers = new Map<MemberId, InstallSnapshot>();
+  /** The frames of offers that wait for room in the send queue, by their receiver. */
+  readonly #unsent = new Map<MemberId, Frame[]>();
   #requests: Request[] = [];
   #isServing = false;
   #isClosed = false;
@@ -151,7 +164,7 @@ export class SnapshotSender {
     this.#cache = new SnapshotCache(init);
   }
 
-  /** Offers a member the snapshot of a message, or the current one if that is gone. */
+  /** Offers a member the snapshot of a message, or a later snapshot if that one is gone. */
   offer(to: MemberId, message: InstallSnapshot): void {
     this.#offers.set(to, message);
     void this.#offer(to, message);
@@ -162,7 +175,20 @@ export class SnapshotSender {
     const waiting = this.#requests.filter(({ to }) => to === from).length;
     if (waiting >= requestsMax) return;
     this.#requests.push({ to: from, index, term, chunk });
-    if (!this.#isServing) void this.#serve();
+    this.serve();
+  }
+
+  /** Sends what has been requested, as far as the send queues have room. */
+  serve(): void {
+    for (const [to, frames] of this.#unsent) {
+      while (!this.#init.isFull(to)) {
+        const frame = frames.shift();
+        if (frame === undefined) break;
+        this.#init.send(to, frame);
+      }
+      if (frames.length === 0) this.#unsent.delete(to);
+    }
+    if (!this.#isServing && this.#requests.length > 0) void this.#serve();
   }
 
   /** Handles a receiver's progress report. */
@@ -176,6 +202,7 @@ export class SnapshotSender {
   /** Handles a lost bond. */
   drop(to: MemberId): void {
     this.#offers.delete(to);
+    this.#unsent.delete(to);
     this.#requests = this.#requests.filter((request) => request.to !== to);
   }
 
@@ -183,27 +210,41 @@ export class SnapshotSender {
   close(): void {
     this.#isClosed = true;
     this.#offers.clear();
+    this.#unsent.clear();
     this.#requests = [];
     this.#cache.close();
   }
 
   async #offer(to: MemberId, message: InstallSnapshot): Promise<void> {
+    this.#keepWaiting(to, message);
     try {
-      const held = (await this.#cache.find(message.meta)) ?? (await this.#cache.latest());
+      const held = await this.#cache.forOffer(message.meta);
       if (held === undefined) throw new Error("the snapshot is missing");
       const hashes = await held.hashes().catch((error: unknown) => {
         this.#cache.drop(held);
         throw error;
       });
       if (this.#offers.get(to) !== message) return;
-      const { meta } = held.source;
-      this.#init.send(to, { kind: "snapshot-offer", message: { ...message, meta }, hashes });
+      this.#unsent.set(to, offerFrames(message, held.source, hashes));
+      this.serve();
     } catch (error) {
       if (this.#offers.get(to) !== message) return;
       this.#init.log.warn("cannot offer a snapshot", { to, error });
       this.#failed(to);
     }
     this.#offers.delete(to);
+  }
+
+  /** Keeps both ends from timing out while an offer is prepared, which may take minutes for a large state. */
+  #keepWaiting(to: MemberId, message: InstallSnapshot): void {
+    const { clock, post, send } = this.#init;
+    clock.after(snapshotProgressMs, () => {
+      if (this.#offers.get(to) !== message) return;
+      const { index, term } = message.meta;
+      post({ kind: "snapshot-progress", to });
+      send(to, { kind: "snapshot-progress", index, term, ok: true }); // or an observer would change its source
+      this.#keepWaiting(to, message);
+    });
   }
 
   /** Has another snapshot offered after a pause, since the cause of the failure may persist. */
@@ -218,10 +259,10 @@ export class SnapshotSender {
     while (this.#requests.length > 0) {
       const at = this.#requests.findIndex(({ to }) => !this.#init.isFull(to));
       const [request] = at < 0 ? [] : this.#requests.splice(at, 1);
-      if (request) await this.#sendChunk(request);
-      await new Promise<void>((resolve) =>
-        this.#init.clock.after(snapshotChunkIntervalMs, resolve),
-      );
+      if (request === undefined) break; // continues when a send queue has drained
+      await this.#sendChunk(request);
+      // One chunk per turn of the event loop, even from memory: heartbeats and commands go in between.
+      await new Promise<void>((resolve) => this.#init.clock.soon(resolve));
     }
     this.#isServing = false;
   }
@@ -246,11 +287,26 @@ export class SnapshotSender {
   }
 }
 
+/** The frames of an offer of a snapshot: at least one. */
+function offerFrames(asked: InstallSnapshot, source: SnapshotSource, all: Uint8Array): Frame[] {
+  const { meta, bytes, chunks } = source;
+  const message = { ...asked, meta };
+  return Array.from({ length: Math.max(1, Math.ceil(chunks / offerHashesMax)) }, (_, part) => {
+    const firstChunk = part * offerHashesMax;
+    const hashes = all.subarray(firstChunk * 32, (firstChunk + offerHashesMax) * 32);
+    return { kind: "snapshot-offer", message, bytes, chunks, firstChunk, hashes };
+  });
+}
+
 interface Transfer {
   /** The member that offered it last, and its message. */
   from: MemberId;
   message: InstallSnapshot;
   readonly hashes: Uint8Array;
+  /** The size of the snapshot, and the chunks and bytes that are staged. */
+  readonly bytes: number;
+  stagedChunks: number;
+  stagedBytes: number;
   readonly scheduler: ChunkScheduler;
   readonly stage: SnapshotStage;
   isWriting: boolean;
@@ -289,17 +345,30 @@ export interface SnapshotReceiverInit
 export class SnapshotReceiver {
   readonly #init: SnapshotReceiverInit;
   #transfer: Transfer | undefined;
+  /** The first frames of an offer that takes several. */
+  #incomplete: { readonly name: SnapshotName; chunks: number; parts: Uint8Array[] } | undefined;
   #timer: Timer | undefined;
 
   constructor(init: SnapshotReceiverInit) {
     this.#init = init;
   }
 
+  /** The progress of the download, in bytes; `undefined` without a download. */
+  get download(): SnapshotProgress {
+    const transfer = this.#transfer;
+    // Another leader may have sent the log instead.
+    if (transfer === undefined || !this.#init.isNeeded(transfer.message.meta)) return undefined;
+    return { phase: "download", done: transfer.stagedBytes, total: transfer.bytes };
+  }
+
   /** Handles a leader's offer of a snapshot. */
-  offered(from: MemberId, { message, hashes }: FrameOf<"snapshot-offer">): void {
+  offered(from: MemberId, frame: FrameOf<"snapshot-offer">): void {
+    const { message } = frame;
     const { isNeeded, mayOffer, install } = this.#init;
     if (!mayOffer(from, message.term)) return;
     if (!isNeeded(message.meta)) return install(from, message); // the reply was lost: repeat it
+    const hashes = this.#collect(frame);
+    if (hashes === undefined) return;
     const present = this.#transfer;
     if (
       present &&
@@ -310,7 +379,7 @@ export class SnapshotReceiver {
       present.message = message;
       present.isOffered = true;
       present.scheduler.leader = from;
-    } else this.#begin(from, message, hashes.slice());
+    } else this.#begin(from, message, hashes, frame.bytes);
     this.#reportProgress(true);
     this.#advance();
   }
@@ -319,7 +388,7 @@ export class SnapshotReceiver {
   chunk(from: MemberId, { chunk, bytes, ...name }: FrameOf<"snapshot-chunk">): void {
     const scheduler = this.#schedulerFor(name);
     if (scheduler === undefined) return;
-    const arrival = scheduler.arrived(from, chunk, bytes.slice(), this.#init.clock.monotonic());
+    const arrival = scheduler.arrived(from, chunk, bytes, this.#init.clock.monotonic());
     if (arrival === "wrong") {
       this.#init.log.warn("a member sent a chunk that does not match the offer", { from, chunk });
     }
@@ -357,7 +426,20 @@ export class SnapshotReceiver {
     void stage?.discard().catch(() => {}); // removed at the next start
   }
 
-  #begin(from: MemberId, message: InstallSnapshot, hashes: Uint8Array): void {
+  /** Adds a frame of an offer, and returns the hashes of all chunks after its last frame. */
+  #collect(frame: FrameOf<"snapshot-offer">): Uint8Array | undefined {
+    const { message, firstChunk, hashes } = frame;
+    if (firstChunk === 0) this.#incomplete = { name: message.meta, chunks: 0, parts: [] };
+    const offer = this.#incomplete;
+    if (offer?.chunks !== firstChunk || !isSame(offer.name, message.meta)) return undefined;
+    if (hashes.byteLength > 0) offer.parts.push(hashes);
+    offer.chunks += hashes.byteLength / 32;
+    if (offer.chunks < frame.chunks) return undefined;
+    this.#incomplete = undefined;
+    return concatBytes(...offer.parts);
+  }
+
+  #begin(from: MemberId, message: InstallSnapshot, hashes: Uint8Array, size: number): void {
     this.close();
     const { storage, keepsState, providers } = this.#init;
     try {
@@ -374,7 +456,8 @@ export class SnapshotReceiver {
       );
       for (const id of providers()) scheduler.addProvider(id);
       const start = { isWriting: false, isStaged: false, isOffered: true, reportedMs: 0 };
-      this.#transfer = { from, message, hashes, scheduler, stage, ...start };
+      const sizes = { bytes: keepsState ? size : 0, stagedChunks: 0, stagedBytes: 0 };
+      this.#transfer = { from, message, hashes, scheduler, stage, ...start, ...sizes };
     } catch (error) {
       this.#failed(error);
     }
@@ -414,7 +497,10 @@ export class SnapshotReceiver {
     const { scheduler, stage } = transfer;
     try {
       for (let bytes = scheduler.next; bytes; bytes = scheduler.next) {
-        await stage.write(bytes);
+        const at = transfer.stagedChunks * 32;
+        await stage.write(bytes, transfer.hashes.subarray(at, at + 32)); // the chunk has matched this hash
+        transfer.stagedChunks++;
+        transfer.stagedBytes += bytes.byteLength;
         if (this.#transfer !== transfer) return;
         scheduler.delivered();
         this.#reportProgress(false);
@@ -484,7 +570,7 @@ class PinnedSnapshot {
     this.#hashOf = hash;
   }
 
-  /** The SHA-256 of each chunk, concatenated; computed once, in time slices. */
+  /** The SHA-256 of each chunk, concatenated; those that the storage does not know are computed once. */
   hashes(): Promise<Uint8Array> {
     this.#hashes ??= this.#hash();
     return this.#hashes;
@@ -493,9 +579,9 @@ class PinnedSnapshot {
   async #hash(): Promise<Uint8Array> {
     const { source } = this;
     const hashes = new Uint8Array(source.chunks * 32);
-    const slices = new TimeSlicer(this.#clock, snapshotPauseFactor);
+    const slices = new TimeSlicer(this.#clock);
     for (let chunk = 0; chunk < source.chunks; chunk++) {
-      hashes.set(this.#hashOf(await source.read(chunk)), chunk * 32);
+      hashes.set(source.digestOf?.(chunk) ?? this.#hashOf(await source.read(chunk)), chunk * 32);
       this.usedMs = this.#clock.monotonic();
       await slices.pause();
     }
@@ -534,8 +620,15 @@ export class SnapshotCache {
     return this.use(name) ?? (await this.#open((meta) => keyOf(meta) === keyOf(name)));
   }
 
-  /** The current snapshot. */
-  latest(): Promise<PinnedSnapshot | undefined> {
+  /**
+   * The snapshot to offer when the log is held after `index`: the oldest pinned snapshot that this log
+   * continues, or else the current one. So a repeated offer names the same snapshot, and the download
+   * goes on even if newer snapshots exist.
+   */
+  async forOffer({ index }: SnapshotName): Promise<PinnedSnapshot | undefined> {
+    const pinned = [...this.#held.values()].map(({ source }) => source.meta);
+    const [oldest] = pinned.filter((meta) => meta.index >= index).sort((a, b) => a.index - b.index);
+    if (oldest !== undefined) return this.use(oldest);
     const { exportSnapshot } = this.#init;
     this.#opening ??= this.#open(() => true, exportSnapshot).finally(() => {
       this.#opening = undefined;

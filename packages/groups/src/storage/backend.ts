@@ -1,10 +1,4 @@
-import {
-  concatBytes,
-  decodeUtf8,
-  encodeUtf8,
-  isMosaikError,
-  MosaikError,
-} from "@mosaik/primitives";
+import { decodeUtf8, encodeUtf8, isMosaikError, MosaikError } from "@mosaik/primitives";
 import type { Directory, OpenFile } from "@mosaik/storage";
 import { writeBuffers } from "../write-buffers.ts";
 import { snapshotChunkBytesMax } from "./port.ts";
@@ -21,7 +15,7 @@ export interface StoredLogRecord {
 export interface ChunkStore {
   /** Ids of all snapshots with chunks. */
   snapshots(): Promise<readonly number[]>;
-  /** Writes a chunk, which is durable after `syncSnapshot`. */
+  /** Writes a chunk, which is durable after `syncSnapshot`. Its buffer is used again afterwards. */
   writeChunk(snapshot: number, chunk: number, bytes: Uint8Array): Promise<void>;
   syncSnapshot(snapshot: number): Promise<void>;
   /** The bytes of a chunk, or `undefined`. */
@@ -47,8 +41,8 @@ export interface LogBackend extends LogBackendTraits, ChunkStore {
   /** All records, in order. */
   records(): AsyncIterable<StoredLogRecord>;
   /**
-   * The numbers of the present segments, and the records of one of them, read again to verify them.
-   * Absent where the storage verifies its data by itself.
+   * The numbers of the present segments, and the records of one of them, read again to verify them
+   * or to serve their entries. Absent where the storage verifies its data by itself.
    */
   readonly segments?: readonly number[];
   recordsOf?(segment: number): Promise<readonly StoredLogRecord[]>;
@@ -225,10 +219,12 @@ export class FileLogBackend implements LogBackend {
   }
 
   async writeChunk(snapshot: number, chunk: number, bytes: Uint8Array): Promise<void> {
-    const length = new Uint8Array(4);
-    new DataView(length.buffer).setUint32(0, bytes.byteLength);
+    const buffer = writeBuffers.take(4 + bytes.byteLength);
+    new DataView(buffer.bytes.buffer).setUint32(0, bytes.byteLength);
+    buffer.bytes.set(bytes, 4);
     const file = await this.#file(snapshotName(snapshot));
-    await file.write(chunk * chunkFileBytes, concatBytes(length, bytes));
+    await file.write(chunk * chunkFileBytes, buffer.bytes.subarray(0, 4 + bytes.byteLength));
+    buffer.release();
   }
 
   async syncSnapshot(snapshot: number): Promise<void> {

@@ -1,6 +1,6 @@
 import type { GroupId, PeerId } from "@mosaik/primitives";
 import type { Directory } from "@mosaik/storage";
-import type { SnapshotMeta } from "../raft/log.ts";
+import type { RaftEntry, SnapshotMeta } from "../raft/log.ts";
 import type { Persist, StoredState } from "../raft/node.ts";
 
 /** A storage for the durable state of members: one log per group. */
@@ -90,10 +90,20 @@ export interface GroupLog {
   acceptCopy(): Promise<void>;
   /**
    * Writes a batch durably. Entries follow the last one without a gap. A batch with a snapshot
-   * installs the staged one of that index and term and removes all earlier entries. Entries covered
-   * by the current snapshot are removed when that is cheap; `compactTo` is a hint for it.
+   * installs the staged one of that index and term and removes all earlier entries. Entries up to
+   * `compactTo` that the current snapshot covers are removed when that is cheap.
    */
   append(batch: LogBatch): Promise<void>;
+  /**
+   * Reads acknowledged entries back: the entry at `from`, and those after it up to `to` that fit into
+   * `bytesMax`. It may return fewer entries. Entries after the last `compactTo` can be read even if a
+   * snapshot covers them, until the log is closed. For earlier entries the result may be empty.
+   *
+   * Without this method, the member keeps its whole log in memory.
+   */
+  readonly readEntries?:
+    | ((from: number, to: number, bytesMax: number) => Promise<readonly RaftEntry[]>)
+    | undefined;
   /**
    * Starts to stage a snapshot. It has no effect until it is installed, and is removed at the next
    * start. At most {@link snapshotStagesMax} at once. A finished one of the same index and term is
@@ -149,9 +159,9 @@ export interface SnapshotStage {
   readonly meta: SnapshotMeta;
   /**
    * Appends a chunk of at most {@link snapshotChunkBytesMax} bytes. Await each call, to limit
-   * memory.
+   * memory. `digest` is the SHA-256 of the chunk, if the caller has it.
    */
-  write(chunk: Uint8Array): Promise<void>;
+  write(chunk: Uint8Array, digest?: Uint8Array): Promise<void>;
   /** Makes it durable, ready to be installed. */
   finish(): Promise<void>;
   /**
@@ -175,6 +185,8 @@ export interface SnapshotSource {
    * @throws `STORAGE_FAILED` with the detail `corrupt` if it was changed; RangeError if there is no such chunk.
    */
   read(chunk: number): Promise<Uint8Array>;
+  /** The SHA-256 of a chunk, if it is known without reading the chunk. */
+  digestOf?(chunk: number): Uint8Array | undefined;
   /** Releases it. Idempotent. */
   close(): Promise<void>;
 }

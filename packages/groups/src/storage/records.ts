@@ -135,6 +135,14 @@ export function openRecord(record: Uint8Array, hash: Hash): OpenedRecord | undef
   };
 }
 
+/** The position of a record's first entry, without checking the record; `undefined` if it has no entries. */
+export function peekFirstIndex(record: Uint8Array): number | undefined {
+  if (record.byteLength < headAt + chainBytes) return undefined;
+  const view = new DataView(record.buffer, record.byteOffset, record.byteLength);
+  const entriesAt = headAt + view.getUint32(chainBytes + 8);
+  return entriesAt + 8 <= record.byteLength - chainBytes ? view.getFloat64(entriesAt) : undefined;
+}
+
 /*
  * The encoding of entries: the index of the first one, then for each
  *

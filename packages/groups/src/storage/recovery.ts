@@ -177,6 +177,9 @@ export class LogRecovery {
       this.#entries.length = Math.min(this.#entries.length, truncateFrom - this.#from);
     }
     for (const entry of entries) this.#entries.push(entry);
+    // Gigabytes of log may have been held on disk for another member. They must not fill the memory.
+    const covered = (change.snapshot?.meta.index ?? 0) + 1 - this.#from;
+    if (covered > 0) this.#from += this.#entries.splice(0, covered).length;
   }
 
   #corrupt(reason: string): void {
@@ -189,11 +192,15 @@ function corrupt(reason: string): RecoveredLog {
   return { kind: "corrupt", reason };
 }
 
+/** The positions of a segment without entries. */
+const noEntries = { firstIndex: Number.POSITIVE_INFINITY, lastIndex: 0 };
+
 /**
  * The content of a log without the entries themselves, kept up to date record by record.
  *
  * 1. Entries follow each other without a gap.
- * 2. A segment is needed until the current snapshot covers every entry that was ever in it.
+ * 2. A segment is needed until the current snapshot covers every entry that was ever in it, and none
+ *    of these entries is held.
  */
 export class LogManifest {
   readonly group: string;
@@ -202,7 +209,10 @@ export class LogManifest {
   hard: HardState | undefined;
   snapshot: SnapshotRecord | undefined;
   #terms: TermRuns;
-  #segments: { readonly start: number; lastIndex: number }[] = [];
+  /** The first record of each segment, and the lowest and highest position that was written to it. */
+  #segments: { readonly start: number; firstIndex: number; lastIndex: number }[] = [];
+  /** Entries after this position are kept although a snapshot covers them. It is not stored. */
+  #heldAfter = Number.POSITIVE_INFINITY;
 
   /** Starts at a segment header. The record that contains it must be applied next. */
   constructor(segmentHeader: SegmentHeader) {
@@ -220,7 +230,7 @@ export class LogManifest {
 
   /** The sequence of the first record that is still needed. */
   get neededFrom(): number {
-    const covered = this.snapshot?.meta.index ?? 0;
+    const covered = Math.min(this.snapshot?.meta.index ?? 0, this.#heldAfter);
     const needed = this.#segments.find(
       (segment, at) => at === this.#segments.length - 1 || segment.lastIndex > covered,
     );
@@ -230,6 +240,24 @@ export class LogManifest {
   /** The start of the current segment. */
   get segment(): number {
     return this.#segments.at(-1)?.start ?? 1;
+  }
+
+  /** Keeps the entries after a position, whatever snapshots are installed later. */
+  holdAfter(index: number): void {
+    this.#heldAfter = index;
+    this.#forget();
+  }
+
+  /** The segment that has the entry at a position, and the last position that is valid in this segment. */
+  placeOf(index: number): { readonly segment: number; readonly lastIndex: number } | undefined {
+    let { lastIndex } = this;
+    if (index > lastIndex) return undefined;
+    // After a truncation, a later segment has replaced the last entries of an earlier segment.
+    for (const { start, firstIndex } of this.#segments.toReversed()) {
+      if (firstIndex <= index) return { segment: start, lastIndex };
+      lastIndex = Math.min(lastIndex, firstIndex - 1);
+    }
+    return undefined;
   }
 
   /** True if the log contains the last entry that a snapshot covers, or starts after it. */
@@ -258,7 +286,7 @@ export class LogManifest {
   /** Applies the changes of a record. */
   apply(sequence: number, change: RecordChange): void {
     const { hard, snapshot, truncateFrom, entries } = change;
-    if (change.header) this.#segments.push({ start: sequence, lastIndex: 0 });
+    if (change.header) this.#segments.push({ start: sequence, ...noEntries });
     if (hard) this.hard = hard;
     if (snapshot) this.snapshot = snapshot;
     if (change.resets) this.#reset();
@@ -266,6 +294,7 @@ export class LogManifest {
     for (const entry of entries) this.#terms.push(entry.term);
     const segment = this.#segments.at(-1);
     if (segment && entries.length > 0) {
+      segment.firstIndex = Math.min(segment.firstIndex, this.lastIndex - entries.length + 1);
       segment.lastIndex = Math.max(segment.lastIndex, this.lastIndex);
     }
     if (snapshot) this.#forget();
@@ -286,7 +315,7 @@ export class LogManifest {
   #reset(): void {
     const { index = 0, term = 0 } = this.snapshot?.meta ?? {};
     this.#terms = new TermRuns(index, term);
-    for (const segment of this.#segments) segment.lastIndex = 0;
+    for (const segment of this.#segments) Object.assign(segment, noEntries);
   }
 
   #truncateFrom(index: number): void {
@@ -294,7 +323,8 @@ export class LogManifest {
   }
 
   #forget(): void {
-    const from = this.#segments.findIndex((segment) => segment.start === this.neededFrom);
+    const { neededFrom } = this;
+    const from = this.#segments.findIndex((segment) => segment.start === neededFrom);
     if (from > 0) this.#segments.splice(0, from);
     this.#terms.forgetBefore(Math.min(this.snapshot?.meta.index ?? 0, this.lastIndex));
   }

@@ -2,7 +2,9 @@ import { concatBytes, encodeUtf8, equalBytes, MosaikError } from "@mosaik/primit
 import type { SnapshotMeta } from "../raft/log.ts";
 import { noInstance } from "../raft/membership.ts";
 import type { StoredState } from "../raft/node.ts";
+import { writeBuffers } from "../write-buffers.ts";
 import { type ChunkStore, type LogBackend, storageFailure } from "./backend.ts";
+import { changedOnDisk, LogReader } from "./log-reader.ts";
 import {
   type GroupLog,
   type LogBatch,
@@ -75,15 +77,11 @@ export async function openWriteAheadLog(init: WriteAheadLogInit): Promise<GroupL
   }
 }
 
-function changed(sequence: number): MosaikError {
-  return new MosaikError("STORAGE_FAILED", `record ${sequence} has changed on the disk`, {
-    detail: "corrupt",
-  });
-}
-
 /** A write-ahead log: a {@link GroupLog} as a sequence of records. */
 class WriteAheadLog implements GroupLog {
+  readonly readEntries: GroupLog["readEntries"];
   readonly #init: WriteAheadLogInit;
+  readonly #reader: LogReader;
   readonly #backend: LogBackend;
   readonly #manifest: LogManifest;
   readonly #snapshots: SnapshotStore;
@@ -116,6 +114,11 @@ class WriteAheadLog implements GroupLog {
       this.#check();
       return this.#guard(act);
     });
+    const recordsOf = async (segment: number) => (await backend.recordsOf?.(segment)) ?? [];
+    this.#reader = new LogReader(this.#manifest, hash, recordsOf);
+    this.readEntries =
+      backend.recordsOf &&
+      ((...range) => this.#serial(() => this.#guard(() => this.#reader.read(...range))));
   }
 
   get incarnation(): string {
@@ -158,20 +161,25 @@ class WriteAheadLog implements GroupLog {
       await this.#backend.resume(this.#manifest.segment, this.#sequence);
       await this.#backend.dropBefore(this.#manifest.neededFrom);
     } else await this.#backend.begin(sealMark(this.#mark(), this.#init.hash));
+    this.#manifest.holdAfter(this.#manifest.snapshot?.meta.index ?? 0);
     await this.#snapshots.begin(this.#manifest.snapshot);
     const resets = found.kind === "log" && found.resets;
     await this.#write({ resets, entries: [] }, { begins: true });
   }
 
   append(batch: LogBatch): Promise<void> {
-    return this.#serial(() => {
-      const { hard, truncateFrom, entries, inBackground } = batch;
+    return this.#serial(async () => {
+      const { hard, truncateFrom, entries, compactTo, inBackground } = batch;
       this.#stored = undefined;
       const snapshot = batch.snapshot && this.#snapshots.finished(batch.snapshot);
       if (batch.snapshot && !snapshot)
         throw new RangeError("no finished snapshot of this position and term is staged");
       const change = { hard, snapshot, resets: snapshot && true, truncateFrom, entries };
-      return this.#write(change, { inBackground });
+      await this.#write(change, { inBackground });
+      const heldAfter = compactTo ?? snapshot?.meta.index;
+      if (heldAfter === undefined) return;
+      this.#manifest.holdAfter(heldAfter);
+      this.#tidy();
     });
   }
 
@@ -227,7 +235,7 @@ class WriteAheadLog implements GroupLog {
       for (const { sequence, bytes } of records ?? []) {
         const record = bytes && openRecord(bytes, hash);
         const follows = chain === undefined || (record && equalBytes(record.previous, chain));
-        if (!record || !follows) await this.#guard(() => Promise.reject(changed(sequence)));
+        if (!record || !follows) await this.#guard(() => Promise.reject(changedOnDisk(sequence)));
         chain = record?.chain;
       }
     }
@@ -270,6 +278,7 @@ class WriteAheadLog implements GroupLog {
     const how = { isSegmentStart: isStart, inBackground };
     await this.#guard(() => this.#backend.append(sequence, record, how));
     this.#manifest.apply(sequence, whole);
+    this.#reader.changed(this.#manifest.segment);
     this.#sequence = sequence;
     this.#chain = chainOf(record);
     this.#segmentBytes = record.byteLength + (isStart ? 0 : this.#segmentBytes);
@@ -286,6 +295,7 @@ class WriteAheadLog implements GroupLog {
    */
   #tidy(): void {
     const from = this.#manifest.neededFrom;
+    this.#reader.removedBefore(from);
     const act = async (): Promise<void> => {
       await this.#snapshots.tidy();
       await this.#backend.dropBefore(from);
@@ -366,7 +376,7 @@ function closed(): MosaikError {
 
 /** The operations of a stage on its backend. */
 export interface SnapshotCalls {
-  readonly write: (chunk: number, bytes: Uint8Array) => Promise<void>;
+  readonly write: (chunk: number, bytes: Uint8Array, digest?: Uint8Array) => Promise<void>;
   readonly finish: () => Promise<void>;
   readonly discard: () => Promise<void>;
   readonly detach: () => SnapshotSource;
@@ -399,14 +409,14 @@ export class StagedSnapshot implements SnapshotStage {
     return { meta: this.meta, id: this.id, chunks: this.#chunks, bytes: this.#bytes };
   }
 
-  async write(chunk: Uint8Array): Promise<void> {
+  async write(chunk: Uint8Array, digest?: Uint8Array): Promise<void> {
     if (this.#state !== "open") throw new RangeError(`the stage is ${this.#state}`);
     if (chunk.byteLength > snapshotChunkBytesMax) {
       throw new RangeError(`a chunk may have at most ${snapshotChunkBytesMax} bytes`);
     }
     const number = this.#chunks++;
     this.#bytes += chunk.byteLength;
-    return this.#next(() => this.#acts.write(number, chunk));
+    return this.#next(() => this.#acts.write(number, chunk, digest));
   }
 
   async finish(): Promise<void> {
@@ -434,9 +444,9 @@ export class StagedSnapshot implements SnapshotStage {
   }
 }
 
-/** The hash stored after a chunk: covers its bytes and its place. */
-function sealOf(snapshot: number, chunk: number, bytes: Uint8Array, hash: Hash): Uint8Array {
-  return hash(concatBytes(encodeUtf8(`${snapshot}/${chunk}/`), bytes));
+/** The hash stored after a chunk: covers its place and the digest of its bytes. */
+function sealOf(snapshot: number, chunk: number, digest: Uint8Array, hash: Hash): Uint8Array {
+  return hash(concatBytes(encodeUtf8(`${snapshot}/${chunk}/`), digest));
 }
 
 /**
@@ -449,6 +459,8 @@ export class SnapshotStore {
   readonly #stages = new Set<StagedSnapshot>();
   readonly #readers = new Map<number, number>();
   #current: SnapshotRecord | undefined;
+  /** The digests of the chunks that were written or read, by the id of their snapshot. */
+  readonly #digests = new Map<number, Uint8Array[]>();
   readonly #obsolete = new Set<number>();
   #nextId = 1;
 
@@ -483,8 +495,7 @@ export class SnapshotStore {
     }
     const id = this.#nextId++;
     const stage: StagedSnapshot = new StagedSnapshot(meta, id, {
-      write: (chunk, bytes) =>
-        this.#guard(() => this.#chunks.writeChunk(id, chunk, this.#sealed(id, chunk, bytes))),
+      write: (chunk, bytes, digest) => this.#guard(() => this.#write(id, chunk, bytes, digest)),
       finish: () => this.#guard(() => this.#chunks.syncSnapshot(id)),
       discard: () => this.#discard(stage),
       detach: () => {
@@ -521,7 +532,7 @@ export class SnapshotStore {
   async tidy(): Promise<void> {
     for (const id of this.#obsolete) {
       this.#obsolete.delete(id);
-      await this.#chunks.dropSnapshot(id);
+      await this.#remove(id);
     }
   }
 
@@ -545,6 +556,7 @@ export class SnapshotStore {
       chunks: record.chunks,
       bytes: record.bytes,
       read: (chunk) => this.#read(record, chunk),
+      digestOf: (chunk) => this.#digests.get(record.id)?.[chunk],
       close: async () => {
         if (isOpen) await this.#leave(record);
         isOpen = false;
@@ -554,25 +566,46 @@ export class SnapshotStore {
 
   async #discard(stage: StagedSnapshot): Promise<void> {
     if (!this.#stages.delete(stage)) return;
-    await this.#guard(() => this.#chunks.dropSnapshot(stage.id));
+    await this.#guard(() => this.#remove(stage.id));
   }
 
   async #leave({ id }: SnapshotRecord): Promise<void> {
     const readers = (this.#readers.get(id) ?? 1) - 1;
     if (readers > 0) return void this.#readers.set(id, readers);
     this.#readers.delete(id);
-    if (this.#current?.id !== id) await this.#guard(() => this.#chunks.dropSnapshot(id));
+    if (this.#current?.id !== id) await this.#guard(() => this.#remove(id));
   }
 
-  #sealed(id: number, chunk: number, bytes: Uint8Array): Uint8Array {
-    return this.#hash ? concatBytes(bytes, sealOf(id, chunk, bytes, this.#hash)) : bytes;
+  #remove(id: number): Promise<void> {
+    this.#digests.delete(id);
+    return this.#chunks.dropSnapshot(id);
+  }
+
+  #remember(id: number, chunk: number, digest: Uint8Array): void {
+    const digests = this.#digests.get(id) ?? [];
+    digests[chunk] = digest;
+    this.#digests.set(id, digests);
+  }
+
+  async #write(id: number, chunk: number, bytes: Uint8Array, known?: Uint8Array): Promise<void> {
+    if (!this.#hash) return this.#chunks.writeChunk(id, chunk, bytes);
+    const digest = known ?? this.#hash(bytes);
+    this.#remember(id, chunk, digest);
+    const buffer = writeBuffers.take(bytes.byteLength + 32);
+    buffer.bytes.set(bytes);
+    buffer.bytes.set(sealOf(id, chunk, digest, this.#hash), bytes.byteLength);
+    await this.#chunks.writeChunk(id, chunk, buffer.bytes.subarray(0, bytes.byteLength + 32));
+    buffer.release();
   }
 
   #unsealed(id: number, chunk: number, sealed: Uint8Array): Uint8Array | undefined {
     if (!this.#hash) return sealed;
     const bytes = sealed.subarray(0, -32);
-    const isGenuine = equalBytes(sealOf(id, chunk, bytes, this.#hash), sealed.subarray(-32));
-    return isGenuine ? bytes : undefined;
+    const digest = this.#hash(bytes);
+    if (!equalBytes(sealOf(id, chunk, digest, this.#hash), sealed.subarray(-32))) return undefined;
+    // A restart restores the snapshot, so its digests are known again before it is offered.
+    if (id === this.#current?.id) this.#remember(id, chunk, digest);
+    return bytes;
   }
 
   async #read({ id, chunks }: SnapshotRecord, chunk: number): Promise<Uint8Array> {

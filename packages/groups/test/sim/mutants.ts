@@ -92,6 +92,12 @@ function withPeerFetch(change: (drawn: Swarm) => Swarm): (drawn: Swarm) => Swarm
   };
 }
 
+/** A configuration in which members that lag are served from disk, and leaders change. */
+function withLogOnDisk(drawn: Swarm): Swarm {
+  const swarm = withFaults("isolate-leader", "partition", "kill", "busy-clients")(drawn);
+  return { ...swarm, limits: { snapshotEntries: 10_000, logMemoryBytes: 0 } };
+}
+
 /** A bug of the Raft core. */
 function coreBug(name: keyof typeof coreBugs, swarm: Mutant["swarm"]): Mutant {
   return { name, ...coreBugs[name], ...(swarm && { swarm }) };
@@ -451,6 +457,27 @@ export const mutants: readonly Mutant[] = [
         faultEveryMs: 3_000,
         chaosMs: 20_000,
       };
+    },
+  },
+  {
+    name: "replaced-entries-from-disk",
+    bug: "entries that a truncation has replaced are read from disk and sent",
+    patches: [
+      {
+        from: "      if (records[at + 1]?.firstIndex === index) at++;",
+        to: "      if (this.#entriesOf(segment, records[at]).at(-1).index < index) at++;",
+      },
+    ],
+    swarm: withLogOnDisk,
+  },
+  {
+    name: "held-log-removed",
+    bug: "a snapshot removes segments that are held for a member that lags",
+    patches: [{ from: "?? 0, this.#heldAfter);", to: "?? 0);" }],
+    swarm: (drawn) => {
+      const swarm = withLogOnDisk(drawn);
+      const limits = { ...swarm.limits, snapshotEntries: 20, snapshotTrailing: 0 };
+      return { ...swarm, limits, ballastBytes: 50_000 };
     },
   },
 ];

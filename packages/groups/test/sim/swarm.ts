@@ -151,5 +151,14 @@ export function drawSwarm(random: Random): Swarm {
   const later = laterFaultKinds.filter(
     (kind) => random.next() < (kind === "persistent" ? 0.5 : 0.2),
   );
-  return { ...swarm, faults: new Set([...swarm.faults, ...later]) };
+  // Limits in bytes that the small commands of a run reach: the log is evicted from memory and served
+  // from disk, snapshots are due by size, and the state machine pushes back.
+  const byteLimits: GroupTuning = {
+    logMemoryBytes: pick(random, [0, 500, 2_000]),
+    heldLogBytes: pick(random, [0, 1_000_000]),
+    applyBacklogBytes: pick(random, [200, 1_000_000]),
+    ...(durable && { snapshotLogBytes: pick(random, [4_000, 1_000_000]) }),
+  };
+  const limits = { ...swarm.limits, ...(random.next() < 0.4 && byteLimits) };
+  return { ...swarm, limits, faults: new Set([...swarm.faults, ...later]) };
 }

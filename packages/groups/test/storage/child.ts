@@ -41,4 +41,5 @@ for (let index = last + 1; ; index++) {
   if (index % 40 !== 0) continue;
   await stage(log, metaOf(index - 5), [new Uint8Array(5_000).fill(index)]);
   await log.saveSnapshot(metaOf(index - 5));
+  await log.append(batchOf({ hard: hardOf(index), compactTo: index - 5 }));
 }

@@ -78,6 +78,7 @@ describe("a disk that takes long to remove what a snapshot has made obsolete", (
     });
     await log.stageSnapshot(metaOf(40)).finish();
     await log.saveSnapshot(metaOf(40));
+    await log.append(batchOf({ compactTo: 40 }));
     await asked.promise;
     return { disk, log, finish: () => removed.resolve("done") };
   }
@@ -107,8 +108,9 @@ it("a snapshot that frees several segments during a verification does not look l
     await log.append(batchOf({ hard: hardOf(1), entries: entriesOf(index, 1) }));
   }
   await log.stageSnapshot(metaOf(38)).finish();
-  const verified = log.verify(); // reads the first segment before the snapshot is saved
   await log.saveSnapshot(metaOf(38));
+  const verified = log.verify(); // reads the first segment before the log is compacted
+  await log.append(batchOf({ compactTo: 38 }));
   await expect(verified).resolves.toBeUndefined();
   await log.close();
 });

@@ -1,4 +1,4 @@
-import type { GroupMembership } from "@mosaik/groups";
+import type { CatchUpProgress, GroupMembership } from "@mosaik/groups";
 import { keyspaceMachineName } from "@mosaik/keyspace";
 import { type Look, type ObservedNode, withNames } from "./network-state.ts";
 import { countOf, type FoundProblem, found, listOf } from "./problem.ts";
@@ -40,6 +40,24 @@ export function formatMargin({
   if (!canCommit) return "writes have stopped";
   if (mayLose <= 0) return "the next loss stops writes";
   return `survives ${mayLose} more ${mayLose === 1 ? "loss" : "losses"}`;
+}
+
+const catchUpPhases: Readonly<Record<CatchUpProgress["phase"], string>> = {
+  waiting: "waiting for data",
+  download: "downloading a snapshot",
+  restore: "restoring a snapshot",
+  log: "applying the log",
+};
+
+/** The finished share of the present phase of a member that is catching up, from 0 to 1. */
+export function catchUpShare({ done, total }: CatchUpProgress): number {
+  return total === 0 ? 0 : Math.min(1, done / total);
+}
+
+/** Formats the progress of a member that is catching up: `downloading a snapshot, 45%`. */
+export function formatCatchUp(progress: CatchUpProgress): string {
+  const text = catchUpPhases[progress.phase];
+  return progress.total === 0 ? text : `${text}, ${Math.floor(100 * catchUpShare(progress))}%`;
 }
 
 /** The result of comparing the state hashes of members. `differ`: the state of one is corrupt. */
@@ -321,14 +339,17 @@ function alarms(look: Look, groups: readonly ObservedGroup[]): FoundProblem[] {
 
 function behind(look: Look, group: ObservedGroup): FoundProblem[] {
   return Object.values(group.best.members).flatMap(({ peer, lag = 0, bonded }) => {
-    if (!bonded || lag <= lagMax) return [];
+    const catchUp = group.reports.get(peer)?.catchUp;
+    if (!bonded || (lag <= lagMax && catchUp === undefined)) return [];
     return [
       found({
         ...about("lag", group, "warning"),
         id: `lag ${group.id} ${peer}`,
-        title: `${look.nameOf(peer)} is behind in ${group.name}`,
-        evidence: `${lag} positions behind the leader`,
-        remedy: "check its disk and its connection, unless it is catching up",
+        title: `${look.nameOf(peer)} is ${catchUp ? "catching up" : "behind"} in ${group.name}`,
+        evidence: catchUp ? formatCatchUp(catchUp) : `${lag} positions behind the leader`,
+        remedy: catchUp
+          ? "wait before you stop another member; if it makes no progress, check its disk and its connection"
+          : "check its disk and its connection, unless it is catching up",
         graceMs: catchUpMs,
       }),
     ];

@@ -223,7 +223,7 @@ class IndexedDbBackend implements LogBackend {
 
   writeChunk(snapshot: number, chunk: number, bytes: Uint8Array): Promise<void> {
     return this.#change(["chunks"], (transaction) => [
-      transaction.objectStore("chunks").put(bytes, [snapshot, chunk]),
+      transaction.objectStore("chunks").put(bytes.slice(), [snapshot, chunk]), // as in `append`
     ]);
   }
 

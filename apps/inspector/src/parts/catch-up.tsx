@@ -1,0 +1,12 @@
+import type { CatchUpProgress } from "@mosaik/groups";
+import { catchUpShare, formatCatchUp } from "@mosaik/operations";
+
+/** A progress bar for a member that is catching up, with the phase in words. */
+export function CatchUpBar({ progress }: { readonly progress: CatchUpProgress }) {
+  return (
+    <span class="fill">
+      <progress value={catchUpShare(progress)} aria-label="Progress of catching up" />
+      {formatCatchUp(progress)}
+    </span>
+  );
+}

@@ -1,0 +1,125 @@
+import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
+import { describe, expect, it } from "vitest";
+import {
+  defineMachine,
+  type GroupStatus,
+  type GroupTuning,
+  lanTimings,
+  type Preference,
+} from "../src/index.ts";
+import { MemoryDisk, memoryStorage } from "../src/storage/memory/index.ts";
+import { type Cluster, inCluster, testKey } from "./cluster.ts";
+
+const kibibyte = 1_024;
+
+/** Pages of text by their number. A command overwrites a page. */
+const Pages = defineMachine("pages", {
+  create: () => {
+    const pages: string[] = [];
+    return {
+      apply: ([number, text]: [number, string]) => {
+        pages[number] = text;
+      },
+      query: (_: "all") => pages.map((text) => text.slice(0, 8)),
+      snapshot: () => pages.map((text) => encodeUtf8(text)),
+      restore: (chunk) => void pages.push(decodeUtf8(chunk)),
+    };
+  },
+});
+
+/** The limits in bytes, scaled down by about 500. Nothing is held beyond what the size of the state allows. */
+const tuning: GroupTuning = {
+  minVoters: 1,
+  snapshotLogBytes: 64 * kibibyte,
+  logMemoryBytes: 32 * kibibyte,
+  applyBacklogBytes: 64 * kibibyte,
+  heldLogBytes: 0,
+};
+
+async function join(cluster: Cluster, isDurable: boolean, preference: Preference = "normal") {
+  const disk = new MemoryDisk();
+  const node = await cluster.node();
+  const storage = memoryStorage(isDurable ? { disk } : {});
+  const options = { key: testKey(), machine: Pages, timings: lanTimings, founders: 1 };
+  const group = await node.groups.join({ ...options, storage, preference, tuning });
+  let written = 0;
+  return {
+    group,
+    /** Overwrites the next of a number of pages with 10 KiB. */
+    write: (pages: number) =>
+      group.execute([written % pages, `${written++}`.padEnd(10 * kibibyte)]),
+    logBytesOnDisk: (): number =>
+      disk
+        .files(group.id)
+        .filter(({ name }) => name.startsWith("log-"))
+        .reduce((sum, { bytes }) => sum + bytes, 0),
+  };
+}
+
+describe("a value that is overwritten again and again", () => {
+  it("does not fill the log, although it is far from `snapshotEntries` entries", () =>
+    inCluster(async (cluster) => {
+      const member = await join(cluster, true);
+      let mostBytes = 0;
+      for (let count = 0; count < 100; count++) {
+        await member.write(1);
+        await cluster.sleep(1);
+        mostBytes = Math.max(mostBytes, member.logBytesOnDisk());
+      }
+      expect(mostBytes).toBeLessThan(200 * kibibyte); // of 1,000 KiB that were written
+    }));
+});
+
+describe("a new member, while the writes take 40 % of the network", () => {
+  const pages = 200;
+  const network = { bytesPerSecond: 1_000 * kibibyte };
+
+  it.each([
+    { isDurable: true, preference: "normal" },
+    { isDurable: true, preference: "observer" },
+    { isDurable: false, preference: "normal" },
+  ] as const)(
+    "catches up with one snapshot, and is not online before (durable: $isDurable, $preference)",
+    ({ isDurable, preference }) =>
+      inCluster(async (cluster) => {
+        const first = await join(cluster, isDurable);
+        for (let count = 0; count < 2 * pages; count++) await first.write(pages);
+        let isOver = false;
+        const writing = (async () => {
+          while (!isOver) await Promise.all([first.write(pages), cluster.sleep(25)]);
+        })();
+
+        const { group } = await join(cluster, isDurable, preference);
+        const seen: GroupStatus[] = [];
+        let commitAfterDownload = 0;
+        group.status.subscribe((status) => {
+          seen.push(status);
+          if (status.catchUp?.phase === "download")
+            commitAfterDownload = first.group.status.value.commit;
+        });
+        await cluster.until(() => group.status.value.online, 20_000);
+        expect(seen.find(({ online }) => online)?.applied).toBeGreaterThanOrEqual(
+          commitAfterDownload,
+        );
+
+        const catchingUp = seen.filter(({ catchUp }) => catchUp !== undefined);
+        expect(catchingUp.filter(({ online, reason }) => online || reason)).toEqual([]);
+        const downloads = seen.flatMap(({ catchUp }) =>
+          catchUp?.phase === "download" ? catchUp : [],
+        );
+        const done = downloads.map((progress) => progress.done);
+        expect(done).toEqual(done.toSorted((a, b) => a - b));
+        expect(new Set(done).size).toBeGreaterThan(2);
+        expect(downloads[0]?.total).toBeGreaterThan(pages * 10 * kibibyte);
+        expect(catchingUp.at(-1)?.catchUp?.phase).toBe("log");
+
+        // The held log is released at the next snapshots.
+        await cluster.sleep(5_000);
+        isOver = true;
+        await writing;
+        await group.when.committed(first.group.status.value.commit);
+        expect((await group.query("all")).value).toEqual((await first.group.query("all")).value);
+        if (isDurable) expect(first.logBytesOnDisk()).toBeLessThan(1_200 * kibibyte);
+      }, network),
+  );
+});
