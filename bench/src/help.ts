@@ -1,7 +1,7 @@
 /** The output of `pnpm bench help`. */
 export const help = `Side-by-side benchmarks: ours, the ceilings and the peers, in one run.
 
-  pnpm bench streams|sharing|confirmed|limits|functions|actors|jobs|groups|data|replay|journal|diagnostics|discovery|browser|weight [--json] [--quick] [--case NAME]... [--side NAME]... [--profile FOLDER] [--page]
+  pnpm bench streams|sharing|confirmed|limits|functions|actors|jobs|groups|data|size|replay|journal|diagnostics|discovery|browser|weight [--json] [--quick] [--case NAME]... [--side NAME]... [--profile FOLDER] [--page]
   pnpm bench list
   pnpm bench help
 
@@ -58,6 +58,11 @@ data      A client process against three durable data nodes, each a process, on 
           etcd      peer: three members of etcd, called through the package etcd3
           bareEtcd  peer: the same members, called through a minimal and faster client. Both are left
                     out with a line on stderr where no etcd is on the PATH
+size      One durable server with much data, and a client: a large value that is overwritten, millions of
+          entries, a new server that catches up under load, 3 GB with a small heap, and mass expiry. Linux only.
+          ours    the public API of mosaik with default options
+          redis   peer: a Redis that syncs its log before each answer; left out with a line on stderr
+                  where no redis-server is on the PATH
 replay    Items from the history of a stream, beside live items, and beside a topic of Kafka where
           kafka-server-start.sh is on the PATH.
 journal   Entries that the file storage of groups makes durable a second, one or a hundred at a time,

@@ -20,6 +20,7 @@ import { writePage } from "./page.ts";
 import { benchCases as replayCases } from "./replay/bench.ts";
 import { runCases } from "./run-cases.ts";
 import { benchCases as sharingCases } from "./sharing/bench.ts";
+import { benchCases as sizeCases } from "./size/bench.ts";
 import { benchStreams } from "./streams/bench.ts";
 import { benchCases as streamCases } from "./streams/cases.ts";
 import * as streamsReport from "./streams/report.ts";
@@ -80,6 +81,7 @@ async function run(
       for (const { name } of jobCases) console.log(`jobs ${name}`);
       for (const { name } of groupCases) console.log(`groups ${name}`);
       for (const { name } of dataCases) console.log(`data ${name}`);
+      for (const { name } of sizeCases) console.log(`size ${name}`);
       for (const { name } of replayCases) console.log(`replay ${name}`);
       for (const { name } of journalCases) console.log(`journal ${name}`);
       for (const { name } of diagnosticsCases) console.log(`diagnostics ${name}`);
@@ -105,6 +107,8 @@ async function run(
       return exitCode(await benchGroups(options, print(groupsReport)));
     case "data":
       return exitCode(await runCases(dataCases, options, print(figuresReport("data"))));
+    case "size":
+      return exitCode(await runCases(sizeCases, options, print(figuresReport("size"))));
     case "replay":
       return exitCode(await runCases(replayCases, options, print(figuresReport("replay"))));
     case "journal":

@@ -28,9 +28,9 @@ export class Seats {
     this.#profile = profile;
   }
 
-  /** Starts a process that runs a module. */
-  start<Table extends CallTable<Table>>(program: URL, role: string): Child<Table> {
-    const child = new Child<Table>({ program, side: "ours", role, profile: this.#profile });
+  /** Starts a process that runs a module, with further flags of Node.js if any are given. */
+  start<Table extends CallTable<Table>>(program: URL, role: string, flags: readonly string[] = []): Child<Table> {
+    const child = new Child<Table>({ program, side: "ours", role, flags, profile: this.#profile });
     this.#started.push(child);
     return child;
   }

@@ -38,6 +38,8 @@ export interface ChildInit {
   readonly side: string;
   /** Its role on its side, for messages and the names of profiles. */
   readonly role: string;
+  /** Flags of Node.js beside those of this process. */
+  readonly flags?: readonly string[];
   /** Where it writes a CPU profile when it ends. */
   readonly profile?: string | undefined;
 }
@@ -50,11 +52,12 @@ export class Child<Table extends CallTable<Table>> {
   readonly #alive: NodeJS.Timeout;
   #lastId = 0;
 
-  constructor({ program, side, role, profile }: ChildInit) {
+  constructor({ program, side, role, flags = [], profile }: ChildInit) {
     this.#name = `${side} ${role}`;
     const profilePath = profile === undefined ? [] : [join(profile, `${side}-${role}.cpuprofile`)];
     this.#process = fork(fileURLToPath(program), [side, ...profilePath], {
       env: { ...process.env, NODE_COMPILE_CACHE: compileCache },
+      execArgv: [...process.execArgv, ...flags],
     });
     running.add(this.#process);
     this.#alive = setInterval(() => this.#tell({ kind: "alive" }), aliveIntervalMs);
@@ -63,15 +66,20 @@ export class Child<Table extends CallTable<Table>> {
     this.#process.on("exit", (code, signal) => this.#ended(`ended with ${signal ?? code}`));
   }
 
+  get pid(): number {
+    return this.#process.pid ?? 0;
+  }
+
   /** Asks the process to do something; waits for the answer. */
   call<Name extends keyof Table & string>(
     name: Name,
     ask: Table[Name]["ask"],
+    timeoutMs: number = callTimeoutMs,
   ): Promise<Table[Name]["answer"]> {
     const id = ++this.#lastId;
     return new Promise<unknown>((resolve, reject) => {
       const fail = (): void => this.#settle(id)?.reject(this.#error(`no answer to '${name}'`));
-      this.#pending.set(id, { resolve, reject, timer: setTimeout(fail, callTimeoutMs) });
+      this.#pending.set(id, { resolve, reject, timer: setTimeout(fail, timeoutMs) });
       this.#tell({ kind: "call", id, name, ask });
     }) as Promise<Table[Name]["answer"]>; // the worker answers by the same table
   }

@@ -1,0 +1,102 @@
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdir } from "node:fs/promises";
+import { type AddressInfo, createServer } from "node:net";
+import { join } from "node:path";
+import type { ProcessReaper } from "@mosaik/testing/processes";
+import { Redis } from "ioredis";
+import { waitUntil } from "./measure.ts";
+import type { Side } from "./side.ts";
+
+/** A running server, and a connection to it. */
+interface Server {
+  readonly process: ChildProcess;
+  readonly port: number;
+  readonly client: Redis;
+}
+
+/** Starts a Redis that syncs its log before each answer. It uses TCP, because a replica cannot use a Unix socket. */
+export async function startRedisSide(root: string, reaper: ProcessReaper): Promise<Side> {
+  const folder = join(root, "redis");
+  let server = await startServer(folder, reaper);
+  let replica: Server | undefined;
+  return {
+    folder,
+    get pid() {
+      return server.process.pid ?? 0;
+    },
+    get: async (key) => (await server.client.get(key)) ?? undefined,
+    set: async (key, value) => void (await server.client.set(key, value)),
+    async setMany(entries, ttlMs) {
+      if (ttlMs === undefined) return void (await server.client.mset(entries.flat()));
+      const commands = entries.map(([key, value]) => ["set", key, value, "PX", ttlMs]);
+      for (const [error] of (await server.client.pipeline(commands).exec()) ?? []) if (error) throw error;
+    },
+    async scan(limit) {
+      let count = 0;
+      for await (const keys of server.client.scanStream({ count: 1_000 })) {
+        if (keys.length > 0) count += (await server.client.mget(keys)).length;
+        if (count >= limit) return limit;
+      }
+      return count;
+    },
+    storedEntries: () => server.client.dbsize(),
+    async restart(how) {
+      await stopServer(server, how === "clean" ? "SIGTERM" : "SIGKILL");
+      server = await startServer(folder, reaper);
+    },
+    async addReplica() {
+      // By default Redis waits five seconds for further replicas before it begins, which would flatter us.
+      await server.client.config("SET", "repl-diskless-sync-delay", "0");
+      const flags = ["--replicaof", "127.0.0.1", String(server.port)];
+      replica = await startServer(join(root, "redis-new"), reaper, flags);
+      const { client } = replica;
+      await waitUntil("the replica has its copy", async () => (await info(client, "master_link_status")) === "up");
+      const offset = Number(await info(server.client, "master_repl_offset"));
+      await waitUntil("the replica has caught up", async () => Number(await info(client, "slave_repl_offset")) >= offset);
+      return replica.process.pid ?? 0;
+    },
+    longestStallMs: async () => undefined,
+    async close() {
+      if (replica !== undefined) await stopServer(replica, "SIGKILL");
+      await stopServer(server, "SIGKILL");
+    },
+  };
+}
+
+async function startServer(dir: string, reaper: ProcessReaper, flags: string[] = []): Promise<Server> {
+  await mkdir(dir, { recursive: true });
+  const port = await freePort();
+  const settings = { port, bind: "127.0.0.1", dir, save: "", appendonly: "yes", appendfsync: "always" };
+  const options = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, String(value)]);
+  // In a process group of its own, so that the children which rewrite its log can be ended with it.
+  const process = spawn("redis-server", [...options, ...flags], { stdio: "ignore", detached: true });
+  reaper.add(process.pid ?? 0);
+  const client = new Redis({ port, retryStrategy: () => 20, maxRetriesPerRequest: null, enableReadyCheck: false });
+  client.on("error", () => {}); // It is refused until the server listens.
+  await waitUntil("redis-server has loaded its data", async () => {
+    if (process.exitCode !== null) throw new Error(`redis-server ended with ${process.exitCode}`);
+    return client.status === "ready" && (await info(client, "loading")) === "0";
+  });
+  return { process, port, client };
+}
+
+async function stopServer({ process: server, client }: Server, signal: NodeJS.Signals): Promise<void> {
+  client.disconnect();
+  if (server.pid === undefined || server.exitCode !== null || server.signalCode !== null) return;
+  const ended = once(server, "exit");
+  process.kill(signal === "SIGKILL" ? -server.pid : server.pid, signal);
+  await ended;
+}
+
+async function info(client: Redis, field: string): Promise<string | undefined> {
+  return new RegExp(`^${field}:(.*?)\\r`, "m").exec(await client.info())?.[1];
+}
+
+async function freePort(): Promise<number> {
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const { port } = server.address() as AddressInfo; // a TCP server has no path
+  await once(server.close(), "close");
+  return port;
+}
