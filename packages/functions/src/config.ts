@@ -60,6 +60,12 @@ export const freedValueBytesMin = 32 * 1024;
 /** Calls of a node that may be pending; more are rejected with `OVERLOADED`. */
 export const pendingCallsMax = 65_536;
 
+/**
+ * Bytes of encoded inputs that the pending calls of a node may have, and that the running calls of one served function
+ * may have. Without it, the limits on the number of calls would allow many gigabytes.
+ */
+export const inputBytesMax = 256 * 1024 * 1024;
+
 /** Default of `maxConcurrent`: more calls than a process handles well, few enough for its memory. */
 export const maxConcurrentDefault = 4_096;
 

@@ -96,3 +96,24 @@ it.each([
     await expect(items.next()).rejects.toMatchObject(expected);
   }),
 );
+
+it("the inputs of pending calls and of running calls are bounded in bytes", () =>
+  inCluster(async (cluster) => {
+    const Store = defineFunction<Uint8Array, Uint8Array>("store", { codec: rawCodec as Codec });
+    const [shop, other] = [await cluster.node(), await cluster.node()];
+    const done = Promise.withResolvers<Uint8Array>();
+    const served = shop.functions.serve(Store, () => done.promise);
+    await other.functions.when.available(Store);
+    const large = new Uint8Array(4 * 1024 * 1024);
+    const calls = Array.from({ length: 64 }, () => shop.functions.call(Store, large));
+    await cluster.until(() => served.running === 64);
+    const small = Uint8Array.of(1);
+    await expect(shop.functions.call(Store, small)).rejects.toMatchObject({ code: "OVERLOADED" });
+    await expect(other.functions.call(Store, small)).rejects.toMatchObject({
+      data: { refusals: { [shop.peer]: "no-capacity" } },
+    });
+    done.resolve(small);
+    await Promise.all(calls);
+    for (const { functions } of [shop, other])
+      expect(await functions.call(Store, small)).toEqual(small);
+  }));

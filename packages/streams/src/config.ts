@@ -180,7 +180,7 @@ export const flushesBeforePause = 32;
 /** Pending `send()` calls per producer; more are rejected with `OVERLOADED`. */
 export const pendingSendsMax = 65_536;
 
-/** Bytes of encoded items whose `send()` calls may wait for keepers or for room, at a producer with `confirm`. */
+/** Bytes of encoded items whose `send()` calls may wait for keepers or for room; more are rejected with `OVERLOADED`. */
 export const waitingSendBytesMax = 64 * 1024 * 1024;
 
 /**

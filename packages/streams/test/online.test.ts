@@ -160,3 +160,13 @@ describe("conditions on a producer's consumers", () => {
       expect([producer.trySend("gone"), producer.consumers.length]).toEqual(["offline", 0]);
     }));
 });
+
+it("sends that wait for a consumer are bounded in bytes", () =>
+  inCluster(async (cluster) => {
+    const producer = (await cluster.node()).streams.produce(Text);
+    const text = "x".repeat(1_000_000);
+    const sends = Array.from({ length: 68 }, () => producer.send(text).catch(({ code }) => code));
+    expect(await sends[67]).toBe("OVERLOADED");
+    await producer.close();
+    expect(await sends[66]).toBe("CLOSED");
+  }));

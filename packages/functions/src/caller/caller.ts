@@ -12,6 +12,7 @@ import {
   condition,
   Deadline,
   fail,
+  formatBytes,
   MosaikError,
   OncePerTurn,
   type OptionNames,
@@ -25,6 +26,7 @@ import {
   type FunctionsEnvironment,
   handlerReviewMs,
   idleLinkMs,
+  inputBytesMax,
   pendingCallsMax,
   timeoutMsDefault,
   timeoutMsMax,
@@ -108,6 +110,7 @@ export class Caller implements CallerContext {
   readonly #links = new Map<PeerId, HandlerLink>();
   readonly #called = new Map<FunctionId, Called>();
   readonly #calls = new Set<PendingCall>();
+  #inputBytes = 0;
   readonly #deadlines: Deadlines;
   /** Calls that no handler has. */
   readonly #waiting = new Set<PendingCall>();
@@ -236,7 +239,7 @@ export class Caller implements CallerContext {
   }
 
   settled(call: PendingCall, outcome: string): void {
-    this.#calls.delete(call);
+    if (this.#calls.delete(call)) this.#inputBytes -= call.inputBytes;
     this.#waiting.delete(call);
     const called = this.#calledOf(call.request.definition);
     const ms = this.monotonic() - call.startedAt;
@@ -306,11 +309,16 @@ export class Caller implements CallerContext {
       const message = `${pending} calls are already pending; await some before calling more`;
       throw new MosaikError("OVERLOADED", message);
     }
+    if (this.#inputBytes + request.value.byteLength > inputBytesMax) {
+      const message = `calls with ${formatBytes(this.#inputBytes)} of inputs are already pending; await some before calling more`;
+      throw new MosaikError("OVERLOADED", message);
+    }
     const called = this.#calledOf(request.definition);
     called.pending++;
     return new Promise((resolve, reject) => {
       const call = new PendingCall(this, called.handlers, request, resolve, reject);
       this.#calls.add(call);
+      this.#inputBytes += call.inputBytes;
       this.#deadlines.added(call);
       if (request.from !== undefined) this.#scheduleHandlerReview();
       call.attempt();

@@ -77,6 +77,8 @@ export class PendingCall implements OutgoingCall {
   #wasMisjudged = false;
   /** The last handler that was lost with the call: it may have run there. */
   #lost: PeerId | undefined;
+  /** The size of the encoded input. The request cannot tell it at the end, when a large input has been freed. */
+  readonly inputBytes: number;
   /** The sender of a streamed input. It takes no item until a handler has accepted the call. */
   readonly #input: ItemSender | undefined;
   #output: ItemReceiver | undefined;
@@ -99,6 +101,7 @@ export class PendingCall implements OutgoingCall {
     this.startedAt = context.monotonic();
     const { timeoutMs, signal } = request;
     this.deadline = this.startedAt + timeoutMs;
+    this.inputBytes = request.value.byteLength;
     // Created here, so that the generator of the input runs in the asynchronous context of its own call.
     this.#input = request.items && this.#createInput(request.items);
     if (signal !== undefined) this.#aborting = onAbort(signal, (reason) => this.#abort(reason));

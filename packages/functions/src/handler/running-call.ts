@@ -42,6 +42,8 @@ export interface CallContext {
 export class RunningCall implements CallContext {
   readonly trace: TraceContext | undefined;
   readonly startedAt: number;
+  /** The size of its encoded input, once it runs. */
+  inputBytes = 0;
   /** The items of a streamed input and output. */
   input: ItemReceiver | undefined;
   output: ItemSender | undefined;

@@ -17,6 +17,7 @@ import {
   abandonedMax,
   abandonedReportMs,
   type FunctionsEnvironment,
+  inputBytesMax,
   itemsWindowBytes,
   loggedCalls,
   maxConcurrentDefault,
@@ -41,8 +42,8 @@ export interface ServeOptions {
   /** Decides which peers may call, in addition to `allow.call` of the definition. Default: all nodes of the network. */
   readonly allow?: PeerRule;
   /**
-   * Calls that may run at the same time. More are refused immediately, and go to another handler.
-   * Default: 4,096.
+   * Calls that may run at the same time. More are refused immediately, and go to another handler. So are calls
+   * beyond 256 MiB of running inputs. Default: 4,096.
    */
   readonly maxConcurrent?: number;
 }
@@ -81,6 +82,8 @@ export class FunctionServer implements ServedFunction {
   /** Calls for which `allow` has not decided about the caller. */
   #deciding = 0;
   #abandoned = 0;
+  /** The size of the encoded inputs of the calls that run or wait for that decision. */
+  #inputBytes = 0;
   readonly #maxConcurrent: number;
   readonly #log: Logger;
   readonly #logLimit: TokenBucket;
@@ -155,15 +158,21 @@ export class FunctionServer implements ServedFunction {
     send: (frame: HandlerFrame) => void,
   ): CallRefusal | Promise<void> | undefined {
     const refusal = this.#refusalOf(call);
+    const bytes = value.byteLength;
+    const hasRoom = this.#inputBytes + bytes <= inputBytesMax;
     const deciding = refusal === "not-allowed" && this.#allow?.pending(call.caller.peer);
     if (deciding) {
-      if (this.#deciding >= this.#maxConcurrent) return this.#refuse("no-capacity");
+      if (this.#deciding >= this.#maxConcurrent || !hasRoom) return this.#refuse("no-capacity");
       this.#deciding++;
+      this.#inputBytes += bytes;
       return deciding.then(() => {
         this.#deciding--;
+        this.#inputBytes -= bytes;
       });
     }
     if (refusal !== undefined) return this.#refuse(refusal);
+    if (!hasRoom) return this.#refuse("no-capacity");
+    call.inputBytes = bytes;
     // Calls of many requests arrive together. Each one gets an empty context of its own.
     return detached(() => this.#start(call, value, send));
   }
@@ -183,6 +192,7 @@ export class FunctionServer implements ServedFunction {
       return this.#refuse("incompatible");
     }
     this.#running.set(call, send);
+    this.#inputBytes += call.inputBytes;
     this.#metrics.running.set(this.#running.size);
     const fail = (error: unknown): void => this.#end(call, send, this.#error(call, error));
     try {
@@ -374,6 +384,7 @@ export class FunctionServer implements ServedFunction {
 
   #end(call: RunningCall, send: (frame: HandlerFrame) => void, last: HandlerFrame): void {
     if (!this.#running.delete(call)) return; // it was ended before its handler returned
+    this.#inputBytes -= call.inputBytes;
     call.end();
     const ms = this.#environment.context.clock.monotonic() - call.startedAt;
     this.#figures.calls++;

@@ -1,4 +1,4 @@
-import { jsonCodec } from "@mosaik/primitives";
+import { jsonCodec, rawCodec } from "@mosaik/primitives";
 import { msgpackCodec } from "@mosaik/primitives/msgpack";
 import { frame, frameKinds } from "@mosaik/transport/advanced";
 import fc from "fast-check";
@@ -6,6 +6,12 @@ import { describe, expect, inject, it } from "vitest";
 import { decodeCheckpoint, decodeViewEntries, encodeEntry } from "./view-state.ts";
 
 describe("an encoded entry", () => {
+  it("does not keep the chunk in which it arrived", () => {
+    const chunk = new Uint8Array(65_536);
+    chunk.set(encodeEntry({ key: "a", value: Uint8Array.of(1, 2) }, rawCodec));
+    expect(decodeViewEntries(chunk, 1, rawCodec)?.[0]?.value?.buffer.byteLength).toBe(2);
+  });
+
   it("decodes to the same entry, also if it was removed", () => {
     const value = fc.jsonValue().filter(isEncodable); // a key could reach a prototype
     const entries = fc.array(fc.record({ key: fc.string(), value }));

@@ -5,6 +5,7 @@ import {
   digest,
   encodeUtf8,
   type PeerId,
+  superjsonCodec,
 } from "@mosaik/primitives";
 import { msgpackCodec } from "@mosaik/primitives/msgpack";
 import { SortedTree } from "@mosaik/primitives/sorted-tree";
@@ -104,7 +105,8 @@ function decodeEntry<Value>(bytes: Uint8Array, codec: Codec<Value>): ViewEntry<V
     if (rest.byteLength > 0) return undefined;
     return { key, value: undefined, ...(flag === flags.omitted && { isOmitted: true }) };
   }
-  const decoded = codec.decode(new Uint8Array(rest.buffer, rest.byteOffset, rest.byteLength));
+  // Other codecs may return views of their input. One entry would then keep its whole chunk or checkpoint in memory.
+  const decoded = codec.decode(codec === superjsonCodec ? rest : new Uint8Array(rest));
   if (!decoded.ok || decoded.value === undefined) return undefined;
   return { key, value: decoded.value };
 }

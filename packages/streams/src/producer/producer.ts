@@ -88,7 +88,7 @@ export class Producer<Item, Input = Item> {
    *
    * @throws If the item was not sent: `CLOSED` (the item is in `data.item`), `INVALID_VALUE`, `TOO_LARGE`
    * (with `confirm`, also if it exceeds the `bytes` of the keepers' histories),
-   * `OVERLOADED` if 65,536 sends are waiting already (with `confirm`, also if they have 64 MiB), `UNAVAILABLE` if there
+   * `OVERLOADED` if 65,536 sends or 64 MiB are waiting already, `UNAVAILABLE` if there
    * were too few keepers for ten seconds, or the reason of `signal` if it aborts.
    * @throws `UNKNOWN_OUTCOME` only with `confirm`, if the item was sent and **may or may not be stored**: keepers did not
    * confirm it within 30 seconds, the storage of a needed keeper failed, the producer was closed, or `signal` aborted.
@@ -181,12 +181,10 @@ export class Producer<Item, Input = Item> {
     this.#sends ??= new PendingCalls();
     if (this.#sends.size >= pendingSendsMax)
       throw fullError(item, `${pendingSendsMax.toLocaleString("en")} sends`);
-    if (confirmations !== undefined) {
-      const { weight } = this.#sends;
-      if (weight + bytes.byteLength > waitingSendBytesMax)
-        throw fullError(item, `sends of ${weight} bytes`);
-      this.#watchKeepers(confirmations);
-    }
+    const { weight } = this.#sends;
+    if (weight + bytes.byteLength > waitingSendBytesMax)
+      throw fullError(item, `sends of ${weight} bytes`);
+    if (confirmations !== undefined) this.#watchKeepers(confirmations);
     const sinceMs = confirmations?.clock.monotonic() ?? 0;
     // The promise adopts that of the confirmation, if it is resolved with one.
     return this.#sends.add(
