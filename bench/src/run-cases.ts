@@ -29,7 +29,11 @@ export class Seats {
   }
 
   /** Starts a process that runs a module, with further flags of Node.js if any are given. */
-  start<Table extends CallTable<Table>>(program: URL, role: string, flags: readonly string[] = []): Child<Table> {
+  start<Table extends CallTable<Table>>(
+    program: URL,
+    role: string,
+    flags: readonly string[] = [],
+  ): Child<Table> {
     const child = new Child<Table>({ program, side: "ours", role, flags, profile: this.#profile });
     this.#started.push(child);
     return child;

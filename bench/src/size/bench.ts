@@ -32,7 +32,10 @@ interface Plan {
 /** The cases, in the order in which they run. */
 export const benchCases: readonly BenchCase[] = [
   besideRedis("overwrite", { run: overwrite }),
-  besideRedis("entries", { run: entries, ratios: ["mediumMegabytes", "largeMegabytes", "restartCpuMs"] }),
+  besideRedis("entries", {
+    run: entries,
+    ratios: ["mediumMegabytes", "largeMegabytes", "restartCpuMs"],
+  }),
   besideRedis("catch-up", { run: catchUp, ratios: ["seconds"] }),
   besideRedis("small-heap", { run: smallHeap, heapMegabytes: 256 }),
   besideRedis("expiry", { run: expiry }),
@@ -53,11 +56,15 @@ function besideRedis(name: string, plan: Plan): BenchCase {
       const reaper = createProcessReaper("bench size", root);
       let side: Side | undefined;
       try {
-        side = sideName === "ours" ? await startOurs(seats, root, plan.heapMegabytes) : await startRedisSide(root, reaper);
+        side =
+          sideName === "ours"
+            ? await startOurs(seats, root, plan.heapMegabytes)
+            : await startRedisSide(root, reaper);
         const measured = await plan.run(side, options.quick);
         const stallMs = await side.longestStallMs();
         const all = { ...measured, ...(stallMs !== undefined && { stallMs: Math.round(stallMs) }) };
-        for (const [figure, value] of Object.entries(all)) figures[prefixed(sideName, figure)] = value;
+        for (const [figure, value] of Object.entries(all))
+          figures[prefixed(sideName, figure)] = value;
       } finally {
         await side?.close();
         await reaper.close();
@@ -80,10 +87,16 @@ async function overwrite(side: Side, quick: boolean): Promise<Figures> {
   for (let write = 0; write < writes; write++) {
     await side.set("document", textOf(write, 200 * 1_024));
     const half = Math.floor((2 * write) / writes);
-    if (write % 20 === 19) peaks[half] = Math.max(peaks[half] ?? 0, await privateMegabytes(side.pid));
+    if (write % 20 === 19)
+      peaks[half] = Math.max(peaks[half] ?? 0, await privateMegabytes(side.pid));
   }
   const [firstHalfMegabytes = 0, secondHalfMegabytes = 0] = peaks;
-  return { writes, firstHalfMegabytes, secondHalfMegabytes, diskMegabytes: await folderMegabytes(side.folder) };
+  return {
+    writes,
+    firstHalfMegabytes,
+    secondHalfMegabytes,
+    diskMegabytes: await folderMegabytes(side.folder),
+  };
 }
 
 /** One map grows to a small, a medium and a large number of entries of 100 bytes. */
@@ -148,7 +161,9 @@ async function catchUp(side: Side, quick: boolean): Promise<Figures> {
   const stopWriting = (): void => {
     isDone = true;
   };
-  const [figures] = await Promise.all([joining.finally(stopWriting), ...writing]).finally(stopWriting);
+  const [figures] = await Promise.all([joining.finally(stopWriting), ...writing]).finally(
+    stopWriting,
+  );
   return { dataMegabytes: Math.round((count * largeBytes) / 1e6), ...figures };
 }
 
@@ -189,7 +204,13 @@ async function expiry(side: Side, quick: boolean): Promise<Figures> {
 }
 
 /** Stores the entries from one number up to another, in batches of about 200 KB, of which four are pending. */
-async function fill(side: Side, from: number, to: number, bytes: number, ttlMs?: number): Promise<void> {
+async function fill(
+  side: Side,
+  from: number,
+  to: number,
+  bytes: number,
+  ttlMs?: number,
+): Promise<void> {
   const step = Math.min(1_000, Math.ceil(200_000 / bytes));
   let next = from;
   const writeBatches = async (): Promise<void> => {
@@ -197,7 +218,10 @@ async function fill(side: Side, from: number, to: number, bytes: number, ttlMs?:
       const first = next;
       next = Math.min(to, first + step);
       const numbers = Array.from({ length: next - first }, (_, at) => first + at);
-      await side.setMany(numbers.map((number) => [keyOf(number), textOf(number, bytes)]), ttlMs);
+      await side.setMany(
+        numbers.map((number) => [keyOf(number), textOf(number, bytes)]),
+        ttlMs,
+      );
     }
   };
   await Promise.all(Array.from({ length: 4 }, writeBatches));
@@ -216,7 +240,12 @@ async function writeRate(side: Side, count: number, quick: boolean): Promise<num
 }
 
 /** The processor time of a new server process until it has answered a read of the entry that was stored last. */
-async function restartCpuMs(side: Side, how: "clean" | "crash", count: number, bytes: number): Promise<number> {
+async function restartCpuMs(
+  side: Side,
+  how: "clean" | "crash",
+  count: number,
+  bytes: number,
+): Promise<number> {
   await side.restart(how);
   await expectValue(side, count - 1, bytes);
   return processCpuMs(side.pid);

@@ -9,7 +9,13 @@ let node: Node | undefined;
 
 const answers: Answers<DataNodeCalls> = {
   async open({ dir, secret, seeds }) {
-    node = await createNode({ network: "bench", secret, seeds, dir, ...(seeds.length === 0 && { founders: 1 }) });
+    node = await createNode({
+      network: "bench",
+      secret,
+      seeds,
+      dir,
+      ...(seeds.length === 0 && { founders: 1 }),
+    });
     // Loading modules blocks the event loop too, but an application does that before it serves anything.
     delays.enable();
     await node.dataNode?.group.when.online();

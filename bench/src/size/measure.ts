@@ -8,7 +8,8 @@ const tickMs = 10;
 
 /** The private memory of a process, without the page cache and mapped files, in megabytes. Linux only. */
 export async function privateMegabytes(pid: number): Promise<number> {
-  const [, kibibytes] = /RssAnon:\s*(\d+)/.exec(await readFile(`/proc/${pid}/status`, "utf8")) ?? [];
+  const [, kibibytes] =
+    /RssAnon:\s*(\d+)/.exec(await readFile(`/proc/${pid}/status`, "utf8")) ?? [];
   return Math.round((Number(kibibytes) * 1_024) / 1e6);
 }
 

@@ -30,7 +30,8 @@ export async function startRedisSide(root: string, reaper: ProcessReaper): Promi
     async setMany(entries, ttlMs) {
       if (ttlMs === undefined) return void (await server.client.mset(entries.flat()));
       const commands = entries.map(([key, value]) => ["set", key, value, "PX", ttlMs]);
-      for (const [error] of (await server.client.pipeline(commands).exec()) ?? []) if (error) throw error;
+      for (const [error] of (await server.client.pipeline(commands).exec()) ?? [])
+        if (error) throw error;
     },
     async scan(limit) {
       let count = 0;
@@ -51,9 +52,15 @@ export async function startRedisSide(root: string, reaper: ProcessReaper): Promi
       const flags = ["--replicaof", "127.0.0.1", String(server.port)];
       replica = await startServer(join(root, "redis-new"), reaper, flags);
       const { client } = replica;
-      await waitUntil("the replica has its copy", async () => (await info(client, "master_link_status")) === "up");
+      await waitUntil(
+        "the replica has its copy",
+        async () => (await info(client, "master_link_status")) === "up",
+      );
       const offset = Number(await info(server.client, "master_repl_offset"));
-      await waitUntil("the replica has caught up", async () => Number(await info(client, "slave_repl_offset")) >= offset);
+      await waitUntil(
+        "the replica has caught up",
+        async () => Number(await info(client, "slave_repl_offset")) >= offset,
+      );
       return replica.process.pid ?? 0;
     },
     longestStallMs: async () => undefined,
@@ -64,15 +71,34 @@ export async function startRedisSide(root: string, reaper: ProcessReaper): Promi
   };
 }
 
-async function startServer(dir: string, reaper: ProcessReaper, flags: string[] = []): Promise<Server> {
+async function startServer(
+  dir: string,
+  reaper: ProcessReaper,
+  flags: string[] = [],
+): Promise<Server> {
   await mkdir(dir, { recursive: true });
   const port = await freePort();
-  const settings = { port, bind: "127.0.0.1", dir, save: "", appendonly: "yes", appendfsync: "always" };
+  const settings = {
+    port,
+    bind: "127.0.0.1",
+    dir,
+    save: "",
+    appendonly: "yes",
+    appendfsync: "always",
+  };
   const options = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, String(value)]);
   // In a process group of its own, so that the children which rewrite its log can be ended with it.
-  const process = spawn("redis-server", [...options, ...flags], { stdio: "ignore", detached: true });
+  const process = spawn("redis-server", [...options, ...flags], {
+    stdio: "ignore",
+    detached: true,
+  });
   reaper.add(process.pid ?? 0);
-  const client = new Redis({ port, retryStrategy: () => 20, maxRetriesPerRequest: null, enableReadyCheck: false });
+  const client = new Redis({
+    port,
+    retryStrategy: () => 20,
+    maxRetriesPerRequest: null,
+    enableReadyCheck: false,
+  });
   client.on("error", () => {}); // It is refused until the server listens.
   await waitUntil("redis-server has loaded its data", async () => {
     if (process.exitCode !== null) throw new Error(`redis-server ended with ${process.exitCode}`);
@@ -81,7 +107,10 @@ async function startServer(dir: string, reaper: ProcessReaper, flags: string[] =
   return { process, port, client };
 }
 
-async function stopServer({ process: server, client }: Server, signal: NodeJS.Signals): Promise<void> {
+async function stopServer(
+  { process: server, client }: Server,
+  signal: NodeJS.Signals,
+): Promise<void> {
   client.disconnect();
   if (server.pid === undefined || server.exitCode !== null || server.signalCode !== null) return;
   const ended = once(server, "exit");

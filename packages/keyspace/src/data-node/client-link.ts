@@ -22,6 +22,7 @@ import {
   type WriteFrame,
 } from "../wire.ts";
 import type { KeyspaceMember } from "./member.ts";
+import type { ReadSlices } from "./read-slices.ts";
 import type { ServedWatch, Watches } from "./watches.ts";
 
 /** What a link needs from its data node. */
@@ -29,6 +30,7 @@ export interface Server {
   readonly context: ServiceContext;
   readonly member: KeyspaceMember;
   readonly watches: Watches;
+  readonly readSlices: ReadSlices;
   /** The time for a request; `undefined` if this data node cannot serve requests yet. */
   stamp(): Stamp | undefined;
   status(): Omit<DataNodeStatus, "areWatchesCurrent">;
@@ -55,6 +57,7 @@ export class ClientLink {
   readonly #starting = new Set<ServedWatch>();
   #readyReads: ReadyRead[] = [];
   #readsPending = 0;
+  readonly #resumeReads = (): void => this.#answerReads();
   #frameBytesPending = 0;
   /** Whether the peer has asked for the status, and so wants to hear when it changes. */
   #wantsStatus = false;
@@ -193,6 +196,7 @@ export class ClientLink {
   /** Answers reads while the link takes them, so that large answers for a slow client are never all in memory. */
   #answerReads(): void {
     const link = this.#link;
+    const { readSlices, member } = this.#server;
     const waiting = this.#readyReads;
     const needTime: ReadyRead[] = [];
     let answers: Numbered[] = [];
@@ -206,11 +210,14 @@ export class ClientLink {
     };
     for (
       let next = waiting[at];
-      next !== undefined && !link.full && !link.closed;
+      next !== undefined && !link.full && !link.closed && readSlices.admit(this.#resumeReads);
       next = waiting[++at]
     ) {
-      const [id, request] = next.read;
-      const outcome = this.#server.member.machine.read(request, next.readAt);
+      const {
+        read: [id, request],
+        readAt,
+      } = next;
+      const outcome = readSlices.run(() => member.machine.read(request, readAt));
       if (outcome === undefined) needTime.push(next);
       else {
         answers.push([id, outcome]);

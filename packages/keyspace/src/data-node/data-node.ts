@@ -52,6 +52,7 @@ import { LeaseTimers } from "./lease-timers.ts";
 import type { KeyspaceGroup, KeyspaceMember } from "./member.ts";
 import { OtherKeyspaces } from "./other-keyspaces.ts";
 import { QuotaKeeper } from "./quota-keeper.ts";
+import { ReadSlices } from "./read-slices.ts";
 import { ScheduleTimers } from "./schedule-timers.ts";
 import { Watches } from "./watches.ts";
 
@@ -215,6 +216,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
   readonly group: KeyspaceGroup;
   readonly clock: AgreedClock;
   readonly leases: LeaseTimers;
+  readonly readSlices: ReadSlices;
   readonly schedules: ScheduleTimers;
   machine: KeyspaceMachine;
   watches: Watches;
@@ -243,6 +245,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     this.capacity = { peer: context.peer, bytes: quotaBytes };
     this.#remedy = remedy;
     this.watches = new Watches(machine);
+    this.readSlices = new ReadSlices(context.clock);
     this.leases = new LeaseTimers(context.clock);
     this.leases.load(machine);
     this.schedules = new ScheduleTimers(context.log);

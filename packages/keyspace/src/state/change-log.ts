@@ -3,6 +3,9 @@ import type { Entry } from "../table.ts";
 import type { Change } from "../wire.ts";
 import type { StoredCollection } from "./store.ts";
 
+/** The heap that the objects of an entry need: the entry, its typed array and its buffer. */
+const entryObjectBytes = 250;
+
 /** A change with its collection, and with the entry that it replaced. */
 export interface LoggedChange {
   readonly collection: StoredCollection;
@@ -74,5 +77,7 @@ export function changeBytes(change: Change): number {
 }
 
 function bytesOf({ change, before }: LoggedChange): number {
-  return bookkeepingBytes + changeBytes(change) + (before?.value.byteLength ?? 0);
+  const entries = Number(change.kind === "put") + Number(before !== undefined);
+  const overheadBytes = bookkeepingBytes + entries * entryObjectBytes;
+  return overheadBytes + changeBytes(change) + (before?.value.byteLength ?? 0);
 }

@@ -153,8 +153,7 @@ export class KeyspaceMachine
   /** A collection as it is now. The view is valid until the next command is applied. */
   view(collection: CollectionRef): ReadonlyTable {
     const { version, now } = this.#head;
-    const point = { version, committedAt: now, readAt: now };
-    return new TableView(this.store, collection, point, Number.POSITIVE_INFINITY);
+    return new TableView(this.store, collection, { version, committedAt: now, readAt: now });
   }
 
   apply(command: KeyspaceCommand): CommandResult {
@@ -191,6 +190,7 @@ export class KeyspaceMachine
   read(bytes: Uint8Array, readAt: number): Uint8Array | undefined {
     const { version, now } = this.#head;
     let collection: CollectionRef | undefined;
+    let table: TableView | undefined;
     try {
       const request = decodeRead(bytes);
       collection = request.call.collection;
@@ -199,7 +199,7 @@ export class KeyspaceMachine
         throw new MosaikError("INVALID_VALUE", `${operation.name} is a write`);
       const point = request.point ?? { version, committedAt: now, readAt: Math.max(now, readAt) };
       if (point.version > version) throw outdated();
-      const table = new TableView(this.store, collection, point);
+      table = new TableView(this.store, collection, point);
       const context = {
         now: point.readAt,
         collections: () => this.store.list(),
@@ -216,6 +216,7 @@ export class KeyspaceMachine
       if (request.point !== undefined && now >= readAt) throw outdated();
       return undefined;
     } catch (error) {
+      if (table?.isBlocked) return undefined;
       return encodeFailure(this.#refusal(error, collection));
     }
   }

@@ -19,10 +19,12 @@ import type { Store, StoredCollection } from "./store.ts";
 export class TableView implements ReadonlyTable {
   /** Whether the result depends on an entry that is still there in the committed time, but has expired by `readAt`. */
   hasReadExpired = false;
-  /** Whether the result is void, because too many expired entries that are not removed yet were in the way. */
+  /**
+   * Whether too many expired entries that are not removed yet were in the way. A scan has then thrown `OVERLOADED`, and
+   * a count may be too high.
+   */
   isBlocked = false;
   #expiredSteps = 0;
-  readonly #expiredStepsMax: number;
   readonly #store: Store;
   readonly #collection: StoredCollection | undefined;
   readonly #now: number;
@@ -31,13 +33,7 @@ export class TableView implements ReadonlyTable {
   readonly #earlier = new Map<Key, Entry | undefined>();
 
   /** @throws `CONFLICT` if the version cannot be reconstructed any more. */
-  constructor(
-    store: Store,
-    ref: CollectionRef,
-    { version, committedAt, readAt }: ReadPoint,
-    stepsMax = expiredStepsMax,
-  ) {
-    this.#expiredStepsMax = stepsMax;
+  constructor(store: Store, ref: CollectionRef, { version, committedAt, readAt }: ReadPoint) {
     this.#store = store;
     this.#collection = store.find(ref);
     this.#now = committedAt;
@@ -66,7 +62,7 @@ export class TableView implements ReadonlyTable {
       .sort(([a], [b]) => (reverse ? compareKeys(b, a) : compareKeys(a, b)));
     for (const item of overlaid(this.#store.scan(this.#collection, range), replacements, reverse)) {
       if (this.#isVisible(item[1])) yield item;
-      else if (this.#mustWait()) return;
+      else if (this.#mustWait()) throw tooManyExpired();
     }
   }
 
@@ -75,7 +71,7 @@ export class TableView implements ReadonlyTable {
     if (collection === undefined) return 0;
     let count = collection.entries;
     for (const due of collection.expiring > 0 ? this.#store.due(this.#readAt) : []) {
-      if (this.#mustWait()) return 0;
+      if (this.#mustWait()) break;
       if (due.collection !== collection) continue;
       if (due.expiresAt > this.#now) this.hasReadExpired = true;
       else count--;
@@ -90,7 +86,7 @@ export class TableView implements ReadonlyTable {
 
   /** Counts a step over an expired entry, and returns true if the read has to give up for now. */
   #mustWait(): boolean {
-    this.isBlocked = ++this.#expiredSteps > this.#expiredStepsMax;
+    this.isBlocked = ++this.#expiredSteps > expiredStepsMax;
     return this.isBlocked;
   }
 
@@ -169,10 +165,10 @@ function countLive(store: Store, collection: StoredCollection, now: number): num
   return count;
 }
 
-/** Unlike a read, a write cannot wait, because it has its place in the log. */
+/** Only the reads of clients wait instead. A write cannot, because it has its place in the log. */
 function tooManyExpired(): MosaikError {
   const message =
-    "many entries have just expired, and the data nodes are still removing them; nothing was written, so try again";
+    "many entries have just expired, and the data nodes are still removing them; nothing has changed, so try again";
   return new MosaikError("OVERLOADED", message);
 }
 
