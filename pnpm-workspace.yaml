@@ -14,6 +14,7 @@ allowBuilds:
   msgpackr-extract: false
   cbor-extract: false
   classic-level: false
+  lmdb: false
   protobufjs: false
 # The `node` dependency is what every script runs on, whatever started pnpm.
 nodeVersion: 24.21.0

@@ -133,6 +133,23 @@ export const reserveRetryMs = 1_000;
 /** A chunk of a snapshot is complete once it holds this many bytes. */
 export const snapshotChunkBytes: number = 128 * KiB;
 
+/** The sizes with which the disk engine works, in bytes. They never influence the outcome of a command. */
+export interface DiskLimits {
+  /** The size of a block of entries. A value of more than a quarter of this gets a row of its own. */
+  readonly blockBytes: number;
+  /** The blocks that stay in memory. Changed blocks count towards it, but are never evicted. */
+  readonly cacheBytes: number;
+  /** How much a verification reads before it lets other work run. */
+  readonly verifiedBytes: number;
+}
+
+export const diskLimits: DiskLimits = {
+  // Two blocks fill a page of SQLite.
+  blockBytes: 2_020,
+  cacheBytes: 8 * MiB,
+  verifiedBytes: 256 * KiB,
+};
+
 /**
  * How long a starting data node that could serve on its own first looks for other data nodes, in milliseconds. It
  * waits only while it has not reached its seeds, or knows of data nodes that it has not met.

@@ -56,6 +56,7 @@ export {
   type ScheduleReport,
   SchedulesSection,
 } from "./diagnostics/sections.ts";
+export type { DataEngine } from "./disk/disk-machine.ts";
 export { describePlace } from "./encoding/errors.ts";
 export {
   type CollectionKey,

@@ -7,6 +7,9 @@ import { encodedKeyBytesMax, writeBytesMax } from "./config.ts";
  */
 export type Key = string;
 
+/** A bound that sorts after every key, because no key has a character above U+00FF. */
+export const afterAllKeys: Key = "\u0100";
+
 /** What is stored under a key. */
 export interface Entry {
   readonly value: Uint8Array;

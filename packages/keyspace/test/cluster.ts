@@ -7,6 +7,7 @@ import {
   type SimulatedNode,
   type SimulationInit,
 } from "../../discovery/test/simulated-network.ts";
+import { modelEngine } from "../src/disk/memory/index.ts";
 import { type DataNodeOptions, dataNode, keyspaceClient } from "../src/index.ts";
 
 const clientServices = () => ({ discovery: discovery(), ...keyspaceClient() });
@@ -40,7 +41,12 @@ export class Cluster extends SimulatedNetwork {
   /** Starts a data node, by default one of three founders, with a storage that outlives it. */
   async dataNode(options: Partial<DataNodeOptions> = {}, init: NodeInit = {}): Promise<Server> {
     const { secretKey = this.world.random("keys").bytes(32) } = init;
-    const full = { founders: 3, ...options, storage: options.storage ?? this.#newStorage() };
+    const full = {
+      founders: 3,
+      engine: modelEngine,
+      ...options,
+      storage: options.storage ?? this.#newStorage(),
+    };
     const node = await this.start(dataNodeServices(full), {
       seededWith: "all",
       ...init,

@@ -112,6 +112,7 @@ export type {
 } from "@mosaik/jobs";
 export {
   type CollectionInfo,
+  type DataEngine,
   type DataNode,
   type DataNodeOptions,
   dataNode,
@@ -216,7 +217,7 @@ export {
   libp2pTransport,
 } from "@mosaik/transport/libp2p";
 export { createMemoryNetwork } from "@mosaik/transport/memory";
-export { blockFiles, checkpointFiles, fileStorage, openDataFolder } from "#platform";
+export { blockFiles, checkpointFiles, fileStorage, openDataFolder, sqliteEngine } from "#platform";
 export type { DataTuning } from "./data-node.ts";
 export type { NodeTuning } from "./node.ts";
 export type { DataFolder, StandardServices } from "./standard-services.ts";

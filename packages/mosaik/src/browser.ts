@@ -32,6 +32,11 @@ export function checkpointFiles(): never {
   return needsFiles("checkpointFiles()", "indexedDbCheckpoints()");
 }
 
+/** @throws TypeError always. */
+export async function sqliteEngine(): Promise<never> {
+  return needsFiles("sqliteEngine", "a data node without an engine");
+}
+
 /** Pages share no key with the programs of their machine. */
 export async function localKey(): Promise<undefined> {}
 

@@ -1,7 +1,13 @@
 import type { Discovery } from "@mosaik/discovery";
 import type { Groups, GroupTimings, GroupTuning } from "@mosaik/groups";
 import { memoryStorage } from "@mosaik/groups/memory";
-import { type DataNode, type DataNodeOptions, dataNode, quotaBytesMin } from "@mosaik/keyspace";
+import {
+  type DataEngine,
+  type DataNode,
+  type DataNodeOptions,
+  dataNode,
+  quotaBytesMin,
+} from "@mosaik/keyspace";
 import {
   checkInteger,
   checkOptions,
@@ -124,6 +130,8 @@ function isDataNode({ data, dir }: NodeOptions): boolean {
   return data === "memory" || (data === undefined && dir !== undefined);
 }
 
+const diskEngine: DataEngine = async (files) => (await import("#platform")).sqliteEngine(files);
+
 /**
  * The factory of `node.dataNode`, or `undefined` for a client.
  *
@@ -140,6 +148,7 @@ export function dataNodeOf(
     dataNode({
       ...start,
       storage: isInMemory ? memoryStorage() : undefined,
+      engine: isInMemory ? undefined : diskEngine,
       quotaBytes:
         options.quotaBytes ?? (isInMemory ? memoryQuotaBytes() : diskQuotaBytes(diskBytes)),
       timings: tuning?.data?.timings,

@@ -36,6 +36,11 @@ export class SortedTree<Key, Value> {
     return this.#tree.get(key);
   }
 
+  /** The value of the highest key that is below a bound, or equal to it if `orEqual` is true. */
+  below(bound: Key, orEqual: boolean): Value | undefined {
+    return (orEqual ? this.#tree.getPairOrNextLower(bound) : this.#tree.nextLowerPair(bound))?.[1];
+  }
+
   has(key: Key): boolean {
     return this.#tree.has(key);
   }

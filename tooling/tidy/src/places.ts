@@ -89,6 +89,8 @@ export const adapters: readonly string[] = [
   "packages/groups/src/storage/browser/",
   "packages/groups/src/storage/memory/",
   "packages/groups/src/storage/node/",
+  "packages/keyspace/src/disk/memory/",
+  "packages/keyspace/src/disk/node/",
   "packages/mosaik/src/node/",
   "packages/operations/src/serve/",
   "packages/primitives/src/system/",

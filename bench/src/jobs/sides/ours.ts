@@ -3,6 +3,7 @@ import { groups } from "@mosaik/groups";
 import { fileStorage } from "@mosaik/groups/node";
 import { defineQueue } from "@mosaik/jobs";
 import { dataNode, keyspaceClient } from "@mosaik/keyspace";
+import { sqliteEngine } from "@mosaik/keyspace/node";
 import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { z } from "zod";
@@ -19,7 +20,11 @@ export async function startDataNode({ addresses, directory }: DataNodePlace): Pr
     services: {
       discovery: discovery(),
       groups: groups(),
-      dataNode: dataNode({ founders: dataNodesCount, storage: fileStorage(directory) }),
+      dataNode: dataNode({
+        founders: dataNodesCount,
+        storage: fileStorage(directory),
+        engine: sqliteEngine,
+      }),
     },
   });
   return node.addresses[0] ?? "";

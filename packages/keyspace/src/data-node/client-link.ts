@@ -9,6 +9,7 @@ import {
   readsInFlightMax,
   watchesMax,
 } from "../config.ts";
+import { unlessEngineFails } from "../state/engine.ts";
 import type { Stamp } from "../state/machine.ts";
 import {
   type DataNodeStatus,
@@ -217,8 +218,11 @@ export class ClientLink {
         read: [id, request],
         readAt,
       } = next;
-      const outcome = readSlices.run(() => member.machine.read(request, readAt));
-      if (outcome === undefined) needTime.push(next);
+      const outcome = readSlices.run(() =>
+        unlessEngineFails(() => member.machine.read(request, readAt) ?? "needs-time"),
+      );
+      if (outcome === undefined) this.#notRead([next.read]);
+      else if (outcome === "needs-time") needTime.push(next);
       else {
         answers.push([id, outcome]);
         bytes += outcome.byteLength + 16;

@@ -24,9 +24,10 @@ import {
 import type { Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
 import { quotaBytesDefault, quotaBytesMin } from "../config.ts";
 import { type ReportedNode, Reporter } from "../diagnostics/reporter.ts";
+import { type DataEngine, DiskMachine } from "../disk/disk-machine.ts";
 import { builtInKinds } from "../kinds/index.ts";
 import type { LoggedChange } from "../state/change-log.ts";
-import { memoryEngine } from "../state/engine.ts";
+import { memoryEngine, unlessEngineFails } from "../state/engine.ts";
 import {
   type CommandResult,
   type KeyspaceCommand,
@@ -71,8 +72,13 @@ export interface DataNodeOptions {
   /** Where this data node keeps its log. Default: the storage of the node's groups. */
   readonly storage?: LogStorage | undefined;
   /**
+   * Keeps the data in files beside a durable log, such as `sqliteEngine` of `@mosaik/keyspace/node`. Default: the data
+   * is on the heap, and a restart loads it from a snapshot.
+   */
+  readonly engine?: DataEngine | undefined;
+  /**
    * How much data this node can hold, in bytes. The smallest value among the data nodes is the quota of the key space.
-   * Default: 256 MiB in memory, and 8 GiB on disk.
+   * Default: 8 GiB with an `engine` on disk, and otherwise 256 MiB.
    */
   readonly quotaBytes?: number | undefined;
   /** The timings of a new key space. Default: a heartbeat every 250 ms, and an election after 1 to 1.5 s of silence. */
@@ -86,6 +92,7 @@ const optionNames: OptionNames<DataNodeOptions> = {
   remedy: true,
   storage: true,
   quotaBytes: true,
+  engine: true,
   timings: true,
   tuning: true,
 };
@@ -141,12 +148,13 @@ export function dataNode(
       const storage = options.storage ?? groups.storage;
       // The member starts to apply its log before `join` resolves. The running node then loads what it has missed.
       let running: RunningDataNode | undefined;
-      const machine = keyspaceMachine({
+      const host: MachineHost = {
         changed: (source, changes) => running?.changed(source, changes),
         settled: (source) => running?.applied(source),
         failed: (error) =>
           context.log.error("an operation of the key space failed; please report this", { error }),
-      });
+      };
+      const machine = keyspaceMachine(host, options.engine);
       const { founders, remedy } = options;
       const named = typeof founders === "string" ? [loneFounderTag] : founders;
       const hasOneFounder = (typeof named === "number" ? named : named.length) === 1;
@@ -170,7 +178,9 @@ export function dataNode(
         group,
         machine: current,
         isDurable: storage.durable,
-        quotaBytes: options.quotaBytes ?? quotaBytesDefault[storage.durable ? "disk" : "memory"],
+        quotaBytes:
+          options.quotaBytes ??
+          quotaBytesDefault[storage.durable && options.engine ? "disk" : "memory"],
         remedy,
       });
       return running;
@@ -190,6 +200,7 @@ export function keyspaceGroupKey(network: NetworkId, isDurable: boolean): GroupK
 /** The definition of the state machine. Without a host it serves to read a backup. */
 export function keyspaceMachine(
   host: MachineHost = { changed: () => {}, settled: () => {}, failed: () => {} },
+  engine?: DataEngine,
 ): MachineDefinition<KeyspaceCommand, CommandResult, null, KeyspaceMachine> {
   const registry = new Registry(builtInKinds);
   return defineMachine(keyspaceMachineName, {
@@ -198,6 +209,7 @@ export function keyspaceMachine(
     resultCodec: cborCodec as Codec<CommandResult>,
     sharesPositions: true,
     create: () => new KeyspaceMachine(memoryEngine(), registry, host),
+    ...(engine && { open: async (files) => DiskMachine.open(await engine(files), registry, host) }),
   });
 }
 
@@ -247,9 +259,8 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     this.watches = new Watches(machine);
     this.readSlices = new ReadSlices(context.clock);
     this.leases = new LeaseTimers(context.clock);
-    this.leases.load(machine);
     this.schedules = new ScheduleTimers(context.log);
-    this.schedules.load(machine);
+    this.#loadTimers();
     this.#duties = new LeaderDuties(context, this);
     this.#quota = new QuotaKeeper(context, this);
     this.#flush = new OncePerTurn(context.clock, () => this.#review());
@@ -334,7 +345,9 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
 
   /** Continues with a machine that was loaded from a snapshot, which may be a backup with an earlier state. */
   #replace(machine: KeyspaceMachine): void {
-    const { head, longestLeaseMs } = this.machine;
+    // The files of the old machine may be closed or damaged, so this uses only what is in memory.
+    const { head } = this.machine;
+    const { longestLeaseMs } = this.leases;
     this.predecessor = {
       version: Math.max(this.predecessor.version, head.version),
       longestLeaseMs: Math.max(this.predecessor.longestLeaseMs, longestLeaseMs),
@@ -343,8 +356,14 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     for (const link of [...this.#links]) link.close();
     this.machine = machine;
     this.watches = new Watches(machine);
-    this.leases.load(machine);
-    this.schedules.load(machine);
+    this.#loadTimers();
+  }
+
+  #loadTimers(): void {
+    unlessEngineFails(() => {
+      this.leases.load(this.machine);
+      this.schedules.load(this.machine);
+    });
   }
 
   /** Acts on what has changed in the state or in the status of the group. */

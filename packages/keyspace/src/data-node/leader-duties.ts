@@ -3,6 +3,7 @@ import type { ServiceContext } from "@mosaik/transport";
 import { clockRoundMs, frameWritesMax, recordOverheadBytes, retryBackoff } from "../config.ts";
 import { expireLease, leasesCollection } from "../kinds/leases.ts";
 import { call } from "../operation.ts";
+import { unlessEngineFails } from "../state/engine.ts";
 import type { Stamp } from "../state/machine.ts";
 import { decodeOutcome, encodeWrite } from "../wire.ts";
 import type { KeyspaceMember } from "./member.ts";
@@ -33,8 +34,9 @@ export class LeaderDuties {
     if (stamp === undefined || this.#isBusy || this.#failures > 0) return;
     const { machine, leases, schedules, hasBegun } = this.#member;
     const nowMs = this.#context.clock.monotonic();
-    const expiryMs =
-      hasBegun && !machine.store.hasChores ? machine.store.nextExpiry - stamp.now : 0;
+    const nextExpiry = unlessEngineFails(() => machine.store.nextExpiry);
+    if (nextExpiry === undefined) return;
+    const expiryMs = hasBegun && !machine.store.hasChores ? nextExpiry - stamp.now : 0;
     const waitMs = Math.min(expiryMs, leases.earliestMs - nowMs, schedules.waitMs(stamp.wallMs));
     // The agreed time may jump forward, so a distant expiry is looked at again after each round of the clocks.
     if (waitMs !== Number.POSITIVE_INFINITY)

@@ -14,6 +14,7 @@ interface LeaseTimer {
   readonly renewedAt: number;
   /** The holder of a non-exclusive lease; `undefined` for an exclusive one, which always lasts its time. */
   readonly holder: PeerId | undefined;
+  readonly leaseMs: number;
   dueMs: number;
 }
 
@@ -35,6 +36,15 @@ export class LeaseTimers {
   /** No lease runs out before this moment of the monotonic clock. After a renewal it may be too early. */
   get earliestMs(): number {
     return this.#earliestMs;
+  }
+
+  /** The longest duration among the exclusive leases, in milliseconds. */
+  get longestLeaseMs(): number {
+    let longestMs = 0;
+    for (const { holder, leaseMs } of this.#timers.values()) {
+      if (holder === undefined) longestMs = Math.max(longestMs, leaseMs);
+    }
+    return longestMs;
   }
 
   /** Starts the timers of all leases of a machine. */
@@ -92,7 +102,7 @@ export class LeaseTimers {
     const { leaseMs, isExclusive, peer } = readLease(entry);
     const dueMs = this.#clock.monotonic() + leaseMs;
     const holder = isExclusive ? undefined : (peer as PeerId); // taken from the link of its client
-    this.#timers.set(id, { renewedAt: entry.version, holder, dueMs });
+    this.#timers.set(id, { renewedAt: entry.version, holder, leaseMs, dueMs });
     this.#earliestMs = Math.min(this.#earliestMs, dueMs);
   }
 }

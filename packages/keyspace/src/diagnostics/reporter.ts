@@ -8,6 +8,7 @@ import { dropCollection } from "../kinds/common.ts";
 import { leasesCollection } from "../kinds/leases.ts";
 import { jobStates } from "../kinds/queue/layout.ts";
 import { type Call, call } from "../operation.ts";
+import { unlessEngineFails } from "../state/engine.ts";
 import type { DataNodeStatus } from "../wire.ts";
 import { applicationCollections, describeCollections, getCollection } from "./collections.ts";
 import { describeLocks, describeSchedules } from "./coordination.ts";
@@ -58,7 +59,9 @@ export class Reporter implements Disposable {
         await client.close();
       }
     };
-    this.#stopMeasuring = every(context.clock, metricsIntervalMs, () => this.#measure());
+    this.#stopMeasuring = every(context.clock, metricsIntervalMs, () =>
+      unlessEngineFails(() => this.#measure()),
+    );
     this.#registered = [
       diagnostics.addSection(DataNodeSection, () => this.#report()),
       diagnostics.addSection(CollectionsSection, (query) =>
@@ -114,7 +117,7 @@ export class Reporter implements Disposable {
       collections: applicationCollections(machine).length,
       entries,
       bytes,
-      leases: machine.view(leasesCollection).count(),
+      leases: unlessEngineFails(() => machine.view(leasesCollection).count()) ?? 0,
       ...(smallest && {
         quota: {
           usedBytes: quota.usedBytes,

@@ -24,6 +24,11 @@ export class ChangeLog {
   #bytes = 0;
   #completeAfter = 0;
 
+  /** The version of the last change, or of the last reset if there is none. */
+  get latest(): number {
+    return this.#changes.at(-1)?.change.version ?? this.#completeAfter;
+  }
+
   /** Whether the log has every change after a version. */
   covers(version: number): boolean {
     return version >= this.#completeAfter;

@@ -1,7 +1,11 @@
+import { isMosaikError } from "@mosaik/primitives";
 import { SortedTree } from "@mosaik/primitives/sorted-tree";
 import { compareKeys, type Entry, type Key, type Range } from "../table.ts";
 
-/** The port to the ordered storage under the key space. It knows nothing of collections, expiry or leases. */
+/**
+ * The port to the ordered storage under the key space. It knows nothing of collections, expiry or leases. An engine on
+ * disk may throw `STORAGE_FAILED` from every method.
+ */
 export interface Engine {
   get(key: Key): Entry | undefined;
   set(key: Key, entry: Entry): void;
@@ -9,7 +13,31 @@ export interface Engine {
   /** Iterates over a range in the order of the keys' bytes. The engine is not changed during the iteration. */
   scan(range: Range): Iterable<readonly [Key, Entry]>;
   /** All entries in order, as they are at the call. They are read later, while the engine is changed. */
-  snapshot(): Iterable<readonly [Key, Entry]>;
+  snapshot(): EngineSnapshot;
+}
+
+/** The entries of an engine at one moment. It can be read once, and must be disposed whether it was read or not. */
+export type EngineSnapshot = Iterable<readonly [Key, Entry]> & Disposable;
+
+/**
+ * Whether an error comes from the engine. It then says nothing about the request that met it, and must never become its
+ * outcome: the other data nodes have not failed. The engine has already stopped the member.
+ */
+export function isEngineFailure(error: unknown): boolean {
+  return isMosaikError(error, "STORAGE_FAILED");
+}
+
+/**
+ * Reads the state on behalf of a timer or a message, where an exception would end the application's process. Returns
+ * `undefined` if the engine has failed. The group reports that, and replaces the machine when it has recovered.
+ */
+export function unlessEngineFails<Result>(read: () => Result): Result | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (isEngineFailure(error)) return undefined;
+    throw error;
+  }
 }
 
 /** Creates an engine that keeps its entries in a B+ tree on the heap. */
@@ -20,6 +48,6 @@ export function memoryEngine(): Engine {
     set: (key, entry) => tree.set(key, entry),
     delete: (key) => void tree.delete(key),
     scan: (range) => tree.scan(range),
-    snapshot: () => tree.entries(),
+    snapshot: () => Object.assign(tree.entries(), { [Symbol.dispose]: () => {} }),
   };
 }

@@ -1,4 +1,4 @@
-import { randomInteger, seededRandom } from "@mosaik/primitives";
+import { MosaikError, randomInteger, seededRandom } from "@mosaik/primitives";
 import * as v from "valibot";
 import { describe, expect, test } from "vitest";
 import { countEntries, dropCollection, getEntry, readPage } from "../kinds/common.ts";
@@ -20,9 +20,13 @@ const crash = defineWrite("crash", v.null(), (table) => {
   table.put("half", Uint8Array.of(1));
   throw new TypeError("a bug");
 });
+const putView = defineWrite("put-view", v.null(), (table) => {
+  table.put("view", new Uint8Array(1_000).subarray(1, 4));
+  return null;
+});
 const registry = new Registry([
   ...builtInKinds,
-  { name: "test", operations: [...plainWrites, crash] },
+  { name: "test", operations: [...plainWrites, crash, putView] },
 ]);
 const prices = { name: "prices", kind: "test", codec: "raw" };
 const stock = { ...prices, name: "stock" };
@@ -31,6 +35,7 @@ const put = (key: string, byte: number, ttlMs?: number, collection = prices) =>
 
 /** A machine with one client. */
 class Subject {
+  engine = memoryEngine();
   readonly failures: unknown[] = [];
   machine = this.#create();
   now = 1_000;
@@ -105,12 +110,12 @@ class Subject {
 
   /** The number of large values in the engine, including expired ones and garbage. */
   largeEntries(): number {
-    const entries = [...this.machine.store.capture().entries];
+    const entries = [...this.engine.scan({})];
     return entries.filter(([, { value }]) => value.byteLength > 1_024).length;
   }
 
   /** Replaces the machine by one that is loaded from a snapshot. */
-  load(chunks = this.machine.snapshot()): void {
+  load(chunks: Iterable<Uint8Array> = this.machine.snapshot()): void {
     this.machine = this.#create();
     for (const chunk of chunks) this.machine.restore(chunk);
   }
@@ -121,7 +126,8 @@ class Subject {
 
   #create(): KeyspaceMachine {
     const failed = (error: unknown): void => void this.failures.push(error);
-    return new KeyspaceMachine(memoryEngine(), registry, {
+    this.engine = memoryEngine();
+    return new KeyspaceMachine(this.engine, registry, {
       changed: () => {},
       settled: () => {},
       failed,
@@ -265,6 +271,39 @@ describe("the state machine of the key space", () => {
     expect(subject.largeEntries()).toBe(20);
   });
 
+  test("throws a failure of the engine from a write, a read and an expiry, and counts no version for it", () => {
+    const failure = new MosaikError("STORAGE_FAILED", "the disk failed", { detail: "io" });
+    const failing = (): Subject => {
+      const subject = new Subject();
+      subject.write(put("nail", 1, 500));
+      const { get } = subject.engine;
+      subject.engine.get = (key) => {
+        if (key.endsWith("nail")) throw failure;
+        return get(key);
+      };
+      return subject;
+    };
+    const writer = failing();
+    const frame = writer.frame([put("screw", 1)], [put("nail", 2)]);
+    expect(() => writer.apply(frame)).toThrow(failure);
+    const screw = writer.read(call(prices, getEntry, "screw")).output;
+    expect(writer.machine.head.version).toBe(screw?.version);
+    expect(() => writer.machine.read(encodeRead(call(prices, getEntry, "nail")), 0)).toThrow(
+      failure,
+    );
+    const expirer = failing();
+    expirer.now += 500;
+    expect(() => expirer.tick()).toThrow(failure);
+    expect([...writer.failures, ...expirer.failures]).toEqual([]);
+  });
+
+  test("keeps no value as a view into a larger buffer", () => {
+    const subject = new Subject();
+    subject.write(call(prices, putView, null));
+    const stored = subject.machine.view(prices).get("view");
+    expect(stored?.value.buffer.byteLength).toBe(3);
+  });
+
   test("leaves nothing behind of a dropped collection", () => {
     const subject = new Subject();
     subject.write(
@@ -272,7 +311,7 @@ describe("the state machine of the key space", () => {
     );
     subject.write(call(prices, dropCollection, null));
     while (subject.machine.store.hasGarbage) subject.tick();
-    expect([...subject.machine.store.capture().entries]).toEqual([]);
+    expect([...subject.engine.scan({})]).toEqual([]);
     expect(subject.machine.store.nextExpiry).toBe(Number.POSITIVE_INFINITY);
   });
 

@@ -21,11 +21,11 @@ import {
   type WriteFrame,
 } from "../wire.ts";
 import type { LoggedChange } from "./change-log.ts";
-import type { Engine } from "./engine.ts";
+import { type Engine, isEngineFailure } from "./engine.ts";
 import { type Capacity, noQuota, Quota, type QuotaState } from "./quota.ts";
 import type { Registry } from "./registry.ts";
 import { SizeCheck } from "./size-check.ts";
-import { readChunk, writeChunks } from "./snapshot.ts";
+import { readChunk, writeChunks, writeLeadingChunks } from "./snapshot.ts";
 import { Store } from "./store.ts";
 import { outdated, TableView, WritableTable } from "./tables.ts";
 
@@ -108,12 +108,14 @@ const clockLeadMsMax = 5_000;
  * 1. A write is atomic: if one of its calls is refused, it changes nothing. It never affects another write.
  * 2. The frames of a client's session are applied in order, and each at most once.
  * 3. Versions, tokens and the time never fall.
+ * 4. A failure of the engine is thrown, and is never the outcome of a write or a read.
  */
 export class KeyspaceMachine
   implements StateMachine<KeyspaceCommand, CommandResult, null, KeyspaceMachine>
 {
   readonly store: Store;
   readonly quota: Quota;
+  readonly #engine: Engine;
   readonly #registry: Registry;
   readonly #host: MachineHost;
   readonly #sessions = new Sessions();
@@ -132,6 +134,7 @@ export class KeyspaceMachine
   constructor(engine: Engine, registry: Registry, host: MachineHost) {
     this.store = new Store(engine);
     this.quota = new Quota(this.store, this.#head);
+    this.#engine = engine;
     this.#registry = registry;
     this.#host = host;
   }
@@ -141,7 +144,7 @@ export class KeyspaceMachine
   }
 
   /** The longest duration among the exclusive leases, in milliseconds. */
-  get longestLeaseMs(): number {
+  get #longestLeaseMs(): number {
     let longestMs = 0;
     for (const [, entry] of this.view(leasesCollection).scan({})) {
       const { isExclusive, leaseMs } = readLease(entry);
@@ -157,6 +160,18 @@ export class KeyspaceMachine
   }
 
   apply(command: KeyspaceCommand): CommandResult {
+    const { version } = this.#head;
+    try {
+      return this.#apply(command);
+    } catch (error) {
+      // Watchers are told how far they have got by this version. If it counted the write that the engine could not
+      // carry out, they would resume after that write at another data node, and never see its changes.
+      this.#head.version = Math.max(version, this.store.log.latest);
+      throw error;
+    }
+  }
+
+  #apply(command: KeyspaceCommand): CommandResult {
     if (command.kind === "capacity") {
       const { capacity, gone } = command;
       const others = this.#head.quota.capacities.filter(
@@ -226,8 +241,15 @@ export class KeyspaceMachine
     return this;
   }
 
-  snapshot(): Iterable<Uint8Array> {
-    return writeChunks({ ...this.#head }, this.#sessions.capture(), this.store.capture());
+  snapshot(): Iterable<Uint8Array> & Disposable {
+    const entries = this.#engine.snapshot();
+    const chunks = writeChunks(this.leadingChunks(), entries);
+    return { [Symbol.iterator]: () => chunks, [Symbol.dispose]: () => entries[Symbol.dispose]() };
+  }
+
+  /** The chunks that a snapshot begins with: the state as it is at the call, without the entries. */
+  protected leadingChunks(): Iterable<Uint8Array> {
+    return writeLeadingChunks({ ...this.#head }, this.#sessions.capture(), this.store.capture());
   }
 
   restore(bytes: Uint8Array): void {
@@ -242,8 +264,9 @@ export class KeyspaceMachine
       case "collections":
         this.store.load({ collections: chunk.collections });
         break;
-      case "session":
-        invariant(this.#sessions.add(chunk.record), "a snapshot holds well-formed sessions");
+      case "sessions":
+        for (const record of chunk.records)
+          invariant(this.#sessions.add(record), "a snapshot holds well-formed sessions");
         break;
       case "entries":
         this.store.load({
@@ -272,7 +295,7 @@ export class KeyspaceMachine
   #begin(instance: string, predecessor: ReplacedState): void {
     const head = this.#head;
     const isFirst = head.epoch === 0 && predecessor.version === 0;
-    const graceMs = Math.max(leaseMsDefault, predecessor.longestLeaseMs, this.longestLeaseMs);
+    const graceMs = Math.max(leaseMsDefault, predecessor.longestLeaseMs, this.#longestLeaseMs);
     head.graceUntil = isFirst ? 0 : Math.max(head.graceUntil, head.now + graceMs);
     const known = Math.max(head.version, predecessor.version);
     const byTime = head.now * 1_000;
@@ -333,6 +356,7 @@ export class KeyspaceMachine
     try {
       run(this.#context(""));
     } catch (error) {
+      if (isEngineFailure(error)) throw error;
       this.store.rollback();
       this.#host.failed(error);
       return false;
@@ -435,6 +459,7 @@ export class KeyspaceMachine
 
   /** The error that a client gets for what an operation threw. Its text is the same on every data node. */
   #refusal(error: unknown, collection: CollectionRef | undefined): MosaikError {
+    if (isEngineFailure(error)) throw error;
     if (isMosaikError(error)) return inCollection(collection, error);
     this.#host.failed(error);
     const message =

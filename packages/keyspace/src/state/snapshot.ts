@@ -1,6 +1,6 @@
 import type { SessionsCapture } from "@mosaik/groups";
 import { pageEntriesMax, snapshotChunkBytes } from "../config.ts";
-import type { Key } from "../table.ts";
+import type { Entry, Key } from "../table.ts";
 import { decodeData, encodeData } from "../wire.ts";
 import type { Head } from "./machine.ts";
 import type { CollectionCatalog, Store, StoredCollection } from "./store.ts";
@@ -16,14 +16,14 @@ export type Chunk =
       readonly horizon: number;
     }
   | { readonly kind: "collections"; readonly collections: readonly StoredCollection[] }
-  | { readonly kind: "session"; readonly record: Uint8Array }
+  | { readonly kind: "sessions"; readonly records: readonly Uint8Array[] }
   | { readonly kind: "entries"; readonly entries: readonly SavedEntry[] };
 
-/** Cuts a captured state into chunks. */
-export function* writeChunks(
+/** Cuts all of a captured state except its entries into chunks. */
+export function* writeLeadingChunks(
   head: Head,
   sessions: SessionsCapture,
-  { catalog, collections, entries }: ReturnType<Store["capture"]>,
+  { catalog, collections }: ReturnType<Store["capture"]>,
 ): Generator<Uint8Array> {
   yield encodeChunk({ kind: "head", head, catalog, horizon: sessions.horizon });
   for (let at = 0; at < collections.length; at += pageEntriesMax) {
@@ -32,18 +32,44 @@ export function* writeChunks(
       collections: collections.slice(at, at + pageEntriesMax),
     });
   }
-  for (const record of sessions.records) yield encodeChunk({ kind: "session", record });
-  let saved: SavedEntry[] = [];
-  let bytes = 0;
-  for (const [key, { value, version, expiresAt }] of entries) {
-    saved.push([key, value, version, expiresAt]);
-    bytes += 32 + 2 * key.length + value.byteLength;
-    if (bytes < snapshotChunkBytes) continue;
+  for (const records of inChunks(sessions.records, ({ byteLength }) => byteLength)) {
+    yield encodeChunk({ kind: "sessions", records });
+  }
+}
+
+/** All chunks of a snapshot. */
+export function* writeChunks(
+  leading: Iterable<Uint8Array>,
+  entries: Iterable<readonly [Key, Entry]>,
+): Generator<Uint8Array> {
+  yield* leading;
+  for (const part of inChunks(
+    entries,
+    ([key, { value }]) => 32 + 2 * key.length + value.byteLength,
+  )) {
+    const saved = part.map(
+      ([key, { value, version, expiresAt }]): SavedEntry => [key, value, version, expiresAt],
+    );
     yield encodeChunk({ kind: "entries", entries: saved });
-    saved = [];
+  }
+}
+
+/** Collects items until they fill a chunk. It reads no further ahead than that. */
+function* inChunks<Item>(
+  items: Iterable<Item>,
+  bytesOf: (item: Item) => number,
+): Generator<Item[]> {
+  let part: Item[] = [];
+  let bytes = 0;
+  for (const item of items) {
+    part.push(item);
+    bytes += bytesOf(item);
+    if (bytes < snapshotChunkBytes) continue;
+    yield part;
+    part = [];
     bytes = 0;
   }
-  if (saved.length > 0) yield encodeChunk({ kind: "entries", entries: saved });
+  if (part.length > 0) yield part;
 }
 
 /** Decodes a chunk of {@link writeChunks}. */

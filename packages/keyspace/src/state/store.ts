@@ -337,22 +337,25 @@ export class Store {
     }
   }
 
-  /** The whole content as it is now, to be read while the store changes. */
+  /** The catalog as it is now, to be read while the store changes. */
   capture(): {
     readonly catalog: CollectionCatalog;
     readonly collections: readonly StoredCollection[];
-    readonly entries: Iterable<readonly [Key, Entry]>;
   } {
     // Sorted, because the order of the map depends on rollbacks and restores, and equal states must give equal chunks.
     const collections = [...this.#byId.values()]
       .map((one) => ({ ...one }))
       .sort((a, b) => a.id - b.id);
     const catalog = { lastId: this.#lastId, garbage: [...this.#garbage] };
-    return { catalog, collections, entries: this.#engine.snapshot() };
+    return { catalog, collections };
   }
 
-  /** Loads parts of what {@link capture} returned into a new store. */
-  load({ catalog, collections = [], entries = [] }: Partial<ReturnType<Store["capture"]>>): void {
+  /** Loads parts of what {@link capture} returned, or of a snapshot of the engine, into a new store. */
+  load({
+    catalog,
+    collections = [],
+    entries = [],
+  }: Partial<ReturnType<Store["capture"]> & { entries: Iterable<readonly [Key, Entry]> }>): void {
     if (catalog !== undefined) {
       this.#lastId = catalog.lastId;
       this.#garbage = [...catalog.garbage];

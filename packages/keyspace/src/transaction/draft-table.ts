@@ -4,6 +4,7 @@ import { clearEntries, deleteEntry, putEntry } from "../kinds/plain.ts";
 import { checkReads, type ReadRange } from "../kinds/transactions.ts";
 import { type Call, type CollectionRef, call } from "../operation.ts";
 import {
+  afterAllKeys,
   checkEntrySize,
   compareKeys,
   type Entry,
@@ -12,7 +13,7 @@ import {
   type Range,
   type Table,
 } from "../table.ts";
-import { afterAllKeys, type KeySpan, RangeSet, spanOf } from "./range-set.ts";
+import { type KeySpan, RangeSet, spanOf } from "./range-set.ts";
 import { Fetched, type Need, type Snapshot } from "./snapshot.ts";
 
 /** What one run of an operation has done to the tables of an attempt. */

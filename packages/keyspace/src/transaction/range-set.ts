@@ -1,9 +1,6 @@
 import { SortedTree } from "@mosaik/primitives/sorted-tree";
 import { compareKeys, type Key, keyAfter } from "../table.ts";
 
-/** Sorts after every key, because it is no byte. It stands for the end of a range that has no limit. */
-export const afterAllKeys: Key = "\u0100";
-
 /** The keys from `start` up to, but without, `end`. */
 export interface KeySpan {
   readonly start: Key;

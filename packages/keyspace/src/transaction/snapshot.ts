@@ -12,9 +12,9 @@ import {
 import { countEntries, readPage } from "../kinds/common.ts";
 import { fetchEntries } from "../kinds/transactions.ts";
 import { type Call, type CollectionRef, call } from "../operation.ts";
-import { compareKeys, type Entry, type Key, keyAfter } from "../table.ts";
+import { afterAllKeys, compareKeys, type Entry, type Key, keyAfter } from "../table.ts";
 import type { ReadPoint } from "../wire.ts";
-import { afterAllKeys, type KeySpan, RangeSet, spanOf } from "./range-set.ts";
+import { type KeySpan, RangeSet, spanOf } from "./range-set.ts";
 
 /** The key space at one version, as an attempt of a transaction reads it. The first read chooses the version. */
 export class Snapshot {

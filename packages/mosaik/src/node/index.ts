@@ -1,5 +1,6 @@
 // What `#platform` is in Node.js. `../browser.ts` has the same names.
 export { fileStorage } from "@mosaik/groups/node";
+export { sqliteEngine } from "@mosaik/keyspace/node";
 export { localKey } from "@mosaik/storage/node";
 export { blockFiles, checkpointFiles } from "@mosaik/store/node";
 export { openDataFolder } from "./data-folder.ts";

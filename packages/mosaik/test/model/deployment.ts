@@ -7,6 +7,7 @@ import {
   memoryStorage,
 } from "@mosaik/groups/memory";
 import { type DataNode, dataNode, keyspaceClient } from "@mosaik/keyspace";
+import { modelEngine } from "@mosaik/keyspace/memory";
 import {
   type Ed25519,
   hashText,
@@ -294,7 +295,13 @@ export class Machine {
     const keeping = {
       groups: groups(),
       diagnostics: diagnostics({ writeKey }),
-      dataNode: dataNode({ founders: 3, storage, tuning, timings: { bootstrapDelayMs: 500 } }),
+      dataNode: dataNode({
+        founders: 3,
+        storage,
+        engine: modelEngine,
+        tuning,
+        timings: { bootstrapDelayMs: 500 },
+      }),
     };
     const common = {
       network: "model",

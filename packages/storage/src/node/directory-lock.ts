@@ -62,7 +62,7 @@ export async function takeLock(directory: string): Promise<() => void> {
 }
 
 /** Loads SQLite when it is needed, without the warning of Node.js 22 that it is experimental. */
-function loadSqlite(): typeof import("node:sqlite") {
+export function loadSqlite(): typeof import("node:sqlite") {
   const { emitWarning } = process;
   process.emitWarning = () => {};
   try {
