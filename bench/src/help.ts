@@ -1,7 +1,7 @@
 /** The output of `pnpm bench help`. */
 export const help = `Side-by-side benchmarks: ours, the ceilings and the peers, in one run.
 
-  pnpm bench streams|sharing|confirmed|limits|functions|actors|jobs|groups|data|size|replay|journal|diagnostics|discovery|browser|weight [--json] [--quick] [--case NAME]... [--side NAME]... [--profile FOLDER] [--page]
+  pnpm bench streams|sharing|confirmed|limits|functions|actors|jobs|groups|data|size|replay|journal|engines|diagnostics|discovery|browser|weight [--json] [--quick] [--case NAME]... [--side NAME]... [--profile FOLDER] [--page]
   pnpm bench list
   pnpm bench help
 
@@ -67,6 +67,8 @@ replay    Items from the history of a stream, beside live items, and beside a to
           kafka-server-start.sh is on the PATH.
 journal   Entries that the file storage of groups makes durable a second, one or a hundred at a time,
           beside SQLite and LevelDB on the same disk.
+engines   The disk engine of the key space beside lmdb and a bare table of SQLite: processor time for a
+          write and a read, memory and disk space, with values of 100 bytes, 10 KiB and 200 KiB.
 diagnostics  What being looked into costs: an idle node with and without diagnostics, with one who
           looks once a second, and with ten that follow everything and ask all the time; a stream at
           its fastest alone, with ten others connected, and with these looking as greedily (at low

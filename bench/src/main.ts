@@ -6,6 +6,7 @@ import { benchCases as confirmedCases } from "./confirmed/bench.ts";
 import { benchCases as dataCases } from "./data/bench.ts";
 import { benchCases as diagnosticsCases } from "./diagnostics/bench.ts";
 import { benchCases as discoveryCases } from "./discovery/bench.ts";
+import { benchCases as engineCases } from "./engines/bench.ts";
 import { figuresReport } from "./figures-report.ts";
 import { benchCases as functionCases } from "./functions/bench.ts";
 import { benchGroups } from "./groups/bench.ts";
@@ -84,6 +85,7 @@ async function run(
       for (const { name } of sizeCases) console.log(`size ${name}`);
       for (const { name } of replayCases) console.log(`replay ${name}`);
       for (const { name } of journalCases) console.log(`journal ${name}`);
+      for (const { name } of engineCases) console.log(`engines ${name}`);
       for (const { name } of diagnosticsCases) console.log(`diagnostics ${name}`);
       for (const { name } of discoveryCases) console.log(`discovery ${name}`);
       for (const { name } of browserCases) console.log(`browser ${name}`);
@@ -113,6 +115,8 @@ async function run(
       return exitCode(await runCases(replayCases, options, print(figuresReport("replay"))));
     case "journal":
       return exitCode(await runCases(journalCases, options, print(figuresReport("journal"))));
+    case "engines":
+      return exitCode(await runCases(engineCases, options, print(figuresReport("engines"))));
     case "diagnostics":
       return exitCode(
         await runCases(diagnosticsCases, options, print(figuresReport("diagnostics"))),
