@@ -288,9 +288,9 @@ describe("the state machine of the key space", () => {
     expect(() => writer.apply(frame)).toThrow(failure);
     const screw = writer.read(call(prices, getEntry, "screw")).output;
     expect(writer.machine.head.version).toBe(screw?.version);
-    expect(() => writer.machine.read(encodeRead(call(prices, getEntry, "nail")), 0)).toThrow(
-      failure,
-    );
+    expect(() =>
+      writer.machine.read(encodeRead(call(prices, getEntry, "nail"), undefined), 0),
+    ).toThrow(failure);
     const expirer = failing();
     expirer.now += 500;
     expect(() => expirer.tick()).toThrow(failure);

@@ -94,7 +94,7 @@ export const mutants: readonly Mutant<Plan>[] = [
     "an expired entry can be read until its removal is committed, and that comes late",
     { roles: ["cache"] },
     ["if (!table.hasReadExpired) {", "if (true) {"],
-    ["machine.store.nextExpiry - stamp.now", "1_000"],
+    ["nextExpiry - stamp.now", "1_000"],
   ),
   mutant(
     "leader-clock",
@@ -126,7 +126,7 @@ export const mutants: readonly Mutant<Plan>[] = [
     "short-lease",
     "data nodes end a lease before its holder does",
     { roles: ["elect", "lock"], faults: cuts },
-    ["readLease(entry).leaseMs;", "readLease(entry).leaseMs / 2;"],
+    ["this.#clock.monotonic() + leaseMs;", "this.#clock.monotonic() + leaseMs / 2;"],
   ),
   mutant(
     "lone-holder",
