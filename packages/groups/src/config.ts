@@ -203,6 +203,8 @@ export const pinnedSnapshotIdleMs = 30_000;
  */
 export const capturesMax = 2;
 export const captureIdleMs = 60_000;
+/** How long a request for a captured state waits for its copy before it is answered as pending, in milliseconds. */
+export const capturePendingMs = 1_000;
 /**
  * A restored state gets a position that is a multiple of this, and at least this far ahead of the log.
  * So positions keep rising, although commands are committed while the state is uploaded.

@@ -1,16 +1,15 @@
-import { encodeHex, type GroupId, type Infer, summarizeValue } from "@mosaik/primitives";
+import { type GroupId, type Infer, summarizeValue } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { defineAction, defineSection } from "@mosaik/transport/advanced";
 import * as v from "valibot";
-import { captureIdleMs, capturesMax } from "./config.ts";
 import type { GroupStatus } from "./groups.ts";
 import type { AnyMember, JoinedGroup } from "./member/joined-group.ts";
 import { decodeCommandFrame, writerOf } from "./peers/frames.ts";
 import { settingNames, settingsOf } from "./raft/limits.ts";
 import type { RaftEntry } from "./raft/log.ts";
 import type { MemberId } from "./raft/membership.ts";
-import { emptyChain, extendChain } from "./snapshots/snapshot-file.ts";
-import { SnapshotImport } from "./snapshots/snapshot-import.ts";
+import { SnapshotExport } from "./snapshots/snapshot-export.ts";
+import { SnapshotUploads } from "./snapshots/snapshot-import.ts";
 import type { MachineDefinition } from "./state-machine.ts";
 import type { Hash } from "./storage/records.ts";
 
@@ -118,7 +117,8 @@ export const GroupLogSection = defineSection("groups.log", {
  * The replicated state of a group at one node, chunk by chunk. A request without `name` captures
  * the present state and returns the first chunk with the name of the capture; further requests give
  * that name. A node holds two captures at most, each until it is read or idle for a minute. The
- * rate is limited to some megabytes per second.
+ * rate is limited to some megabytes per second. The state of a persistent machine is first copied to a
+ * file: meanwhile the answers have `isPending`, and the client asks for the first chunk again.
  */
 export const GroupSnapshotSection = defineSection("groups.snapshot", {
   version: 1,
@@ -132,6 +132,8 @@ export const GroupSnapshotSection = defineSection("groups.snapshot", {
     position: count,
     /** The term in which the state was captured. */
     term: count,
+    /** True while the state is being copied. Only `name` counts in such an answer. */
+    isPending: v.optional(v.boolean()),
     /** Absent after the last chunk: then `hash` covers all chunks. */
     bytes: v.optional(v.custom<Uint8Array>((it) => it instanceof Uint8Array)),
     hash: v.optional(text),
@@ -191,7 +193,7 @@ export const RecoverAction = defineAction("groups.recover", {
 /**
  * Replaces the state of a group by that of a snapshot file, sent chunk by chunk to one member, which
  * then continues the group in a new instance. The other members follow it by themselves. A first chunk
- * aborts an earlier upload. If the action fails, the group is unchanged.
+ * aborts an earlier upload, and so does a minute without a chunk. If the action fails, the group is unchanged.
  */
 export const RestoreAction = defineAction("groups.restore", {
   version: 1,
@@ -261,26 +263,10 @@ export function describeGroups(
     const instance = await member.operator.recover();
     return { instance, position: member.status.value.lastIndex };
   });
-  let upload: SnapshotImport | undefined; // one at a time: it is an operator's last resort
+  const uploads = new SnapshotUploads(context.clock, hash);
   diagnostics.addAction(RestoreAction, async (part) => {
-    const member = memberOf(part.group);
-    let current: SnapshotImport | undefined;
-    try {
-      if (part.chunk === 0) {
-        await upload?.discard();
-        upload = new SnapshotImport(member, hash, part);
-      }
-      if (upload?.member !== member) throw new RangeError("start again with the first chunk");
-      current = upload;
-      // After its last part nothing may discard the upload any more, not even the start of another one.
-      if (part.bytes === undefined) upload = undefined;
-      const instance = await current.add(part);
-      return instance === undefined ? {} : { instance };
-    } catch (error) {
-      if (upload === current) upload = undefined;
-      await current?.discard();
-      throw error;
-    }
+    const instance = await uploads.add(memberOf(part.group), part);
+    return instance === undefined ? {} : { instance };
   });
 }
 
@@ -375,107 +361,4 @@ function describeEntry(
       : `${bytes.byteLength} bytes`;
   });
   return { ...entry, commands, by: writerOf(frame.session) };
-}
-
-type Answer = Infer<typeof GroupSnapshotSection.value>;
-type Query = Infer<typeof GroupSnapshotSection.query>;
-
-/** A captured state that a diagnostics client is reading. */
-interface Capture {
-  readonly facts: Pick<Answer, "name" | "machine" | "signature" | "position" | "term">;
-  readonly group: string;
-  readonly chunks: Iterator<Uint8Array | undefined>;
-  /** The next chunk. */
-  next: number;
-  chain: Uint8Array;
-  usedMs: number;
-}
-
-/**
- * The export of group states to diagnostics clients, chunk by chunk, each as it was when it was
- * captured.
- */
-class SnapshotExport {
-  readonly #context: Pick<ServiceContext, "clock" | "random">;
-  readonly #hash: Hash;
-  readonly #captures = new Map<string, Capture>();
-  #isWatching = false;
-
-  constructor(context: Pick<ServiceContext, "clock" | "random">, hash: Hash) {
-    this.#context = context;
-    this.#hash = hash;
-  }
-
-  /**
-   * The next chunk of a capture, or the first one of a new capture.
-   *
-   * @throws Error where too many captures are open, the capture has expired, or chunks are
-   * requested out of order; errors of the machine.
-   */
-  answer({ name, chunk, group }: Query, member: AnyMember): Answer {
-    this.#dropIdle();
-    const capture = name === undefined ? this.#capture(member, group) : this.#captures.get(name);
-    if (capture?.group !== group)
-      throw new Error("the capture has expired: start again without a name");
-    if (capture.next !== chunk) throw new Error(`expected a request for chunk ${capture.next}`);
-    capture.next += 1;
-    capture.usedMs = this.#context.clock.monotonic();
-    const { facts } = capture;
-    const bytes = this.#read(capture);
-    if (bytes === undefined) return { ...facts, hash: encodeHex(capture.chain) };
-    capture.chain = extendChain(this.#hash, capture.chain, bytes);
-    return { ...facts, bytes };
-  }
-
-  #capture(member: AnyMember, group: string): Capture {
-    if (member.isWitness) throw new Error("a witness keeps no state: ask another member");
-    if (this.#captures.size >= capturesMax)
-      throw new Error(`${capturesMax} snapshots are already being read: try again later`);
-    const { definition, replica } = member;
-    const name = encodeHex(this.#context.random.bytes(16));
-    const facts = {
-      name,
-      machine: definition.name,
-      signature: definition.signature,
-      position: replica.position,
-      term: member.status.value.term,
-    };
-    const chunks = replica.snapshot()[Symbol.iterator]();
-    const capture = { facts, group, chunks, next: 0, chain: emptyChain, usedMs: 0 };
-    this.#captures.set(name, capture);
-    this.#watch();
-    return capture;
-  }
-
-  /** The next chunk. Releases the capture after the last one, or if the machine throws. */
-  #read({ facts, chunks }: Capture): Uint8Array | undefined {
-    let isOver = true;
-    try {
-      for (let one = chunks.next(); !one.done; one = chunks.next()) {
-        if (one.value === undefined) continue;
-        isOver = false;
-        return one.value;
-      }
-      return undefined;
-    } finally {
-      if (isOver) this.#captures.delete(facts.name);
-    }
-  }
-
-  /** Checks for idle captures while there are any. */
-  #watch(): void {
-    if (this.#isWatching) return;
-    this.#isWatching = true;
-    this.#context.clock.after(captureIdleMs, () => {
-      this.#isWatching = false;
-      this.#dropIdle();
-      if (this.#captures.size > 0) this.#watch();
-    });
-  }
-
-  #dropIdle(): void {
-    const since = this.#context.clock.monotonic() - captureIdleMs;
-    for (const [name, { usedMs }] of this.#captures)
-      if (usedMs <= since) this.#captures.delete(name);
-  }
 }

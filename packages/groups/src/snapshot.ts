@@ -24,7 +24,8 @@ import type { MachineDefinition, StateMachine } from "./state-machine.ts";
 
 /**
  * The present state of a group at an inspected node, as the bytes of a file for
- * {@link readSnapshot}: chunk by chunk, at the rate that the node allows.
+ * {@link readSnapshot}: chunk by chunk, at the rate that the node allows (at most 13 MB per second).
+ * A persistent machine first copies its state to a file. Meanwhile an empty part is yielded every second.
  *
  * @throws `CORRUPT_DATA` where the chunks do not match their hash;
  * the errors of `DiagnosticsClient.read`, with `HANDLER_FAILED` where the node keeps
@@ -40,16 +41,19 @@ export async function* downloadSnapshot(
   const { signal } = options;
   let name: string | undefined;
   let chain = emptyChain;
-  for (let chunk = 0; ; chunk++) {
+  for (let chunk = 0; ; ) {
     const query = { group, chunk, ...(name === undefined ? {} : { name }) };
-    const told = await inspection.read(GroupSnapshotSection, {
-      query,
-      ...(signal === undefined ? {} : { signal }),
-    });
+    const told = await whenAccepted(() =>
+      inspection.read(GroupSnapshotSection, { query, ...(signal && { signal }) }),
+    );
+    name = told.name;
+    if (told.isPending) {
+      yield new Uint8Array(); // a sign of life, for callers that limit the time between two parts
+      continue;
+    }
     const { machine, signature, position, term } = told;
     const head = { group, machine, signature, position, term };
-    if (name === undefined) yield framed(encodeHead(head));
-    name = told.name;
+    if (chunk++ === 0) yield framed(encodeHead(head));
     if (told.bytes === undefined) {
       if (told.hash !== encodeHex(chain))
         throw bad("the chunks do not match the hash of the captured state");
@@ -60,6 +64,23 @@ export async function* downloadSnapshot(
     yield framed(told.bytes);
   }
 }
+
+/**
+ * Repeats a request while the node refuses it as one of too many. The node has done nothing then, and has
+ * delayed its refusal by a second, so no pause is needed here.
+ */
+async function whenAccepted<Value>(request: () => Promise<Value>): Promise<Value> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await request();
+    } catch (error) {
+      if (!isMosaikError(error, "OVERLOADED") || attempt === busyAttemptsMax) throw error;
+    }
+  }
+}
+
+/** More refusals in a row mean that something else uses up the requests of the connection. */
+const busyAttemptsMax = 10;
 
 /** The bytes of a snapshot file, in parts of any size, such as those of `createReadStream`. */
 type SnapshotFile = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
@@ -102,7 +123,8 @@ export async function uploadSnapshot(
   };
   const { head, hash } = await readChunks(file, async (head, bytes) => {
     try {
-      await inspection.act(RestoreAction, { ...partOf(head), bytes }, options);
+      const part = { ...partOf(head), bytes };
+      await whenAccepted(() => inspection.act(RestoreAction, part, options));
     } catch (cause) {
       // It does not matter whether this chunk has arrived: only the last part changes the group.
       if (!isMosaikError(cause, "UNKNOWN_OUTCOME")) throw cause;
@@ -111,7 +133,8 @@ export async function uploadSnapshot(
     }
   });
   options.signal?.throwIfAborted();
-  const { instance } = await inspection.act(RestoreAction, { ...partOf(head), hash });
+  const last = { ...partOf(head), hash };
+  const { instance } = await whenAccepted(() => inspection.act(RestoreAction, last));
   if (instance !== undefined) return instance;
   const message = "the member stopped while it restored the state: check the group once it is back";
   throw new MosaikError("UNKNOWN_OUTCOME", message);

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { open, rename, rm } from "node:fs/promises";
 import { resolve } from "node:path";
 import { downloadSnapshot, type SnapshotHead } from "@mosaik/groups";
-import type { GroupId, PeerId } from "@mosaik/primitives";
+import { abortable, type GroupId, type PeerId } from "@mosaik/primitives";
 import { formatBytes } from "@mosaik/primitives";
 import type { InspectFlags } from "../config/options.ts";
 import { requireOption } from "../config/options.ts";
@@ -12,7 +12,6 @@ import { inspectToRead } from "../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../network/join.ts";
 import { peerLabel } from "../output/peer-label.ts";
 import { Printer, shortenId } from "../output/printer.ts";
-import { whenAborted } from "../output/repeat.ts";
 import { findGroup, type GroupInstance, type GroupView, readGroupViews } from "./views.ts";
 
 /**
@@ -93,7 +92,7 @@ export async function saveFile<Result>(
   try {
     let size = 0;
     for (;;) {
-      const next = await Promise.race([chunks.next(), whenAborted(session.deadline)]);
+      const next = await abortable(chunks.next(), session.deadline);
       if (next.done) {
         await out.sync(); // a restore gives up the state that this file holds
         await rename(part, file);

@@ -1,6 +1,8 @@
-import { detached, encodeHex } from "@mosaik/primitives";
+import { type Clock, detached, encodeHex, type Timer } from "@mosaik/primitives";
+import { captureIdleMs } from "../config.ts";
+import type { SnapshotLoader } from "../member/checkpoints.ts";
 import type { AnyMember } from "../member/joined-group.ts";
-import { SnapshotRestore, type SnapshotSink } from "../member/replica.ts";
+import { SnapshotRestore } from "../member/replica.ts";
 import type { SnapshotStage } from "../storage/port.ts";
 import type { Hash } from "../storage/records.ts";
 import { emptyChain, extendChain } from "./snapshot-file.ts";
@@ -19,13 +21,59 @@ export interface SnapshotPart {
   readonly hash?: string | undefined;
 }
 
+/** The upload that a node is receiving. There is one at a time, since a restore is an operator's last resort. */
+export class SnapshotUploads {
+  readonly #clock: Clock;
+  readonly #hash: Hash;
+  #upload: SnapshotImport | undefined;
+  #idle: Timer | undefined;
+
+  constructor(clock: Clock, hash: Hash) {
+    this.#clock = clock;
+    this.#hash = hash;
+  }
+
+  /** Adds a part to the upload, or starts a new upload with the first part. Resolves as `SnapshotImport.add` does. */
+  async add(member: AnyMember, part: SnapshotPart): Promise<string | undefined> {
+    if (part.chunk === 0) {
+      while (this.#upload !== undefined) await this.#abandon();
+      this.#upload = new SnapshotImport(member, this.#hash, part);
+    }
+    const upload = this.#upload;
+    if (upload?.member !== member) throw new RangeError("start again with the first chunk");
+    this.#idle?.cancel();
+    // After its last part nothing may discard the upload any more, not even the start of another one.
+    if (part.bytes === undefined) this.#upload = undefined;
+    try {
+      const instance = await upload.add(part);
+      // An upload that its client has given up would otherwise take twice its size on the disk for good.
+      if (this.#upload === upload) {
+        this.#idle?.cancel();
+        this.#idle = this.#clock.after(captureIdleMs, () => void this.#abandon());
+      }
+      return instance;
+    } catch (error) {
+      if (this.#upload === upload) this.#upload = undefined;
+      await upload.discard();
+      throw error;
+    }
+  }
+
+  async #abandon(): Promise<void> {
+    const upload = this.#upload;
+    this.#upload = undefined;
+    this.#idle?.cancel();
+    await upload?.discard();
+  }
+}
+
 /** Upload of a state to one member: staged chunk by chunk, and restored after the last one. */
-export class SnapshotImport {
+class SnapshotImport {
   readonly #member: AnyMember;
   readonly #hash: Hash;
   readonly #stage: SnapshotStage;
   /** A machine outside the group reads the state first: one that fails later would halt the group. */
-  readonly #trial: SnapshotSink;
+  readonly #trial: Promise<SnapshotLoader>;
   #chain: Uint8Array = emptyChain;
   #next = 0;
 
@@ -39,11 +87,9 @@ export class SnapshotImport {
     }
     this.#member = member;
     this.#hash = hash;
-    this.#trial = new SnapshotRestore(
-      detached(() => member.definition.create()),
-      () => {},
-    );
     this.#stage = member.operator.stageState(position, term);
+    this.#trial = startTrial(member);
+    this.#trial.catch(() => {}); // `add` throws it
   }
 
   get member(): AnyMember {
@@ -58,22 +104,31 @@ export class SnapshotImport {
   async add({ chunk, bytes, hash }: SnapshotPart): Promise<string | undefined> {
     if (chunk !== this.#next) throw new RangeError(`expected chunk ${this.#next}`);
     this.#next++;
+    const trial = await this.#trial;
     if (bytes !== undefined) {
       this.#chain = extendChain(this.#hash, this.#chain, bytes);
-      if (detached(() => [...this.#trial.take(bytes)]).includes(false)) throw unreadable();
-      await this.#stage.write(bytes);
+      if (detached(() => [...trial.take(bytes)]).includes(false)) throw unreadable();
+      await Promise.all([this.#stage.write(bytes), trial.drain?.()]);
       return undefined;
     }
     if (hash !== encodeHex(this.#chain)) throw new RangeError("the chunks do not match their hash");
-    if (!this.#trial.finish()) throw unreadable();
+    if (!(await trial.finish())) throw unreadable();
+    await trial.close?.();
     await this.#stage.finish();
     return this.#member.operator.restoreState(this.#stage.meta);
   }
 
-  /** Removes the staged state, unless it was restored. */
-  discard(): Promise<void> {
-    return this.#stage.discard();
+  /** Removes the staged state, unless it was restored. If the storage has failed, its next opening does that. */
+  async discard(): Promise<void> {
+    await Promise.allSettled([this.#stage.discard(), this.#trial.then((trial) => trial.close?.())]);
   }
+}
+
+/** Starts to load a state as the member would: into files if its machine is persistent, or else into memory. */
+async function startTrial({ checkpoints, definition }: AnyMember): Promise<SnapshotLoader> {
+  if (checkpoints !== undefined) return checkpoints.startRestore();
+  const machine = detached(() => definition.create());
+  return new SnapshotRestore(machine, () => {});
 }
 
 function unreadable(): RangeError {

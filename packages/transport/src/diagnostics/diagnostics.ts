@@ -53,13 +53,14 @@ export interface NodeStatus {
 export interface Diagnostics {
   /**
    * Adds a section. `describe` is called when a client reads it, synchronously, and no more often
-   * than its cost allows.
+   * than its cost allows. It may return a promise if it has to wait for a disk. Such a section can be read,
+   * but not followed.
    *
    * @throws `RangeError` where a section of that name exists.
    */
   addSection<Value, Query>(
     section: Section<Value, Query>,
-    describe: (query: Query) => Value,
+    describe: (query: Query) => Value | Promise<Value>,
   ): Disposable;
   /**
    * Adds an action. Errors that `act` throws are sent to the client.

@@ -31,6 +31,9 @@ export type DiagnosticsResponse =
   | { readonly ok: true; readonly value: Plain }
   | { readonly ok: false; readonly why: (typeof failures)[number]; readonly text: string };
 
+/** The value of a section. The promise never rejects. */
+type SectionResponse = DiagnosticsResponse | Promise<DiagnosticsResponse>;
+
 interface RegisteredSection {
   readonly section: Section<unknown, unknown>;
   readonly describe: (query: unknown) => unknown;
@@ -38,7 +41,7 @@ interface RegisteredSection {
   readonly refresh: RefreshLimit;
   /** The limit for reads with a query, each of which has a value of its own. */
   readonly queries: RefreshLimit;
-  made: DiagnosticsResponse | undefined;
+  made: SectionResponse | undefined;
 }
 
 interface RegisteredAction {
@@ -77,7 +80,7 @@ export class DiagnosticsRegistry implements Diagnostics {
 
   addSection<Value, Query>(
     section: Section<Value, Query>,
-    describe: (query: Query) => Value,
+    describe: (query: Query) => Value | Promise<Value>,
   ): Disposable {
     return add(this.#sections, section.name, {
       section,
@@ -142,7 +145,7 @@ export class DiagnosticsRegistry implements Diagnostics {
   }
 
   /** Reads a section: its value now, or of a moment ago. */
-  read(name: string, version: number, query: unknown): DiagnosticsResponse {
+  read(name: string, version: number, query: unknown): SectionResponse {
     const registered = this.#sections.get(name);
     if (registered?.section.version !== version) return unknownName("section", name, version);
     const asked = validate(registered.section.query, query);
@@ -171,12 +174,21 @@ export class DiagnosticsRegistry implements Diagnostics {
     }
   }
 
-  #describe({ section, describe }: RegisteredSection, query: unknown): DiagnosticsResponse {
-    try {
-      return { ok: true, value: describe(query) as Plain }; // the encoder refuses what is not
-    } catch (error) {
+  #describe({ section, describe }: RegisteredSection, query: unknown): SectionResponse {
+    // The encoder refuses a value that is not plain.
+    const described = (value: unknown): DiagnosticsResponse => ({
+      ok: true,
+      value: value as Plain,
+    });
+    const threw = (error: unknown): DiagnosticsResponse => {
       this.#log.warn("a diagnostics section failed", { section: section.name, error });
       return failed("failed", textOf(error));
+    };
+    try {
+      const value = describe(query);
+      return value instanceof Promise ? value.then(described, threw) : described(value);
+    } catch (error) {
+      return threw(error);
     }
   }
 }
@@ -193,7 +205,7 @@ export class DiagnosticsScope implements Diagnostics {
 
   addSection<Value, Query>(
     section: Section<Value, Query>,
-    describe: (query: Query) => Value,
+    describe: (query: Query) => Value | Promise<Value>,
   ): Disposable {
     return this.registry.addSection(section, describe);
   }

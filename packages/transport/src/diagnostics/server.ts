@@ -156,7 +156,11 @@ export class DiagnosticsServer {
   }
 
   #read({ id, name, version, query }: Request<"read">): void {
-    const read = (): void => this.#answer(id, this.#registry.read(name, version, query));
+    const read = (): void => {
+      const answer = this.#registry.read(name, version, query);
+      if (answer instanceof Promise) void answer.then((value) => this.#answer(id, value));
+      else this.#answer(id, answer);
+    };
     const waitMs = query === undefined ? 0 : this.#registry.dueInMs(name, query);
     this.#later(id, waitMs, read);
   }
@@ -196,6 +200,10 @@ export class DiagnosticsServer {
     let late = false;
     const update = (): void => {
       const answer = this.#registry.read(name, version, query);
+      if (answer instanceof Promise) {
+        const text = `the section ${name} can be read, but not followed`;
+        return this.#fail(id, { ok: false, why: "failed", text });
+      }
       if (!answer.ok) return this.#fail(id, answer);
       const waitMs = Math.max(leastMs, this.#registry.dueInMs(name, query));
       request.timer = clock.after(waitMs, tick);

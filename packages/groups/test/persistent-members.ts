@@ -1,0 +1,202 @@
+import { discovery } from "@mosaik/discovery";
+import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
+import { diagnostics } from "@mosaik/transport";
+import type { DiagnosticsClient } from "@mosaik/transport/advanced";
+import type { SimulatedNetwork, SimulatedNode } from "../../discovery/test/simulated-network.ts";
+import { verifyEveryMs } from "../src/config.ts";
+import {
+  defineMachine,
+  type Group,
+  type GroupTuning,
+  groups,
+  lanTimings,
+  Rejection,
+  type StateMachine,
+} from "../src/index.ts";
+import {
+  type DiskCall,
+  type DiskCallResult,
+  MemoryDisk,
+  memoryStorage,
+} from "../src/storage/memory/index.ts";
+import { logInto, testKey } from "./cluster.ts";
+import { type ModelOptions, openModel } from "./model-machine.ts";
+
+const writeKey = "7b12b2ba9ffcccbfc9f2bba5c13d922e";
+const services = () => ({
+  discovery: discovery(),
+  groups: groups(),
+  diagnostics: diagnostics({ writeKey }),
+});
+
+/** The time between two verifications of these members, in milliseconds. A whole day would take too long. */
+export const dayMs = 20_000;
+
+/** A handle to a group whose state is a list of notes. */
+export type NotesGroup = Group<string, number, "all", string[]>;
+
+/** Options of a {@link NotesMember}. */
+export interface NotesOptions extends Pick<ModelOptions, "bytesPerChange"> {
+  readonly founders?: number;
+  readonly tuning?: GroupTuning;
+  /** True to keep the state in memory. */
+  readonly isInMemory?: boolean;
+}
+
+/** A machine with a disk, on which a member keeps a list of notes in a persistent machine. */
+export class NotesMember {
+  disk: MemoryDisk;
+  /** Decides the result of each call to the disk. */
+  onCall: (call: DiskCall) => DiskCallResult | Promise<DiskCallResult> = () => "done";
+  /** The error with which the next read of the machine's files fails. */
+  nextFault: Error | undefined;
+  /** What its machines were asked to do since its last start. */
+  calls = { apply: 0, snapshot: 0, restore: 0 };
+  readonly lines: string[] = [];
+  options: NotesOptions;
+  readonly network: SimulatedNetwork;
+  readonly #secretKey: Uint8Array;
+  #running: { node: SimulatedNode<ReturnType<typeof services>>; group: NotesGroup } | undefined;
+
+  constructor(network: SimulatedNetwork, number: number, options: NotesOptions = {}) {
+    this.network = network;
+    this.#secretKey = new Uint8Array(32).fill(number);
+    this.options = options;
+    this.disk = new MemoryDisk({ onCall: (call) => this.onCall(call) });
+  }
+
+  /** The handle from its last start. */
+  get group(): NotesGroup {
+    if (this.#running === undefined) throw new Error("the member was never started");
+    return this.#running.group;
+  }
+
+  async start(seededWith: "all" | "none" = "all"): Promise<NotesGroup> {
+    const init = { secretKey: this.#secretKey, seededWith, log: logInto(this.lines) };
+    const node = await this.network.start(services(), init);
+    const after = node.clock.after.bind(node.clock);
+    node.clock.after = (ms, run) => after(ms === verifyEveryMs ? dayMs : ms, run);
+    this.calls = { apply: 0, snapshot: 0, restore: 0 };
+    const { founders = 1, tuning = {} } = this.options;
+    try {
+      const group = await node.groups.join({
+        key: testKey(),
+        machine: this.#machine(),
+        storage: memoryStorage({ disk: this.disk, tuning: { segmentBytesMax: 1_024 } }),
+        timings: lanTimings,
+        founders,
+        tuning,
+      });
+      this.#running = { node, group };
+      return group;
+    } catch (error) {
+      await node.close();
+      throw error;
+    }
+  }
+
+  async stop(): Promise<void> {
+    await this.#running?.node.close();
+  }
+
+  /** Ends its process. What it has written stays, synced or not. */
+  kill(): void {
+    if (this.#running !== undefined) this.network.kill(this.#running.node);
+    this.disk.kill();
+  }
+
+  inspect(): Promise<DiagnosticsClient> {
+    const { node } = this.#running ?? {};
+    if (node === undefined) throw new Error("the member was never started");
+    return node.diagnostics.inspect(node.peer, { key: writeKey, grant: "write" });
+  }
+
+  async notes(consistency: "weak" | "strong" = "strong"): Promise<string[]> {
+    return (await this.group.query("all", { consistency })).value;
+  }
+
+  /** The names of its files that begin with a prefix. */
+  files(prefix: string): string[] {
+    const names = this.disk.files(this.group.id).map(({ name }) => name);
+    return names.filter((name) => name.startsWith(prefix));
+  }
+
+  /** True if it has set its data aside as damaged. */
+  get wasRepaired(): boolean {
+    return this.lines.includes("the log of a group is damaged");
+  }
+
+  #machine() {
+    const { isInMemory, bytesPerChange = 1 } = this.options;
+    const readFault = (): Error | undefined => {
+      const fault = this.nextFault;
+      this.nextFault = undefined;
+      return fault;
+    };
+    return defineMachine<string, number, "all", string[]>("notes", {
+      create: notesInMemory,
+      ...(!isInMemory && {
+        open: async (files) => {
+          const options = { bytesPerChange, readFault };
+          const model = await openModel(files, notesInMemory(), options);
+          for (const method of ["apply", "snapshot", "restore"] as const) {
+            const original: (...given: never[]) => unknown = model[method].bind(model);
+            const counted = (...given: never[]): unknown => {
+              this.calls[method]++;
+              try {
+                return original(...given);
+              } catch (error) {
+                // A careless machine, which takes every error for a reason to refuse the command.
+                throw method === "apply" ? new Rejection(String(error)) : error;
+              }
+            };
+            Object.assign(model, { [method]: counted });
+          }
+          return model;
+        },
+      }),
+    });
+  }
+}
+
+function notesInMemory(): StateMachine<string, number, "all", string[]> {
+  const notes: string[] = [];
+  return {
+    apply: (note) => notes.push(note),
+    query: () => [...notes],
+    snapshot: () => notes.map(encodeUtf8),
+    restore: (chunk) => void notes.push(decodeUtf8(chunk)),
+  };
+}
+
+/** Starts a group of members, and waits until all of them are settled. */
+export async function startNotes(
+  network: SimulatedNetwork,
+  count: number,
+  options: NotesOptions = {},
+): Promise<NotesMember[]> {
+  const members = Array.from(
+    { length: count },
+    (_, at) => new NotesMember(network, at + 1, { founders: count, ...options }),
+  );
+  for (const member of members) await member.start();
+  await whenSettled(network, members);
+  return members;
+}
+
+export function whenSettled(
+  network: SimulatedNetwork,
+  members: readonly NotesMember[],
+): Promise<void> {
+  return network.until(() => members.every(({ group }) => group.status.value.settled), 60_000);
+}
+
+/** The notes "0", "1" and so on. */
+export function numbered(count: number): string[] {
+  return Array.from({ length: count }, (_, at) => String(at));
+}
+
+/** Executes commands, one after the other. */
+export async function write({ group }: NotesMember, notes: readonly string[]): Promise<void> {
+  for (const note of notes) await group.execute(note);
+}

@@ -1,0 +1,375 @@
+import { MosaikError } from "@mosaik/primitives";
+import { describe, expect, test } from "vitest";
+import {
+  captureIdleMs,
+  checkpointAfterMs,
+  checkpointBytes,
+  pinnedSnapshotIdleMs,
+} from "../src/config.ts";
+import { defineMachine, downloadSnapshot, GroupsSection, noMachine, uploadSnapshot } from "../src/index.ts";
+import type { CrashOutcome, DiskCall, MemoryDisk } from "../src/storage/memory/index.ts";
+import { at, type Cluster, inCluster } from "./cluster.ts";
+import { dayMs, type NotesMember, numbered, startNotes, whenSettled, write } from "./persistent-members.ts";
+
+const compacting = { snapshotEntries: 5, snapshotTrailing: 0 };
+
+const isStateSync = ({ kind, file }: DiskCall): boolean =>
+  kind === "sync" && file?.startsWith("state-") === true;
+
+function followerOf(members: readonly NotesMember[]): NotesMember {
+  return at(
+    members.filter(({ group }) => group.status.value.role !== "leader"),
+    0,
+  );
+}
+
+function leaderOf(members: readonly NotesMember[]): NotesMember {
+  return at(
+    members.filter(({ group }) => group.status.value.role === "leader"),
+    0,
+  );
+}
+
+/** Holds back the syncs of a member's machine until the returned function is called. */
+function stallCheckpoints(member: NotesMember): () => void {
+  const { promise, resolve } = Promise.withResolvers<"done">();
+  member.onCall = (call) => (isStateSync(call) ? promise : "done");
+  return () => resolve("done");
+}
+
+describe("a persistent machine", () => {
+  test("opens where it was closed, without loading or applying anything", () =>
+    inCluster(async (cluster) => {
+      const member = at(await startNotes(cluster, 1, { tuning: compacting }), 0);
+      await write(member, numbered(12));
+      expect(member.calls.snapshot).toBe(0);
+      await member.stop();
+      await member.start();
+      expect(await member.notes()).toEqual(numbered(12));
+      expect(member.calls).toEqual({ apply: 0, snapshot: 0, restore: 0 });
+      expect(member.files("snapshot-")).toEqual([]);
+    }));
+
+  test("applies only the commands after its last checkpoint when it was killed", () =>
+    inCluster(async (cluster) => {
+      const member = at(await startNotes(cluster, 1), 0);
+      await write(member, numbered(10));
+      await cluster.sleep(checkpointAfterMs + 100);
+      await write(member, ["late", "later"]);
+      member.kill();
+      await member.start();
+      expect(await member.notes()).toEqual([...numbered(10), "late", "later"]);
+      expect(member.calls).toEqual({ apply: 2, snapshot: 0, restore: 0 });
+    }));
+
+  test("keeps its log until a checkpoint is synced, and applies nothing while its buffer is full", () =>
+    inCluster(async (cluster) => {
+      const bytesPerChange = Math.ceil(checkpointBytes / 10);
+      const options = { tuning: { snapshotTrailing: 0 }, bytesPerChange };
+      const member = at(await startNotes(cluster, 1, options), 0);
+      const resume = stallCheckpoints(member);
+      const [firstSegment] = member.files("log-");
+      const notes = numbered(40).map((note) => note.padEnd(200));
+      await write(member, notes.slice(0, 20));
+      const rest = Promise.all(notes.slice(20).map((note) => member.group.execute(note)));
+      await cluster.sleep(1_000);
+      expect(member.calls.apply).toBe(20); // ten are being written, and ten fill the buffer again
+      expect(member.files("log-")).toContain(firstSegment);
+      resume();
+      await rest;
+      expect(await member.notes()).toEqual(notes);
+      await cluster.sleep(100);
+      expect(member.files("log-")).not.toContain(firstSegment);
+    }));
+
+  test("makes a snapshot only for a member that has fallen behind, and removes it afterwards", () =>
+    inCluster(async (cluster) => {
+      const members = await startNotes(cluster, 3, { tuning: compacting });
+      const [leader, behind] = [leaderOf(members), followerOf(members)];
+      behind.kill();
+      await cluster.sleep(60_000); // the leader no longer holds its log for it
+      await write(leader, numbered(30));
+      expect(leader.calls.snapshot).toBe(0);
+      await behind.start();
+      await whenSettled(cluster, members);
+      expect(await behind.notes()).toEqual(numbered(30));
+      expect([leader.calls.snapshot, behind.calls.restore]).toEqual([1, 30]);
+      await cluster.sleep(2 * pinnedSnapshotIdleMs);
+      expect(members.flatMap((member) => member.files("snapshot-"))).toEqual([]);
+      expect(behind.files("state-")).toEqual(["state-2"]);
+    }));
+
+  test("takes over the data of a machine in memory, but not the other way round", () =>
+    inCluster(async (cluster) => {
+      const inMemory = { tuning: compacting, isInMemory: true };
+      const member = at(await startNotes(cluster, 1, inMemory), 0);
+      await write(member, numbered(12));
+      await member.stop();
+      member.options = { tuning: compacting };
+      await member.start();
+      expect(await member.notes()).toEqual(numbered(12));
+      await member.stop();
+      member.options = inMemory;
+      await expect(member.start()).rejects.toMatchObject({ code: "INCOMPATIBLE" });
+      expect(member.wasRepaired).toBe(false);
+    }));
+
+  test("cannot have a previous version", () => {
+    const { create, name } = noMachine;
+    const open = () => Promise.reject(new Error("not opened"));
+    expect(() => defineMachine(name, { version: 2, previous: noMachine, create, open })).toThrow(
+      "a state in files cannot be migrated",
+    );
+  });
+});
+
+describe("a failure of a persistent machine's files", () => {
+  test("is no rejection, even if the machine turns it into one", () =>
+    inCluster(async (cluster) => {
+      const members = await startNotes(cluster, 3);
+      const member = followerOf(members);
+      member.nextFault = Object.assign(new Error("the disk failed"), { code: "EIO" });
+      await expect(member.group.execute("kept")).rejects.toMatchObject({ code: "UNKNOWN_OUTCOME" });
+      expect(member.lines).toContain("the storage failed; the member stops");
+      await cluster.sleep(100);
+      await whenSettled(cluster, members);
+      for (const each of members) expect(await each.notes()).toEqual(["kept"]);
+      expect(member.wasRepaired).toBe(false);
+    }));
+
+  test("in a checkpoint stops the member until the disk has room again", () =>
+    inCluster(async (cluster) => {
+      const member = at(await startNotes(cluster, 1), 0);
+      member.onCall = (call) => (isStateSync(call) ? "full" : "done");
+      await write(member, numbered(3));
+      await cluster.sleep(checkpointAfterMs + 100);
+      expect(member.group.status.value).toMatchObject({ state: "halted", online: false });
+      await expect(member.notes("weak")).rejects.toMatchObject({
+        code: "STORAGE_FAILED",
+        detail: "full",
+      });
+      member.onCall = () => "done";
+      await whenSettled(cluster, [member]);
+      expect(await member.notes()).toEqual(numbered(3));
+    }));
+
+  const damages: Record<string, (member: NotesMember, cluster: Cluster) => Promise<unknown>> = {
+    "the last checkpoint is damaged": async (member) => {
+      await member.stop();
+      const { bytes } = at(
+        member.disk.files(member.group.id).filter(({ name }) => name === "state-1"),
+        0,
+      );
+      member.disk.flip(member.group.id, "state-1", bytes - 1);
+      await member.start();
+    },
+    "the files are missing": async (member) => {
+      await member.stop();
+      member.disk.remove(member.group.id, "state-1");
+      await member.start();
+    },
+    "a query meets damage": async (member) => {
+      member.nextFault = new MosaikError("STORAGE_FAILED", "bad page", { detail: "corrupt" });
+      await expect(member.notes("weak")).rejects.toMatchObject({ code: "STORAGE_FAILED" });
+    },
+  };
+
+  test.each(Object.entries(damages))("is repaired from the others if %s", (_, damage) =>
+    inCluster(async (cluster) => {
+      const members = await startNotes(cluster, 3, { tuning: compacting });
+      const member = followerOf(members);
+      await write(member, numbered(12));
+      const former = member.group.me;
+      await damage(member, cluster);
+      await cluster.until(() => member.group.me !== former);
+      await whenSettled(cluster, members);
+      expect(member.wasRepaired).toBe(true);
+      expect(await member.notes()).toEqual(numbered(12));
+    }),
+  );
+
+  test("that nothing reads is found by the daily verification", () =>
+    inCluster(async (cluster) => {
+      const member = at(await startNotes(cluster, 1, { tuning: compacting }), 0);
+      await write(member, numbered(12));
+      await cluster.sleep(dayMs + 100);
+      expect(member.wasRepaired).toBe(false);
+      member.disk.flip(member.group.id, "state-1", 40);
+      await cluster.sleep(dayMs + 100);
+      expect(member.wasRepaired).toBe(true);
+    }));
+});
+
+/** A disk as a power failure during one of its calls leaves it. */
+interface Crash {
+  readonly at: string;
+  readonly disk: MemoryDisk;
+  /** What the member had acknowledged, or had applied, by then. */
+  readonly count: number;
+}
+
+/** Records what a power failure would leave at each call that changes a member's disk. */
+function recordCrashes(member: NotesMember, count: () => number): Crash[] {
+  const crashes: Crash[] = [];
+  const outcomes: CrashOutcome[] = ["dropped", "kept", "reordered"];
+  member.onCall = ({ kind, file, number }) => {
+    if (kind === "read" || kind === "list" || kind === "open" || file === "mark") return "done";
+    for (const outcome of kind === "write" ? outcomes.slice(2) : outcomes.slice(0, 2)) {
+      const disk = member.disk.fork();
+      disk.crash(outcome);
+      crashes.push({ at: `${kind} ${file} (call ${number}, ${outcome})`, disk, count: count() });
+    }
+    return "done";
+  };
+  return crashes;
+}
+
+/** Starts a member alone from a crashed disk, and returns its notes once it has applied what it can. */
+async function notesAfter(member: NotesMember, { at, disk }: Crash): Promise<string[]> {
+  member.disk = disk;
+  const { status } = await member.start("none");
+  await member.network.until(() => status.value.applied === status.value.commit);
+  const notes = await member.notes(member.options.founders === 1 ? "strong" : "weak");
+  await member.network.sleep(1);
+  const left = { at, wasRepaired: member.wasRepaired, states: member.files("state-").length };
+  expect(left).toEqual({ at, wasRepaired: false, states: 1 });
+  member.kill();
+  return notes;
+}
+
+describe("a power failure at any call to the disk", () => {
+  test("loses no acknowledged command, and applies none twice", () =>
+    inCluster(async (cluster) => {
+      const options = { tuning: { snapshotEntries: 3, snapshotTrailing: 0 } };
+      const member = at(await startNotes(cluster, 1, options), 0);
+      const notes = numbered(5).map((note) => note.padEnd(400));
+      let acknowledged = 0;
+      const crashes = recordCrashes(member, () => acknowledged);
+      for (const note of notes) acknowledged = await member.group.execute(note);
+      await member.stop();
+      expect(crashes.filter(({ at }) => at.startsWith("sync state-")).length).toBeGreaterThan(2);
+      for (const crash of crashes) {
+        const found = await notesAfter(member, crash);
+        const count = Math.max(crash.count, found.length);
+        expect({ at: crash.at, found }).toEqual({ at: crash.at, found: notes.slice(0, count) });
+      }
+    }));
+
+  test("leaves the old state or the whole snapshot while that is installed", () =>
+    inCluster(async (cluster) => {
+      const options = { tuning: compacting, bytesPerChange: checkpointBytes };
+      const members = await startNotes(cluster, 3, options);
+      const [leader, behind] = [leaderOf(members), followerOf(members)];
+      await write(behind, numbered(3));
+      await cluster.sleep(100);
+      behind.kill();
+      await cluster.sleep(60_000); // the leader no longer holds its log for it
+      await write(leader, numbered(20).slice(3));
+      await cluster.sleep(100);
+      await behind.start();
+      const crashes = recordCrashes(behind, () => behind.calls.restore);
+      await whenSettled(cluster, members);
+      for (const member of members) member.kill();
+      const counts = new Set<number>();
+      for (const crash of crashes) {
+        const found = await notesAfter(behind, crash);
+        // The loading begins when the log has the snapshot, which is what the leader is told.
+        const count = crash.count > 0 || found.length > 3 ? 20 : 3;
+        expect({ at: crash.at, found }).toEqual({ at: crash.at, found: numbered(count) });
+        counts.add(count);
+      }
+      expect([...counts]).toEqual([3, 20]);
+    }));
+
+  test("loses nothing if a checkpoint is ahead of the member's own log", () =>
+    inCluster(async (cluster) => {
+      const members = await startNotes(cluster, 3, { bytesPerChange: checkpointBytes });
+      const [leader, member] = [leaderOf(members), followerOf(members)];
+      await write(member, numbered(2));
+      await cluster.sleep(100);
+      member.onCall = ({ kind, file }) =>
+        kind === "sync" && file?.startsWith("log-") ? new Promise(() => {}) : "done";
+      await write(leader, ["ahead"]);
+      await cluster.until(() => member.calls.apply === 3);
+      await cluster.sleep(100);
+      member.kill();
+      member.disk.crash("dropped");
+      member.onCall = () => "done";
+      await member.start();
+      expect(await member.notes("weak")).toEqual([...numbered(2), "ahead"]);
+      await write(member, ["after"]);
+      expect(await member.notes()).toEqual([...numbered(2), "ahead", "after"]);
+      expect([member.calls.apply, member.calls.restore]).toEqual([1, 0]);
+    }));
+});
+
+describe("the backup of a persistent machine", () => {
+  async function backUp(member: NotesMember): Promise<Uint8Array[]> {
+    await using inspection = await member.inspect();
+    return await Array.fromAsync(downloadSnapshot(inspection, member.group.id));
+  }
+
+  test("has the state at the request, however long the copy takes, and restores all members", () =>
+    inCluster(async (cluster) => {
+      const members = await startNotes(cluster, 3, { bytesPerChange: checkpointBytes });
+      const member = followerOf(members);
+      await write(member, numbered(3));
+      member.onCall = ({ kind, file }) =>
+        kind === "write" && file?.startsWith("snapshot-")
+          ? cluster.sleep(3_500).then(() => "done")
+          : "done";
+      const backup = backUp(member);
+      await cluster.until(() => member.calls.snapshot === 1);
+      await write(member, ["too late"]);
+      const file = await backup;
+      expect(file.filter((part) => part.byteLength === 0)).toHaveLength(3);
+      member.onCall = () => "done";
+      await cluster.sleep(10);
+      expect(member.files("snapshot-")).toEqual([]);
+
+      await using inspection = await member.inspect();
+      const instance = await uploadSnapshot(inspection, member.group.id, file);
+      await cluster.until(() => members.every(({ group }) => group.status.value.instance === instance));
+      await whenSettled(cluster, members);
+      await member.stop();
+      await member.start();
+      await write(member, ["after"]);
+      for (const each of members) {
+        expect(await each.notes()).toEqual([...numbered(3), "after"]);
+        expect(each.files("state-")).toHaveLength(1);
+      }
+    }));
+
+  test("may have more chunks than a node accepts requests in a row", () =>
+    inCluster(async (cluster) => {
+      const member = at(await startNotes(cluster, 1), 0);
+      const notes = numbered(3);
+      await write(member, notes);
+      await using inspection = await member.inspect();
+      const useUp = async (): Promise<void> => {
+        for (let count = 0; count < 100; count++) await inspection.read(GroupsSection);
+      };
+      await useUp();
+      const file = await Array.fromAsync(downloadSnapshot(inspection, member.group.id));
+      await cluster.sleep(2_000);
+      await useUp();
+      await uploadSnapshot(inspection, member.group.id, file);
+      expect(await member.notes()).toEqual(notes);
+    }, { latencyMs: [0, 0] }));
+
+  test("leaves no files behind if its download or its upload is abandoned", () =>
+    inCluster(async (cluster) => {
+      const member = at(await startNotes(cluster, 1), 0);
+      await write(member, numbered(3));
+      const file = await backUp(member);
+      await using inspection = await member.inspect();
+      await downloadSnapshot(inspection, member.group.id).next();
+      const damaged = [...file.slice(0, -1), at(file, 1)];
+      await expect(uploadSnapshot(inspection, member.group.id, damaged)).rejects.toMatchObject({
+        code: "CORRUPT_DATA",
+      });
+      expect(member.files("s")).toHaveLength(4);
+      await cluster.sleep(2 * captureIdleMs);
+      expect(member.files("s")).toEqual(["state-1"]);
+    }));
+});
