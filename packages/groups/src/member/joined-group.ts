@@ -78,6 +78,9 @@ export class JoinedGroup {
   readonly #problems: GroupProblems;
   #ending: Promise<void> | undefined;
   #moving: Promise<void> | undefined;
+  /** When the storage of a persistent machine failed last, and how often it had failed shortly before. */
+  #failedAtMs = Number.NEGATIVE_INFINITY;
+  #repeatedFailures = 0;
   /** Resolves when it begins to close. */
   readonly #ends = Promise.withResolvers<void>();
 
@@ -363,13 +366,28 @@ export class JoinedGroup {
   #reopen(member: AnyMember, cause: unknown, mayContinue: Promise<void>): void {
     if (this.isEnding || this.#moving || member !== this.#present) return;
     const isRepair = isDamage(cause);
+    const pauseMs = this.#pauseAfterFailure(member, cause);
     const reopen = async (): Promise<void> => {
       const predecessor = await this.#stop(member, false);
       await Promise.race([mayContinue, this.#ends.promise]);
+      if (pauseMs > 0) await waitAtMost(this.#init.context.clock, pauseMs, this.#ends.promise);
       if (isRepair) await this.#setAside(cause);
       await this.#restart(predecessor, isRepair);
     };
     this.#track(reopen());
+  }
+
+  /**
+   * The pause before a storage that has failed is opened again, in milliseconds. A log that cannot be written
+   * fails to open, but a persistent machine may open, and then fail at the same entry or checkpoint again.
+   */
+  #pauseAfterFailure(member: AnyMember, cause: unknown): number {
+    if (member.checkpoints === undefined || !isMosaikError(cause, "STORAGE_FAILED")) return 0;
+    const nowMs = this.#init.context.clock.monotonic();
+    const isRepeated = nowMs - this.#failedAtMs < 2 * reopenBackoff.longestMs;
+    this.#repeatedFailures = isRepeated ? this.#repeatedFailures + 1 : 0;
+    this.#failedAtMs = nowMs;
+    return isRepeated ? backoffMs(reopenBackoff, this.#repeatedFailures, "no-jitter") : 0;
   }
 
   #startMove(member: AnyMember, keepsCommands: boolean): void {
