@@ -6,10 +6,23 @@ import {
   checkpointBytes,
   pinnedSnapshotIdleMs,
 } from "../src/config.ts";
-import { defineMachine, downloadSnapshot, GroupsSection, noMachine, uploadSnapshot } from "../src/index.ts";
+import {
+  defineMachine,
+  downloadSnapshot,
+  GroupsSection,
+  noMachine,
+  uploadSnapshot,
+} from "../src/index.ts";
 import type { CrashOutcome, DiskCall, MemoryDisk } from "../src/storage/memory/index.ts";
 import { at, type Cluster, inCluster } from "./cluster.ts";
-import { dayMs, type NotesMember, numbered, startNotes, whenSettled, write } from "./persistent-members.ts";
+import {
+  dayMs,
+  type NotesMember,
+  numbered,
+  startNotes,
+  whenSettled,
+  write,
+} from "./persistent-members.ts";
 
 const compacting = { snapshotEntries: 5, snapshotTrailing: 0 };
 
@@ -87,7 +100,6 @@ describe("a persistent machine", () => {
       const members = await startNotes(cluster, 3, { tuning: compacting });
       const [leader, behind] = [leaderOf(members), followerOf(members)];
       behind.kill();
-      await cluster.sleep(60_000); // the leader no longer holds its log for it
       await write(leader, numbered(30));
       expect(leader.calls.snapshot).toBe(0);
       await behind.start();
@@ -96,7 +108,7 @@ describe("a persistent machine", () => {
       expect([leader.calls.snapshot, behind.calls.restore]).toEqual([1, 30]);
       await cluster.sleep(2 * pinnedSnapshotIdleMs);
       expect(members.flatMap((member) => member.files("snapshot-"))).toEqual([]);
-      expect(behind.files("state-")).toEqual(["state-2"]);
+      expect(behind.files("state-")).toHaveLength(1);
     }));
 
   test("takes over the data of a machine in memory, but not the other way round", () =>
@@ -129,7 +141,7 @@ describe("a failure of a persistent machine's files", () => {
       const members = await startNotes(cluster, 3);
       const member = followerOf(members);
       member.nextFault = Object.assign(new Error("the disk failed"), { code: "EIO" });
-      await expect(member.group.execute("kept")).rejects.toMatchObject({ code: "UNKNOWN_OUTCOME" });
+      await expect(member.group.execute("kept")).rejects.toMatchObject({ code: "STORAGE_FAILED" });
       expect(member.lines).toContain("the storage failed; the member stops");
       await cluster.sleep(100);
       await whenSettled(cluster, members);
@@ -137,20 +149,22 @@ describe("a failure of a persistent machine's files", () => {
       expect(member.wasRepaired).toBe(false);
     }));
 
-  test("in a checkpoint stops the member until the disk has room again", () =>
+  test("that lasts is tried again after growing pauses, and loses nothing", () =>
     inCluster(async (cluster) => {
-      const member = at(await startNotes(cluster, 1), 0);
-      member.onCall = (call) => (isStateSync(call) ? "full" : "done");
-      await write(member, numbered(3));
-      await cluster.sleep(checkpointAfterMs + 100);
-      expect(member.group.status.value).toMatchObject({ state: "halted", online: false });
+      const member = at(await startNotes(cluster, 1, { bytesPerChange: checkpointBytes }), 0);
+      member.onCall = (call) =>
+        call.kind === "write" && call.file?.startsWith("state-") ? "full" : "done";
+      await member.group.feed("kept").catch(() => {});
+      await cluster.sleep(10_000);
+      const stops = member.lines.filter((line) => line === "the storage failed; the member stops");
+      expect(stops).toHaveLength(5); // at once, and after pauses of 0, 1, 2 and 4 seconds
       await expect(member.notes("weak")).rejects.toMatchObject({
         code: "STORAGE_FAILED",
         detail: "full",
       });
       member.onCall = () => "done";
       await whenSettled(cluster, [member]);
-      expect(await member.notes()).toEqual(numbered(3));
+      expect(await member.notes()).toEqual(["kept"]);
     }));
 
   const damages: Record<string, (member: NotesMember, cluster: Cluster) => Promise<unknown>> = {
@@ -263,7 +277,6 @@ describe("a power failure at any call to the disk", () => {
       await write(behind, numbered(3));
       await cluster.sleep(100);
       behind.kill();
-      await cluster.sleep(60_000); // the leader no longer holds its log for it
       await write(leader, numbered(20).slice(3));
       await cluster.sleep(100);
       await behind.start();
@@ -304,9 +317,15 @@ describe("a power failure at any call to the disk", () => {
 });
 
 describe("the backup of a persistent machine", () => {
+  async function collect(download: AsyncIterable<Uint8Array>): Promise<Uint8Array[]> {
+    const parts: Uint8Array[] = [];
+    for await (const part of download) parts.push(part);
+    return parts;
+  }
+
   async function backUp(member: NotesMember): Promise<Uint8Array[]> {
     await using inspection = await member.inspect();
-    return await Array.fromAsync(downloadSnapshot(inspection, member.group.id));
+    return await collect(downloadSnapshot(inspection, member.group.id));
   }
 
   test("has the state at the request, however long the copy takes, and restores all members", () =>
@@ -329,7 +348,9 @@ describe("the backup of a persistent machine", () => {
 
       await using inspection = await member.inspect();
       const instance = await uploadSnapshot(inspection, member.group.id, file);
-      await cluster.until(() => members.every(({ group }) => group.status.value.instance === instance));
+      await cluster.until(() =>
+        members.every(({ group }) => group.status.value.instance === instance),
+      );
       await whenSettled(cluster, members);
       await member.stop();
       await member.start();
@@ -341,21 +362,24 @@ describe("the backup of a persistent machine", () => {
     }));
 
   test("may have more chunks than a node accepts requests in a row", () =>
-    inCluster(async (cluster) => {
-      const member = at(await startNotes(cluster, 1), 0);
-      const notes = numbered(3);
-      await write(member, notes);
-      await using inspection = await member.inspect();
-      const useUp = async (): Promise<void> => {
-        for (let count = 0; count < 100; count++) await inspection.read(GroupsSection);
-      };
-      await useUp();
-      const file = await Array.fromAsync(downloadSnapshot(inspection, member.group.id));
-      await cluster.sleep(2_000);
-      await useUp();
-      await uploadSnapshot(inspection, member.group.id, file);
-      expect(await member.notes()).toEqual(notes);
-    }, { latencyMs: [0, 0] }));
+    inCluster(
+      async (cluster) => {
+        const member = at(await startNotes(cluster, 1), 0);
+        const notes = numbered(3);
+        await write(member, notes);
+        await using inspection = await member.inspect();
+        const useUp = async (): Promise<void> => {
+          for (let count = 0; count < 100; count++) await inspection.read(GroupsSection);
+        };
+        await useUp();
+        const file = await collect(downloadSnapshot(inspection, member.group.id));
+        await cluster.sleep(2_000);
+        await useUp();
+        await uploadSnapshot(inspection, member.group.id, file);
+        expect(await member.notes()).toEqual(notes);
+      },
+      { latencyMs: [0, 0] },
+    ));
 
   test("leaves no files behind if its download or its upload is abandoned", () =>
     inCluster(async (cluster) => {

@@ -418,6 +418,19 @@ function snapshotTests(declare: StorageTest): void {
     expect(await read(log)).toEqual(concatBytes(two, one));
   });
 
+  declare("a detached stage can be read, and never becomes the snapshot", async (fixture) => {
+    const log = await fixture.open();
+    const staged = log.stageSnapshot(metaOf(2));
+    await staged.write(one);
+    const source = await staged.detach();
+    await stage(log, metaOf(3), [two]);
+    await log.append(batchOf({ snapshot: metaOf(3) }));
+    await staged.discard();
+    expect([source.meta.index, source.chunks, await source.read(0)]).toEqual([2, 1, one]);
+    await source.close();
+    expect(await read(log)).toEqual(two);
+  });
+
   declare("stages are bounded in number, chunks in size", async (fixture) => {
     const log = await fixture.open();
     const stages = Array.from({ length: snapshotStagesMax }, (_, at) =>

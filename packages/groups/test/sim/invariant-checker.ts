@@ -177,6 +177,12 @@ export class InvariantChecker {
     this.#sim.fail(`${node.name} logs an error: ${message} ${describe(facts)}`);
   }
 
+  /** Called when a node sets its data aside. No crash and no failed call may look like damage. */
+  damageFound(node: SimNode, facts: unknown): void {
+    if (this.#sim.twinsOf(node).some(({ wasDamaged }) => wasDamaged)) return;
+    this.#sim.fail(`${node.name} finds damage on an intact disk: ${describe(facts)}`);
+  }
+
   /** Called when a storage cannot be opened. */
   storageOpenFailed(node: SimNode, error: unknown): void {
     if (node.hadDiskFault) return;

@@ -24,6 +24,14 @@ function withFaults(...faults: readonly FaultKind[]): (drawn: Swarm) => Swarm {
   });
 }
 
+/** A configuration with these faults, and persistent machines that take checkpoints all the time. */
+function withCheckpoints(...faults: readonly FaultKind[]): (drawn: Swarm) => Swarm {
+  return (drawn) => {
+    const swarm = withFaults("persistent", ...faults)(drawn);
+    return { ...swarm, fsyncMs: 10, limits: { ...swarm.limits, snapshotEntries: 5 } };
+  };
+}
+
 /** A configuration with slow disks and frequent elections, often with several candidates. */
 function withElections(...faults: readonly FaultKind[]): (drawn: Swarm) => Swarm {
   return (drawn) => {
@@ -479,5 +487,33 @@ export const mutants: readonly Mutant[] = [
       const limits = { ...swarm.limits, snapshotEntries: 20, snapshotTrailing: 0 };
       return { ...swarm, limits, ballastBytes: 50_000 };
     },
+  },
+  {
+    name: "compacts-early",
+    bug: "the log is compacted up to a checkpoint that the machine has not synced yet",
+    patches: [
+      {
+        from: "await stored.folder.checkpoint(files, record);",
+        to: "await Promise.all([stored.folder.checkpoint(files, record), stored.log.saveCheckpoint({ meta, files: files.name })]);",
+      },
+    ],
+    swarm: withCheckpoints("power-loss", "disk-crash", "crash-all"),
+  },
+  {
+    name: "position-apart",
+    bug: "a checkpoint has the position of one moment and the state of a later one",
+    patches: [
+      {
+        from: "await stored.folder.checkpoint(files, record);",
+        to: "await stored.log.directory.sync(); await stored.folder.checkpoint(files, record);",
+      },
+    ],
+    swarm: withCheckpoints("kill", "power-loss", "disk-crash"),
+  },
+  {
+    name: "failure-rejects",
+    bug: "a failure of the machine's files is taken for a rejected command",
+    patches: [{ from: "this.#files = stored?.folder;", to: "" }],
+    swarm: withCheckpoints("failed-disk"),
   },
 ];

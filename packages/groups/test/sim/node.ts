@@ -58,6 +58,8 @@ export class SimNode {
   hadDiskFault = false;
   /** True if its log was damaged and the damage was not detected yet. */
   isDamaged = false;
+  /** True if its disk was ever damaged. A backup of it may bring the damage back. */
+  wasDamaged = false;
   /** True for a node that joins only for a while. */
   isTemporary = false;
   /** True if another machine has its identity, or had it. */
@@ -200,6 +202,7 @@ export class SimNode {
     if (!file || file.bytes < 700) return false;
     const offset = Math.floor(world.random("corruption").next() * (file.bytes - 600));
     this.#disk.flip(groupId, file.name, offset);
+    this.wasDamaged = true;
     return true;
   }
 
@@ -303,7 +306,7 @@ export class SimNode {
     return undefined;
   }
 
-  async #onDiskCall({ kind }: DiskCall): Promise<DiskCallResult> {
+  async #onDiskCall({ kind, file }: DiskCall): Promise<DiskCallResult> {
     const { process } = this;
     if (!process) return "done";
     if (--this.crashAtCall <= 0) {
@@ -312,7 +315,10 @@ export class SimNode {
     }
     if (kind === "sync" || kind === "sync-names") {
       const random = this.#sim.world.random("sync");
-      await process.sleep(this.#sim.swarm.fsyncMs * this.diskSlowness * (0.5 + random.next()));
+      const size = file?.startsWith("state-") ? 4 : 1; // a checkpoint writes more than a record of the log
+      await process.sleep(
+        this.#sim.swarm.fsyncMs * this.diskSlowness * size * (0.5 + random.next()),
+      );
     }
     if (this.isDiskFull && kind === "write") return "full";
     const fault = this.nextDiskFault;

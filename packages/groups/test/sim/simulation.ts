@@ -242,6 +242,7 @@ export class Simulation {
     const { epoch } = node;
     const say = (level: string) => (message: string, facts?: Readonly<Record<string, unknown>>) => {
       if (!node.isUp || node.epoch !== epoch) return; // that process has ended
+      if (message === "the log of a group is damaged") this.checker.damageFound(node, facts);
       if (level === "error") this.checker.errorLogged(node, message, facts);
       if (onTrace) this.trace(() => `${node.name} ${level}: ${message} ${this.#readable(facts)}`);
     };
