@@ -327,6 +327,15 @@ export const mutants: readonly Mutant[] = [
     where.filter,
   ),
   mutant(
+    "name-as-key",
+    "the name of a consumer group is used as the key of an object",
+    [
+      "const group = this.#groups.get(name) ?? this.#create(",
+      "const group = Object.fromEntries(this.#groups)[name] ?? this.#create(",
+    ],
+    where.deployedGroup,
+  ),
+  mutant(
     "own-filter",
     "a consumer with a filter gets wrong items from its own node",
     ["if (frameKind(frames, 0) === frameKinds.message) {", "if (false) {"],

@@ -311,7 +311,8 @@ export class Program {
       isFaulty ? OutdatedOrders : Orders,
       handle,
       {
-        group,
+        // Consumers choose the name, and this one is inherited by every plain object.
+        group: group === "live" ? "constructor" : group,
         concurrency,
         retry: { attempts: 3, firstMs: 20 },
         onDeadLetter: (item, _, run) => stepsOf(item, run)("dead"),
