@@ -286,6 +286,8 @@ export class Nemesis {
       deployment.plan.faults.every((one) => one === "isolate" || one === fault) ||
       this.#running.size === 0;
     if (node?.diagnostics === undefined || group === undefined || !isQuiet) return;
+    // A backup from before the key space first began belongs to no key space, and its restore is reported as a loss.
+    if (node.dataNode?.settled !== true) return;
     await using inspection = await node.diagnostics.inspect(node.peer, {
       grant: "write",
       key: writeKey,
