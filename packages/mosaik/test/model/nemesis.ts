@@ -268,6 +268,10 @@ export class Nemesis {
     const { dataNodes, journal, world } = this.#deployment;
     if (machine.isDataNode && dataNodes.some(({ clockErrorMs }) => clockErrorMs !== 0)) return;
     machine.setClockError(this.#pick([yearMs, yearMs, 3_600_000, 5_000, -5_000, -3_600_000]));
+    // A data node that has started but not joined yet compares the clocks for the first time after this step.
+    const isAnyStarting = dataNodes.some(({ status }) => status?.online === false);
+    if (machine.isDataNode && machine.clockErrorMs < 0 && isAnyStarting)
+      journal.timeUnknown.push({ from: this.#deployment.now, to: Number.POSITIVE_INFINITY });
     await this.#while();
     machine.setClockError(0);
     if (!machine.isDataNode) return;
