@@ -183,7 +183,7 @@ describe("a list", () => {
     };
     const context = { now: 0, collections: () => [], has: () => true };
     expect(() => readListItem.run(table, 500_000, context, Numbers)).toThrow(
-      "100000 values away from both ends",
+      "20000 values away from both ends",
     );
   });
 

@@ -25,7 +25,7 @@ export const pageBytesMax: number = 256 * KiB;
 /** A page of a range also ends after this many entries. */
 export const pageEntriesMax = 1_000;
 /** The most values of a list that one operation walks past to find an index, for the same reason. */
-export const listStepsMax = 100_000;
+export const listStepsMax = 20_000;
 /** A message is sent once it holds this many bytes. Its last item may make it larger, up to `messageBytesMax`. */
 export const messageBytesTarget: number = 64 * KiB;
 export const messageBytesMax: number = 4 * MiB;
@@ -76,7 +76,7 @@ export const conflictPauseAttemptsMax = 32;
 /** The most bytes that an attempt of a transaction keeps of what it has read. */
 export const transactionReadBytesMax: number = 64 * MiB;
 /** The most entries in the ranges of one collection that a commit checks, so that it never stalls the log. */
-export const checkedEntriesMax = 100_000;
+export const checkedEntriesMax = 20_000;
 /** The entries that a transaction fetches when it begins to read a range, and the most bytes when it reads on. */
 export const firstFetchEntries = 32;
 export const transactionFetchBytesMax: number = 4 * MiB;
@@ -95,7 +95,7 @@ export const changeLogBytesMax: number = 16 * MiB;
 export const choreUnitBytes: number = 2 * KiB;
 /** The units of chores that come before the writes of a client's frame, and that a tick of the leader does. */
 export const choreWorkPerFrame = 256;
-export const choreWorkPerTick = 2_048;
+export const choreWorkPerTick = 1_024;
 /** The most units that one write spends on making room for itself. That is enough to replace a page of a cache. */
 export const choreWorkPerWrite = 4_096;
 /**

@@ -266,7 +266,7 @@ describe("a transaction", () => {
 
   test("cannot make the data nodes check ranges of any length", () =>
     withNode(async ({ data: { client } }) => {
-      const ranges = [["", null, 100_001] as const];
+      const ranges = [["", null, 20_001] as const];
       const reads = { version: client.epoch.value, present: [], absent: [], ranges };
       await expect(client.run(call(Accounts, checkReads, reads))).rejects.toMatchObject({
         code: "TOO_LARGE",

@@ -102,7 +102,7 @@ export function defineList<Value, Input = Value>(
  *
  * An index refers to the list as it is when the call is carried out, and counts from the end if it is negative. Calls
  * at the ends take O(log n). **Any other index is found by walking from the nearer end**, and one that is more than
- * 100,000 values away from both ends fails with `TOO_LARGE`. The other errors are those of a map.
+ * 20,000 values away from both ends fails with `TOO_LARGE`. The other errors are those of a map.
  */
 export class ListHandle<Value = unknown, Input = Value> {
   /** The name of the list. */

@@ -230,14 +230,14 @@ describe("the state machine of the key space", () => {
     subject.write(...Array.from({ length: 1_500 }, (_, at) => put(`key ${at}`, 1, 100)));
     subject.now += 100;
     subject.tick();
-    expect(subject.machine.store.list()).toMatchObject([{ entries: 1_500 - 1_024 }]);
+    expect(subject.machine.store.list()).toMatchObject([{ entries: 1_500 - 512 }]);
     expect(subject.read(call(prices, countEntries, null)).output).toBe(0);
     expect(subject.content()).toEqual([]);
   });
 
   test("lets a read wait, and refuses a write, instead of stepping over a long run of expired entries", () => {
     const subject = new Subject();
-    subject.write(...Array.from({ length: 6_000 }, (_, at) => put(`key ${at}`, 1, 100)));
+    subject.write(...Array.from({ length: 5_000 }, (_, at) => put(`key ${at}`, 1, 100)));
     subject.now += 100;
     subject.tick();
     const count = call(prices, countEntries, null);
@@ -257,7 +257,7 @@ describe("the state machine of the key space", () => {
     if (how === "cleared") subject.write(call(prices, clearEntries, null));
     else subject.now += 100;
     subject.tick();
-    expect(subject.largeEntries()).toBe(30 - 9);
+    expect(subject.largeEntries()).toBe(30 - 5);
   });
 
   test("removes garbage as fast as writes add data, even without ticks", () => {

@@ -26,7 +26,7 @@ import { type Capacity, noQuota, Quota, type QuotaState } from "./quota.ts";
 import type { Registry } from "./registry.ts";
 import { SizeCheck } from "./size-check.ts";
 import { readChunk, writeChunks, writeLeadingChunks } from "./snapshot.ts";
-import { Store } from "./store.ts";
+import { type DueEntry, Store } from "./store.ts";
 import { outdated, TableView, WritableTable } from "./tables.ts";
 
 /** The time at which a data node proposed a command. This is the only way in which time enters the state. */
@@ -101,6 +101,8 @@ export interface MachineHost {
 const epochVersionGap = 2 ** 32;
 /** The clocks count as having been ahead if the time of the key space leads theirs by more than this, in milliseconds. */
 const clockLeadMsMax = 5_000;
+/** How many expired entries are looked up at a time. */
+const dueBatchEntries = 32;
 
 /**
  * The state machine of the key space.
@@ -330,25 +332,37 @@ export class KeyspaceMachine
   #removeExpired(workMax: number): void {
     const { store } = this;
     while (store.work < workMax && store.nextExpiry <= this.#head.now) {
-      const [due] = store.due(this.#head.now);
-      invariant(due !== undefined, "the next expiry belongs to an entry");
-      const { collection, key, engineKey } = due;
-      if (collection === undefined) {
-        store.discard(engineKey);
-        continue;
+      // Starting a scan costs more than removing an entry, so one scan fetches several.
+      const batch: DueEntry[] = [];
+      for (const due of store.due(this.#head.now)) if (batch.push(due) >= dueBatchEntries) break;
+      invariant(batch.length > 0, "the next expiry belongs to an entry");
+      for (const due of batch) {
+        const hasToldKind = this.#expire(due);
+        // The kind may have replaced or removed other entries of the batch.
+        if (hasToldKind || store.work >= workMax) break;
       }
-      const { name, kind, codec } = collection;
-      const ref = { name, kind, codec };
-      const remove = ({ version, now }: WriteContext) =>
-        store.delete(collection, key, version, now);
-      const isHandled = this.#housekeep((context) => {
-        const entry = remove(context);
-        invariant(entry !== undefined, "the index of expiries lists stored entries");
-        this.#registry.kindOf(ref).expired?.(context.table(ref), key, entry, context, ref);
-      });
-      // If the kind failed, the entry still has to go. It would otherwise block every later expiry.
-      if (!isHandled) this.#housekeep(remove);
     }
+  }
+
+  /** Removes an expired entry, and returns whether its kind has acted on that. */
+  #expire({ collection, key, engineKey }: DueEntry): boolean {
+    const { store } = this;
+    if (collection === undefined) {
+      store.discard(engineKey);
+      return false;
+    }
+    const { name, kind, codec } = collection;
+    const ref = { name, kind, codec };
+    const { expired } = this.#registry.kindOf(ref);
+    const remove = ({ version, now }: WriteContext) => store.delete(collection, key, version, now);
+    const isHandled = this.#housekeep((context) => {
+      const entry = remove(context);
+      invariant(entry !== undefined, "the index of expiries lists stored entries");
+      expired?.(context.table(ref), key, entry, context, ref);
+    });
+    // If the kind failed, the entry still has to go. It would otherwise block every later expiry.
+    if (!isHandled) this.#housekeep(remove);
+    return expired !== undefined;
   }
 
   /** Runs a write of the key space itself, and returns whether it was committed. */

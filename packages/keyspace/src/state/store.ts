@@ -58,7 +58,7 @@ export interface CollectionCatalog {
 }
 
 /** An entry that has expired. It has no collection if that was cleared or dropped meanwhile. */
-interface DueEntry {
+export interface DueEntry {
   readonly collection: StoredCollection | undefined;
   readonly key: Key;
   readonly engineKey: Key;

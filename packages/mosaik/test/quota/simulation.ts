@@ -224,6 +224,8 @@ class Run {
     if (choice === 0) {
       const name = someName();
       await (await this.#open(name)).clear();
+      const stored = (await this.#client.data.list()).find((one) => one.name === name);
+      deepStrictEqual(stored?.limit?.entries, this.#model.map(name).limit.entries);
       return this.#model.map(name).entries.clear();
     }
     const keys = new Set(Array.from({ length: choice < 10 ? 3 : 1 }, () => `k${this.#below(24)}`));
