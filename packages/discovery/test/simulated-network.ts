@@ -28,6 +28,8 @@ export interface NodeInit {
   readonly seededWith?: "all" | "none";
   /** Addresses to begin from instead; that of the n-th node is `/memory/n`. */
   readonly seeds?: readonly string[];
+  /** Its address, such as that of a node which has ended. Default: a new one. */
+  readonly address?: string;
   /** How far its wall clock is ahead. */
   readonly skewMs?: number;
   /** What its monotonic clock shows when the simulation begins. */
@@ -76,6 +78,7 @@ export class SimulatedNetwork {
       secretKey,
       seededWith,
       seeds: given,
+      address,
       skewMs = 0,
       uptimeMs = 0,
       isListening = true,
@@ -88,7 +91,7 @@ export class SimulatedNetwork {
     const number = this.#addresses.push(`/memory/${this.#addresses.length + 1}`);
     const random = this.world.random(`node ${number}`);
     const clock = this.world.clock({ skewMs, uptimeMs });
-    const transport = this.memory.transport({ address: `/memory/${number}` });
+    const transport = this.memory.transport({ address: address ?? `/memory/${number}` });
     const network = await composeNode<Services>({
       network: "test",
       tags,

@@ -34,6 +34,8 @@ export async function waitForOutput(
       {
         changes: (changes, reached) => {
           for (const change of changes) {
+            // The write that added the job may first have removed an ended job with the same id.
+            if (change.kind === "deleted" && change.version === version) continue;
             if (change.kind !== "put") return resolve("gone");
             const job = decodeJob(change.entry.value);
             if (hasEnded(job.state)) return resolve(job);

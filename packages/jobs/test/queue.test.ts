@@ -239,6 +239,17 @@ it("replacing a delayed job debounces it, and all who wait get the last result",
     expect(await queue.counts()).toMatchObject({ delayed: 0, completed: 1 });
   }));
 
+it("waitFor finds the result of a job that has replaced a completed job, and was replaced in turn", () =>
+  withQueue({}, async (queue, cluster) => {
+    queue.work((value) => value);
+    const jobs = [];
+    for (const value of [1, 2, 3]) {
+      jobs.push(await queue.add(value, { id: "same", replace: true }));
+      await cluster.sleep(100);
+    }
+    expect(await Promise.all(jobs.map((job) => queue.waitFor(job)))).toEqual([1, 2, 3]);
+  }));
+
 it("replacing a running job aborts its run, whose result is ignored", () =>
   withQueue({}, async (queue, cluster) => {
     const signals: AbortSignal[] = [];

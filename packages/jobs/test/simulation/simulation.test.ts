@@ -1,11 +1,11 @@
 import { expect, it } from "vitest";
-import { simulateQueue } from "./simulation.ts";
+import { simulate } from "./simulation.ts";
 
-it.each([1, 2])(
-  "under crashes, partitions, pauses and changes of leader, every job is completed once (seed %i)",
+it.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(
+  "with hostile handlers, reused ids and faults, a queue keeps its promises (seed %i)",
   async (seed) => {
-    const { jobs, runs, crashes, partitions, pauses } = await simulateQueue(seed, 30_000);
-    expect(runs).toBeGreaterThan(jobs);
-    expect(crashes + partitions + pauses).toBeGreaterThanOrEqual(4);
+    const { violations, counts } = await simulate(seed);
+    expect(violations).toEqual([]);
+    expect(counts["runs"]).toBeGreaterThan(0);
   },
 );

@@ -1,178 +1,303 @@
+import { isDeepStrictEqual } from "node:util";
 import { isMosaikError, randomInteger, sample } from "@mosaik/primitives";
-import { z } from "zod";
-import { type Client, Cluster, type Server } from "../../../keyspace/test/cluster.ts";
-import { defineQueue, type JobStatus, jobStates, type Queue } from "../../src/index.ts";
+import { Cluster, type Server } from "../../../keyspace/test/cluster.ts";
+import { jobStates, type Queue } from "../../src/index.ts";
 import { collect } from "../setup.ts";
+import { type Addition, Journal, type Outcome, priorityOf, type Task } from "./journal.ts";
+import { checkJournal, isEnded } from "./model.ts";
+import { type Fault, type JobChange, planOf, settings } from "./plan.ts";
+import { defineJobs, Ledger, type Stage, standStill, WorkerProcess } from "./worker-process.ts";
 
-/** What has happened in a simulation. */
-export interface SimulatedQueue {
-  readonly jobs: number;
-  readonly runs: number;
-  readonly crashes: number;
-  readonly partitions: number;
-  readonly pauses: number;
-  /** The faults that hit the leader. */
-  readonly leaderFaults: number;
-}
+export { planOf };
 
-const Jobs = defineQueue("jobs", {
-  schema: z.number(),
-  result: z.object({ value: z.number(), token: z.number() }),
-  retry: { attempts: 50, backoffMs: 100, backoffMaxMs: 2_000 },
-  timeoutMs: 15_000,
-  retain: { jobs: Number.POSITIVE_INFINITY },
-});
-type Result = { value: number; token: number };
-
-const leaseMs = 3_000;
+/** How long the jobs of a seed may take to end after its last fault, in milliseconds. */
+const endingMsMax = 300_000;
+/** The errors with which a call may fail while there are faults. */
+const expectedCodes = ["UNAVAILABLE", "NO_QUORUM", "UNKNOWN_OUTCOME"];
 
 /**
- * Runs a queue on three data nodes and three workers, for some virtual milliseconds. Meanwhile processes crash, pause
- * and are cut off, and handlers are slow or throw. Afterwards every job must be completed.
- *
- * @throws Error if a job was lost, changed or started after its completion, if a token was used twice, if a result is
- * not that of the latest run, if a worker exceeded its concurrency, or if the counts are wrong.
+ * Runs a queue through its public API, in virtual time. An application adds and changes jobs while their handlers
+ * misbehave and processes and links fail. Then all jobs must end, and the journal must fit the model.
  */
-export async function simulateQueue(seed: number, faultsForMs = 60_000): Promise<SimulatedQueue> {
-  const cluster = new Cluster({ seed, latencyMs: [1, 10] });
-  const random = cluster.world.random("faults");
-  const clock = cluster.world.clock();
-  const count = { jobs: 0, runs: 0, crashes: 0, partitions: 0, pauses: 0, leaderFaults: 0 };
-  const violations: string[] = [];
-  const tokens = new Set<number>();
-  const latestTokens = new Map<string, number>();
-  /** Each job as the observer last saw it. */
-  const seen = new Map<string, JobStatus<Result>>();
-  const servers: Server[] = [];
-  const workers: { node: Client; queue: Queue<number, Result> }[] = [];
-  const skewMs = (): number => randomInteger(random, -2_000, 2_000);
-
-  const startWorker = async (): Promise<void> => {
-    const node = await cluster.client({ skewMs: skewMs() });
-    const queue = Jobs.createHandle(node.data.client);
-    const concurrency = randomInteger(random, 1, 8);
-    let running = 0;
-    workers.push({ node, queue });
-    queue.work(
-      async (value, { id, token, signal }) => {
-        count.runs++;
-        if (tokens.has(token)) violations.push(`the token ${token} of ${id} was used twice`);
-        if (token < (latestTokens.get(id) ?? 0)) violations.push(`a stale run of ${id} started`);
-        if (++running > concurrency)
-          violations.push(`${running} handlers ran in ${concurrency} slots`);
-        if (seen.get(id)?.state === "completed")
-          violations.push(`${id} started after its completion`);
-        tokens.add(token);
-        latestTokens.set(id, token);
-        const isSlow = random.next() < 0.05;
-        await new Promise<void>((resolve) => {
-          node.clock.after(random.next() * (isSlow ? 20_000 : 300), resolve);
-          if (random.next() < 0.5) signal.addEventListener("abort", () => resolve());
-        });
-        running--;
-        if (random.next() < 0.1) throw new Error("meant to fail");
-        return { value, token };
-      },
-      { concurrency, leaseMs },
+export async function simulate(
+  seed: number,
+  trace?: (line: string) => void,
+): Promise<{ readonly violations: readonly string[]; readonly counts: Record<string, number> }> {
+  const cluster = new Cluster({ seed, latencyMs: [1, 8] });
+  const plan = planOf(seed);
+  const journal = new Journal();
+  const now = (): number => cluster.world.elapsedMs;
+  const stage: Stage = {
+    cluster,
+    plan,
+    journal,
+    random: cluster.world.random("story"),
+    now,
+    trace: (line) => trace?.(`${now().toFixed(0).padStart(6)} ${line}`),
+  };
+  stage.trace(JSON.stringify(plan));
+  const story = new Story(stage);
+  try {
+    await cluster.world.settle(story.tell(), { withinMs: 2 * endingMsMax });
+  } catch (error) {
+    journal.violations.push(
+      `the simulation has failed: ${error instanceof Error ? error.stack : error}`,
     );
+  }
+  const { additions, runs, steps, writes } = journal;
+  const ended = (state: string): number =>
+    steps.filter(({ after }) => after?.state === state).length;
+  const counts = {
+    jobs: additions.length,
+    runs: runs.length,
+    completed: ended("completed"),
+    deadLetters: ended("failed"),
+    cancelled: ended("cancelled"),
+    lostRuns: steps.filter(({ before, after }) => before && after && after.losses > before.losses)
+      .length,
+    fencedWrites: writes.length,
+    faults: story.faults,
+    virtualSeconds: Math.round(now() / 1_000),
   };
+  return { violations: checkJournal(journal, plan), counts };
+}
 
-  const observe = async (queue: Queue<number, Result>): Promise<void> => {
+class Story {
+  faults = 0;
+  readonly #stage: Stage;
+  readonly #workers: WorkerProcess[] = [];
+  /** The calls and faults that are under way. */
+  readonly #pending: Promise<unknown>[] = [];
+  #servers: Server[] = [];
+  #isDataNodeAway = false;
+  #isOver = false;
+  #killers = 0;
+
+  constructor(stage: Stage) {
+    this.#stage = stage;
+  }
+
+  async tell(): Promise<void> {
+    const { cluster, plan, journal, random, now } = this.#stage;
+    this.#servers = await cluster.dataNodes(plan.dataNodes);
+    const node = await cluster.client();
+    const queue = await node.open(defineJobs(plan));
+    const strict = await node.open(defineJobs(plan, true));
+    void this.#observe(queue);
+    await queue.counts();
+    for (let slot = 0; slot < plan.workers; slot++) void this.#supervise(slot);
+
+    for (const endMs = now() + settings.activeMs; now() < endMs; ) {
+      await cluster.sleep(randomInteger(random, 0, 600));
+      const [fault] = sample(random, plan.faults, 1);
+      const [change] = sample(random, plan.changes, 1);
+      if (fault !== undefined && random.next() < 0.25) this.#pending.push(this.#inflict(fault));
+      if (change !== undefined && random.next() < 0.6)
+        this.#pending.push(this.#change(strict, change));
+      const burst = random.next() < 0.1 ? 6 : randomInteger(random, 0, 1);
+      for (let left = burst; left > 0; left--) this.#pending.push(this.#add(strict));
+      if (burst > 1) this.#pending.push(this.#addInvalid(strict));
+    }
+    await Promise.all(this.#pending);
+
+    const isSettled = (): boolean =>
+      [...journal.jobs.values()].every(({ state }) => isEnded(state)) &&
+      journal.additions.every(
+        ({ isAcknowledged, waited }) => !isAcknowledged || waited !== undefined,
+      );
+    for (const endMs = now() + endingMsMax; now() < endMs; await cluster.sleep(250)) {
+      if (!isSettled()) continue;
+      // The watch may be behind, or a write with an unknown outcome may still be on its way.
+      const counts = await queue.counts().catch(() => undefined);
+      if (counts && counts.waiting + counts.delayed + counts.running === 0 && isSettled()) break;
+    }
+    await this.#audit(queue);
+    for (const { value, version } of await collect((await node.open(Ledger)).jobs("waiting"))) {
+      if (value !== undefined) journal.writes.push({ ...value, version });
+    }
+    this.#isOver = true;
+  }
+
+  async #observe(queue: Queue<Task, Outcome>): Promise<void> {
+    const { journal, now, trace } = this.#stage;
     for await (const event of queue.watch()) {
+      if (event.kind === "resync") journal.violations.push("the watch has missed changes");
       for (const change of event.kind === "changed" ? event.changes : []) {
-        if (change.kind !== "set") continue;
-        const { id, state } = change.job;
-        if (seen.get(id)?.state === "completed")
-          violations.push(`${id} was completed, and is ${state} now`);
-        seen.set(id, change.job);
+        if (change.kind === "set") journal.see(change.job.id, change.job, event.version, now());
+        if (change.kind === "removed") journal.see(change.id, undefined, event.version, now());
+        const { serial, after } = journal.steps.at(-1) ?? {};
+        trace(
+          `job ${serial} is ${after ? `${after.state}: attempt ${after.attempt}, ${after.losses} lost` : "gone"}`,
+        );
       }
     }
-  };
+  }
 
-  const add = async (value: number): Promise<void> => {
-    for (;;) {
-      const [worker] = sample(random, workers, 1);
-      try {
-        const job = { id: `job ${value}`, delayMs: random.next() < 0.2 ? 2_000 : 0 };
-        // The call never ends if its process crashes.
-        if (await Promise.race([worker?.queue.add(value, job), cluster.sleep(12_000)])) return;
-      } catch (error) {
-        if (!isMosaikError(error)) throw error;
-      }
-      await cluster.sleep(200);
+  /** Starts a worker again whenever it has ended, and replaces one whose slots are all stuck. */
+  async #supervise(slot: number): Promise<void> {
+    const { cluster } = this.#stage;
+    const seeds = this.#servers.map((_, at) => `/memory/${at + 1}`);
+    while (!this.#isOver) {
+      const process = await WorkerProcess.start(this.#stage, seeds);
+      this.#workers[slot] = process;
+      let stuckRounds = 0;
+      do {
+        await cluster.sleep(400);
+        stuckRounds = process.worker.stuck >= process.facts.concurrency ? stuckRounds + 1 : 0;
+        if (stuckRounds > 4) void process.close();
+      } while (!process.isGone && !this.#isOver);
     }
-  };
+  }
 
-  const crash = async (node: Client | Server): Promise<void> => {
-    count.crashes++;
-    cluster.kill(node);
-    const at = workers.findIndex((worker) => worker.node === node);
-    if (at >= 0) workers.splice(at, 1);
-    await cluster.sleep(random.next() * 5_000);
-    if (!("dataNode" in node)) return startWorker();
-    servers[servers.indexOf(node)] = await cluster.restart(node, { skewMs: skewMs() });
-  };
+  async #add(queue: Queue<Task, Outcome>, existingId?: string, replace = false): Promise<void> {
+    const { plan, journal, random, now, trace } = this.#stage;
+    const serial = journal.additions.length;
+    let [behaviour = "quick"] = sample(random, plan.behaviours, 1);
+    // Each of these costs five processes, which is most of the time of a seed.
+    if (behaviour === "kills" && ++this.#killers > 2) behaviour = "quick";
+    const id = existingId ?? `job ${serial}`;
+    const delayMs = random.next() < 0.2 ? 1_500 : 0;
+    const ownAttempts = random.next() < 0.3 ? randomInteger(random, 1, 2) : undefined;
+    const addition: Addition = {
+      serial,
+      behaviour,
+      id,
+      attempts: ownAttempts ?? settings.attempts,
+      replaces: replace,
+      notBeforeMs: now() + delayMs,
+      isAcknowledged: false,
+      waited: undefined,
+    };
+    journal.additions.push(addition);
+    trace(`add ${JSON.stringify(addition)}`);
+    const priority = priorityOf(serial, randomInteger(random, 0, 2));
+    const options = { id, priority, delayMs, replace, retry: { attempts: ownAttempts } };
+    const job = await queue
+      .add({ serial, behaviour }, options)
+      .catch((error) => this.#failed("add", error));
+    if (!job?.isNew) return;
+    addition.isAcknowledged = true;
+    void queue
+      .waitFor(job)
+      .then(
+        (result) => result.serial,
+        (error) => String(error.code),
+      )
+      .then((waited) => {
+        addition.waited = waited;
+      });
+  }
 
-  const fault = async (): Promise<void> => {
-    const leaders = servers.filter(({ dataNode }) => dataNode.group.status.value.role === "leader");
-    const [node] = sample(random, [...leaders, ...servers, ...workers.map((it) => it.node)], 1);
-    if (node === undefined) return;
-    if (leaders.some((leader) => leader === node)) count.leaderFaults++;
-    const kind = random.next();
-    if (kind < 0.4) return crash(node);
-    if (kind < 0.7) {
-      count.partitions++;
-      using _ = cluster.memory.partition([node.peer]);
-      await cluster.sleep(random.next() * 10_000);
-    } else {
-      count.pauses++;
-      cluster.memory.freeze(node.peer);
-      node.clock.pause();
-      await cluster.sleep(random.next() * 10_000);
-      node.clock.resume();
-      cluster.memory.thaw(node.peer);
+  /** Adds a job with a bad id, in the same turn as good ones. */
+  async #addInvalid(queue: Queue<Task, Outcome>): Promise<void> {
+    const adding = queue.add({ serial: -1, behaviour: "quick" }, { id: 42 as never });
+    const error = await adding.catch((error: unknown) => error);
+    if (!(error instanceof TypeError))
+      this.#stage.journal.violations.push("a bad id was not refused");
+  }
+
+  async #change(queue: Queue<Task, Outcome>, kind: JobChange): Promise<void> {
+    const { journal, random, now, trace } = this.#stage;
+    const [target] = sample(random, journal.additions.slice(-5), 1);
+    if (target === undefined) return;
+    const { id } = target;
+    if (kind === "replace" || kind === "duplicate") return this.#add(queue, id, kind === "replace");
+    trace(`${kind} ${id}`);
+    journal.changes.push({ kind, id, atMs: now() });
+    const changing = queue[kind](id).catch((error) => this.#failed(kind, error));
+    const isReused = kind === "remove" && random.next() < 0.7;
+    await Promise.all([changing, isReused && this.#add(queue, id)]);
+  }
+
+  #failed(what: string, error: unknown): undefined {
+    const { journal, plan } = this.#stage;
+    const isFull = plan.capacity !== undefined && isMosaikError(error, "REJECTED");
+    if (isFull || (isMosaikError(error) && expectedCodes.includes(error.code))) return;
+    journal.violations.push(`${what} has failed with ${error}`);
+  }
+
+  async #inflict(fault: Fault): Promise<void> {
+    const { cluster, random, trace } = this.#stage;
+    const ms = randomInteger(random, 200, settings.faultMsMax);
+    const [process] = sample(
+      random,
+      this.#workers.filter(({ isGone }) => !isGone),
+      1,
+    );
+    this.faults++;
+    trace(`fault: ${fault} for ${ms} ms`);
+    if (fault.endsWith("data-node")) return this.#harmDataNode(fault, ms, process);
+    if (fault === "lossy") {
+      cluster.memory.change({ connectionLoss: 0.05, connectFailure: 0.3, latencyMs: [1, 60] });
+      await cluster.sleep(ms / 2);
+      return cluster.memory.change({ connectionLoss: 0, connectFailure: 0, latencyMs: [1, 8] });
     }
-  };
+    if (process === undefined) return;
+    if (fault === "kill-worker") return process.kill();
+    if (fault === "deploy") return void process.close();
+    if (fault === "pause-worker") return process.standStill(ms);
+    const own = [process.node.peer];
+    const servers = this.#servers.map(({ peer }) => peer);
+    using _ =
+      fault === "isolate-worker"
+        ? cluster.memory.partition(own)
+        : fault === "mute-worker"
+          ? cluster.memory.partitionOneWay(own, servers)
+          : cluster.memory.partitionOneWay(servers, own);
+    await cluster.sleep(ms);
+  }
 
-  const checkEnd = async (queue: Queue<number, Result>): Promise<void> => {
-    const endMs = clock.monotonic() + 120_000;
-    while ((await queue.counts()).completed < count.jobs && clock.monotonic() < endMs) {
-      await cluster.sleep(1_000);
+  /** Harms the leader more often than the others, and sometimes kills a worker together with it. */
+  async #harmDataNode(fault: Fault, ms: number, process: WorkerProcess | undefined): Promise<void> {
+    const { cluster, random } = this.#stage;
+    const leaders = this.#servers.filter(
+      ({ dataNode }) => dataNode.group.status.value.role === "leader",
+    );
+    const [server] = sample(random, [...leaders, ...leaders, ...this.#servers], 1);
+    if (server === undefined || this.#isDataNodeAway) return;
+    this.#isDataNodeAway = true;
+    if (fault === "kill-data-node") {
+      cluster.kill(server);
+      if (random.next() < 0.3) process?.kill();
+      await cluster.sleep(ms / 2);
+      const at = this.#servers.indexOf(server);
+      this.#servers[at] = await cluster.restart(server, { address: `/memory/${at + 1}` });
+    } else if (fault === "pause-data-node") (await standStill(cluster, server, ms))();
+    else {
+      using _ = cluster.memory.partition([server.peer]);
+      await cluster.sleep(ms);
     }
+    this.#isDataNodeAway = false;
+  }
+
+  /** Compares what the queue lists with what the watch has shown. */
+  async #audit(queue: Queue<Task, Outcome>): Promise<void> {
+    const { journal } = this.#stage;
+    const { violations } = journal;
     const counts = await queue.counts();
-    if (counts.completed !== count.jobs)
-      violations.push(`of ${count.jobs} jobs: ${JSON.stringify(counts)}`);
-    for (const state of jobStates) {
-      const jobs = await collect(queue.jobs(state));
-      if (jobs.length !== counts[state]) violations.push(`the count of ${state} jobs is wrong`);
-      for (const { id, value, result } of state === "completed" ? jobs : []) {
-        if (result?.value === value && result?.token === latestTokens.get(id)) continue;
-        violations.push(`the result of ${id} is not that of its latest run`);
-      }
+    const lists = await Promise.all(jobStates.map((state) => collect(queue.jobs(state))));
+    for (const [at, state] of jobStates.entries()) {
+      if (lists[at]?.length !== counts[state])
+        violations.push(`the count of ${state} jobs is wrong`);
     }
-  };
-
-  await cluster.run(async () => {
-    servers.push(...(await cluster.dataNodes()));
-    const observer = await (await cluster.client()).open(Jobs);
-    void observe(observer);
-    for (let started = 0; started < 3; started++) await startWorker();
-    const endMs = clock.monotonic() + faultsForMs;
-    const adding: Promise<void>[] = [];
-    const load = (async () => {
-      while (clock.monotonic() < endMs) {
-        adding.push(add(count.jobs++));
-        await cluster.sleep(random.next() * 400);
-      }
-    })();
-    while (clock.monotonic() < endMs) {
-      await cluster.sleep(random.next() * 3_000);
-      await fault();
-    }
-    await load;
-    await Promise.all(adding);
-    await checkEnd(observer);
-  });
-  if (violations.length > 0) throw new Error(violations.slice(0, 5).join("; "));
-  return count;
+    const jobs = lists.flat();
+    if (jobs.length !== journal.jobs.size)
+      violations.push("the queue has other jobs than its watch has shown");
+    const audits = jobs.map(async (job) => {
+      const { state, value } = JSON.parse(JSON.stringify(job));
+      if (state !== job.state || !isDeepStrictEqual(value, job.value))
+        violations.push(`${job.id} is not plain data`);
+      const failed = journal
+        .stepsOf(job.value?.serial ?? -1)
+        .filter(
+          ({ before, after }) =>
+            before && after && after.failures + after.losses > before.failures + before.losses,
+        )
+        .map(({ before }) => before?.attempt);
+      const kept = (await queue.errors(job.id)).map(({ attempt }) => attempt);
+      if (!isDeepStrictEqual(kept, failed.slice(-20)))
+        violations.push(`${job.id} keeps the errors [${kept}], not [${failed}]`);
+    });
+    await Promise.all(audits);
+  }
 }

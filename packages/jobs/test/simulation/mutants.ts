@@ -1,0 +1,211 @@
+import { join } from "node:path";
+import type { Mutant } from "../../../groups/test/campaign.ts";
+import { type Behaviour, isCalm, type Plan } from "./plan.ts";
+
+/** The sources that can have planted bugs. */
+export const plantable: readonly string[] = ["keyspace", "jobs"].map((name) =>
+  join(import.meta.dirname, "..", "..", "..", name, "src", "/"),
+);
+
+function mutant(
+  name: string,
+  bug: string,
+  needs: (plan: Plan) => boolean,
+  ...patches: readonly (readonly [from: string, to: string])[]
+): Mutant<Plan> {
+  return { name, bug, needs, patches: patches.map(([from, to]) => ({ from, to })) };
+}
+
+const always = (): boolean => true;
+const does =
+  (...wanted: readonly Behaviour[]) =>
+  (plan: Plan): boolean =>
+    wanted.some((behaviour) => plan.behaviours.includes(behaviour));
+const holdsUp = ({ faults }: Plan): boolean =>
+  faults.includes("isolate-worker") || faults.includes("deafen-worker");
+
+/** Bugs that the simulation must find. Most of them are faults that an earlier queue really had. */
+export const mutants: readonly Mutant<Plan>[] = [
+  mutant("bad-id-spreads", "one bad id rejects the other adds that are under way", always, [
+    "const job = this.#format.newJob(value, options, this.#client.context.random);",
+    `const before = this.bad;
+       let job;
+       try { job = this.#format.newJob(value, options, this.#client.context.random); } catch (error) { throw (this.bad = error); }
+       await null;
+       if (this.bad !== before) throw this.bad;`,
+  ]),
+  mutant(
+    "unreadable-spreads",
+    "one unreadable result rejects the other waits",
+    does("unreadable"),
+    [
+      "return this.#format.decodeResult(output, awaited.id);",
+      `if (this.bad) throw this.bad;
+     try { return this.#format.decodeResult(output, awaited.id); } catch (error) { throw (this.bad = error); }`,
+    ],
+  ),
+  mutant(
+    "odd-throw",
+    "describing an object without a prototype throws inside the worker",
+    does("throws", "flaky"),
+    [
+      "const error = describeFailure(thrown);",
+      "const error = String(thrown) && describeFailure(thrown);",
+    ],
+  ),
+  mutant("cause-lost", "the stored error lacks its cause", does("throws", "flaky"), [
+    "if (value.cause !== undefined) pending.push(",
+    "if (false) pending.push(",
+  ]),
+  mutant(
+    "members-lost",
+    "the stored error lacks the members of an AggregateError",
+    does("throws", "flaky"),
+    ["value instanceof AggregateError ? value.errors", "false ? value.errors"],
+  ),
+  mutant("not-logged", "only the last failed attempt is logged", does("throws", "flaky"), [
+    'else log.warn("a job has failed, and will be retried"',
+    'else log.debug("a job has failed, and will be retried"',
+  ]),
+  mutant("errors-forgotten", "only the last error is kept", does("throws"), [
+    "const oldest = job.errors - queueLimits.errorsKept;",
+    "const oldest = job.errors - 1;",
+  ]),
+  mutant("not-plain", "a job hides its state from JSON.stringify", always, [
+    "return { ...status, value: this.decodeValue(stored.value, status.id) };",
+    'return Object.defineProperty({ ...status, value: this.decodeValue(stored.value, status.id) }, "state", { enumerable: false });',
+  ]),
+  mutant(
+    "poison-lives",
+    "a job that kills its workers is given back again and again",
+    does("kills"),
+    ["if (losses < queueLimits.losses) {", "if (losses < 8) {"],
+  ),
+  mutant("suspects-together", "jobs that have died together run together again", does("kills"), [
+    "return free.find((number) => this.#worker(number)?.suspectToken === 0);",
+    "return free[0];",
+  ]),
+  mutant("no-timeout", "a run that hangs is not aborted", does("deaf", "hangs"), [
+    "clock.after(timeoutMs, () => this.#timedOut(timeoutMs))",
+    "undefined",
+  ]),
+  mutant("permanent-retried", "a PermanentError is retried", does("permanent"), [
+    "this.#fail(thrown, isPermanent(thrown));",
+    "this.#fail(thrown, false);",
+  ]),
+  mutant(
+    "unstorable-repeated",
+    "a result that cannot be stored repeats its job",
+    does("unstorable"),
+    ["new Error(message, { cause }), true);", "new Error(message, { cause }), false);"],
+  ),
+  mutant("own-attempts", "the attempts of a job are ignored", does("throws"), [
+    "own.attempts ?? definition.attempts",
+    "definition.attempts",
+  ]),
+  mutant("unset-backoff", "a backoff of undefined strands the job", does("flaky", "throws"), [
+    "settings.backoffMs ?? retryDefaults.backoffMs",
+    "settings.backoffMs",
+  ]),
+  mutant(
+    "cancel-unheard",
+    "cancelling does not abort the run",
+    (plan) =>
+      isCalm(plan) && plan.changes.includes("cancel") && does("slow", "writes", "deaf")(plan),
+    ['if (job.state === "running") this.#table.put(indexKey(id, job), nothing);', ""],
+  ),
+  mutant(
+    "dead-letters-unbounded",
+    "dead letters are kept without a limit",
+    (plan) => plan.retainJobs < 10 && does("throws", "permanent")(plan),
+    [
+      "for (const state of endStates) this.#trim(state);",
+      'this.#trim("completed"); this.#trim("cancelled");',
+    ],
+  ),
+  mutant("no-capacity", "a full queue takes jobs", ({ capacity }) => capacity !== undefined, [
+    "if (waiting + delayed + running < capacity) return;",
+    "if (waiting + running < capacity) return;",
+  ]),
+  mutant("token-repeats", "a token is the number of the attempt, as seen by the handler", always, [
+    "      token,\n      signal,",
+    "      token: this.#assignment.attempt,\n      signal,",
+  ]),
+  mutant(
+    "stale-report",
+    "a former run can report on its job, or on another job with its id",
+    (plan) => plan.faults.includes("mute-worker") || plan.faults.includes("isolate-worker"),
+    [
+      "if (job === undefined || job.token !== token || job.worker !== number) return;",
+      "if (job === undefined) return;",
+    ],
+  ),
+  mutant(
+    "late-start",
+    "a handler starts long after its job was taken away",
+    (plan) =>
+      holdsUp(plan) &&
+      plan.changes.some((change) => ["cancel", "remove", "replace"].includes(change)),
+    ["return now <= startBy;", "return true;"],
+  ),
+  mutant(
+    "unfenced-transaction",
+    "run.transaction commits after its run has lost the job",
+    (plan) => does("writes")(plan) && (holdsUp(plan) || plan.faults.includes("mute-worker")),
+    ["[call(queue, checkRun, { id, token })]", "[]"],
+  ),
+  mutant(
+    "silence-is-death",
+    "a blocked worker loses its jobs within its lease",
+    (plan) => does("blocks")(plan) || plan.faults.includes("pause-worker"),
+    [
+      'if (address === "refusing") return rounds',
+      'if (cause === "silent" || address === "refusing") return rounds',
+    ],
+  ),
+  mutant(
+    "crash-waits",
+    "the jobs of a killed worker wait for its lease",
+    (plan) => isCalm(plan) && does("kills")(plan),
+    ["for (const lease of leases) this.#leases.cutShort(lease);", ""],
+  ),
+  mutant(
+    "slot-freed-early",
+    "a handler that has timed out no longer takes a slot",
+    does("deaf", "hangs"),
+    ["this.#init.concurrency - stuck : 0", "this.#init.concurrency : 0"],
+    ["this.#handlers.size < this.#init.concurrency", "true"],
+  ),
+  mutant(
+    "rate-windows",
+    "the rate limit starts afresh in each period",
+    ({ rate }) => rate !== undefined,
+    [
+      "this.#context.now - this.#rules().rateMs + 1",
+      "this.#context.now - (this.#context.now % this.#rules().rateMs)",
+    ],
+  ),
+  mutant(
+    "rate-of-assignments",
+    "the rate limit counts assignments, which may start late",
+    ({ rate }) => rate !== undefined,
+    [
+      "this.#table.put(startKey(startBy, token), nothing);",
+      "this.#table.put(startKey(atMs, token), nothing);",
+    ],
+  ),
+  mutant(
+    "no-global-limit",
+    "the global concurrency is off by one",
+    (plan) => plan.globalConcurrency !== undefined,
+    ["head.counts.running < runningMax", "head.counts.running <= runningMax"],
+  ),
+  mutant(
+    "close-hangs",
+    "close() waits for the data nodes without a deadline",
+    ({ faults }) =>
+      faults.includes("deploy") &&
+      faults.some((fault) => fault.endsWith("data-node") || fault === "isolate-worker"),
+    ["await waitAtMost(clock, closeReleaseMs, releasing);", "await releasing;"],
+  ),
+];

@@ -1,0 +1,95 @@
+import { randomInteger, seededRandom } from "@mosaik/primitives";
+
+/** What the handler of a job does. */
+export const behaviours = [
+  "quick",
+  "slow",
+  /** It throws on its first attempt, or on every attempt. */
+  "flaky",
+  "throws",
+  "permanent",
+  "later",
+  /** It succeeds with a result that cannot be stored, or that the node which waits for it cannot read. */
+  "unstorable",
+  "unreadable",
+  /** It ignores its signal, and returns long after its timeout, or never. */
+  "deaf",
+  "hangs",
+  /** It blocks the event loop of its process, or kills the process. */
+  "blocks",
+  "kills",
+  /** It keeps writing with `run.transaction`, and ignores its signal. */
+  "writes",
+] as const;
+/** One of {@link behaviours}. */
+export type Behaviour = (typeof behaviours)[number];
+
+const faults = [
+  "kill-worker",
+  "deploy",
+  "pause-worker",
+  "isolate-worker",
+  "deafen-worker",
+  "mute-worker",
+  "lossy",
+  "kill-data-node",
+  "pause-data-node",
+  "isolate-data-node",
+] as const;
+/** What is done to the processes and their network. */
+export type Fault = (typeof faults)[number];
+
+const changes = ["cancel", "remove", "replace", "retry", "promote", "duplicate"] as const;
+/** What the application does to a job that it has added. */
+export type JobChange = (typeof changes)[number];
+
+/** What a seed consists of. Each has only some behaviours, faults and changes, so that those meet often. */
+export interface Plan {
+  readonly dataNodes: 1 | 3;
+  readonly workers: number;
+  readonly behaviours: readonly Behaviour[];
+  readonly faults: readonly Fault[];
+  readonly changes: readonly JobChange[];
+  readonly rate: { readonly jobs: number; readonly perMs: number } | undefined;
+  readonly globalConcurrency: number | undefined;
+  readonly capacity: number | undefined;
+  /** How many jobs the queue keeps in each state in which jobs end. */
+  readonly retainJobs: number;
+}
+
+/** The settings that all seeds share, in milliseconds unless they are counts. */
+export const settings = {
+  /** For this long, jobs are added and changed, and faults begin. */
+  activeMs: 4_000,
+  faultMsMax: 4_000,
+  attempts: 3,
+  timeoutMs: 2_500,
+  closeMs: 500,
+  shortLeaseMs: 1_500,
+  /** It outlasts all faults of a seed together. */
+  longLeaseMs: 25_000,
+} as const;
+
+/** The plan of a seed. */
+export function planOf(seed: number): Plan {
+  const random = seededRandom(seed);
+  const chance = (share: number): boolean => random.next() < share;
+  const some = <Item>(items: readonly Item[], share: number): Item[] =>
+    items.filter(() => chance(share));
+  return {
+    dataNodes: chance(0.2) ? 3 : 1,
+    workers: randomInteger(random, 1, 3),
+    behaviours: ["quick", ...some(behaviours, 0.3)],
+    faults: some(faults, 0.22),
+    changes: some(changes, 0.4),
+    rate: chance(0.25) ? { jobs: randomInteger(random, 2, 5), perMs: 600 } : undefined,
+    globalConcurrency: chance(0.2) ? randomInteger(random, 2, 4) : undefined,
+    capacity: chance(0.2) ? randomInteger(random, 3, 8) : undefined,
+    retainJobs: chance(0.3) ? randomInteger(random, 0, 3) : 1_000,
+  };
+}
+
+/** Whether the network and the data nodes work throughout, so that the promises about time must hold. */
+export function isCalm({ faults }: Plan): boolean {
+  return faults.every((fault) => fault === "kill-worker" || fault === "deploy");
+}
