@@ -40,9 +40,10 @@ actors    What clusters of actors are used for: a singleton of three processes w
           pekko       peer: the cluster singleton and ask of Apache Pekko, the open fork of Akka;
                       pekkoSmall: the singleton with the settings for up to five nodes. Left out with
                       a line on stderr where no mvn and javac are on the PATH
-jobs      One process adds jobs to a queue and two others run them, with 1 and 64 adds pending; the
+jobs      One process adds jobs to a queue and two others run them, with 1 and 64 adds pending, and
+          with 20 workers; what a script uses to add one job to a backlog of a million; the
           time until the job of a killed worker runs again.
-          ours            defineQueue of @mosaik/collections, on the disks of all three
+          ours            defineQueue of @mosaik/jobs, on the disks of three data nodes
           bullmqAlways    peer: BullMQ on a Redis that syncs its log before each answer
           bullmqEverysec  peer: the same, synced once a second: a crash can lose a second of jobs.
                           Both are left out with a line on stderr where no redis-server is on the PATH

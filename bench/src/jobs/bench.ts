@@ -1,22 +1,27 @@
+import { execFile } from "node:child_process";
 import { mkdir, mkdtemp } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 import { createProcessReaper } from "@mosaik/testing/processes";
 import { compareSides } from "../compare-sides.ts";
 import type { BenchOptions } from "../options.ts";
-import type { Child } from "../processes/child.ts";
+import { type Child, compileCache } from "../processes/child.ts";
 import type { BenchCase, Figures, Seats } from "../run-cases.ts";
 import { selectSides } from "../select.ts";
+import { medianRatio } from "../statistics.ts";
 import { inTurns } from "../turns.ts";
-import { type Calls, dataNodesCount, type SideName } from "./calls.ts";
+import { type Calls, dataNodesCount, type Place, type SideName } from "./calls.ts";
 import { hasRedis, startRedis } from "./redis.ts";
 
 /** The cases, in the order in which they run. */
 export const benchCases: readonly BenchCase[] = [
   ...[1, 64].map((pending) => ({
     name: `pending-${pending}`,
-    run: (options: BenchOptions, seats: Seats) => measureRate(options, seats, pending),
+    run: (options: BenchOptions, seats: Seats) => measureRate(options, seats, pending, 2),
   })),
+  { name: "workers-20", run: (options, seats) => measureRate(options, seats, 64, 20) },
+  { name: "script", run: measureScript },
   { name: "killed-worker", run: measureKilledWorker },
 ];
 
@@ -24,9 +29,12 @@ const program = new URL("./worker.ts", import.meta.url);
 /** Data of all sides goes to the disk that this repository is on. */
 const diskFolder = fileURLToPath(new URL("../../node_modules/.cache/jobs", import.meta.url));
 const concurrency = 64;
+/** A backlog is added in calls of this many jobs. */
+const fillJobs = 10_000;
 
 /** The processes of one side: the first adds jobs, the others run them. */
 interface Team {
+  readonly place: Place;
   readonly adder: Child<Calls>;
   readonly workers: readonly Child<Calls>[];
   close(): Promise<void>;
@@ -39,7 +47,12 @@ function sidesOf(options: BenchOptions, all: readonly SideName[]): readonly Side
   return wanted.filter((side) => side === "ours");
 }
 
-async function startTeam(side: SideName, seats: Seats, slots: number): Promise<Team> {
+async function startTeam(
+  side: SideName,
+  seats: Seats,
+  workersCount: number,
+  slots: number,
+): Promise<Team> {
   await mkdir(diskFolder, { recursive: true });
   const folder = await mkdtemp(join(diskFolder, "run-"));
   const reaper = createProcessReaper("bench jobs", folder);
@@ -47,7 +60,8 @@ async function startTeam(side: SideName, seats: Seats, slots: number): Promise<T
   const dataNodes = Array.from({ length: isOurs ? dataNodesCount : 0 }, (_, index) =>
     seats.start<Calls>(program, `${side}-data-${index + 1}`),
   );
-  const names = ["adder", "worker-1", "worker-2"].map((name) => `${side}-${name}`);
+  const workerNames = Array.from({ length: workersCount }, (_, index) => `worker-${index + 1}`);
+  const names = ["adder", ...workerNames].map((name) => `${side}-${name}`);
   const children = names.map((name) => seats.start<Calls>(program, name));
   const close = async (): Promise<void> => {
     await Promise.all([...children, ...dataNodes].map((child) => child.stop()));
@@ -64,19 +78,29 @@ async function startTeam(side: SideName, seats: Seats, slots: number): Promise<T
     const [adder, ...workers] = children;
     if (adder === undefined) throw new Error("no process was started");
     await Promise.all(workers.map((worker) => worker.call("work", { concurrency: slots })));
-    return { adder, workers, close };
+    return { place: { side, addresses }, adder, workers, close };
   } catch (error) {
     await close();
     throw error;
   }
 }
 
-/** Jobs that one process adds and two others run; the sides take turns. */
-async function measureRate(options: BenchOptions, seats: Seats, pending: number): Promise<Figures> {
-  const sides = sidesOf(options, ["ours", "bullmqAlways", "bullmqEverysec"]);
+/** Jobs that one process adds and others run; the sides take turns. */
+async function measureRate(
+  options: BenchOptions,
+  seats: Seats,
+  pending: number,
+  workers: number,
+): Promise<Figures> {
+  // The processes of all sides run at the same time, and a third side with 20 workers would need gigabytes more.
+  const sides = sidesOf(options, [
+    "ours",
+    "bullmqAlways",
+    ...(workers > 2 ? [] : ["bullmqEverysec" as const]),
+  ]);
   const teams = new Map<SideName, Team>();
   try {
-    for (const side of sides) teams.set(side, await startTeam(side, seats, concurrency));
+    for (const side of sides) teams.set(side, await startTeam(side, seats, workers, concurrency));
     const rate = async (side: SideName, ms: number) => {
       const team = teams.get(side);
       if (team === undefined) throw new Error(`${side} has not started`);
@@ -96,11 +120,44 @@ async function measureRate(options: BenchOptions, seats: Seats, pending: number)
   }
 }
 
+/** What a script uses in all to add one job to a large backlog. */
+async function measureScript(options: BenchOptions, seats: Seats): Promise<Figures> {
+  const sides = sidesOf(options, ["ours", "bullmqAlways"]);
+  const backlog = options.quick ? 50_000 : 1_000_000;
+  const teams: Team[] = [];
+  try {
+    for (const side of sides) {
+      const team = await startTeam(side, seats, 0, 0);
+      teams.push(team);
+      for (let added = 0; added < backlog; added += fillJobs)
+        await team.adder.call("fill", { jobs: fillJobs });
+      await addOnce(team); // fills the compile cache
+    }
+    const found = await inTurns(teams, options.quick ? 3 : 7, addOnce);
+    const [ours, bullmq] = found.map((runs) => runs.map(({ megabytes }) => megabytes));
+    const memory = ours &&
+      bullmq && { bullmqAlwaysMemoryRatio: Math.round(medianRatio(ours, bullmq) * 1_000) / 1_000 };
+    return { backlog, ...compareSides(sides, found), ...memory };
+  } finally {
+    for (const team of teams) await team.close();
+  }
+}
+
+async function addOnce({ place }: Team): Promise<{ cpuMs: number; megabytes: number }> {
+  const script = fileURLToPath(new URL("./add-once.ts", import.meta.url));
+  const { stdout } = await promisify(execFile)(
+    process.execPath,
+    [...process.execArgv, script, JSON.stringify(place)],
+    { env: { ...process.env, NODE_COMPILE_CACHE: compileCache }, timeout: 60_000 },
+  );
+  return JSON.parse(stdout);
+}
+
 /** The time from the death of a worker until its job runs in another process, with the defaults of each side. */
 async function measureKilledWorker(options: BenchOptions, seats: Seats): Promise<Figures> {
   const sides = sidesOf(options, ["ours", "bullmqEverysec"]);
   const found = await inTurns(sides, options.quick ? 1 : 3, async (side) => {
-    const team = await startTeam(side, seats, 1);
+    const team = await startTeam(side, seats, 2, 1);
     try {
       const started = team.workers.map(async (worker) => {
         await worker.call("runsEndless", null);

@@ -11,6 +11,8 @@ export interface Calls {
     readonly ask: { readonly pending: number; readonly ms: number };
     readonly answer: Load;
   };
+  /** Adds a number of jobs in bulk. */
+  readonly fill: { readonly ask: { readonly jobs: number }; readonly answer: null };
   /** Returns the number of jobs that this process has run, and starts again at 0. */
   readonly ran: { readonly ask: null; readonly answer: number };
   /** Adds a job that never ends. */
@@ -58,7 +60,9 @@ export const endless = -1;
 /** A job queue, opened in one process. */
 export interface JobSide {
   add(mail: Mail): Promise<void>;
+  addMany(mails: readonly Mail[]): Promise<void>;
   work(run: (mail: Mail) => Promise<void>, concurrency: number): Promise<void>;
   /** Number of jobs that are not completed; it includes all that this process has added. */
   left(): Promise<number>;
+  close(): Promise<void>;
 }

@@ -3,6 +3,7 @@ import { keepPending } from "../keep-pending.ts";
 import type { Answers } from "../processes/calls.ts";
 import { serveCalls } from "../processes/serve.ts";
 import { type Calls, endless, type JobSide, type Load, type Mail } from "./calls.ts";
+import { openSide } from "./open-side.ts";
 
 let side: JobSide | undefined;
 let ran = 0;
@@ -21,12 +22,9 @@ async function run({ number }: Mail): Promise<void> {
 }
 
 const answers: Answers<Calls> = {
-  startDataNode: async (place) => (await import("./sides/ours.ts")).startDataNode(place),
+  startDataNode: async (place) => (await import("./sides/our-data-node.ts")).startDataNode(place),
   open: async (place) => {
-    side =
-      place.side !== "ours"
-        ? await (await import("./sides/bullmq.ts")).openBullmq(place)
-        : await (await import("./sides/ours.ts")).openOurs(place);
+    side = await openSide(place);
     return null;
   },
   work: async ({ concurrency }) => {
@@ -34,6 +32,12 @@ const answers: Answers<Calls> = {
     return null;
   },
   load: ({ pending, ms }) => load(opened(), pending, ms),
+  fill: async ({ jobs }) => {
+    await opened().addMany(
+      Array.from({ length: jobs }, (_, number) => ({ to: "customer 0000001", number })),
+    );
+    return null;
+  },
   ran: async () => {
     const count = ran;
     ran = 0;

@@ -14,6 +14,9 @@ export async function openBullmq({ addresses: [path = ""] }: Place): Promise<Job
     async add(mail) {
       await queue.add("mail", mail);
     },
+    async addMany(mails) {
+      await queue.addBulk(mails.map((data) => ({ name: "mail", data })));
+    },
     async work(run, concurrency) {
       const worker = new Worker<Mail>("mails", ({ data }) => run(data), {
         connection,
@@ -23,5 +26,9 @@ export async function openBullmq({ addresses: [path = ""] }: Place): Promise<Job
       await worker.waitUntilReady();
     },
     left: () => queue.getJobCountByTypes("waiting", "active", "delayed", "failed"),
+    async close() {
+      await queue.close();
+      await connection.quit();
+    },
   };
 }
