@@ -109,6 +109,18 @@ describe("a group", () => {
     expect(faults).toEqual([]);
     await page.context().close();
   });
+
+  it("shows the progress of a member that is catching up", async () => {
+    const catchUp = { phase: "download", done: 450, total: 1_000 };
+    const report = told({ role: "follower", online: false, catchUp });
+    const { page, faults } = await show(began, entry(one), report);
+    await goTo(page, "g");
+    await page.getByRole("link", { name: "ledger" }).click();
+    await says(page, "downloading a snapshot, 45%");
+    expect(await page.getByRole("progressbar").getAttribute("value")).toBe("0.45");
+    expect(faults).toEqual([]);
+    await page.context().close();
+  });
 });
 
 describe("a screen whose code is not there yet", () => {
