@@ -1,4 +1,4 @@
-import { concatBytes, encodeUtf8, seededRandom } from "@mosaik/primitives";
+import { concatBytes, encodeUtf8, seededRandom, sha256 } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import type { RaftEntry } from "../raft/log.ts";
 import { configuration, memberId } from "../raft/membership.ts";
@@ -272,6 +272,7 @@ function snapshotTests(declare: StorageTest): void {
     expect(await log.saveSnapshot(metaOf(3))).toBe(true);
     const source = await log.openSnapshot();
     expect(source).toMatchObject({ meta: metaOf(3), chunks: 4, bytes: 6 + large.byteLength });
+    expect([undefined, sha256(two)]).toContainEqual(source?.digestOf?.(3));
     expect(await source?.read(1)).toEqual(large);
     expect(await source?.read(3)).toEqual(two);
     expect((await source?.read(2))?.byteLength).toBe(0);

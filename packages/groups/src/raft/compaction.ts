@@ -23,10 +23,13 @@ export function dueSnapshot(core: Core, entries: readonly RaftEntry[]): Snapshot
 
 /** Drops old entries from memory if it has too many. They stay on disk. */
 export function evictEntries(core: Core): void {
-  const { log, limits, applyingIndex, durability } = core;
-  if (!core.canReadLog || log.memoryBytes <= limits.logMemoryBytes) return;
+  const { log, limits, applyingIndex, durability, uncommittedBytes } = core;
+  // A leader's uncommitted entries do not count. They would displace all others in a burst, and the
+  // slower of two followers would be served from the segment that is being written.
+  if (!core.canReadLog || log.memoryBytes <= uncommittedBytes + limits.logMemoryBytes) return;
   // A quarter is evicted at once, because each eviction moves all remaining entries.
-  log.evict(Math.min(applyingIndex, durability.durableIndex), 0.75 * limits.logMemoryBytes);
+  const keptBytes = uncommittedBytes + 0.75 * limits.logMemoryBytes;
+  log.evict(Math.min(applyingIndex, durability.durableIndex), keptBytes);
 }
 
 /** Handles a durable local snapshot of a state of this size. */

@@ -304,6 +304,7 @@ export class RaftNode {
     core.durability.persisted(sequence);
     core.durability.release(core.sends);
     core.bootstrap?.durable(core);
+    core.observer?.resume(core);
     // With an entry of a leader that it chose, it has all that it may have confirmed before (R19).
     const lastTerm = core.log.termAt(core.durability.durableIndex);
     if (core.isCopy && lastTerm === core.comparedTerm && lastTerm === core.term) core.acceptCopy();

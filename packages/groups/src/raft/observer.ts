@@ -35,6 +35,8 @@ export class ObserverRole {
   #goal = { index: 0, sinceMs: 0 };
   #askedMs = Number.NEGATIVE_INFINITY;
   #deadlineMs = Number.POSITIVE_INFINITY;
+  /** True if the source waits for a confirmation that was withheld as backpressure. */
+  #isWithholding = false;
 
   /** Removes entries that may not be committed, left from a time as a voter. */
   constructor(core: Core) {
@@ -91,8 +93,10 @@ export class ObserverRole {
     this.#movedMs = core.now;
   }
 
-  /** Confirms the entries that it left unconfirmed while its backlog was full. */
+  /** Confirms the entries that it left unconfirmed, once its state machine or its disk has made progress. */
   resume(core: Core): void {
+    if (!this.#isWithholding || core.isBacklogFull) return;
+    this.#isWithholding = false;
     this.#say(core, "further");
   }
 
@@ -111,8 +115,8 @@ export class ObserverRole {
     this.#deadlineMs = now + limits.electionMinMs;
     if (now - core.leaderContactMs > sourceTimeoutMs(core)) core.setLeader(undefined);
     const most = this.#review(core);
-    // While it applies a backlog, the source is not to blame, and another source holds no log for it.
-    if (core.commit >= most || core.isBacklogFull) this.#movedMs = now;
+    // While it works off a backlog, the source is not to blame, and another source holds no log for it.
+    if (core.commit >= most || this.#isWithholding || core.isBacklogFull) this.#movedMs = now;
     const isStuck = now - this.#movedMs > limits.snapshotTimeoutMs;
     const source = this.#source;
     if (
@@ -247,7 +251,16 @@ export class ObserverRole {
       core.commitTo(log.lastIndex);
       this.#movedMs = core.now;
     }
-    if (answered && !core.isBacklogFull) this.#say(core, "further");
+    if (!answered) return;
+    // An observer confirms without waiting for its disk. Entries that are not durable cannot be evicted,
+    // so too many entries in memory mean that the disk is behind.
+    const { logMemoryBytes, applyBacklogBytes } = core.limits;
+    const isDiskBehind =
+      core.canReadLog &&
+      core.durability.durableIndex < log.lastIndex &&
+      log.memoryBytes > logMemoryBytes + applyBacklogBytes;
+    this.#isWithholding = core.isBacklogFull || isDiskBehind;
+    if (!this.#isWithholding) this.#say(core, "further");
   }
 }
 

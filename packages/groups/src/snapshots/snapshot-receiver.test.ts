@@ -2,10 +2,12 @@ import { silentLogger } from "@mosaik/primitives";
 import { systemSha256 } from "@mosaik/primitives/system";
 import { World } from "@mosaik/testing";
 import { expect, test } from "vitest";
+import { offerHashesMax } from "../config.ts";
+import type { Frame } from "../peers/frames.ts";
 import { type InstanceId, memberId } from "../raft/membership.ts";
 import type { InstallSnapshot } from "../raft/messages.ts";
 import { VolatileLog } from "../storage/memory/memory-storage.ts";
-import { SnapshotReceiver } from "./snapshot-transfer.ts";
+import { SnapshotReceiver, SnapshotSender } from "./snapshot-transfer.ts";
 
 const leader = memberId("a", "1");
 const message: InstallSnapshot = {
@@ -38,4 +40,54 @@ test("an offer of a snapshot that the member has is answered again, since the fi
     hashes: new Uint8Array(32),
   });
   expect(installed).toEqual([[leader, message]]);
+});
+
+test("a snapshot of 9 GiB is offered in several frames as the link has room, without reading a chunk", async () => {
+  const chunks = 2.25 * offerHashesMax;
+  const bytes = chunks * 256 * 1_024;
+  const digest = new Uint8Array(32);
+  const common = { clock: new World({ seed: 1 }).clock(), hash: systemSha256, log: silentLogger };
+  const sent: Frame[] = [];
+  const offering = Promise.withResolvers<void>();
+  let room = 1;
+  const sender = new SnapshotSender({
+    ...common,
+    storage: new VolatileLog("1", () => {}),
+    exportSnapshot: async () => ({
+      meta: message.meta,
+      chunks,
+      bytes,
+      read: () => Promise.reject(new Error("a chunk was read")),
+      digestOf: () => digest,
+      close: async () => {},
+    }),
+    isFull: () => sent.length >= room,
+    send: (_, frame) => {
+      sent.push(frame);
+      offering.resolve();
+    },
+    post: () => {},
+  });
+  sender.offer(memberId("b", "1"), message);
+  await offering.promise;
+  expect(sent).toHaveLength(1);
+  room = 10;
+  sender.serve();
+
+  const receiver = new SnapshotReceiver({
+    ...common,
+    storage: new VolatileLog("1", () => {}),
+    send: () => {},
+    keepsState: true,
+    providers: () => [leader],
+    isNeeded: () => true,
+    mayOffer: () => true,
+    install: () => {},
+    storageFailed: () => {},
+  });
+  const downloads = sent.map((frame) => {
+    if (frame.kind === "snapshot-offer") receiver.offered(leader, frame);
+    return receiver.download;
+  });
+  expect(downloads).toEqual([undefined, undefined, { phase: "download", done: 0, total: bytes }]);
 });

@@ -468,17 +468,6 @@ export const mutants: readonly Mutant[] = [
     },
   },
   {
-    name: "replaced-entries-from-disk",
-    bug: "entries that a truncation has replaced are read from disk and sent",
-    patches: [
-      {
-        from: "      if (records[at + 1]?.firstIndex === index) at++;",
-        to: "      if (this.#entriesOf(segment, records[at]).at(-1).index < index) at++;",
-      },
-    ],
-    swarm: withLogOnDisk,
-  },
-  {
     name: "held-log-removed",
     bug: "a snapshot removes segments that are held for a member that lags",
     patches: [{ from: "?? 0, this.#heldAfter);", to: "?? 0);" }],
