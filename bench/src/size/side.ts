@@ -1,6 +1,5 @@
 /** The systems that are compared. */
 export const sideNames = ["ours", "redis"] as const;
-export type SideName = (typeof sideNames)[number];
 
 /** One durable server with a folder of its own, and a client of it in this process. */
 export interface Side {

@@ -10,7 +10,7 @@ export interface ModelMap {
 }
 
 /** An entry. `keyBytes` and `valueBytes` are its encoded sizes. */
-export interface ModelEntry {
+interface ModelEntry {
   readonly keyBytes: number;
   readonly valueBytes: number;
   readonly hasTtl: boolean;
