@@ -234,6 +234,11 @@ export const caughtUpMs = 1_000;
 export const closeWaitMs = 8_000;
 /** Interval between two verifications of a member's log, ms. */
 export const verifyEveryMs = 24 * 3_600_000;
+/**
+ * The time until the first verification with a persistent machine, in milliseconds. Its files are not read at the
+ * start, so a member that is restarted every day would otherwise never find damage in data that nobody reads.
+ */
+export const verifyFirstMs = 3_600_000;
 
 /** A write to a member's log that takes this long raises an alarm, ms: elections and writes wait for it. */
 export const slowWriteMs = 1_000;

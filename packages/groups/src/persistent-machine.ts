@@ -82,8 +82,8 @@ export interface PersistentMachine<Command, Result, Query, Answer>
    */
   snapshot(): Iterable<Uint8Array> & Disposable;
   /**
-   * Reads all files again to find damage, in steps of about a millisecond. The group runs it once a day,
-   * and applies commands between the steps. It reports damage with {@link MachineFiles.failed}.
+   * Reads all files again to find damage, in steps of about a millisecond. The group runs it an hour after
+   * the start and then once a day, and applies commands between the steps. It reports damage with {@link MachineFiles.failed}.
    */
   verify(): Iterable<unknown> | AsyncIterable<unknown>;
   /**

@@ -10,7 +10,7 @@ export interface ModelOptions {
   readonly bytesPerChange?: number;
   /** A chunk that is added to snapshots, but not stored. */
   readonly padding?: Uint8Array;
-  /** Asked before each command and query. If it returns an error, reading the files fails with it. */
+  /** Asked before each command, query and restored chunk. If it returns an error, reading the files fails with it. */
   readonly readFault?: () => Error | undefined;
 }
 
@@ -87,7 +87,7 @@ class ModelMachine<Command, Result, Query, Answer>
   }
 
   restore(chunk: Uint8Array): void {
-    this.#checkOpen();
+    this.#read();
     this.unsavedBytes += this.#init.options.bytesPerChange ?? 1;
     this.#init.inner.restore(chunk);
   }

@@ -3,7 +3,7 @@ import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
 import { diagnostics } from "@mosaik/transport";
 import type { DiagnosticsClient } from "@mosaik/transport/advanced";
 import type { SimulatedNetwork, SimulatedNode } from "../../discovery/test/simulated-network.ts";
-import { verifyEveryMs } from "../src/config.ts";
+import { verifyEveryMs, verifyFirstMs } from "../src/config.ts";
 import {
   defineMachine,
   type Group,
@@ -29,7 +29,7 @@ const services = () => ({
   diagnostics: diagnostics({ writeKey }),
 });
 
-/** The time between two verifications of these members, in milliseconds. A whole day would take too long. */
+/** The time until each verification of these members, in milliseconds. A whole day would take too long. */
 export const dayMs = 20_000;
 
 /** A handle to a group whose state is a list of notes. */
@@ -75,7 +75,8 @@ export class NotesMember {
     const init = { secretKey: this.#secretKey, seededWith, log: logInto(this.lines) };
     const node = await this.network.start(services(), init);
     const after = node.clock.after.bind(node.clock);
-    node.clock.after = (ms, run) => after(ms === verifyEveryMs ? dayMs : ms, run);
+    node.clock.after = (ms, run) =>
+      after(ms === verifyEveryMs || ms === verifyFirstMs ? dayMs : ms, run);
     this.calls = { apply: 0, snapshot: 0, restore: 0 };
     const { founders = 1, tuning = {} } = this.options;
     try {

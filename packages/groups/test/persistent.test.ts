@@ -381,6 +381,20 @@ describe("the backup of a persistent machine", () => {
       { latencyMs: [0, 0] },
     ));
 
+  test("that the machine takes for damage is refused, and harms nothing", () =>
+    inCluster(async (cluster) => {
+      const member = at(await startNotes(cluster, 1), 0);
+      await write(member, ["saved"]);
+      const file = await backUp(member);
+      await write(member, ["later"]);
+      await using inspection = await member.inspect();
+      member.nextFault = new MosaikError("STORAGE_FAILED", "bad page", { detail: "corrupt" });
+      await expect(uploadSnapshot(inspection, member.group.id, file)).rejects.toThrow("bad page");
+      await cluster.sleep(100);
+      expect(await member.notes()).toEqual(["saved", "later"]);
+      expect(member.files("s")).toEqual(["state-1"]);
+    }));
+
   test("leaves no files behind if its download or its upload is abandoned", () =>
     inCluster(async (cluster) => {
       const member = at(await startNotes(cluster, 1), 0);

@@ -83,7 +83,7 @@ export class Checkpoints {
     this.#meta = checkpoint?.meta ?? beforeFirstEntry;
     this.#startedIndex = this.#meta.index;
     // The failure is reported from inside the machine, whose caller does not expect the member to stop under it.
-    folder.onFailure = (error) => init.clock.soon(() => init.failed(error));
+    folder.latch.onFailure = (error) => init.clock.soon(() => init.failed(error));
   }
 
   /** While the machine's buffer is full, a promise for the moment at which entries may be applied again. */
@@ -121,7 +121,7 @@ export class Checkpoints {
    */
   async startRestore(meta?: SnapshotMeta): Promise<SnapshotLoader> {
     const { folder } = this.#init.stored;
-    const next = await folder.create();
+    const next = await folder.create(meta === undefined);
     let state: ReplicatedState<AnyPersistentMachine> | undefined;
     const restore = new SnapshotRestore(next.machine, (restored) => {
       state = restored;
@@ -135,12 +135,12 @@ export class Checkpoints {
       drain: async () => {
         if (!next.isOpen || !isFull(next)) return;
         await writing;
-        writing = folder.checkpoint(next, noRecord);
-        writing.catch(() => {}); // the folder has recorded it, and the next call throws it
+        writing = next.checkpoint(noRecord);
+        writing.catch(() => {}); // the latch has recorded it, and the next call throws it
       },
       finish: async () => {
         await writing;
-        folder.check();
+        next.latch.check();
         if (!restore.finish() || state === undefined) return false;
         if (meta !== undefined) await this.#install(next, { ...state, position: meta.index }, meta);
         return true;
@@ -169,7 +169,7 @@ export class Checkpoints {
 
   /** Reads the machine's files again, in time slices. Rejects if they are damaged. */
   async verify(): Promise<void> {
-    const { clock, stored } = this.#init;
+    const { clock } = this.#init;
     const state = this.#current;
     if (!state.isOpen) return;
     await state.use(async () => {
@@ -180,7 +180,7 @@ export class Checkpoints {
           if (!state.isOpen) break;
         }
       } catch (cause) {
-        throw stored.folder.failed(cause);
+        throw state.latch.failed(cause);
       }
     });
   }
@@ -263,10 +263,10 @@ export class Checkpoints {
       ownRecords(state),
       hash,
     );
-    await stored.folder.checkpoint(files, record);
+    await files.checkpoint(record);
     if (this.#named !== files) {
       await stored.log.directory.sync().catch((cause: unknown) => {
-        throw stored.folder.failed(cause);
+        throw files.latch.failed(cause);
       });
       this.#named = files;
     }
@@ -289,12 +289,12 @@ export class Checkpoints {
     this.#startedIndex = meta.index;
     replica.adopt(state);
     // Removing a large file takes long, and the member has entries to catch up with.
-    stored.folder.remove(former).catch(() => {}); // the folder reports it
+    stored.folder.remove(former).catch(() => {}); // the latch reports it
   }
 
   async #export(state: OpenState): Promise<SnapshotSource> {
-    const { stored, replica, storage, clock } = this.#init;
-    stored.folder.check();
+    const { replica, storage, clock } = this.#init;
+    state.latch.check();
     if (this.#isStopped) throw stateClosed();
     const stage = storage.stageSnapshot(this.#position);
     try {
@@ -306,12 +306,12 @@ export class Checkpoints {
         if (!state.isOpen) throw stateClosed();
       }
       // The machine may have swallowed an error, and left out what it could not read.
-      stored.folder.check();
+      state.latch.check();
       return await stage.detach();
     } catch (error) {
       await stage.discard().catch(() => {}); // it is removed at the next start
       // A failure of the machine's files or of the log stops the member. The caller would only report it.
-      if (state.isOpen) stored.folder.check(error);
+      if (state.isOpen) state.latch.check(error);
       throw error;
     }
   }

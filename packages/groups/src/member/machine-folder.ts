@@ -12,15 +12,47 @@ export type AnyPersistentMachine = PersistentMachine<any, any, any, any>;
 // biome-ignore lint/suspicious/noExplicitAny: as above
 export type OpenMachine = NonNullable<MachineDefinition<any, any, any, any>["open"]>;
 
+/** The first failure of some files. It is final, because the state in memory may be incomplete afterwards. */
+export class FailureLatch {
+  /** Called at the first failure, possibly from deep inside a machine. */
+  onFailure: (error: MosaikError) => void = () => {};
+  readonly #place: string;
+  #failure: MosaikError | undefined;
+
+  constructor(place: string) {
+    this.#place = place;
+  }
+
+  /** Records a failure, and returns the first one. */
+  failed(cause: unknown): MosaikError {
+    if (this.#failure !== undefined) return this.#failure;
+    this.#failure = storageFailure(cause, this.#place);
+    this.onFailure(this.#failure);
+    return this.#failure;
+  }
+
+  /**
+   * Throws if the files have failed.
+   *
+   * @param thrown - what a machine threw. An error of the storage counts even if it was not reported.
+   */
+  check(thrown?: unknown): void {
+    if (isMosaikError(thrown, "STORAGE_FAILED")) this.failed(thrown);
+    if (this.#failure !== undefined) throw this.#failure;
+  }
+}
+
 /** A persistent machine whose files are open. */
 export class OpenState {
   /** The name of its files. */
   readonly name: string;
   readonly machine: AnyPersistentMachine;
+  readonly latch: FailureLatch;
   readonly #tasks = new Set<Promise<unknown>>();
   #closing: Promise<void> | undefined;
 
-  constructor(name: string, machine: AnyPersistentMachine) {
+  constructor(name: string, machine: AnyPersistentMachine, latch: FailureLatch) {
+    this.latch = latch;
     this.name = name;
     this.machine = machine;
   }
@@ -42,6 +74,19 @@ export class OpenState {
     }
   }
 
+  /** Writes a checkpoint of the present state. */
+  checkpoint(record: Uint8Array): Promise<void> {
+    return this.use(async () => {
+      // After a failure the state may hold half a command.
+      this.latch.check();
+      try {
+        await this.machine.checkpoint(record);
+      } catch (cause) {
+        throw this.latch.failed(cause);
+      }
+    });
+  }
+
   close(): Promise<void> {
     this.#closing ??= Promise.allSettled(this.#tasks).then(() => this.machine.close());
     return this.#closing;
@@ -56,40 +101,22 @@ export function stateClosed(): MosaikError {
 
 /**
  * The files of a member's persistent machines: the one in use, and those that snapshots are being loaded
- * into. It names, opens and removes them, and remembers the first failure of any of them.
+ * into. It names, opens and removes them.
  */
 export class MachineFolder {
-  /** Called at the first failure, possibly from deep inside a machine. */
-  onFailure: (error: MosaikError) => void = () => {};
+  /** The failure that stops the member. */
+  readonly latch: FailureLatch;
   readonly #folder: LogFolder;
   readonly #open: OpenMachine;
   readonly #states = new Set<OpenState>();
   readonly #tasks = new Set<Promise<unknown>>();
   #lastNumber = 0;
-  #failure: MosaikError | undefined;
   #isClosed = false;
 
   constructor(folder: LogFolder, open: OpenMachine) {
     this.#folder = folder;
     this.#open = open;
-  }
-
-  /** Records a failure of the files, which is final, and returns the first one. */
-  failed(cause: unknown): MosaikError {
-    if (this.#failure !== undefined) return this.#failure;
-    this.#failure = storageFailure(cause, this.#folder.place);
-    this.onFailure(this.#failure);
-    return this.#failure;
-  }
-
-  /**
-   * Throws if the files have failed.
-   *
-   * @param thrown - what a machine threw. An error of the storage counts even if it was not reported.
-   */
-  check(thrown?: unknown): void {
-    if (isMosaikError(thrown, "STORAGE_FAILED")) this.failed(thrown);
-    if (this.#failure !== undefined) throw this.#failure;
+    this.latch = new FailureLatch(folder.place);
   }
 
   /**
@@ -101,7 +128,9 @@ export class MachineFolder {
     this.#lastNumber = Math.max(0, ...files.map((file) => numberOf(file) ?? 0));
     const isCurrent = (file: string): boolean => name !== undefined && belongsTo(file, name);
     if (name !== undefined && !files.some(isCurrent)) throw this.damaged(name, "is missing");
-    const state = await (name === undefined ? this.create() : this.#openFiles(name, false));
+    const state = await (name === undefined
+      ? this.create()
+      : this.#openFiles(name, false, this.latch));
     for (const file of files) {
       if (numberOf(file) !== undefined && !isCurrent(file)) {
         await this.#folder.directory.remove(file);
@@ -116,28 +145,21 @@ export class MachineFolder {
     return new MosaikError("STORAGE_FAILED", message, { detail: "corrupt" });
   }
 
-  /** Creates a machine in its initial state, with new files. */
-  create(): Promise<OpenState> {
-    return this.#track(() => this.#openFiles(`state-${++this.#lastNumber}`, true));
-  }
-
-  /** Writes a checkpoint of the present state of a machine. */
-  checkpoint(state: OpenState, record: Uint8Array): Promise<void> {
-    return state.use(async () => {
-      // After a failure the state may hold half a command.
-      this.check();
-      try {
-        await state.machine.checkpoint(record);
-      } catch (cause) {
-        throw this.failed(cause);
-      }
-    });
+  /**
+   * Creates a machine in its initial state, with new files.
+   *
+   * @param isTrial - true if the member will never use it. Its failure then does not stop the member. Otherwise an
+   * upload that the engine takes for damage would have the member set its intact data aside.
+   */
+  create(isTrial = false): Promise<OpenState> {
+    const latch = isTrial ? new FailureLatch(this.#folder.place) : this.latch;
+    return this.#track(latch, () => this.#openFiles(`state-${++this.#lastNumber}`, true, latch));
   }
 
   /** Closes a machine and removes its files. Once the folder is closed, that is left to the next opening. */
   async remove(state: OpenState): Promise<void> {
     if (this.#isClosed) return;
-    await this.#track(async () => {
+    await this.#track(state.latch, async () => {
       const { directory } = this.#folder;
       await state.close();
       this.#states.delete(state);
@@ -155,26 +177,26 @@ export class MachineFolder {
     await Promise.allSettled([...this.#states].map((state) => state.close()));
   }
 
-  async #openFiles(name: string, isNew: boolean): Promise<OpenState> {
+  async #openFiles(name: string, isNew: boolean, latch: FailureLatch): Promise<OpenState> {
     const { directory, path } = this.#folder;
     let state: OpenState | undefined;
     // A late read of a machine that was replaced says nothing about the files that are in use.
     const failed = (cause: unknown): MosaikError =>
-      state?.isOpen === false ? storageFailure(cause) : this.failed(cause);
+      state?.isOpen === false ? storageFailure(cause) : latch.failed(cause);
     const machine = await detached(() => this.#open({ name, directory, path, isNew, failed }));
-    state = new OpenState(name, machine);
+    state = new OpenState(name, machine, latch);
     this.#states.add(state);
     return state;
   }
 
-  async #track<Value>(task: () => Promise<Value>): Promise<Value> {
+  async #track<Value>(latch: FailureLatch, task: () => Promise<Value>): Promise<Value> {
     if (this.#isClosed) throw stateClosed();
     const running = task();
     this.#tasks.add(running);
     try {
       return await running;
     } catch (cause) {
-      throw this.failed(cause);
+      throw latch.failed(cause);
     } finally {
       this.#tasks.delete(running);
     }

@@ -7,7 +7,7 @@ import type { RaftEntry } from "../raft/log.ts";
 import { cutRecords, RecordJoiner } from "../snapshots/snapshot-file.ts";
 import { type MachineDefinition, Rejection, type StateMachine } from "../state-machine.ts";
 import { snapshotChunkBytesMax } from "../storage/port.ts";
-import type { MachineFolder } from "./machine-folder.ts";
+import type { FailureLatch } from "./machine-folder.ts";
 import { Sessions, type Verdict } from "./sessions.ts";
 import type { StoredMachine } from "./stored-state.ts";
 
@@ -49,7 +49,7 @@ export type OnThrow = (error: unknown, position: number) => void;
 export class Replica<Command, Result, Query, Answer> {
   readonly #definition: MachineDefinition<Command, Result, Query, Answer>;
   readonly #onThrow: OnThrow;
-  readonly #files: Pick<MachineFolder, "check"> | undefined;
+  readonly #files: FailureLatch | undefined;
   #machine: StateMachine<Command, Result, Query, Answer>;
   #sessions = new Sessions();
   #hash = new StateHash();
@@ -70,7 +70,7 @@ export class Replica<Command, Result, Query, Answer> {
     stored?: StoredMachine,
   ) {
     this.#definition = definition;
-    this.#files = stored?.folder;
+    this.#files = stored?.folder.latch;
     this.#onThrow = (error, position) => {
       this.#files?.check(error);
       onThrow(error, position);

@@ -5,6 +5,7 @@ import {
   slowWriteMs,
   spaceEveryMs,
   verifyEveryMs,
+  verifyFirstMs,
 } from "../config.ts";
 import type { GroupLog } from "../storage/port.ts";
 import type { Checkpoints } from "./checkpoints.ts";
@@ -42,10 +43,11 @@ export class StorageWatch {
 
   constructor(init: StorageWatchInit) {
     this.#init = init;
-    this.#repeat(verifyEveryMs, async () => {
+    const verify = async (): Promise<void> => {
       await init.storage.verify();
       await init.checkpoints?.verify();
-    });
+    };
+    this.#repeat(verifyEveryMs, verify, init.checkpoints ? verifyFirstMs : verifyEveryMs);
     void this.#checkSpace();
     this.#repeat(spaceEveryMs, () => this.#checkSpace());
     this.#repeat(slowWriteEveryMs, async () => this.written(init.writingMs()));
@@ -73,7 +75,7 @@ export class StorageWatch {
     }
   }
 
-  #repeat(everyMs: number, check: () => Promise<void>): void {
+  #repeat(everyMs: number, check: () => Promise<void>, firstMs = everyMs): void {
     const { clock, failed } = this.#init;
     const run = (): void => {
       check().then(
@@ -81,7 +83,7 @@ export class StorageWatch {
         (error: unknown) => this.#isClosed || failed(error),
       );
     };
-    this.#timers.set(everyMs, clock.after(everyMs, run));
+    this.#timers.set(everyMs, clock.after(firstMs, run));
   }
 
   async #checkSpace(): Promise<void> {

@@ -73,7 +73,7 @@ export async function openStoredMachine(
   const known = log.checkpoint;
   try {
     const current = await folder.begin(known?.files);
-    folder.check();
+    folder.latch.check();
     if (known === undefined) return { log, folder, current, checkpoint: undefined };
     const { name, machine } = current;
     const { record } = machine;
@@ -87,7 +87,7 @@ export async function openStoredMachine(
     }
     if (meta.index === known.meta.index) return { log, folder, current, checkpoint: found };
     // The process may have ended before its sync, and what we have read may be in the page cache only.
-    await folder.checkpoint(current, record);
+    await current.checkpoint(record);
     await log.saveCheckpoint({ meta, files: name });
     await folder.close();
     return "log-changed";

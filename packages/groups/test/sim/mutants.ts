@@ -482,8 +482,8 @@ export const mutants: readonly Mutant[] = [
     bug: "the log is compacted up to a checkpoint that the machine has not synced yet",
     patches: [
       {
-        from: "await stored.folder.checkpoint(files, record);",
-        to: "await Promise.all([stored.folder.checkpoint(files, record), stored.log.saveCheckpoint({ meta, files: files.name })]);",
+        from: "await files.checkpoint(record);",
+        to: "await Promise.all([files.checkpoint(record), stored.log.saveCheckpoint({ meta, files: files.name })]);",
       },
     ],
     swarm: withCheckpoints("power-loss", "disk-crash", "crash-all"),
@@ -493,8 +493,8 @@ export const mutants: readonly Mutant[] = [
     bug: "a checkpoint has the position of one moment and the state of a later one",
     patches: [
       {
-        from: "await stored.folder.checkpoint(files, record);",
-        to: "await stored.log.directory.sync(); await stored.folder.checkpoint(files, record);",
+        from: "await files.checkpoint(record);",
+        to: "await stored.log.directory.sync(); await files.checkpoint(record);",
       },
     ],
     swarm: withCheckpoints("kill", "power-loss", "disk-crash"),
@@ -502,7 +502,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "failure-rejects",
     bug: "a failure of the machine's files is taken for a rejected command",
-    patches: [{ from: "this.#files = stored?.folder;", to: "" }],
+    patches: [{ from: "this.#files = stored?.folder.latch;", to: "" }],
     swarm: withCheckpoints("failed-disk"),
   },
 ];
