@@ -159,11 +159,6 @@ export const retryHeartbeats = 4;
  */
 export const stateChunkBytesMax: number = 1_024 * 1_024;
 /**
- * Chunks of 256 KiB per snapshot: 4 GiB, whose hashes fit in one frame. A larger state is not
- * saved.
- */
-export const snapshotChunksMax: number = 2 ** 14;
-/**
  * Wait before the next attempt after a snapshot failed, ms; it doubles up to the maximum. Too
  * small: a lasting failure costs work all the time; too large: the log grows.
  */

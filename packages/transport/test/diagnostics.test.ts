@@ -116,6 +116,23 @@ async function inspected(options: DiagnosticsOptions = {}, key = writeKey) {
 }
 
 describe("an inspection", () => {
+  it("reads a section that has to wait, but cannot follow it", async () => {
+    const { world, two, inspection } = await inspected();
+    const Slow = defineSection("slow", { version: 1, value: v.number(), query: v.number() });
+    two.tally.context.diagnostics.addSection(Slow, async (query) => {
+      await world.sleep(100);
+      if (query < 0) throw new Error("there is no such chunk");
+      return query;
+    });
+    expect(await world.settle(inspection.read(Slow, { query: 7 }))).toBe(7);
+    await expect(world.settle(inspection.read(Slow, { query: -1 }))).rejects.toThrow(
+      "no such chunk",
+    );
+    await expect(world.settle(inspection.follow(Slow, { query: 7 }).next())).rejects.toThrow(
+      "can be read, but not followed",
+    );
+  });
+
   it("reads what a node says of itself, its connections and its dials", async () => {
     const { world, one, two, inspection } = await inspected();
     expect(await world.settle(inspection.read(NodeSection))).toMatchObject({
