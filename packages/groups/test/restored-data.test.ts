@@ -278,6 +278,26 @@ describe("a member whose log is damaged", () => {
         members.kill(0);
       }
     }));
+
+  it("never begins the group again if it ends between archiving its log and writing the new one", () =>
+    inCluster(async (cluster) => {
+      const members = new Members(cluster);
+      await members.begin(1);
+      for (let count = 0; count < 30; count++) await at(members.handles, 0).execute({ add: 1 });
+      members.kill(0);
+      damage(members, 0);
+      const disk = at(members.disks, 0);
+      members.disks[0] = disk.share({ onCall: ({ kind }) => (kind === "write" ? "full" : "done") });
+      await expect(members.start(0, [])).rejects.toMatchObject({ detail: "full" });
+      members.kill(0);
+      members.disks[0] = disk;
+      await members.start(0, []);
+      await cluster.sleep(5_000);
+      expect(at(members.handles, 0).status.value).toMatchObject({
+        instance: "",
+        reason: "its former data was set aside: waiting for a member that has the data",
+      });
+    }));
 });
 
 describe("a member whose folder is removed while it runs", () => {

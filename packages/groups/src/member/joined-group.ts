@@ -37,6 +37,9 @@ export interface InstanceMove {
   readonly archive?: string;
 }
 
+/** The label of the archive of a damaged log. */
+const damagedLabel = "damaged";
+
 /** The log of a member, and the files of its machine if that is a persistent one. */
 interface OpenedStorage {
   readonly log: GroupLog;
@@ -191,6 +194,9 @@ export class JoinedGroup {
     let opened: OpenedStorage;
     let joinsOnly = isRepair;
     try {
+      // A new log says only after its first write that the member must not bootstrap the group. If the process
+      // ends before that, the archive is all that keeps a lone founder from starting again with no data.
+      joinsOnly ||= (await this.storage.hasArchive?.(group, damagedLabel)) === true;
       opened = await this.#openStorage().catch(async (cause: unknown) => {
         await this.#setAside(cause);
         joinsOnly = true;
@@ -266,7 +272,7 @@ export class JoinedGroup {
   async #setAside(cause: unknown): Promise<void> {
     const { storage, context, group } = this.#init;
     if (!isDamage(cause) || storage.archive === undefined || storage.repairs === false) throw cause;
-    const archive = await storage.archive(group, "damaged");
+    const archive = await storage.archive(group, damagedLabel);
     const remedy =
       "the member gets the data from others; delete the archive once the group is healthy";
     context.log.warn("the log of a group is damaged", { error: cause, archive, remedy });

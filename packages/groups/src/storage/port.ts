@@ -33,6 +33,8 @@ export interface LogStorage {
    * @throws `STORAGE_LOCKED` if it is open, or `STORAGE_FAILED`.
    */
   archive?(group: GroupId, label: string): Promise<string>;
+  /** True if an archive of the group with this label exists. A storage with `archive` should have it too. */
+  hasArchive?(group: GroupId, label: string): Promise<boolean>;
   /**
    * False if a damaged log must stay where it is, and the group cannot be joined. Otherwise it is
    * archived, and the member gets the data from others. Default: true.

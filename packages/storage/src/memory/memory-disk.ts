@@ -154,6 +154,11 @@ export class MemoryDisk {
     return archive;
   }
 
+  /** True if {@link archive} has renamed a directory with this label. */
+  hasArchive(id: Digest, label: string): boolean {
+    return this.#directories.has(`${id}.${label}` as Digest); // as in `archive`
+  }
+
   /** Removes a closed directory. @throws `STORAGE_LOCKED` */
   destroy(id: Digest): void {
     this.#checkClosed(id);

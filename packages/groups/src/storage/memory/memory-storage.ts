@@ -51,6 +51,7 @@ function diskStorage(disk: MemoryDisk, segmentBytesMax: number): LogStorage {
     },
     destroy: async (group) => orFail(() => disk.destroy(group)),
     archive: async (group, label) => orFail(() => disk.archive(group, label)),
+    hasArchive: async (group, label) => disk.hasArchive(group, label),
   };
 }
 

@@ -46,6 +46,8 @@ describe("a log in files", () => {
     }
     const path = join(directory, "one", group);
     expect(archives).toEqual([`${path}.split`, `${path}.split.2`]);
+    expect(await storage.hasArchive?.(group, "split")).toBe(true);
+    expect(await storage.hasArchive?.(group, "damaged")).toBe(false);
     await rename(`${path}.split`, path);
     const log = await open("one");
     expect(log.stored?.entries).toEqual(entriesOf(1, 1, 1));

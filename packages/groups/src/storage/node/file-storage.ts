@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { statfs } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { setTimeout } from "node:timers/promises";
@@ -81,6 +82,8 @@ export function fileStorage(directory: string, options: FileStorageOptions = {})
       }),
     destroy: (group) => orFail(() => deleteDirectory(pathOf(group))),
     archive: (group, label) => orFail(() => archiveDirectory(pathOf(group), label)),
+    // An archive gets a number only while this name is taken.
+    hasArchive: async (group, label) => existsSync(`${pathOf(group)}.${label}`),
   };
 }
 
