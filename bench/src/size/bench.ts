@@ -157,6 +157,7 @@ async function catchUp(side: Side, quick: boolean): Promise<Figures> {
     seconds: rounded(seconds()),
     writesPerSecond: Math.round(written / seconds()),
     newMegabytes: await privateMegabytes(pid),
+    newCpuMs: await processCpuMs(pid),
   }));
   const stopWriting = (): void => {
     isDone = true;
