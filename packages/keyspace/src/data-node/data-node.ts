@@ -27,7 +27,7 @@ import { type ReportedNode, Reporter } from "../diagnostics/reporter.ts";
 import { type DataEngine, DiskMachine } from "../disk/disk-machine.ts";
 import { builtInKinds } from "../kinds/index.ts";
 import type { LoggedChange } from "../state/change-log.ts";
-import { memoryEngine, unlessEngineFails } from "../state/engine.ts";
+import { isEngineFailure, memoryEngine, unlessEngineFails } from "../state/engine.ts";
 import {
   type CommandResult,
   type KeyspaceCommand,
@@ -171,7 +171,15 @@ export function dataNode(
       if (founders === "this-node") discovery.addTags(loneFounderTag);
       const group = await groups.join(joining);
       if (founders === "this-node") discovery.removeTags(loneFounderTag);
-      const { value: current } = await group.query(null);
+      const current = await group.query(null).then(
+        ({ value }) => value,
+        (error: unknown) => {
+          if (!isEngineFailure(error)) throw error;
+          // The engine has failed while the log was replayed. The group repairs that only if this node keeps running,
+          // so an empty machine, which serves nothing, stands in until the group has a new one.
+          return new KeyspaceMachine(memoryEngine(), new Registry(builtInKinds), host);
+        },
+      );
       running = new RunningDataNode({
         context,
         discovery,
