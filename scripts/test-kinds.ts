@@ -20,6 +20,7 @@ export const longTests: readonly string[] = globSync(
     "examples/*.test.ts",
     "packages/cli/test/{backup,live,operations,recover,security-guide,split-brain}.test.ts",
     "packages/mosaik/test/{problems,reach}.test.ts",
+    "packages/mosaik/test/disk/disk.test.ts",
     "packages/mosaik/test/quota/heap.test.ts",
     // large simulations, and searches through many faults
     "packages/cli/test/{faults,trials}.test.ts",

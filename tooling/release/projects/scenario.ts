@@ -1,7 +1,7 @@
 // The program that every project in this folder runs. It touches each part of mosaik that is loaded
 // on first use, because those are the parts that bundlers and test runners break.
 import { AsyncLocalStorage } from "node:async_hooks";
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createNode, defineFunction, defineMap, defineStream, MosaikError } from "mosaik";
@@ -55,7 +55,18 @@ export async function runScenario(): Promise<string> {
     if (!(refusal instanceof MosaikError))
       throw new Error(`expected a MosaikError, got ${refusal}`);
 
-    return `${at.getUTCFullYear()} ${data.toString()} ${tags.has("tag")} ${item?.word} ${await stock.get("nails")}`;
+    const nails = await stock.get("nails");
+
+    // Closing takes a checkpoint, which a thread writes. If that failed, the node would only warn.
+    await server.close();
+    const files = await readdir(join(dir, "groups"), { recursive: true });
+    if (!files.some((file) => file.endsWith("state-1")))
+      throw new Error("the data node has not written its database");
+    const again = await createNode({ network, dir });
+    const stored = await (await again.open(Stock)).get("nails").finally(() => again.close());
+    if (stored !== nails) throw new Error(`after a restart there are ${stored} nails`);
+
+    return `${at.getUTCFullYear()} ${data.toString()} ${tags.has("tag")} ${item?.word} ${nails}`;
   } finally {
     await health.close();
     await Promise.all([byWebSocket.close(), byMdns.close(), server.close()]);

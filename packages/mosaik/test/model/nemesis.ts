@@ -1,5 +1,6 @@
 import { downloadSnapshot, RecoverAction, uploadSnapshot } from "@mosaik/groups";
-import { isMosaikError, type Random, randomInteger, sample } from "@mosaik/primitives";
+import type { MemoryDisk } from "@mosaik/groups/memory";
+import { type Digest, isMosaikError, type Random, randomInteger, sample } from "@mosaik/primitives";
 import { type CrashMode, type Deployment, type Machine, writeKey } from "./deployment.ts";
 import { type Fault, stormMs } from "./plan.ts";
 
@@ -229,13 +230,27 @@ export class Nemesis {
     const log = disk
       .files(group.id)
       .find(({ name, bytes }) => name.startsWith("log-") && bytes >= 700);
+    const state = disk.files(group.id).find(({ name }) => /^state-\d+$/.test(name));
+    const harmsState = fault === "corrupt" && state !== undefined && this.#random.next() < 0.6;
     if (fault === "wipe") disk.destroy(group.id);
     else if (fault === "old-disk") disk.restore(copy);
+    else if (harmsState) this.#damageState(disk, group.id, state);
     else if (log !== undefined)
       disk.flip(group.id, log.name, randomInteger(this.#random, 0, log.bytes - 600));
     this.#deployment.count("disksHarmed");
     await this.#while();
     await machine.start();
+    // Damage in the state is noticed only when it is read, so this copy may fail at any time from now on. No other
+    // copy may be given up meanwhile.
+    if (harmsState) await this.#deployment.until(() => this.#isOver, 60_000);
+  }
+
+  #damageState(disk: MemoryDisk, group: Digest, file: { name: string; bytes: number }): void {
+    const offset = randomInteger(this.#random, 0, file.bytes - 1);
+    const how = this.#pick(["flip", "flip", "flip", "truncate", "remove"] as const);
+    if (how === "remove") disk.remove(group, file.name);
+    else disk[how](group, file.name, offset);
+    this.#deployment.count("statesDamaged");
   }
 
   /** Starts a second process with the key of a data node, on a copy of its disk or on the same disk. */

@@ -50,7 +50,7 @@ export interface Plan {
   readonly faults: readonly Fault[];
   readonly faultEveryMs: number;
   readonly latencyMsMax: number;
-  /** The length of the log after which a data node takes a snapshot. */
+  /** The length of the log after which a data node takes a checkpoint, or in memory a snapshot. */
   readonly snapshotEntries: number;
 }
 
@@ -73,6 +73,6 @@ export function drawPlan(random: Random): Plan {
     faults: random.next() < 0.05 ? [] : sample(random, faults, between(1, 5)),
     faultEveryMs: between(500, 2_000),
     latencyMsMax: random.next() < 0.5 ? 3 : 30,
-    snapshotEntries: random.next() < 0.5 ? 40 : 10_000,
+    snapshotEntries: [10, 40, 40, 10_000][between(0, 3)] ?? 40,
   };
 }
