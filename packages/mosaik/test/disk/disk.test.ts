@@ -117,7 +117,7 @@ describe("a data node with a damaged database", { timeout }, () => {
         // Reads go to the leader. Only the present leader can hand over, and it may fail to.
         const to = third.dataNode?.group.me;
         await Promise.allSettled(
-          [first, second].map((node) => node.dataNode?.group.transferLeadership(to)),
+          [first, second].map(async (node) => to && node.dataNode?.group.transferLeadership(to)),
         );
         expect(new Uint8Array((await slots.get(100)) ?? []), how).toEqual(value);
       } while (setAside().length === index);

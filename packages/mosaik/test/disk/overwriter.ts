@@ -4,7 +4,7 @@ import { setImmediate } from "node:timers/promises";
 import { createNode } from "../../src/index.ts";
 import { lonely, Slots } from "./steps.ts";
 
-const [dir, ...numbers] = process.argv.slice(2);
+const [dir = "", ...numbers] = process.argv.slice(2);
 const [keys = 0, writes = 0, valueBytes = 0] = numbers.map(Number);
 await using node = await createNode({ ...lonely, dir });
 const slots = await node.open(Slots);

@@ -3,7 +3,7 @@ import { defineMap, rawCodec } from "../../src/index.ts";
 
 export const Slots = defineMap("slots", {
   key: z.number(),
-  schema: z.instanceof(Uint8Array),
+  schema: z.instanceof(Uint8Array<ArrayBufferLike>),
   codec: rawCodec,
 });
 

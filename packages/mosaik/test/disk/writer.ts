@@ -4,7 +4,7 @@ import { deepStrictEqual } from "node:assert";
 import { createNode } from "../../src/index.ts";
 import { entriesOf, lonely, Slots, stepOf } from "./steps.ts";
 
-const node = await createNode({ ...lonely, dir: process.argv[2] });
+const node = await createNode({ ...lonely, dir: process.argv[2] ?? "" });
 const slots = await node.open(Slots);
 const found = new Map<number, Uint8Array>();
 for await (const [key, value] of slots.entries()) found.set(key, new Uint8Array(value));
