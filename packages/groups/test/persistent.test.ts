@@ -149,6 +149,18 @@ describe("a failure of a persistent machine's files", () => {
       expect(member.wasRepaired).toBe(false);
     }));
 
+  test("while the log is applied at the start stops the member, which then tries again", () =>
+    inCluster(async (cluster) => {
+      const member = at(await startNotes(cluster, 1), 0);
+      await write(member, numbered(3));
+      member.kill();
+      member.nextFault = Object.assign(new Error("the disk failed"), { code: "EIO" });
+      await member.start();
+      await whenSettled(cluster, [member]);
+      expect(member.lines).toContain("the storage failed; the member stops");
+      expect(await member.notes()).toEqual(numbered(3));
+    }));
+
   test("that lasts is tried again after growing pauses, and loses nothing", () =>
     inCluster(async (cluster) => {
       const member = at(await startNotes(cluster, 1, { bytesPerChange: checkpointBytes }), 0);

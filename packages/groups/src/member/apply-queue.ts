@@ -196,7 +196,9 @@ export class ApplyQueue<Result> {
       const error = inspectable(thrown);
       const failed = this.#reading ? "a snapshot cannot be read" : "an entry cannot be applied";
       const what = error instanceof UnknownVersion ? error.message : failed;
-      if (!this.#closed) this.#init.listener.broken(what, error);
+      if (this.#closed) return;
+      this.close();
+      this.#init.listener.broken(what, error);
     } finally {
       this.#running = false;
     }

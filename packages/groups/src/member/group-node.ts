@@ -83,6 +83,8 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   readonly #statusSource: GroupStatusSource;
   #failure: MosaikError | undefined;
   #hasStopped = false;
+  /** Failures in the constructor, which applies the first entries. They wait until there is a whole member to stop. */
+  #earlyFailures: (() => void)[] | undefined = [];
   #isBacklogFull = false;
   /**
    * Resolves when the commands of a replaced member have been applied here, and this state is
@@ -278,6 +280,9 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       },
     });
     this.#watching.push(this.#duplicates, this.#consistency);
+    const [stop] = this.#earlyFailures ?? [];
+    this.#earlyFailures = undefined;
+    stop?.();
   }
 
   /** Resolves when this member's state may be shown: at once, unless it replaces another member. */
@@ -524,6 +529,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   }
 
   broken(reason: unknown, cause?: unknown): void {
+    if (this.#earlyFailures) return void this.#earlyFailures.push(() => this.broken(reason, cause));
     if (isMosaikError(cause, "STORAGE_FAILED")) return this.storageFailed(cause);
     const text = typeof reason === "string" ? reason : "an invariant was broken";
     this.#log.error("the member stops", { reason: text, error: cause ?? reason });

@@ -40,7 +40,7 @@ export function encodeRecord(
 }
 
 /** The state of a persistent machine at its last checkpoint. */
-export interface Checkpoint {
+interface Checkpoint {
   readonly meta: SnapshotMeta;
   readonly state: ReplicatedState<AnyPersistentMachine>;
 }
