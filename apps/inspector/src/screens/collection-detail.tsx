@@ -30,7 +30,16 @@ export function CollectionDetail({ collection, peer }: Props) {
   const { name, kind, codec, bytes, queue } = collection;
   const title = sanitize(name, 60) || "A collection";
   return (
-    <ScreenFrame title={title} tools={<Link screen="data">All shared data</Link>}>
+    <ScreenFrame
+      title={title}
+      tools={
+        queue === undefined ? (
+          <Link screen="data">All shared data</Link>
+        ) : (
+          <Link screen="queues">All queues</Link>
+        )
+      }
+    >
       <p class="hint">
         <SafeText
           text={`A ${kind} of ${formatBytes(bytes)}${codec === "" ? "" : `, with the codec ${codec}`}.`}

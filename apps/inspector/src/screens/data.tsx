@@ -64,7 +64,7 @@ export function Data() {
 }
 
 /** A column of numbers. */
-function countColumn<Row>(
+export function countColumn<Row>(
   name: string,
   title: string,
   of: (row: Row) => number,
@@ -74,7 +74,11 @@ function countColumn<Row>(
 }
 
 /** A column of text that peers have chosen. */
-function textColumn<Row>(name: string, title: string, of: (row: Row) => string): Column<Row> {
+export function textColumn<Row>(
+  name: string,
+  title: string,
+  of: (row: Row) => string,
+): Column<Row> {
   return { name, title, by: of, cell: (row) => <SafeText text={of(row)} max={60} /> };
 }
 
@@ -248,9 +252,17 @@ const scheduleColumns: readonly Column<ScheduleReport>[] = [
   timeColumn("nextAt", "Next run"),
 ];
 
-function Schedules({ peer }: { readonly peer: string }) {
+/** The schedules that a data node reports, or only those that add jobs to queues. */
+export function Schedules({
+  peer,
+  ofQueues = false,
+}: {
+  readonly peer: string;
+  readonly ofQueues?: boolean;
+}) {
   const section = useSection(peer, SchedulesSection, undefined, 1_000);
-  const { schedules, total = 0 } = section.state === "ready" ? section.value : {};
+  const { schedules: all, total = 0 } = section.state === "ready" ? section.value : {};
+  const schedules = all?.filter(({ queue }) => !ofQueues || queue !== undefined);
   return (
     <section class="stack" aria-labelledby="schedules">
       <h2 id="schedules">Schedules</h2>
@@ -265,7 +277,7 @@ function Schedules({ peer }: { readonly peer: string }) {
           keyOf={({ queue, name }) => JSON.stringify([queue, name])}
         />
       )}
-      <Shown count={schedules?.length ?? 0} total={total} />
+      <Shown count={all?.length ?? 0} total={total} />
     </section>
   );
 }

@@ -98,6 +98,15 @@ const dataScreen: Screen = {
   component: lazy(async () => (await import("./data.tsx")).Data),
 };
 
+/** Job queues with their jobs and schedules. */
+const queuesScreen: Screen = {
+  id: "queues",
+  title: "Queues",
+  key: "q",
+  icon: "M2 4.5v7M5 4.5v7M8 4.5v7M10.5 8h4M12.5 6l2 2-2 2",
+  component: lazy(async () => (await import("./queues.tsx")).Queues),
+};
+
 /** All events on a timeline; recordings can be saved and opened. */
 const eventsScreen: Screen = {
   id: "events",
@@ -145,6 +154,7 @@ export const screens: readonly Screen[] = [
   streamsScreen,
   functionsScreen,
   dataScreen,
+  queuesScreen,
   eventsScreen,
   latencyScreen,
   metricsScreen,

@@ -12,16 +12,12 @@ import { Pager } from "../parts/pager.tsx";
 import { SectionStatus } from "../parts/states.tsx";
 import { SafeText } from "../parts/text.tsx";
 import { useSection } from "../parts/use-section.ts";
+import { JobDetail } from "./job-detail.tsx";
 
-const states = ["failed", "running", "waiting", "delayed", "completed"] as const;
+const states = ["failed", "running", "waiting", "delayed", "completed", "cancelled"] as const;
 
 const columns: readonly Column<JobReport>[] = [
-  {
-    name: "job",
-    title: "Job",
-    by: ({ id }) => id,
-    cell: ({ id }) => <SafeText text={id} max={60} />,
-  },
+  { name: "state", title: "State", by: ({ state }) => state, cell: ({ state }) => state },
   {
     name: "value",
     title: "Value",
@@ -53,7 +49,7 @@ const columns: readonly Column<JobReport>[] = [
   },
 ];
 
-/** The jobs of a queue by state, as a data node reports them. It opens with the failed jobs. */
+/** The jobs of a queue by state or by id, as a data node reports them. It opens with the failed jobs. */
 export function QueueJobs(props: {
   readonly queue: string;
   readonly status: NonNullable<CollectionReport["queue"]>;
@@ -66,21 +62,48 @@ export function QueueJobs(props: {
   } = props;
   const state = useSignal<(typeof states)[number]>("failed");
   const start = useSignal("");
-  const listed = useSection(
-    peer,
-    JobsSection,
-    { queue, state: state.value, start: start.value },
-    1_000,
-  );
+  const prefix = useSignal("");
+  const selected = useSignal<string | undefined>(undefined);
+  const isSearching = prefix.value !== "";
+  const query = {
+    queue,
+    start: start.value,
+    ...(isSearching ? { prefix: prefix.value } : { state: state.value }),
+  };
+  const listed = useSection(peer, JobsSection, query, 1_000);
+  const select = (id: string) => (): void => {
+    selected.value = id;
+  };
+  const idColumn: Column<JobReport> = {
+    name: "job",
+    title: "Job",
+    by: ({ id }) => id,
+    cell: ({ id }) => (
+      <button type="button" class="quiet" onClick={select(id)}>
+        <SafeText text={id} max={60} />
+      </button>
+    ),
+  };
   const change = (change: "retry" | "pause" | "resume") => () => ({ queue, change });
   return (
     <section class="stack" aria-labelledby="jobs">
       <header class="screen-head">
         <h2 id="jobs">Jobs</h2>
         <div class="tools">
+          <input
+            aria-label="Ids that start with"
+            placeholder="Ids that start with …"
+            maxLength={256}
+            value={prefix.value}
+            onInput={({ currentTarget }) => {
+              prefix.value = currentTarget.value;
+              start.value = "";
+            }}
+          />
           <label>
             In the state{" "}
             <select
+              disabled={isSearching}
               value={state.value}
               onChange={({ currentTarget }) => {
                 state.value = states.find((each) => each === currentTarget.value) ?? "failed";
@@ -105,13 +128,18 @@ export function QueueJobs(props: {
           <DataTable
             name="jobs"
             caption="Jobs"
-            columns={columns}
+            columns={[idColumn, ...columns]}
             rows={listed.value.jobs}
             keyOf={({ id }) => id}
+            isSelected={({ id }) => id === selected.value}
           />
           <Pager
             shown={listed.value.jobs.length}
-            total={counts[state.value]}
+            total={
+              isSearching
+                ? states.reduce((sum, each) => sum + counts[each], 0)
+                : counts[state.value]
+            }
             start={start}
             next={listed.value.next}
           />
@@ -139,6 +167,9 @@ export function QueueJobs(props: {
           describe={() => "done"}
         />
       </div>
+      {selected.value !== undefined && (
+        <JobDetail key={selected.value} queue={queue} id={selected.value} peer={peer} />
+      )}
     </section>
   );
 }

@@ -121,6 +121,7 @@ const work: Readonly<Record<string, (node: Node, name: string) => Promise<void>>
         if (attempt === 1) throw new Error("the paint is empty");
       });
       await queue.add("the fence", { id: "paint" });
+      await queue.add("the door", { id: "sand", delayMs: 3_600_000 });
     }
     void each(node.streams.consume(Summaries), () => {});
     node.streams.work(Readings, () => {}, { group: "climate" });

@@ -12,7 +12,7 @@ it("whatever peers say, in every field, is only ever text and stays in its place
     .locator("input[type=file]")
     .setInputFiles({ name: "hostile.mosaik.ndjson", mimeType: "text/plain", buffer });
   await page.getByText("recording", { exact: true }).waitFor();
-  for (const key of ["o", "t", "n", "g", "s", "f", "k", "e", "l", "m"]) {
+  for (const key of ["o", "t", "n", "g", "s", "f", "k", "q", "e", "l", "m"]) {
     await page.keyboard.press("g");
     await page.keyboard.press(key);
     await page.locator("main h1").waitFor();

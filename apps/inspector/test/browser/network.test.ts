@@ -50,6 +50,26 @@ describe("what happens in the network", () => {
     await page.context().close();
   });
 
+  it("a job is found by its id, shown with the stack of its error, and another job is cancelled", async () => {
+    const { page, faults } = await network.join("?s=queues");
+    await page.getByRole("link", { name: "repairs" }).click();
+    const search = page.getByRole("textbox", { name: "Ids that start with" });
+    await search.fill("pai");
+    await page.getByRole("button", { name: "paint" }).click();
+    const detail = page.getByRole("region", { name: /^Job / });
+    await detail
+      .getByText(/cluster\.ts/)
+      .first()
+      .waitFor();
+    await search.fill("sa");
+    await page.getByRole("button", { name: "sand" }).click();
+    await detail.getByRole("button", { name: "Cancel job" }).click();
+    await page.getByRole("dialog").getByRole("button", { name: "Cancel job" }).click();
+    await detail.getByText("It is cancelled").waitFor();
+    expect(faults).toEqual([]);
+    await page.context().close();
+  });
+
   it("an entry is set with a TTL, and deleted", async () => {
     const { page, faults } = await network.join("?s=data");
     await page.getByRole("link", { name: "latest" }).click();

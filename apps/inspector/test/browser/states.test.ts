@@ -15,6 +15,7 @@ const screens = [
   { letter: "g", none: "No groups" },
   { letter: "s", none: "No streams" },
   { letter: "k", none: "No data nodes" },
+  { letter: "q", none: "No queues" },
   { letter: "e", none: "No events" },
   { letter: "l", none: "No measurements yet" },
   { letter: "m", none: "No metrics" },

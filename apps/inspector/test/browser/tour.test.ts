@@ -37,6 +37,8 @@ const stops: readonly Stop[] = [
   one("weather.forecast", "function", "aggregator-2", "sensor-1", "HANDLER_FAILED", "declared"),
   at("k", "collections", "memory only", "latest", "1 failed", "compactor", "Europe/Berlin"),
   one("latest", "collection", "aggregator-2", "Changes seen", "TTL in seconds"),
+  at("q", "queues", "repairs", "Longest wait", "Schedules"),
+  one("repairs", "queue", "the paint is empty", "Retry failed jobs"),
   at("e", "events", "joined the network", "Save recording"),
   at("l", "latency", "Round trip", "slow-reader"),
   at("m", "metrics", "Copy PromQL", "by node"),
