@@ -58,16 +58,19 @@ export class JobFormat<Value, Result> {
     checkDueTime({ delayMs, at });
     if (replace === true && id === undefined)
       throw new TypeError("replace needs the id of the job to replace");
+    const settings = options && readSettings(options);
+    const { capacity } = this;
+    // What is not set is left out, because every data node would have to decode and check it.
     return {
       id: key,
       value: this.encodeValue(value, id),
-      priority,
+      ...(priority !== undefined && { priority }),
       // A delay that was computed from a time may have passed, and may have a fraction.
-      delayMs: delayMs === undefined ? undefined : Math.max(0, Math.ceil(delayMs)),
-      atMs: at?.getTime(),
-      settings: options && readSettings(options),
-      replace,
-      capacity: this.capacity,
+      ...(delayMs !== undefined && { delayMs: Math.max(0, Math.ceil(delayMs)) }),
+      ...(at !== undefined && { atMs: at.getTime() }),
+      ...(settings !== undefined && { settings }),
+      ...(replace === true && { replace }),
+      ...(capacity !== undefined && { capacity }),
     };
   }
 

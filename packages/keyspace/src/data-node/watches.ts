@@ -60,8 +60,14 @@ export class Watches {
       return;
     }
     const touched = new Set<Feed>();
+    let last: CollectionRef | undefined;
+    let byLength: Map<number, Map<Key, Feed>> | undefined;
     for (const { collection, change } of store.log.after(from)) {
-      for (const feed of this.#feedsOf(collection, change)) {
+      // Changes come in long runs of one collection, and its key is costly to build and to hash.
+      if (collection !== last) byLength = this.#feeds.get(feedKey(collection));
+      last = collection;
+      if (byLength === undefined) continue;
+      for (const feed of feedsOf(byLength, change)) {
         feed.pending.push(change);
         touched.add(feed);
       }
@@ -129,20 +135,20 @@ export class Watches {
     link.send({ kind: "resync", id, version: this.#sentVersion });
   }
 
-  *#feedsOf(collection: CollectionRef, change: Change): Generator<Feed> {
-    for (const [length, byPrefix] of this.#feeds.get(feedKey(collection)) ?? []) {
-      if (change.kind === "cleared") yield* byPrefix.values();
-      else {
-        const feed = byPrefix.get(change.key.slice(0, length));
-        if (feed !== undefined) yield feed;
-      }
-    }
-  }
-
   *#watchesInFeeds(): Generator<ServedWatch> {
     for (const byLength of this.#feeds.values()) {
       for (const byPrefix of byLength.values())
         for (const feed of byPrefix.values()) yield* feed.watches;
+    }
+  }
+}
+
+function* feedsOf(byLength: Map<number, Map<Key, Feed>>, change: Change): Generator<Feed> {
+  for (const [length, byPrefix] of byLength) {
+    if (change.kind === "cleared") yield* byPrefix.values();
+    else {
+      const feed = byPrefix.get(change.key.slice(0, length));
+      if (feed !== undefined) yield feed;
     }
   }
 }

@@ -30,6 +30,7 @@ import {
 } from "../../table.ts";
 import { decodeData, encodeData } from "../../wire.ts";
 import { queueLimits } from "./limits.ts";
+import { pack, Unpacker } from "./packing.ts";
 
 /**
  * The state of a job.
@@ -277,81 +278,35 @@ export function tokenInAssignment(key: Key): number {
   return readCounter(key, 1 + counterKeyBytes);
 }
 
-type PackedAssignment = [
-  attempt: number,
-  failures: number,
-  settings: JobSettings | null,
-  waitedMs: number,
-  assignedAt: number,
-  startBy: number,
-  isRateLimited: boolean,
-  value: Uint8Array,
-];
-
 /** Encodes an assignment. */
 export function encodeAssignment(assignment: JobAssignment): Uint8Array {
-  const packed: PackedAssignment = [
-    assignment.attempt,
-    assignment.failures,
-    assignment.settings,
-    assignment.waitedMs,
-    assignment.assignedAt,
-    assignment.startBy,
-    assignment.isRateLimited,
-    assignment.value,
-  ];
-  return encodeData(packed);
+  const { attempt, failures, waitedMs, assignedAt, startBy, isRateLimited, settings, value } =
+    assignment;
+  return pack(
+    [attempt, failures, waitedMs, assignedAt, startBy, Number(isRateLimited)],
+    [settings && encodeData(settings), value],
+  );
 }
 
 /** Decodes an assignment, or returns `undefined` if it was revoked. */
 export function decodeAssignment(bytes: Uint8Array): JobAssignment | undefined {
   if (bytes.byteLength === 0) return undefined;
-  const [attempt, failures, settings, waitedMs, assignedAt, startBy, isRateLimited, value] =
-    decodeData<PackedAssignment>(bytes);
-  return { attempt, failures, settings, waitedMs, assignedAt, startBy, isRateLimited, value };
+  const next = new Unpacker(bytes);
+  return {
+    attempt: next.number(),
+    failures: next.number(),
+    waitedMs: next.number(),
+    assignedAt: next.number(),
+    startBy: next.number(),
+    isRateLimited: next.number() === 1,
+    settings: decodeOptional<JobSettings>(next.bytes()),
+    value: next.bytes() ?? nothing,
+  };
 }
-
-type PackedJob = [
-  state: number,
-  priority: number,
-  order: number,
-  addedIn: number,
-  atMs: number,
-  attempt: number,
-  failures: number,
-  losses: number,
-  worker: number,
-  token: number,
-  error: string,
-  errors: number,
-  settings: JobSettings | null,
-  output: Uint8Array | null,
-];
 
 /** Encodes the record of a job. */
 export function encodeJob(job: JobRecord): Uint8Array {
-  const packed: PackedJob = [
-    jobStates.indexOf(job.state),
-    job.priority,
-    job.order,
-    job.addedIn,
-    job.atMs,
-    job.attempt,
-    job.failures,
-    job.losses,
-    job.worker,
-    job.token,
-    job.error,
-    job.errors,
-    job.settings,
-    job.output,
-  ];
-  return encodeData(packed);
-}
-
-/** Decodes the record of a job. */
-export function decodeJob(bytes: Uint8Array): JobRecord {
-  const [
+  const {
     state,
     priority,
     order,
@@ -362,134 +317,136 @@ export function decodeJob(bytes: Uint8Array): JobRecord {
     losses,
     worker,
     token,
-    error,
     errors,
+    error,
     settings,
     output,
-  ] = decodeData<PackedJob>(bytes);
+  } = job;
+  const sign = Number(priority < 0);
+  return pack(
+    [
+      jobStates.indexOf(state),
+      sign,
+      Math.abs(priority),
+      order,
+      addedIn,
+      atMs,
+      attempt,
+      failures,
+      losses,
+      worker,
+      token,
+      errors,
+    ],
+    [error === "" ? null : encodeData(error), settings && encodeData(settings), output],
+  );
+}
+
+/** Decodes the record of a job. */
+export function decodeJob(bytes: Uint8Array): JobRecord {
+  const next = new Unpacker(bytes);
   return {
-    state: jobStates[state] as JobState, // an index that `encodeJob` has written
-    priority,
-    order,
-    addedIn,
-    atMs,
-    attempt,
-    failures,
-    losses,
-    worker,
-    token,
-    error,
-    errors,
-    settings,
-    output,
+    state: jobStates[next.number()] as JobState, // an index that `encodeJob` has written
+    priority: next.number() === 1 ? -next.number() : next.number(),
+    order: next.number(),
+    addedIn: next.number(),
+    atMs: next.number(),
+    attempt: next.number(),
+    failures: next.number(),
+    losses: next.number(),
+    worker: next.number(),
+    token: next.number(),
+    errors: next.number(),
+    error: decodeOptional<string>(next.bytes()) ?? "",
+    settings: decodeOptional<JobSettings>(next.bytes()),
+    output: next.bytes(),
   };
 }
 
-type PackedWorker = [
-  slots: number,
-  assigned: number,
-  suspectToken: number,
-  isReserved: boolean,
-  stuck: number,
-  startWithinMs: number,
-];
+function decodeOptional<Value>(bytes: Uint8Array | null): Value | null {
+  return bytes && decodeData<Value>(bytes);
+}
 
 /** Encodes the record of a worker. */
 export function encodeWorker(worker: WorkerRecord): Uint8Array {
   const { slots, assigned, suspectToken, isReserved, stuck, startWithinMs } = worker;
-  const packed: PackedWorker = [slots, assigned, suspectToken, isReserved, stuck, startWithinMs];
-  return encodeData(packed);
+  return pack([slots, assigned, suspectToken, Number(isReserved), stuck, startWithinMs]);
 }
 
 /** Decodes the record of a worker. */
 export function decodeWorker(bytes: Uint8Array): WorkerRecord {
-  const [slots, assigned, suspectToken, isReserved, stuck, startWithinMs] =
-    decodeData<PackedWorker>(bytes);
-  return { slots, assigned, suspectToken, isReserved, stuck, startWithinMs };
+  const next = new Unpacker(bytes);
+  return {
+    slots: next.number(),
+    assigned: next.number(),
+    suspectToken: next.number(),
+    isReserved: next.number() === 1,
+    stuck: next.number(),
+    startWithinMs: next.number(),
+  };
 }
-
-type PackedRules = [
-  retainJobs: number,
-  retainMs: number,
-  retainFailedJobs: number,
-  retainFailedMs: number,
-  rateJobs: number,
-  rateMs: number,
-  concurrency: number,
-];
-
-type PackedHead = [
-  counts: [
-    waiting: number,
-    delayed: number,
-    running: number,
-    completed: number,
-    failed: number,
-    cancelled: number,
-  ],
-  workers: number,
-  lastWorker: number,
-  stuck: number,
-  stuckSince: number,
-  recentStarts: number,
-  wakeAt: number,
-  rules: PackedRules | null,
-];
-
-const emptyHead: PackedHead = [[0, 0, 0, 0, 0, 0], 0, 0, 0, 0, 0, 0, null];
 
 /** Encodes the head of a queue. */
 export function encodeQueueHead(head: QueueHead): Uint8Array {
-  const { counts, rules } = head;
-  const packed: PackedHead = [
-    [
-      counts.waiting,
-      counts.delayed,
-      counts.running,
-      counts.completed,
-      counts.failed,
-      counts.cancelled,
-    ],
-    head.workers,
-    head.lastWorker,
-    head.stuck,
-    head.stuckSince,
-    head.recentStarts,
-    head.wakeAt,
-    rules ? packRules(rules) : null,
-  ];
-  return encodeData(packed);
-}
-
-/** Reads the head of a queue. The result is a copy that the caller may change. */
-export function readQueueHead(table: ReadonlyTable): QueueHead {
-  const entry = table.get(queueKeys.head);
-  const [counts, workers, lastWorker, stuck, stuckSince, recentStarts, wakeAt, rules] = entry
-    ? decodeData<PackedHead>(entry.value)
-    : emptyHead;
-  const [waiting, delayed, running, completed, failed, cancelled] = counts;
-  return {
-    counts: { waiting, delayed, running, completed, failed, cancelled },
+  const { counts, workers, lastWorker, stuck, stuckSince, recentStarts, wakeAt, rules } = head;
+  const { waiting, delayed, running, completed, failed, cancelled } = counts;
+  const numbers = [
+    waiting,
+    delayed,
+    running,
+    completed,
+    failed,
+    cancelled,
     workers,
     lastWorker,
     stuck,
     stuckSince,
     recentStarts,
     wakeAt,
-    rules: rules ? unpackRules(rules) : undefined,
+    Number(rules !== undefined),
+  ];
+  if (rules !== undefined) {
+    numbers.push(rules.retainJobs, rules.retainMs, rules.retainFailedJobs, rules.retainFailedMs);
+    numbers.push(rules.rateJobs, rules.rateMs, rules.concurrency);
+  }
+  return pack(numbers);
+}
+
+/** The head of a queue that has none yet: each of its 13 numbers is 0. */
+const emptyHead = new Uint8Array(13);
+
+/** Reads the head of a queue. The result is a copy that the caller may change. */
+export function readQueueHead(table: ReadonlyTable): QueueHead {
+  const next = new Unpacker(table.get(queueKeys.head)?.value ?? emptyHead);
+  return {
+    counts: {
+      waiting: next.number(),
+      delayed: next.number(),
+      running: next.number(),
+      completed: next.number(),
+      failed: next.number(),
+      cancelled: next.number(),
+    },
+    workers: next.number(),
+    lastWorker: next.number(),
+    stuck: next.number(),
+    stuckSince: next.number(),
+    recentStarts: next.number(),
+    wakeAt: next.number(),
+    rules: next.number() === 1 ? unpackRules(next) : undefined,
   };
 }
 
-function packRules(rules: QueueRules): PackedRules {
-  const { retainJobs, retainMs, retainFailedJobs, retainFailedMs, rateJobs, rateMs, concurrency } =
-    rules;
-  return [retainJobs, retainMs, retainFailedJobs, retainFailedMs, rateJobs, rateMs, concurrency];
-}
-
-function unpackRules(packed: PackedRules): QueueRules {
-  const [retainJobs, retainMs, retainFailedJobs, retainFailedMs, rateJobs, rateMs, concurrency] =
-    packed;
-  return { retainJobs, retainMs, retainFailedJobs, retainFailedMs, rateJobs, rateMs, concurrency };
+function unpackRules(next: Unpacker): QueueRules {
+  return {
+    retainJobs: next.number(),
+    retainMs: next.number(),
+    retainFailedJobs: next.number(),
+    retainFailedMs: next.number(),
+    rateJobs: next.number(),
+    rateMs: next.number(),
+    concurrency: next.number(),
+  };
 }
 
 /** Decodes the entry of the mode. A queue without that entry is running. */

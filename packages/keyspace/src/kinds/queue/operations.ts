@@ -114,10 +114,11 @@ export const addJob: WriteOperation<NewJob, AddOutput> = defineWrite(
   newJobSchema,
   (table, job, context): AddOutput => {
     const isNew = change(table, context, (queue) => queue.add(job));
-    const stored = readJob(table, job.id);
-    invariant(stored !== undefined, "a job that was added or found is stored");
-    const { record, version, value } = stored;
-    return isNew ? { record, version } : { record, version, existingValue: value };
+    const entry = table.get(queueKeys.job + job.id);
+    invariant(entry !== undefined, "a job that was added or found is stored");
+    const { value: record, version } = entry;
+    const existingValue = isNew ? undefined : table.get(queueKeys.value + job.id)?.value;
+    return existingValue ? { record, version, existingValue } : { record, version };
   },
 );
 
