@@ -13,9 +13,9 @@ export class StartDeadline {
   readonly #longestMs: number;
   /** The time of the key space is at most this far ahead of the monotonic clock. */
   #aheadMs = 0;
-  /** The number of requests in a row that gave late assignments back. */
-  #lateRequests = 0;
-  #hasSeenLate = false;
+  /** How often in a row assignments have come too late, and the deadline of the last one that was counted. */
+  #lateRounds = 0;
+  #countedUntil = 0;
 
   constructor(clock: Clock, longestMs: number) {
     this.#clock = clock;
@@ -27,16 +27,11 @@ export class StartDeadline {
    * that a worker behind a slow link still gets work.
    */
   get withinMs(): number {
-    return Math.min(
-      startWithinMsDefault * 2 ** Math.max(0, this.#lateRequests - 1),
-      this.#longestMs,
-    );
+    return Math.min(startWithinMsDefault * 2 ** Math.max(0, this.#lateRounds - 1), this.#longestMs);
   }
 
   /** Call it before each request. It returns the function that takes the time in the answer. */
   beginRequest(): (now: number) => void {
-    if (this.#hasSeenLate) this.#lateRequests++;
-    this.#hasSeenLate = false;
     const sentMs = this.#clock.monotonic();
     // The time was taken after the request was sent, so this errs on the side of a late assignment.
     return (now) => {
@@ -47,8 +42,12 @@ export class StartDeadline {
   /** Whether the handler of an assignment may start now. */
   allows({ assignedAt, startBy }: JobAssignment): boolean {
     const now = this.#clock.monotonic() + this.#aheadMs;
-    if (now > startBy) this.#hasSeenLate = true;
-    else if (now <= assignedAt + startWithinMsDefault) this.#lateRequests = 0;
+    if (now <= assignedAt + startWithinMsDefault) this.#lateRounds = 0;
+    else if (now > startBy && assignedAt > this.#countedUntil) {
+      // Assignments that were held up together count once, so that one hiccup is not taken for a slow link.
+      this.#lateRounds++;
+      this.#countedUntil = startBy;
+    }
     return now <= startBy;
   }
 }

@@ -130,15 +130,13 @@ it("a job that was cancelled while its assignment was held up does not start", (
     const started: number[] = [];
     (await node.open(numbers())).work((value) => started.push(value), { concurrency: 2 });
     await untilWorkers(queue, cluster, 1);
-    {
-      using _ = cluster.memory.partition([node.peer]);
-      await queue.addMany([
-        { value: 1, id: "cancelled" },
-        { value: 2, id: "kept" },
-      ]);
-      await queue.cancel("cancelled");
-      await cluster.sleep(1_500);
-    }
+    cluster.memory.change({ latencyMs: (_from, to) => (to === node.peer ? 1_500 : 2) });
+    await queue.addMany([
+      { value: 1, id: "cancelled" },
+      { value: 2, id: "kept" },
+    ]);
+    await queue.cancel("cancelled");
+    cluster.memory.change({ latencyMs: [1, 3] });
     await queue.waitFor("kept");
     expect([started, (await queue.get("kept"))?.attempt]).toEqual([[2], 1]);
   }));

@@ -152,7 +152,17 @@ function* checkLosses(journal: Journal, plan: Plan): Generator<string> {
     if (isCalm(plan) && !hasStoodStill && killedMs !== undefined && seenMs > killedMs + crashMs) {
       yield `${nameOf(run)} was given back ${seenMs - killedMs} ms after its worker was killed`;
     }
-    if (isLost && after.state === "failed" && killedBy !== undefined && killedBy !== run.serial) {
+    const hasDiedWithWorker =
+      isLost &&
+      run.abortedMs === undefined &&
+      run.returnedMs === undefined &&
+      (killedMs ?? seenMs) < seenMs;
+    if (
+      hasDiedWithWorker &&
+      after.state === "failed" &&
+      killedBy !== undefined &&
+      killedBy !== run.serial
+    ) {
       const killer = journal.runs.findLast(
         (other) => other.worker === run.worker && other.serial === killedBy,
       );

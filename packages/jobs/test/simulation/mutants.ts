@@ -21,8 +21,8 @@ const does =
   (...wanted: readonly Behaviour[]) =>
   (plan: Plan): boolean =>
     wanted.some((behaviour) => plan.behaviours.includes(behaviour));
-const holdsUp = ({ faults }: Plan): boolean =>
-  faults.includes("isolate-worker") || faults.includes("deafen-worker");
+const isCutOff = ({ faults }: Plan): boolean =>
+  faults.includes("isolate-worker") || faults.includes("mute-worker");
 
 /** Bugs that the simulation must find. Most of them are faults that an earlier queue really had. */
 export const mutants: readonly Mutant<Plan>[] = [
@@ -134,7 +134,7 @@ export const mutants: readonly Mutant<Plan>[] = [
   mutant(
     "stale-report",
     "a former run can report on its job, or on another job with its id",
-    (plan) => plan.faults.includes("mute-worker") || plan.faults.includes("isolate-worker"),
+    isCutOff,
     [
       "if (job === undefined || job.token !== token || job.worker !== number) return;",
       "if (job === undefined) return;",
@@ -144,14 +144,14 @@ export const mutants: readonly Mutant<Plan>[] = [
     "late-start",
     "a handler starts long after its job was taken away",
     (plan) =>
-      holdsUp(plan) &&
+      plan.faults.includes("delay-workers") &&
       plan.changes.some((change) => ["cancel", "remove", "replace"].includes(change)),
     ["return now <= startBy;", "return true;"],
   ),
   mutant(
     "unfenced-transaction",
     "run.transaction commits after its run has lost the job",
-    (plan) => does("writes")(plan) && (holdsUp(plan) || plan.faults.includes("mute-worker")),
+    (plan) => does("writes")(plan) && isCutOff(plan),
     ["[call(queue, checkRun, { id, token })]", "[]"],
   ),
   mutant(

@@ -1,4 +1,4 @@
-import { randomInteger, seededRandom } from "@mosaik/primitives";
+import { type Random, randomInteger, seededRandom } from "@mosaik/primitives";
 
 /** What the handler of a job does. */
 export const behaviours = [
@@ -31,6 +31,7 @@ const faults = [
   "isolate-worker",
   "deafen-worker",
   "mute-worker",
+  "delay-workers",
   "lossy",
   "kill-data-node",
   "pause-data-node",
@@ -61,14 +62,20 @@ export interface Plan {
 export const settings = {
   /** For this long, jobs are added and changed, and faults begin. */
   activeMs: 4_000,
-  faultMsMax: 4_000,
   attempts: 3,
   timeoutMs: 2_500,
   closeMs: 500,
   shortLeaseMs: 1_500,
   /** It outlasts all faults of a seed together. */
-  longLeaseMs: 25_000,
+  longLeaseMs: 30_000,
 } as const;
+
+/** How long a fault lasts, in milliseconds. The long ones outlast the timeout of a silent connection. */
+export function faultMs(random: Random): number {
+  return random.next() < 0.25
+    ? randomInteger(random, 5_000, 10_000)
+    : randomInteger(random, 200, 3_500);
+}
 
 /** The plan of a seed. */
 export function planOf(seed: number): Plan {

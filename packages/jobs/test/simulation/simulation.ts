@@ -5,7 +5,7 @@ import { jobStates, type Queue } from "../../src/index.ts";
 import { collect } from "../setup.ts";
 import { type Addition, Journal, type Outcome, priorityOf, type Task } from "./journal.ts";
 import { checkJournal, isEnded } from "./model.ts";
-import { type Fault, type JobChange, planOf, settings } from "./plan.ts";
+import { type Fault, faultMs, type JobChange, planOf, settings } from "./plan.ts";
 import { defineJobs, Ledger, type Stage, standStill, WorkerProcess } from "./worker-process.ts";
 
 export { planOf };
@@ -91,14 +91,15 @@ class Story {
       await cluster.sleep(randomInteger(random, 0, 600));
       const [fault] = sample(random, plan.faults, 1);
       const [change] = sample(random, plan.changes, 1);
-      if (fault !== undefined && random.next() < 0.25) this.#pending.push(this.#inflict(fault));
+      if (fault !== undefined && random.next() < 0.25)
+        this.#pending.push(this.#inflict(strict, fault));
       if (change !== undefined && random.next() < 0.6)
         this.#pending.push(this.#change(strict, change));
       const burst = random.next() < 0.1 ? 6 : randomInteger(random, 0, 1);
       for (let left = burst; left > 0; left--) this.#pending.push(this.#add(strict));
       if (burst > 1) this.#pending.push(this.#addInvalid(strict));
     }
-    await Promise.all(this.#pending);
+    while (this.#pending.length > 0) await Promise.all(this.#pending.splice(0));
 
     const isSettled = (): boolean =>
       [...journal.jobs.values()].every(({ state }) => isEnded(state)) &&
@@ -196,9 +197,9 @@ class Story {
       this.#stage.journal.violations.push("a bad id was not refused");
   }
 
-  async #change(queue: Queue<Task, Outcome>, kind: JobChange): Promise<void> {
+  async #change(queue: Queue<Task, Outcome>, kind: JobChange, wanted?: Addition): Promise<void> {
     const { journal, random, now, trace } = this.#stage;
-    const [target] = sample(random, journal.additions.slice(-5), 1);
+    const target = wanted ?? sample(random, journal.additions.slice(-5), 1)[0];
     if (target === undefined) return;
     const { id } = target;
     if (kind === "replace" || kind === "duplicate") return this.#add(queue, id, kind === "replace");
@@ -216,9 +217,9 @@ class Story {
     journal.violations.push(`${what} has failed with ${error}`);
   }
 
-  async #inflict(fault: Fault): Promise<void> {
+  async #inflict(queue: Queue<Task, Outcome>, fault: Fault): Promise<void> {
     const { cluster, random, trace } = this.#stage;
-    const ms = randomInteger(random, 200, settings.faultMsMax);
+    const ms = faultMs(random);
     const [process] = sample(
       random,
       this.#workers.filter(({ isGone }) => !isGone),
@@ -236,6 +237,14 @@ class Story {
     if (fault === "kill-worker") return process.kill();
     if (fault === "deploy") return void process.close();
     if (fault === "pause-worker") return process.standStill(ms);
+    if (fault === "delay-workers") {
+      // Unlike the messages that a partition has held back, these arrive one by one.
+      const peers = this.#workers.map(({ node }) => node.peer);
+      const delayMs = randomInteger(random, 700, 2_500);
+      cluster.memory.change({ latencyMs: (_from, to) => (peers.includes(to) ? delayMs : 4) });
+      await Promise.all([this.#meddle(queue, process), cluster.sleep(300)]);
+      return cluster.memory.change({ latencyMs: [1, 8] });
+    }
     const own = [process.node.peer];
     const servers = this.#servers.map(({ peer }) => peer);
     using _ =
@@ -244,7 +253,22 @@ class Story {
         : fault === "mute-worker"
           ? cluster.memory.partitionOneWay(own, servers)
           : cluster.memory.partitionOneWay(servers, own);
+    this.#pending.push(this.#meddle(queue, process));
     await cluster.sleep(ms);
+  }
+
+  /** Changes the jobs of a worker that is cut off, of which it hears only later. It may also be told to close. */
+  async #meddle(queue: Queue<Task, Outcome>, process: WorkerProcess): Promise<void> {
+    const { plan, journal, random } = this.#stage;
+    if (plan.faults.includes("deploy") && random.next() < 0.5) void process.close();
+    const running = journal.runs.findLast(
+      ({ worker, returnedMs }) => worker === process.facts && returnedMs === undefined,
+    );
+    for (const [at, change] of sample(random, plan.changes, 3).entries()) {
+      const serial = at === 0 && running ? running.serial : journal.additions.length;
+      if (serial === journal.additions.length) await this.#add(queue);
+      await this.#change(queue, change, journal.additions[serial]);
+    }
   }
 
   /** Harms the leader more often than the others, and sometimes kills a worker together with it. */

@@ -16,7 +16,7 @@ import {
   type Task,
   type WorkerFacts,
 } from "./journal.ts";
-import { behaviours, type Plan, settings } from "./plan.ts";
+import { behaviours, faultMs, type Plan, settings } from "./plan.ts";
 
 /** The definition of the queue. The node that adds jobs has a stricter one, which cannot read every result. */
 export function defineJobs(
@@ -219,15 +219,14 @@ export class WorkerProcess {
       case "hangs":
         return run.attempt === 1 ? new Promise(() => {}) : outcome;
       case "blocks":
-        if (run.attempt === 1)
-          void this.standStill(randomInteger(random, 500, settings.faultMsMax));
+        if (run.attempt === 1) void this.standStill(faultMs(random));
         await sleep(clock, 1);
         return outcome;
       case "kills":
         this.kill(serial);
         return new Promise(() => {});
       case "writes":
-        for (let left = 3; left > 0; left--) {
+        for (let left = 4; left > 0; left--) {
           await run
             .transaction((tx) => tx.open(Ledger).add({ serial, attempt: run.attempt }))
             .catch(() => {});
