@@ -1,9 +1,10 @@
 // Bundles our packages, with all that they import, for the processes that tests start. Each would resolve and
 // load 700 modules, which takes a processor a second; bundled, a third of that.
 //
-//   node scripts/processes/bundle.ts FOLDER
+//   node scripts/processes/bundle.ts FOLDER [PROGRAM...]
 //
-// `use-bundle.cjs` lets a process load them.
+// `use-bundle.cjs` lets a process load them. A program `NAME.ts` is bundled with them, as `FOLDER/NAME.mjs`, and then
+// needs neither that nor the stripping of types.
 import { globSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -17,7 +18,7 @@ interface Manifest {
 }
 
 const root = join(import.meta.dirname, "..", "..");
-const [folder = join(root, "node_modules", ".cache", "bundled")] = process.argv.slice(2);
+const [folder = join(root, "node_modules", ".cache", "bundled"), ...programs] = process.argv.slice(2);
 
 /** Packages that look for files beside their modules. */
 const placed = ["cli", "testing"];
@@ -35,6 +36,7 @@ for (const file of globSync("packages/*/package.json", { cwd: root })) {
     input[`${name}${entry.slice(1)}`] = join(root, "packages", name, path);
   }
 }
+for (const program of programs) input[basename(program, ".ts")] = program;
 
 rmSync(folder, { recursive: true, force: true });
 const bundle = await rolldown({

@@ -1,5 +1,7 @@
+import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { createNode, defineMap } from "mosaik";
 import { z } from "zod";
 import type { Child } from "../processes/child.ts";
@@ -7,12 +9,12 @@ import type { Seats } from "../run-cases.ts";
 import type { DataNodeCalls, Side } from "./side.ts";
 
 const Texts = defineMap("texts", { schema: z.string() });
-const program = new URL("./data-node.ts", import.meta.url);
 /** How long a data node may take to open, which includes catching up, in milliseconds. */
 const openTimeoutMs = 300_000;
 
 /** Starts a data node in a process of its own, and a client. Both use the public API with default options. */
 export async function startOurs(seats: Seats, root: string, heapMegabytes?: number): Promise<Side> {
+  const program = bundleDataNode(join(root, "bundled"));
   const secret = randomBytes(32).toString("hex");
   const folder = join(root, "ours");
   const flags = heapMegabytes === undefined ? [] : [`--max-old-space-size=${heapMegabytes}`];
@@ -65,4 +67,14 @@ export async function startOurs(seats: Seats, root: string, heapMegabytes?: numb
       await Promise.all([...running].map((child) => child.stop()));
     },
   };
+}
+
+/**
+ * Builds the program of the data node, because users run built packages too. From the sources, the process would also
+ * hold the compiler that strips types and the texts of 700 modules.
+ */
+function bundleDataNode(folder: string): URL {
+  const script = join(import.meta.dirname, "../../../scripts/processes/bundle.ts");
+  execFileSync(process.execPath, [script, folder, join(import.meta.dirname, "data-node.ts")]);
+  return pathToFileURL(join(folder, "data-node.mjs"));
 }
