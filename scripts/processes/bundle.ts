@@ -18,7 +18,8 @@ interface Manifest {
 }
 
 const root = join(import.meta.dirname, "..", "..");
-const [folder = join(root, "node_modules", ".cache", "bundled"), ...programs] = process.argv.slice(2);
+const [folder = join(root, "node_modules", ".cache", "bundled"), ...programs] =
+  process.argv.slice(2);
 
 /** Packages that look for files beside their modules. */
 const placed = ["cli", "testing"];

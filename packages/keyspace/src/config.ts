@@ -48,7 +48,7 @@ export const bytesInFlightMax: number = 512 * KiB;
 export const readsInFlightMax = 1_024;
 /** Bytes of reads, and of writes, that may wait in a client. Further requests fail with `OVERLOADED`. */
 export const pendingBytesMax: number = 64 * MiB;
-/** The memory that a pending request or a remembered change needs beside its own bytes. */
+/** The memory that a pending request or an unsaved row needs beside its own bytes. */
 export const bookkeepingBytes = 200;
 /** The most watches of one client at one data node. */
 export const watchesMax = 65_536;
@@ -84,10 +84,14 @@ export const transactionFetchBytesMax: number = 4 * MiB;
 export const lookAheadCallsMax = 1_000;
 
 /**
- * Bytes of recent changes that each data node remembers. They let watchers resume and transactions read an earlier
- * version. A watcher that is further behind gets a `resync`, and a transaction starts again.
+ * How many recent changes each data node remembers. They let watchers resume and transactions read an earlier version.
+ * A watcher that is further behind gets a `resync`, and a transaction starts again. The bytes are a power of two. The
+ * number is limited too, because a read of an earlier version walks over all changes since then.
  */
-export const changeLogBytesMax: number = 16 * MiB;
+export const changeLogLimits: { readonly bytes: number; readonly changes: number } = {
+  bytes: 16 * MiB,
+  changes: 32_768,
+};
 /**
  * Chores are the removal of expired, dropped and evicted entries. They are done in slices, so that they never stall the
  * log. A unit of their work is one record, or this many bytes of records.

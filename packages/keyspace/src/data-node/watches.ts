@@ -94,7 +94,7 @@ export class Watches {
     if (!log.covers(cursor) || cursor > this.#sentVersion) this.#resync(watch);
     else {
       for (const { isWhole, ...part } of inMessages(
-        changesFor(watch, log.after(cursor)),
+        changesFor(watch, log.after(cursor, watch.collection.name)),
         cursor,
         this.#sentVersion,
       )) {
@@ -159,10 +159,9 @@ function feedKey({ name, kind, codec }: CollectionRef): string {
 }
 
 function* changesFor(watch: ServedWatch, logged: Iterable<LoggedChange>): Generator<Change> {
-  const { name, kind, codec } = watch.collection;
+  const { kind, codec } = watch.collection;
   for (const { collection, change } of logged) {
-    if (collection.name !== name || collection.kind !== kind || collection.codec !== codec)
-      continue;
+    if (collection.kind !== kind || collection.codec !== codec) continue;
     if (change.kind === "cleared" || change.key.startsWith(watch.prefix)) yield change;
   }
 }

@@ -1,5 +1,4 @@
-import { afterAllKeys, type Key } from "../table.ts";
-import { readKey, writeKey } from "./row-store.ts";
+import { afterAllKeys, type Key, readKey, writeKey } from "../table.ts";
 
 // A block:   checksum u32 | id f64 | end of the records u16 | length of start u16 | length of end u16 | records |
 //            start | end | zeros

@@ -43,16 +43,3 @@ export function damaged(place: string, what: string, cause?: unknown): MosaikErr
     cause,
   });
 }
-
-/** Writes the bytes of a key at an offset. */
-export function writeKey(key: Key, bytes: Uint8Array, offset: number): void {
-  for (let at = 0; at < key.length; at++) bytes[offset + at] = key.charCodeAt(at);
-}
-
-/** Reads the key that {@link writeKey} has written. */
-export function readKey(bytes: Uint8Array, offset: number, length: number): Key {
-  // Arguments are taken from a plain array several times faster than from a typed one.
-  const codes = new Array<number>(length);
-  for (let at = 0; at < length; at++) codes[at] = bytes[offset + at] ?? 0;
-  return String.fromCharCode(...codes);
-}

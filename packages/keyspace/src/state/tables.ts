@@ -39,8 +39,7 @@ export class TableView implements ReadonlyTable {
     this.#now = committedAt;
     this.#readAt = readAt;
     if (!store.log.covers(version)) throw outdated();
-    for (const { collection, change, before } of store.log.after(version)) {
-      if (collection.name !== ref.name) continue;
+    for (const { change, before } of store.log.after(version, ref.name)) {
       if (change.kind === "cleared") throw outdated();
       if (!this.#earlier.has(change.key)) this.#earlier.set(change.key, before);
     }

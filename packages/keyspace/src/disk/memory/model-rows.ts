@@ -1,14 +1,7 @@
 import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import type { Directory } from "@mosaik/storage";
-import { compareKeys, type Key } from "../../table.ts";
-import {
-  damaged,
-  type RowChange,
-  type RowReader,
-  type RowStore,
-  readKey,
-  writeKey,
-} from "../row-store.ts";
+import { compareKeys, type Key, readKey, writeKey } from "../../table.ts";
+import { damaged, type RowChange, type RowReader, type RowStore } from "../row-store.ts";
 
 type Row = RowChange & { readonly bytes: Uint8Array };
 

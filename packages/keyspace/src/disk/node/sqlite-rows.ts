@@ -3,8 +3,8 @@ import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { crc32 } from "node:zlib";
 import { MosaikError } from "@mosaik/primitives";
 import { loadSqlite } from "@mosaik/storage/node";
-import { afterAllKeys, type Key } from "../../table.ts";
-import { damaged, type RowChange, type RowReader, type RowStore, writeKey } from "../row-store.ts";
+import { afterAllKeys, type Key, writeKey } from "../../table.ts";
+import { damaged, type RowChange, type RowReader, type RowStore } from "../row-store.ts";
 import { SqliteWriter } from "./sqlite-writer.ts";
 
 /** Room for a bound. It is longer than any key, so filled with 0xff it stands for `afterAllKeys`. */

@@ -1,5 +1,6 @@
 import type { Worker } from "node:worker_threads";
-import { type RowChange, writeKey } from "../row-store.ts";
+import { writeKey } from "../../table.ts";
+import type { RowChange } from "../row-store.ts";
 
 // A change in a batch: id f64 | length of start i32 | length of the bytes i32 | start | bytes. A length of -1 means none.
 const changeHeaderBytes = 16;
