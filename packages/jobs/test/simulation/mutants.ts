@@ -145,7 +145,10 @@ export const mutants: readonly Mutant<Plan>[] = [
     "a handler starts long after its job was taken away",
     (plan) =>
       plan.faults.includes("delay-workers") &&
-      plan.changes.some((change) => ["cancel", "remove", "replace"].includes(change)),
+      plan.faults.length <= 2 &&
+      plan.rate === undefined &&
+      plan.changes.includes("cancel") &&
+      plan.changes.includes("remove"),
     ["return now <= startBy;", "return true;"],
   ),
   mutant(
