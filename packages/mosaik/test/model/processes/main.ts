@@ -7,6 +7,7 @@ import { createProcessReaper } from "@mosaik/testing/processes";
 import { askPorcupine } from "../../../../groups/test/processes/porcupine.ts";
 import { mutants } from "../mutants.ts";
 import { audit, expectRecovery, historyOf } from "./audit.ts";
+import { expectBallast, storeBallast } from "./ballast.ts";
 import { Cluster } from "./cluster.ts";
 import { operations } from "./operations.ts";
 import { storm } from "./storm.ts";
@@ -20,6 +21,7 @@ import { Witness } from "./witness.ts";
  *
  *   --minutes 5      how long new faults begin
  *   --seed 1         decides the faults, but not their timing
+ *   --megabytes 0    stores this much data first, and reads all of it back in the end
  *   --history FILE   keeps the history that Porcupine checks; see tooling/porcupine
  *   --planted NAME   plants a bug of ../mutants.ts in the processes, such as stale-read, so that the run should fail
  *
@@ -31,6 +33,7 @@ const { values, positionals } = parseArgs({
   options: {
     minutes: { type: "string", default: "5" },
     seed: { type: "string", default: "1" },
+    megabytes: { type: "string", default: "0" },
     history: { type: "string" },
     planted: { type: "string" },
   },
@@ -39,6 +42,9 @@ const [minutes, seed] = [Number(values.minutes), Number(values.seed)];
 if (!(minutes > 0)) throw new RangeError(`--minutes must be greater than 0, got ${values.minutes}`);
 if (!Number.isSafeInteger(seed))
   throw new RangeError(`--seed must be an integer, got ${values.seed}`);
+const megabytes = Number(values.megabytes);
+if (!Number.isSafeInteger(megabytes) || megabytes < 0)
+  throw new RangeError(`--megabytes must be a whole number, got ${values.megabytes}`);
 if (values.planted !== undefined && !mutants.some(({ name }) => name === values.planted)) {
   throw new RangeError(`unknown planted bug "${values.planted}": see mutants.ts`);
 }
@@ -62,12 +68,14 @@ let hasRecovered = false;
 try {
   await Promise.all(cluster.dataNodes.map((host) => host.start()));
   await cluster.settle();
+  await storeBallast(cluster, megabytes);
   witness = await Witness.start(cluster);
   for (const host of cluster.clients) await host.start();
   await cluster.settle();
   await cluster.setWriting(true);
   await story.play({ cluster, witness, endsAt: cluster.now + minutes * 60_000, note });
   await expectRecovery(cluster, witness);
+  await expectBallast(cluster, megabytes);
   hasRecovered = true;
 } catch (error) {
   journal.violations.push(error instanceof Error ? `${error.stack}` : `${error}`);
@@ -97,6 +105,7 @@ for (const { outcome, error } of journal.operations.values()) {
 }
 const result = {
   seed,
+  megabytes,
   violations: violations.length,
   porcupine,
   operations: journal.operations.size,

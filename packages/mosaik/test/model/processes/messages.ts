@@ -30,7 +30,7 @@ export type Part =
   | { readonly kind: "clients"; readonly clients: readonly ClientPlan[] };
 
 /** A client, which is a node of its own. The checks know it as the process `number`. */
-export interface ClientPlan {
+interface ClientPlan {
   readonly number: number;
   readonly port: number;
   readonly roles: readonly Role[];
