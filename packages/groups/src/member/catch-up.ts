@@ -53,7 +53,7 @@ export class CatchUp {
   }
 
   #review(facts: CatchUpFacts): CatchUpProgress | undefined {
-    const { raft, applied, lag, snapshot, hasStarted, nowMs } = facts;
+    const { raft, applied, lag, snapshot, hasStarted } = facts;
     if (snapshot !== undefined) {
       this.#isBehind = true;
       this.#goal = 0;
