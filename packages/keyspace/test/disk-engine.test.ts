@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { digest, isMosaikError, seededRandom } from "@mosaik/primitives";
 import { MemoryDisk } from "@mosaik/storage/memory";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { type DiskLimits, diskLimits } from "../src/config.ts";
 import { DiskEngine } from "../src/disk/disk-engine.ts";
 import { ModelRows } from "../src/disk/memory/model-rows.ts";
@@ -61,6 +61,31 @@ describe("the disk engine", () => {
       }
     }
     expect(seen).toEqual(new Set(["lost", "kept"]));
+  });
+
+  it("seals the blocks of a checkpoint only as they are written, yet writes them as they were at its start", async () => {
+    const disk = new MemoryDisk();
+    const rows = await modelRows(disk);
+    const commit = rows.commit.bind(rows);
+    const turn = Promise.withResolvers<void>();
+    rows.commit = (changes) => turn.promise.then(() => commit(changes));
+    const engine = await open(rows);
+    for (const key of keys)
+      engine.set(key, { value: new Uint8Array(50).fill(1), version: 1, expiresAt: 0 });
+    const checksum = vi.spyOn(rows, "checksum");
+    const checkpoint = engine.checkpoint([Uint8Array.of(1)]);
+    expect(checksum).not.toHaveBeenCalled();
+
+    for (const key of keys.slice(0, 6)) engine.delete(key);
+    engine.set("key 21", { value: new Uint8Array(60).fill(2), version: 2, expiresAt: 0 });
+    Array.from(engine.verify());
+    turn.resolve();
+    await checkpoint;
+    Array.from(engine.verify());
+    disk.kill();
+    const reopened = await open(await modelRows(disk));
+    expect(versionsOf(reopened)).toEqual([1]);
+    Array.from(reopened.verify());
   });
 
   it("never gives a wrong answer, whichever byte of its file is changed", async () => {

@@ -23,6 +23,17 @@ interface Verification {
   sum: number;
 }
 
+/**
+ * The blocks of the checkpoint that is being written. Sealing thousands at once would stall the event loop, so each is
+ * sealed when the store asks for it, or just before it changes again.
+ */
+interface Saving {
+  readonly unsealed: Set<EntryBlock>;
+  readonly rows: Map<EntryBlock, Uint8Array>;
+  /** The sum of the checksums in the checkpoint, without those of the unsealed blocks. */
+  sum: number;
+}
+
 const format = 1;
 const rootId = 0;
 /** The fewest unchanged blocks that stay in the cache, however many changed ones there are. */
@@ -52,7 +63,7 @@ export class DiskEngine implements Engine {
   /** The blocks in memory by their start. Each is clean, changed, or being saved by the present checkpoint. */
   readonly #blocks = new SortedTree<Key, EntryBlock>(compareKeys);
   readonly #clean = new Set<EntryBlock>();
-  readonly #changed = new Set<EntryBlock>();
+  #changed = new Set<EntryBlock>();
   #evictionHand: Iterator<EntryBlock, undefined> = this.#clean.values();
   /** The block that was read from the disk last, unless the cache has admitted it. */
   #visitor: EntryBlock | undefined;
@@ -68,11 +79,12 @@ export class DiskEngine implements Engine {
   /** Rows with this id or a higher one are in no checkpoint yet. */
   #firstNewId: number;
   #nextId: number;
-  /** The sum of the checksums of all blocks that are not changed. */
+  /** The sum of the checksums of all blocks that are neither changed nor waiting to be sealed. */
   #sum: number;
   #attachments: readonly Pointer[];
   readonly #verifications = new Set<Verification>();
   #checkpoint: Promise<void> | undefined;
+  #saving: Saving | undefined;
   #failure: MosaikError | undefined;
   #closing: Promise<void> | undefined;
 
@@ -342,6 +354,7 @@ export class DiskEngine implements Engine {
 
   /** Must be called before a block is changed. */
   #change(block: EntryBlock): void {
+    if (this.#saving?.unsealed.has(block)) this.#seal(block, this.#saving);
     if (block.checksum === undefined) return;
     if (block === this.#visitor) this.#admit(block);
     this.#count(block, -block.checksum);
@@ -413,42 +426,53 @@ export class DiskEngine implements Engine {
   }
 
   async #save(attachments: Iterable<Uint8Array>): Promise<void> {
-    const sealed = new Map<EntryBlock, Uint8Array>();
-    for (const block of this.#changed) {
-      sealed.set(block, block.seal(this.#limits.blockBytes, this.#checksum));
-      this.#count(block, block.checksum ?? 0);
-    }
+    const saving: Saving = { unsealed: this.#changed, rows: new Map(), sum: this.#sum };
+    this.#saving = saving;
     const removed = [...this.#removedRows, ...this.#attachments.map(({ id }) => id)];
     this.#savingValues = this.#newValues;
     this.#newValues = new Map();
     this.#valueBytes = 0;
     this.#removedRows = [];
-    this.#changed.clear();
+    this.#changed = new Set();
     this.#firstNewId = this.#nextId;
     try {
-      await this.#rows.commit(this.#rowChanges(removed, sealed, attachments, this.#sum));
+      await this.#rows.commit(this.#rowChanges(removed, saving, attachments));
     } catch (error) {
       throw this.#fail(error);
     }
     this.#savingValues = new Map();
-    for (const [block, row] of sealed) {
+    this.#saving = undefined;
+    for (const [block, row] of saving.rows) {
       block.unseal(row);
       if (block.checksum !== undefined) this.#clean.add(block);
     }
     this.#evict();
   }
 
+  /** Returns the row of a block in the checkpoint. */
+  #seal(block: EntryBlock, saving: Saving): Uint8Array {
+    const row = block.seal(this.#limits.blockBytes, this.#checksum);
+    const checksum = block.checksum ?? 0;
+    saving.unsealed.delete(block);
+    saving.rows.set(block, row);
+    saving.sum = (saving.sum + checksum) >>> 0;
+    this.#count(block, checksum);
+    return row;
+  }
+
   *#rowChanges(
     removed: readonly number[],
-    sealed: ReadonlyMap<EntryBlock, Uint8Array>,
+    saving: Saving,
     attached: Iterable<Uint8Array>,
-    sum: number,
   ): Generator<RowChange> {
     // Removals go first, so that the new rows can use their space.
     for (const id of removed) yield { id };
     // In the order of their ids, rows that share a page of the database follow each other.
-    const blocks = [...sealed].sort(([a], [b]) => a.id - b.id);
-    for (const [{ id, start }, bytes] of blocks) yield { id, start, bytes };
+    const blocks = [...saving.unsealed, ...saving.rows.keys()].sort((a, b) => a.id - b.id);
+    for (const block of blocks) {
+      const bytes = saving.rows.get(block) ?? this.#seal(block, saving);
+      yield { id: block.id, start: block.start, bytes };
+    }
     for (const [id, bytes] of this.#savingValues) yield { id, bytes };
     const attachments: Pointer[] = [];
     for (const bytes of attached) {
@@ -457,7 +481,7 @@ export class DiskEngine implements Engine {
       yield { id, bytes };
     }
     this.#attachments = attachments;
-    const root: Root = { format, nextId: this.#nextId, sum, attachments };
+    const root: Root = { format, nextId: this.#nextId, sum: saving.sum, attachments };
     yield { id: rootId, bytes: sealRoot(root, this.#rows) };
   }
 
