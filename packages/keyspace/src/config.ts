@@ -134,6 +134,11 @@ export const quotaReserveShare = 0.1;
 export const quotaReserveBytesMin: number = 256 * KiB;
 /** How often a queue whose jobs cannot start in a full key space looks for room again, in milliseconds. */
 export const reserveRetryMs = 1_000;
+/**
+ * How much of its log a data node on disk keeps in memory, in bytes. The entries should die in the young generation of
+ * the heap: the buffers of older ones are freed only by a full collection, and V8 waits for 64 MB of them.
+ */
+export const logMemoryBytes: number = 2 * MiB;
 /** A chunk of a snapshot is complete once it holds this many bytes. */
 export const snapshotChunkBytes: number = 128 * KiB;
 

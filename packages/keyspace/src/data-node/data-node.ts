@@ -22,7 +22,7 @@ import {
   type OptionNames,
 } from "@mosaik/primitives";
 import type { Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
-import { quotaBytesDefault, quotaBytesMin } from "../config.ts";
+import { logMemoryBytes, quotaBytesDefault, quotaBytesMin } from "../config.ts";
 import { type ReportedNode, Reporter } from "../diagnostics/reporter.ts";
 import { type DataEngine, DiskMachine } from "../disk/disk-machine.ts";
 import { builtInKinds } from "../kinds/index.ts";
@@ -165,7 +165,7 @@ export function dataNode(
         founders: named,
         preference: "normal",
         timings: { ...keyspaceTimings, ...options.timings },
-        tuning: { ...(hasOneFounder && { minVoters: 1 }), ...options.tuning },
+        tuning: { logMemoryBytes, ...(hasOneFounder && { minVoters: 1 }), ...options.tuning },
       };
       // The group reads the tags when it is joined, and nobody else has any use for this one.
       if (founders === "this-node") discovery.addTags(loneFounderTag);
