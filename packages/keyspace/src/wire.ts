@@ -47,6 +47,24 @@ export function decodeData<Value = unknown>(bytes: Uint8Array): Value {
   return decoded.value as Value;
 }
 
+const lentBytesMin = 4_096;
+
+/** The decoder takes each byte string out of its input with `slice`, so with this input it makes views instead of copies. */
+class LentBytes extends Uint8Array<ArrayBufferLike> {
+  override slice(start = 0, end = this.length): Uint8Array<ArrayBuffer> {
+    return new Uint8Array(this.buffer as ArrayBuffer, this.byteOffset + start, end - start);
+  }
+}
+
+/**
+ * Prepares bytes for a decoding whose byte strings may be views of them. A batch of a thousand values then needs no
+ * thousand buffers outside the heap. For a small input the copies are cheaper.
+ */
+export function lent(bytes: Uint8Array): Uint8Array {
+  if (bytes.byteLength < lentBytesMin) return bytes;
+  return new LentBytes(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+}
+
 /** Turns a call into plain data. */
 export function packCall({ collection, operation, input }: Call): unknown {
   const { name, kind, codec, limit } = collection;
@@ -84,9 +102,9 @@ export function encodeWrite(calls: readonly Call[]): Uint8Array {
   return encodeData(calls.map(packCall));
 }
 
-/** @throws `INVALID_VALUE` if the bytes are malformed. */
+/** The values of the calls may be views of the bytes. @throws `INVALID_VALUE` if the bytes are malformed. */
 export function decodeWrite(bytes: Uint8Array): NamedCall[] {
-  const calls = decodeData(bytes);
+  const calls = decodeData(lent(bytes));
   if (!Array.isArray(calls)) throw malformed();
   return calls.map(unpackCall);
 }

@@ -116,6 +116,19 @@ describe.each(Object.entries(engines))("the %s engine", (_, open) => {
       expect(value.buffer.byteLength).toBe(value.byteLength);
   });
 
+  it.each([3, 3_000])(
+    "keeps no value of %i bytes as a view into a larger buffer",
+    async (bytes) => {
+      const { engine } = await open();
+      engine.set("view", {
+        value: new Uint8Array(9_000).subarray(1, 1 + bytes),
+        version: 1,
+        expiresAt: 0,
+      });
+      expect(engine.get("view")?.value.buffer.byteLength).toBe(bytes);
+    },
+  );
+
   it.each([false, true])("scans on while other keys are read (reverse: %s)", async (reverse) => {
     const subject = await open();
     const keys = Array.from({ length: 300 }, (_, at) => `${1_000 + at}`);

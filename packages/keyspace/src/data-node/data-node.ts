@@ -44,6 +44,7 @@ import {
   dataNodeOffer,
   KeyspaceProtocol,
   keyspaceMachineName,
+  lent,
 } from "../wire.ts";
 import { AgreedClock } from "./agreed-clock.ts";
 import { ClientLink, type Server } from "./client-link.ts";
@@ -213,7 +214,10 @@ export function keyspaceMachine(
   const registry = new Registry(builtInKinds);
   return defineMachine(keyspaceMachineName, {
     // Only data nodes make commands and results, and those are plain data of these types.
-    commandCodec: cborCodec as Codec<KeyspaceCommand>,
+    commandCodec: {
+      ...cborCodec,
+      decode: (bytes) => cborCodec.decode(lent(bytes)),
+    } as Codec<KeyspaceCommand>,
     resultCodec: cborCodec as Codec<CommandResult>,
     sharesPositions: true,
     create: () => new KeyspaceMachine(memoryEngine(), registry, host),

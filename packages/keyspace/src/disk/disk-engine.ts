@@ -1,7 +1,7 @@
 import { invariant, isMosaikError, MosaikError } from "@mosaik/primitives";
 import { SortedTree } from "@mosaik/primitives/sorted-tree";
 import { bookkeepingBytes, type DiskLimits } from "../config.ts";
-import type { Engine, EngineSnapshot } from "../state/engine.ts";
+import { type Engine, type EngineSnapshot, ownBytes } from "../state/engine.ts";
 import { afterAllKeys, compareKeys, type Entry, type Key, keyAfter, type Range } from "../table.ts";
 import { decodeData, encodeData } from "../wire.ts";
 import { type BlockBuffers, EntryBlock, type Pointer } from "./block.ts";
@@ -412,7 +412,7 @@ export class DiskEngine implements Engine {
     }
     const id = former?.id ?? this.#nextId++;
     this.#valueBytes += bytes - (this.#newValues.get(id)?.byteLength ?? 0);
-    this.#newValues.set(id, value);
+    this.#newValues.set(id, ownBytes(value));
     return { id, checksum: this.#checksum(value), bytes };
   }
 

@@ -7,6 +7,7 @@ import { clearEntries, deleteEntry, plainWrites, putEntry } from "../kinds/plain
 import { type Call, call, defineWrite } from "../operation.ts";
 import {
   decodeOutcome,
+  decodeWrite,
   encodeRead,
   encodeWrite,
   type ReadPoint,
@@ -302,6 +303,14 @@ describe("the state machine of the key space", () => {
     subject.write(call(prices, putView, null));
     const stored = subject.machine.view(prices).get("view");
     expect(stored?.value.buffer.byteLength).toBe(3);
+  });
+
+  test("decodes a large write without copying its values", () => {
+    const value = seededRandom(1).bytes(5_000);
+    const bytes = encodeWrite([call(prices, putEntry, { key: "large", value })]);
+    const input = decodeWrite(bytes)[0]?.input as { value: Uint8Array };
+    expect(input.value).toStrictEqual(value);
+    expect(input.value.buffer).toBe(bytes.buffer);
   });
 
   test("leaves nothing behind of a dropped collection", () => {

@@ -135,9 +135,7 @@ export class WritableTable implements Table {
 
   put(key: Key, value: Uint8Array, expiresAt = 0): void {
     invariant(Number.isSafeInteger(expiresAt) && expiresAt >= 0, "an expiry is a whole time");
-    // A view would keep its whole buffer alive, which may be a message of a megabyte, and no limit would count that.
-    const own = value.byteLength === value.buffer.byteLength ? value : new Uint8Array(value);
-    const entry = { value: own, version: this.#version, expiresAt };
+    const entry = { value, version: this.#version, expiresAt };
     this.#store.put(this.#store.create(this.#ref), key, entry);
   }
 
