@@ -19,5 +19,6 @@ transportSuite({
     random: systemRandom,
     transport: libp2pTransport({ listen: ["ws://127.0.0.1:0"] }),
     deadAddress: "/ip4/127.0.0.1/tcp/1/ws",
+    hidesRefusals: true,
   }),
 });

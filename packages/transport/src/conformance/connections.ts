@@ -83,15 +83,14 @@ function refusals(fact: DeclareTest): void {
 
   fact("where no node listens, the error has a reason for each address", async (fixture) => {
     const a = await fixture.node();
-    const { deadAddress } = fixture.environment;
+    const { deadAddress, hidesRefusals } = fixture.environment;
+    const outcome = hidesRefusals ? "other" : "refused";
     await expect(a.transport.dial({ addresses: [deadAddress] }, never)).rejects.toMatchObject({
       code: "UNAVAILABLE",
       detail: "unreachable",
       retryable: true,
       data: {
-        attempts: [
-          { address: deadAddress, reason: expect.stringMatching(/./), outcome: "refused" },
-        ],
+        attempts: [{ address: deadAddress, reason: expect.stringMatching(/./), outcome }],
       },
     });
   });

@@ -218,6 +218,8 @@ export interface TransportEnvironment {
   readonly transport: TransportFactory;
   /** A valid address without a listener. */
   readonly deadAddress: string;
+  /** Set this if the transport cannot tell why a dial has failed, as with WebSockets. */
+  readonly hidesRefusals?: boolean | undefined;
   /** Runs the test while time passes: for a virtual clock. Default: calls it. */
   run?(test: () => Promise<void>): Promise<void>;
   /** Frees the resources of the environment, after the transports are closed. */

@@ -206,6 +206,8 @@ const listenReasons: readonly (readonly [string, string])[] = [
 function textOf(error: unknown): string {
   if (error instanceof AggregateError) return error.errors.map(textOf).join("; ");
   if (error instanceof Error) return `${error.name}: ${error.message}`;
+  // A WebSocket fails with an event that hides the cause, so a refusal cannot be told from any other failure.
+  if (error instanceof Event) return "the WebSocket could not be opened";
   return String(error);
 }
 
