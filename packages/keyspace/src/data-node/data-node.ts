@@ -424,13 +424,13 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
 function whyOffline({ members, reason, leader }: GroupStatus, remedy: string | undefined): string {
   if (reason !== undefined) {
     if (remedy !== undefined) return `the key space has not started: ${remedy}`;
-    return `the key space has not started yet (${reason}); start the other data nodes, or pass founders: 1 to the only one`;
+    return `the key space has not started yet (${reason}); start the other data nodes, or, in a new network, pass founders: 1 to the only one`;
   }
   if (leader !== undefined) return "the data node is still catching up with its leader";
   const voters = members.filter(({ voting }) => voting);
   const present = voters.filter(({ bonded }) => bonded).length;
   const count = `${present} of ${voters.length} voting data nodes can be reached`;
   return present * 2 > voters.length
-    ? `${count}, but they have not elected a leader; if this lasts, read their warnings`
+    ? `${count}, but they have not elected a leader; if this lasts, read their warnings, and if some have lost their data, see \`mosaik data recover\``
     : `only ${count}, and more than half are needed; start the missing ones`;
 }
