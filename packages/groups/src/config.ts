@@ -116,6 +116,17 @@ export const applyTurnMs = 4;
  */
 export const snapshotSliceMs = 4;
 /**
+ * The longest time slice of snapshot work that a member is waiting for, in milliseconds. On a busy event loop a slice
+ * grows up to this length, so that the work gets as much time as everything else together.
+ */
+export const snapshotSliceMsMax = 12;
+/**
+ * Chunks that are written to the disk, or read from it for one member, at the same time: 2 MiB. Each disk operation
+ * takes a turn of the event loop, in which a leader accepts many writes. With one chunk at a time, a busy leader
+ * would add to its log faster than it sends its snapshot.
+ */
+export const snapshotDiskChunks = 8;
+/**
  * Pause after a slice of snapshot work, as a multiple of the slice. All members take snapshots at
  * the same position, and several may share a machine, so commands should hardly notice. Larger: a
  * snapshot takes longer.

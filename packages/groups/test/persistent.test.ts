@@ -5,6 +5,7 @@ import {
   checkpointAfterMs,
   checkpointBytes,
   pinnedSnapshotIdleMs,
+  snapshotDiskChunks,
 } from "../src/config.ts";
 import {
   defineMachine,
@@ -371,6 +372,27 @@ describe("the backup of a persistent machine", () => {
         expect(await each.notes()).toEqual([...numbered(3), "after"]);
         expect(each.files("state-")).toHaveLength(1);
       }
+    }));
+
+  test("is copied with several writes at a time, and is whole whichever of them ends first", () =>
+    inCluster(async (cluster) => {
+      const member = at(await startNotes(cluster, 1), 0);
+      const notes = numbered(10).map((note) => note.padEnd(250_000));
+      await write(member, notes);
+      let writing = 0;
+      let most = 0;
+      member.onCall = async ({ kind, file }) => {
+        if (kind !== "write" || !file?.startsWith("snapshot-")) return "done" as const;
+        most = Math.max(most, ++writing);
+        await cluster.sleep(100 - 10 * writing);
+        writing--;
+        return "done" as const;
+      };
+      const file = await backUp(member);
+      expect(most).toBe(snapshotDiskChunks);
+      await using inspection = await member.inspect();
+      await uploadSnapshot(inspection, member.group.id, file);
+      expect((await member.notes()).join() === notes.join()).toBe(true);
     }));
 
   test("may have more chunks than a node accepts requests in a row", () =>

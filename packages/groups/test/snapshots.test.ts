@@ -1,6 +1,7 @@
 import { equalBytes } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { noData } from "../src/raft/log.ts";
+import { snapshotChunkBytesMax } from "../src/storage/port.ts";
 import { type Cluster, inCluster, type Node } from "./cluster.ts";
 import { Member as AnyMember } from "./grower.ts";
 
@@ -46,6 +47,11 @@ async function joins(cluster: Cluster, node: Node, from: Member, tuning = {}): P
   return joiner;
 }
 
+function stagedChunks({ group }: Member): number {
+  const { catchUp } = group.status.value;
+  return catchUp?.phase === "download" ? catchUp.done / snapshotChunkBytesMax : 0;
+}
+
 const slow = { bytesPerSecond: 2 * 1_024 * 1_024 };
 
 describe("a member that joins a group with a large state", () => {
@@ -81,7 +87,7 @@ describe("a member that joins a group with a large state", () => {
       const joiner = new Member(late);
       await joiner.join(3);
       const served = (): number => others[0].reads + others[1].reads;
-      await cluster.until(() => served() >= 11, 60_000);
+      await cluster.until(() => stagedChunks(joiner) >= 8, 60_000);
       cluster.kill(leader.node);
       const [one] = others;
       await cluster.until(() => joiner.group.status.value.applied > 40, 60_000);
@@ -96,14 +102,15 @@ describe("a member that joins a group with a large state", () => {
       const joiner = new Member(late);
       await joiner.join(3);
       const served = (): number => others[0].reads + others[1].reads;
-      await cluster.until(() => served() >= 11, 60_000);
+      await cluster.until(() => stagedChunks(joiner) >= 8, 60_000);
       const rest = [leader, ...others].map(({ node }) => node.peer);
       const cut = cluster.memory.partition([late.peer], rest);
       await cluster.sleep(20_000);
+      const readsBefore = served() + leader.reads;
       cut[Symbol.dispose]();
       await cluster.until(() => joiner.group.status.value.applied > 40, 60_000);
       expect(await sameState(joiner, leader)).toBe(true);
-      expect(served() + leader.reads).toBeLessThanOrEqual(2 * leader.chunks + 8);
+      expect(served() + leader.reads - readsBefore).toBeLessThanOrEqual(leader.chunks - 8);
     }, slow));
 
   it("catches up together with another one while commands and new snapshots are made", () =>

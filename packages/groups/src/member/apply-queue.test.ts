@@ -1,10 +1,16 @@
 import { type Clock, silentLogger } from "@mosaik/primitives";
 import { World } from "@mosaik/testing";
 import { expect, test } from "vitest";
-import { applyTurnBytes, applyTurnMs, snapshotBackoff, snapshotSliceMs } from "../config.ts";
+import {
+  applyTurnBytes,
+  applyTurnMs,
+  snapshotBackoff,
+  snapshotSliceMs,
+  snapshotSliceMsMax,
+} from "../config.ts";
 import type { RaftEntry } from "../raft/log.ts";
 import { VolatileLog } from "../storage/memory/memory-storage.ts";
-import { type AnyReplica, ApplyQueue } from "./apply-queue.ts";
+import { type AnyReplica, ApplyQueue, TimeSlicer } from "./apply-queue.ts";
 import type { Applied } from "./replica.ts";
 
 /** A queue with a replica that records the applied entries. */
@@ -212,3 +218,21 @@ test("a long snapshot is taken in slices, with pauses of the same length", async
     Array.from({ length: 20 / snapshotSliceMs }, (_, slice) => slice * snapshotSliceMs),
   );
 });
+
+test.each([
+  { otherMs: 0, sliceMs: snapshotSliceMs },
+  { otherMs: 9, sliceMs: 9 },
+  { otherMs: 100, sliceMs: snapshotSliceMsMax },
+])(
+  "urgent work gets $sliceMs ms after other work took $otherMs ms",
+  async ({ otherMs, sliceMs }) => {
+    const world = new World({ seed: 1 });
+    let nowMs = 0;
+    const slices = new TimeSlicer({ ...spread(world.clock()), monotonic: () => nowMs });
+    const turning = slices.turn();
+    nowMs += otherMs;
+    await world.settle(turning);
+    while (!slices.isOver) nowMs++;
+    expect(nowMs - otherMs).toBe(sliceMs);
+  },
+);

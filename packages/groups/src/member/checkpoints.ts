@@ -1,5 +1,10 @@
 import { type Clock, detached, invariant, type Logger, type Timer } from "@mosaik/primitives";
-import { checkpointAfterMs, checkpointBytes, verifyPauseFactor } from "../config.ts";
+import {
+  checkpointAfterMs,
+  checkpointBytes,
+  snapshotDiskChunks,
+  verifyPauseFactor,
+} from "../config.ts";
 import type { RaftEntry, SnapshotMeta } from "../raft/log.ts";
 import type { GroupLog, SnapshotSource } from "../storage/port.ts";
 import type { Hash } from "../storage/records.ts";
@@ -300,11 +305,16 @@ export class Checkpoints {
     try {
       using view = detached(() => state.machine.snapshot());
       const slices = new TimeSlicer(clock);
+      const chunks: Uint8Array[] = [];
+      const write = () => Promise.all(chunks.splice(0).map((chunk) => stage.write(chunk)));
       for (const chunk of replica.snapshot(view)) {
-        if (chunk === undefined) await slices.pause();
-        else await stage.write(chunk);
+        if (chunk !== undefined) chunks.push(chunk);
+        if (chunks.length < snapshotDiskChunks && !slices.isOver) continue;
+        await slices.turnDuring(write());
         if (!state.isOpen) throw stateClosed();
       }
+      await write();
+      if (!state.isOpen) throw stateClosed();
       // The machine may have swallowed an error, and left out what it could not read.
       state.latch.check();
       return await stage.detach();

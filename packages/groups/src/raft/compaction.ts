@@ -55,13 +55,13 @@ function heldAfter(core: Core, wanted: number): number {
   const hold = (progress: Progress, isAnswering: boolean): void => {
     const needed = progress.snapshot?.index ?? progress.match;
     if (needed >= after || needed < log.baseIndex) return;
-    // If the network is faster than the writes, less than the size of the state is written while the
-    // state is sent, and the lag shrinks from then on. As much again is allowed for restoring it.
+    // The state is copied to a file, sent and restored, one step after the other. If each step is faster
+    // than the writes, less than the size of the state is written during it, and the lag shrinks afterwards.
     // For other members, such as one that restarts, the log is held while it is clearly cheaper to
     // send than a snapshot. A member that has confirmed nothing may be new, and needs everything.
     const otherwise = progress.match > 0 ? stateBytes / 2 : 0;
     const isCatchingUp = progress.isCatchingUp && isAnswering;
-    const bytesMax = isCatchingUp ? limits.heldLogBytes + 2 * stateBytes : otherwise;
+    const bytesMax = isCatchingUp ? limits.heldLogBytes + 3 * stateBytes : otherwise;
     // A part of the entries would be useless: with a gap, the member needs a snapshot anyway.
     if (log.reachBack(needed, wanted, bytesMax) === needed) after = needed;
   };

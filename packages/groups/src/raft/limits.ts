@@ -91,7 +91,7 @@ export interface RaftLimits {
   /** Time limit for a snapshot transfer without progress, ms. Local. */
   readonly snapshotTimeoutMs: number;
   /**
-   * Bytes of log that are held for a member that is catching up, in addition to twice the size of
+   * Bytes of log that are held for a member that is catching up, in addition to three times the size of
    * the state. Local.
    */
   readonly heldLogBytes: number;

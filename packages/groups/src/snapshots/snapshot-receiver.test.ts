@@ -2,7 +2,7 @@ import { silentLogger } from "@mosaik/primitives";
 import { systemSha256 } from "@mosaik/primitives/system";
 import { World } from "@mosaik/testing";
 import { expect, test } from "vitest";
-import { offerHashesMax } from "../config.ts";
+import { offerHashesMax, snapshotChunksPerMember } from "../config.ts";
 import type { Frame } from "../peers/frames.ts";
 import { type InstanceId, memberId } from "../raft/membership.ts";
 import type { InstallSnapshot } from "../raft/messages.ts";
@@ -90,4 +90,36 @@ test("a snapshot of 9 GiB is offered in several frames as the link has room, wit
     return receiver.download;
   });
   expect(downloads).toEqual([undefined, undefined, { phase: "download", done: 0, total: bytes }]);
+});
+
+test("a sender whose reads each take 10 ms sends 16 chunks in order, in the time of two reads", async () => {
+  const world = new World({ seed: 1 });
+  const clock = world.clock();
+  const chunks = Array.from({ length: snapshotChunksPerMember }, (_, chunk) => chunk);
+  const sent: Frame[] = [];
+  const sender = new SnapshotSender({
+    clock,
+    hash: systemSha256,
+    log: silentLogger,
+    storage: new VolatileLog("1", () => {}),
+    exportSnapshot: async () => ({
+      meta: message.meta,
+      chunks: chunks.length,
+      bytes: chunks.length,
+      read: (chunk) => world.sleep(10).then(() => Uint8Array.of(chunk)),
+      digestOf: () => new Uint8Array(32),
+      close: async () => {},
+    }),
+    isFull: () => false,
+    send: (_, frame) => void sent.push(frame),
+    post: () => {},
+  });
+  const member = memberId("b", "1");
+  sender.offer(member, message);
+  await world.run(1);
+  const { index, term } = message.meta;
+  for (const chunk of chunks) sender.fetch(member, { kind: "snapshot-fetch", index, term, chunk });
+  await world.run(25);
+  const bytes = sent.flatMap((frame) => (frame.kind === "snapshot-chunk" ? [...frame.bytes] : []));
+  expect(bytes).toEqual(chunks);
 });

@@ -12,6 +12,7 @@ import {
   pinnedSnapshotIdleMs,
   pinnedSnapshotsMax,
   snapshotChunksPerMember,
+  snapshotDiskChunks,
   snapshotProgressMs,
 } from "../config.ts";
 import { TimeSlicer } from "../member/apply-queue.ts";
@@ -134,6 +135,8 @@ type FrameOf<Kind extends Frame["kind"]> = Extract<Frame, { kind: Kind }>;
 interface Request extends SnapshotName {
   readonly to: MemberId;
   readonly chunk: number;
+  /** The read of the chunk, once it has begun. It gives `undefined` if the chunk is not available. */
+  reading?: Promise<Uint8Array | undefined>;
 }
 
 export interface SnapshotSenderInit extends SnapshotCacheInit {
@@ -147,7 +150,7 @@ export interface SnapshotSenderInit extends SnapshotCacheInit {
 /** Pending requests per member: twice as many as it may have in flight. */
 const requestsMax = 2 * snapshotChunksPerMember;
 
-/** The sending side: offers snapshots while this member leads, and serves chunks, one at a time. */
+/** The sending side: offers snapshots while this member leads, and serves chunks as the links have room. */
 export class SnapshotSender {
   readonly #init: SnapshotSenderInit;
   readonly #cache: SnapshotCache;
@@ -175,6 +178,7 @@ export class SnapshotSender {
     const waiting = this.#requests.filter(({ to }) => to === from).length;
     if (waiting >= requestsMax) return;
     this.#requests.push({ to: from, index, term, chunk });
+    this.#readAhead(from);
     this.serve();
   }
 
@@ -256,21 +260,31 @@ export class SnapshotSender {
 
   async #serve(): Promise<void> {
     this.#isServing = true;
-    while (this.#requests.length > 0) {
+    const slices = new TimeSlicer(this.#init.clock);
+    for (let sent = 1; this.#requests.length > 0; sent++) {
       const at = this.#requests.findIndex(({ to }) => !this.#init.isFull(to));
       const [request] = at < 0 ? [] : this.#requests.splice(at, 1);
       if (request === undefined) break; // continues when a send queue has drained
       await this.#sendChunk(request);
-      // One chunk per turn of the event loop, even from memory: heartbeats and commands go in between.
-      await new Promise<void>((resolve) => this.#init.clock.soon(resolve));
+      // The event loop turns even if all chunks are in memory, so that heartbeats and commands go in between.
+      if (sent % snapshotDiskChunks === 0 || slices.isOver) await slices.turn();
     }
     this.#isServing = false;
   }
 
-  async #sendChunk({ to, index, term, chunk }: Request): Promise<void> {
+  /** Begins to read the next chunks for a member, so that they are at hand when its link has room. */
+  #readAhead(member: MemberId): void {
+    const requests = this.#requests.filter(({ to }) => to === member);
+    for (const request of requests.slice(0, snapshotDiskChunks)) {
+      request.reading ??= this.#read({ index: request.index, term: request.term }, request.chunk);
+    }
+  }
+
+  async #sendChunk({ to, index, term, chunk, reading }: Request): Promise<void> {
     const name = { index, term };
-    const bytes = await this.#read(name, chunk);
+    const bytes = await reading;
     if (this.#isClosed) return;
+    this.#readAhead(to);
     if (bytes === undefined) this.#init.send(to, { kind: "snapshot-gone", ...name });
     else this.#init.send(to, { kind: "snapshot-chunk", ...name, chunk, bytes });
   }

@@ -160,8 +160,8 @@ export interface LogFolder {
 export interface SnapshotStage {
   readonly meta: SnapshotMeta;
   /**
-   * Appends a chunk of at most {@link snapshotChunkBytesMax} bytes. Await each call, to limit
-   * memory. `digest` is the SHA-256 of the chunk, if the caller has it.
+   * Appends a chunk of at most {@link snapshotChunkBytesMax} bytes. Calls that overlap are written
+   * concurrently; keep them few, to limit memory. `digest` is the SHA-256 of the chunk, if the caller has it.
    */
   write(chunk: Uint8Array, digest?: Uint8Array): Promise<void>;
   /** Makes it durable, ready to be installed. */

@@ -416,7 +416,10 @@ export class StagedSnapshot implements SnapshotStage {
     }
     const number = this.#chunks++;
     this.#bytes += chunk.byteLength;
-    return this.#next(() => this.#acts.write(number, chunk, digest));
+    // Each chunk has its own place, so it need not wait for earlier ones. Finishing and discarding wait for all.
+    const writing = this.#acts.write(number, chunk, digest);
+    this.#last = Promise.allSettled([this.#last, writing]).then(() => {});
+    return writing;
   }
 
   async finish(): Promise<void> {
