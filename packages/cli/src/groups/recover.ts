@@ -36,8 +36,13 @@ export async function recoverGroup(
   await withNode(environment, options, async (session) => {
     const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
     const { peer, view } = longestLogOf(group);
-    const voters = Object.values(view.members).filter(({ voting }) => voting);
-    const lost = voters.filter((one) => !one.bonded && one.peer !== peer);
+    const voters = Object.entries(view.members).filter(([, { voting }]) => voting);
+    // A node that has lost its data is still connected, but under a new member id, and the former one never votes again.
+    const isEmptied = (id: string, node: string): boolean =>
+      [...group.views].some(([reporter, { me }]) => reporter === node && me !== id);
+    const lost = voters
+      .filter(([id, one]) => one.peer !== peer && (!one.bonded || isEmptied(id, one.peer)))
+      .map(([, one]) => one);
     if (view.online || lost.length * 2 < voters.length) {
       const there = voters.length - lost.length;
       const message = `${group.name} has a majority: ${there} of ${voters.length} voters are present`;
