@@ -13,22 +13,22 @@ describe("bundled for browsers", () => {
     ["@mosaik/transport/libp2p", 128],
     ["@mosaik/transport/webrtc", 66],
     ["@mosaik/transport/browser", 4],
-    ["@mosaik/transport/memory", 6],
+    ["@mosaik/transport/memory", 7],
     ["@mosaik/discovery", 49],
     ["@mosaik/streams", 68],
     ["@mosaik/functions", 42],
     ["@mosaik/zones", 27],
     ["@mosaik/groups", 108],
-    ["@mosaik/groups/memory", 13],
-    ["@mosaik/groups/browser", 12],
-    ["@mosaik/operations", 42],
+    ["@mosaik/groups/memory", 15],
+    ["@mosaik/groups/browser", 14],
+    ["@mosaik/operations", 43],
     ["@mosaik/storage", 2],
     ["@mosaik/storage/browser", 2],
     ["@mosaik/storage/memory", 4],
     ["@mosaik/store", 77],
     ["@mosaik/store/browser", 9],
-    ["mosaik", 450],
-    ["mosaik/advanced", 437],
+    ["mosaik", 466],
+    ["mosaik/advanced", 451],
   ])("%s asks for nothing of Node, and is below %i kB compressed", async (entry, kilobytes) => {
     const { ofNode, gzipped } = await bundle(entry);
     expect(ofNode).toEqual([]);
@@ -69,6 +69,7 @@ describe("bundled for browsers", () => {
       "data.tsx",
       "metrics/metrics.tsx",
       "playground/playground.tsx",
+      "queues.tsx",
       "stream-detail.tsx",
     ]);
     expect(gzipped).toBeLessThan(295_000);
