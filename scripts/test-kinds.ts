@@ -27,9 +27,10 @@ export const longTests: readonly string[] = globSync(
     "packages/operations/test/large-network.test.ts",
     "packages/keyspace/test/many-clients.test.ts",
     "packages/jobs/test/{processes,simulation}/*.test.ts",
-    "packages/discovery/test/simulation/{admission,clocks,large,many-offers}.test.ts",
+    "packages/discovery/test/simulation/{admission,clocks,hostile,large,many-offers,scenarios}.test.ts",
     "packages/functions/test/simulation/at-most-once.test.ts",
-    "packages/groups/test/zones.test.ts",
+    "packages/groups/test/{processes/soak,storage/crash-enumeration,verify/verify,zones}.test.ts",
+    "packages/store/test/views/hostile.test.ts",
     "packages/streams/test/{tree,processes/tree}.test.ts",
     // an upgrade of real processes, the sizes of bundles, and the build of the site
     "tooling/bundle/bundle.test.ts",
