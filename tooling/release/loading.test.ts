@@ -68,7 +68,7 @@ async function askServer(cwd: string, args: readonly string[]): Promise<string> 
     server.kill();
     await ended;
   });
-  await expect.poll(() => output, { timeout: runMs }).toMatch(/Ready in|successfully started/);
+  await expect.poll(() => output, { timeout: runMs }).toMatch(/Ready in|Listening on/);
   const response = await fetch(`http://127.0.0.1:${port}/check`);
   expect(response.status, output).toBe(200);
   return response.text();

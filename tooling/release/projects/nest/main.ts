@@ -13,4 +13,8 @@ class CheckController {
 @Module({ controllers: [CheckController] })
 class AppModule {}
 
-void NestFactory.create(AppModule).then((app) => app.listen(Number(process.env.PORT), "127.0.0.1"));
+void NestFactory.create(AppModule).then(async (app) => {
+  await app.listen(Number(process.env.PORT), "127.0.0.1");
+  // NestJS logs that it has started before it opens the port, so the test waits for this line.
+  console.log(`Listening on ${await app.getUrl()}`);
+});
