@@ -203,6 +203,7 @@ const optionNames: OptionNames<AllOptions> = {
   tags: true,
   ...libp2pNames,
   admit: true,
+  grants: true,
   tickets: true,
   authorities: true,
   revocations: true,

@@ -1,3 +1,8 @@
+// For code that issues or checks tickets, and for tests that give a service a context of their own.
+export { NodeGate } from "./access/gate.ts";
+export { checkGrants } from "./access/grants.ts";
+export { type Revocation, signRevocation, ticketId } from "./access/revocations.ts";
+export { endOf } from "./access/rules.ts";
 // For services that tell others how far this node is.
 export {
   decodeCoordinate,
@@ -7,9 +12,8 @@ export {
 } from "./connections/coordinates.ts";
 export { dialFailure } from "./connections/joining.ts";
 export { replyOf } from "./connections/reply.ts";
-export { type Revocation, signRevocation, ticketId } from "./connections/revocations.ts";
 // For services that decide about peers.
-export { Decisions, endOf } from "./decisions.ts";
+export { Decisions } from "./decisions.ts";
 // For services that report their state, and for tools that read it.
 export type { Grant } from "./diagnostics/access.ts";
 export type { DiagnosticsClient, ReadSectionOptions } from "./diagnostics/client.ts";

@@ -163,6 +163,12 @@ export const ruleReports = { perSecond: 0.1, burst: 10 } as const;
  */
 export const reviewIntervalMs = 500;
 
+/**
+ * How long running work outlasts the revocation of a ticket while an asynchronous rule decides whether the peer's other
+ * tickets suffice, in milliseconds. Together with the interval of reviews it must stay below a second.
+ */
+export const doubtMsMax = 400;
+
 /** Tickets that a node shows, and bytes of each. A ticket with a certificate chain has some 7 KiB. */
 export const ticketLimits = { countMax: 8, bytesMax: 8 * 1024 } as const;
 

@@ -9,42 +9,12 @@ import {
   type PeerId,
   TokenBucket,
 } from "@mosaik/primitives";
+import { endOf, type Rule, type TicketHolder } from "./access/rules.ts";
 import { decidingMsMax, decisionsMax, reviewIntervalMs, ruleReports } from "./config.ts";
-
-/**
- * A decision about a peer. Only `true` allows it, or a time that is ahead, `until`, in milliseconds since 1970: what
- * the peer was allowed ends within a second after it, unless the rule has allowed more by then.
- */
-export type PeerDecision = boolean | { readonly until: number };
-
-/** A peer with the tickets that it shows. Revoked ones are left out. */
-export interface TicketHolder {
-  readonly peer: PeerId;
-  /** At most 8, of at most 8 KiB each. */
-  readonly tickets: readonly string[];
-}
-
-/**
- * A rule that decides by a peer's tickets: which peers may join the network, produce, consume or call. `jwtTickets()`
- * makes one; any other check of tickets implements the same interface. It may answer with a promise: until it resolves,
- * and if it takes longer than 10 seconds, the peer is refused. `now` is the wall-clock time of the node, milliseconds
- * since 1970.
- */
-export interface TicketRule {
-  (holder: TicketHolder, now: number): PeerDecision | PromiseLike<PeerDecision>;
-  /** A risk of the rule, which a node logs when it begins to use it. */
-  readonly warning?: string;
-}
 
 /** A peer about which a rule decides, with the version of what it says about itself: the latest counts. */
 export interface DecidedPeer extends TicketHolder {
   readonly version: { readonly epoch: number; readonly sequence: number };
-}
-
-/** A rule about peers of which more is known than their tickets. */
-export interface Rule<Peer> {
-  (peer: Peer, now: number): PeerDecision | PromiseLike<PeerDecision>;
-  readonly warning?: string;
 }
 
 /** The answer of an asynchronous rule about one peer. */
@@ -198,15 +168,6 @@ export class Decisions<Peer extends DecidedPeer> {
     this.#report("a rule about peers threw an error, so the peer is refused", { peer, error });
     return 0;
   }
-}
-
-/** The end of what an answer of a rule allows, wall-clock ms; 0 if nothing, `undefined` if it is not a decision. */
-export function endOf(answer: unknown): number | undefined {
-  if (answer === true) return Number.POSITIVE_INFINITY;
-  if (answer === false) return 0;
-  if (typeof answer !== "object" || answer === null || !("until" in answer)) return undefined;
-  const { until } = answer;
-  return typeof until === "number" && !Number.isNaN(until) ? until : undefined;
 }
 
 function isNewer(one: DecidedPeer["version"], other: DecidedPeer["version"]): boolean {

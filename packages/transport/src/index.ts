@@ -1,5 +1,7 @@
+export type { Applicant, ConfiguredGrants, Gate, Right } from "./access/gate.ts";
+export { type Grant, missingGrant } from "./access/grants.ts";
+export type { PeerDecision, TicketGrants, TicketHolder, TicketRule } from "./access/rules.ts";
 export type { ConnectionTuning } from "./config.ts";
-export type { PeerDecision, TicketHolder, TicketRule } from "./decisions.ts";
 export type { NodeProblem, NodeStatus } from "./diagnostics/diagnostics.ts";
 export { type DiagnosticsOptions, diagnostics } from "./diagnostics/service.ts";
 export { formatInvite, type Invite, isInvite, parseInvite } from "./invite.ts";

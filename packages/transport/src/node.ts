@@ -25,10 +25,12 @@ import {
 } from "@mosaik/primitives";
 import { runtimeFault } from "@mosaik/primitives/runtime";
 import { ed25519, systemClock, systemRandom } from "@mosaik/primitives/system";
+import type { ConfiguredGrants } from "./access/gate.ts";
+import { checkGrants } from "./access/grants.ts";
+import type { TicketRule } from "./access/rules.ts";
 import { type ConnectionTuning, connectionDefaults, ticketLimits } from "./config.ts";
 import { ConnectionManager } from "./connections/connection-manager.ts";
 import { joinWithin } from "./connections/joining.ts";
-import type { TicketRule } from "./decisions.ts";
 import { detachedLogger, detachedMeter } from "./detached-ports.ts";
 import type { Diagnostics, NodeStatus } from "./diagnostics/diagnostics.ts";
 import { addLogDiagnostics, createNodeMeter, DiagnosticsRegistry } from "./diagnostics/registry.ts";
@@ -71,6 +73,12 @@ export interface ComposeNodeOptions<M = object> {
    * peer that knows the secret can join.**
    */
   readonly admit?: TicketRule;
+  /**
+   * Grants that peers have without a ticket: by peer id, and under `"*"` for every admitted peer, such as
+   * `{ "*": ["read:collection:prices"], [db]: ["keep:data"] }`. Use it if `admit` reads no grants from tickets, and give
+   * all nodes the same. With `admit` or `grants`, peers may do only what is granted. Default: none.
+   */
+  readonly grants?: ConfiguredGrants;
   /**
    * The tickets of this node, at most 8, for networks and services that ask for them. `discovery.addTicket()` adds
    * further ones, such as a renewed one. Default: none.
@@ -137,6 +145,7 @@ const optionNames: OptionNames<ComposeNodeOptions> = {
   transport: true,
   services: true,
   admit: true,
+  grants: true,
   tickets: true,
   authorities: true,
   revocations: true,
@@ -307,7 +316,8 @@ async function startNode<const M extends ServiceFactories>(
     network: id,
     local: identity.peer,
     keys: networkKeys(secrets),
-    rule: init.admit,
+    admit: init.admit,
+    grants: init.grants,
     authorities: init.authorities ?? [],
     ownTickets: init.tickets ?? [],
     ed25519: crypto,
@@ -477,6 +487,7 @@ function checkNodeOptions(init: ComposeNodeOptions): void {
     throw new RangeError(`authorities has "${stranger}": expected peer ids, as keygen prints them`);
   }
   checkType("admit", "a rule", init.admit, ["undefined", "function"].includes(typeof init.admit));
+  checkConfiguredGrants(init.grants);
   checkStrings("tickets", init.tickets);
   const { countMax, bytesMax } = ticketLimits;
   if ((init.tickets ?? []).filter(({ length }) => length <= bytesMax).length > countMax) {
@@ -487,6 +498,20 @@ function checkNodeOptions(init: ComposeNodeOptions): void {
   if (typeof secret !== "string") checkStrings("secret", secret);
   if (!(joinWithinMs > 0))
     throw new RangeError(`joinWithinMs must be a number above 0, got ${joinWithinMs}`);
+}
+
+function checkConfiguredGrants(grants: ConfiguredGrants | undefined): void {
+  if (grants === undefined) return;
+  const isRecord = Object.prototype.toString.call(grants) === "[object Object]";
+  checkType("grants", 'an object such as { "*": ["read:collection:prices"] }', grants, isRecord);
+  for (const [peer, given] of Object.entries(grants)) {
+    if (peer !== "*" && !isId(peer)) {
+      throw new RangeError(
+        `grants has the key "${peer}": expected a peer id, or "*" for all peers`,
+      );
+    }
+    checkGrants(`grants["${peer}"]`, given);
+  }
 }
 
 /**

@@ -9,6 +9,7 @@ import type {
   Random,
   Watch,
 } from "@mosaik/primitives";
+import type { Gate } from "./access/gate.ts";
 import type { NetworkCoordinate } from "./connections/coordinates.ts";
 import type { Diagnostics } from "./diagnostics/diagnostics.ts";
 import type { CloseReason, Link, Protocol, ReasonTable } from "./protocol.ts";
@@ -54,6 +55,8 @@ export interface ServiceContext {
   readonly tickets: readonly string[];
   /** Shows tickets to the connected peers, now and later, in place of those before. */
   showTickets(tickets: readonly string[]): void;
+  /** Decides what peers may do. */
+  readonly gate: Gate;
   /** The revocations that this node obeys, as text. */
   readonly revocations: Watch<readonly string[]>;
   /** True for a ticket that an authority of the network has revoked. */

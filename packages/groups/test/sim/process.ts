@@ -10,7 +10,7 @@ import {
 import { ed25519 } from "@mosaik/primitives/system";
 import type { VirtualClock, World } from "@mosaik/testing";
 import type { Link, Protocol, ServiceContext } from "@mosaik/transport";
-import type { Diagnostics } from "@mosaik/transport/advanced";
+import { type Diagnostics, NodeGate } from "@mosaik/transport/advanced";
 import type { Network } from "./network.ts";
 
 /** The simulated surroundings of a process. */
@@ -101,6 +101,7 @@ export class Process {
       setAddresses: () => {},
       tickets: [],
       showTickets: () => {},
+      gate: new NodeGate({ network: networkId, local: peer, clock: this.clock, log }),
       revocations: new WatchSource([]),
       isRevoked: () => false,
       serve: (protocol, accept) => {

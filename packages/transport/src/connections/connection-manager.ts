@@ -10,6 +10,8 @@ import {
   waitAtMost,
   waitOptions,
 } from "@mosaik/primitives";
+import { type GateInit, NodeGate } from "../access/gate.ts";
+import { decodeRevocation, encodeRevocation, Revocations } from "../access/revocations.ts";
 import { reachabilityLimits, simultaneousDialMs, spareMs, upgradeBackoff } from "../config.ts";
 import { LinkMigrations, migrationProtocol } from "../link-migration.ts";
 import { Loopbacks } from "../loopback.ts";
@@ -22,13 +24,11 @@ import type {
   ReachabilityWatch,
   Transport,
 } from "../transport.ts";
-import { Admission } from "./admission.ts";
 import { type ConnectionEnvironment, ManagedConnection } from "./connection.ts";
 import { ControlProtocol } from "./control-protocol.ts";
 import { CoordinateEstimator } from "./coordinates.ts";
 import { HalfOpen } from "./half-open.ts";
 import { ConnectionHistory } from "./history.ts";
-import { decodeRevocation, encodeRevocation } from "./revocations.ts";
 import { UnreachablePeers } from "./unreachable-peers.ts";
 
 type Accept = (managed: ManagedConnection, channel: Channel) => void;
@@ -41,7 +41,10 @@ export class ConnectionManager {
   readonly #admitted = new Map<PeerId, ManagedConnection[]>();
   /** Connections that have timed out, and stay open only for links that are finishing their work. */
   readonly #retired = new Set<ManagedConnection>();
-  readonly #admission: Admission;
+  readonly #gate: NodeGate;
+  readonly #revocations: Revocations;
+  /** How many open connections each peer has, counting those that are closing: their links still deliver. */
+  readonly #openCounts = new Map<PeerId, number>();
   readonly #halfOpen = new HalfOpen<Connection>();
   readonly #dialling = new Map<string, Promise<ManagedConnection>>();
   readonly #addresses = new Map<PeerId, readonly string[]>();
@@ -61,6 +64,7 @@ export class ConnectionManager {
     | "coordinates"
     | "tickets"
     | "showTickets"
+    | "gate"
     | "isRevoked"
     | "revocations"
     | "onDisconnect"
@@ -73,7 +77,7 @@ export class ConnectionManager {
     | "open"
     | "connect"
   >;
-  readonly #revocations = new WatchSource<readonly string[]>([]);
+  readonly #revocationTexts = new WatchSource<readonly string[]>([]);
   #tickets: readonly string[];
   #closing = false;
   /** True for peers whose connections are dropped, as they only show that this node can be dialled. */
@@ -87,7 +91,7 @@ export class ConnectionManager {
       ConnectionEnvironment,
       | "tickets"
       | "coordinates"
-      | "admission"
+      | "gate"
       | "revoked"
       | "makeRoom"
       | "admitted"
@@ -99,7 +103,8 @@ export class ConnectionManager {
       | "retired"
       | "ended"
     > &
-      Pick<ConstructorParameters<typeof Admission>[0], "authorities" | "rule" | "ed25519"> & {
+      Pick<GateInit, "admit" | "grants"> &
+      ConstructorParameters<typeof Revocations>[0] & {
         /** The tickets of this node at first. */
         readonly ownTickets: readonly string[];
       },
@@ -108,12 +113,16 @@ export class ConnectionManager {
     this.#loopbacks = new Loopbacks(environment.local, environment.clock);
     this.#migrations = new LinkMigrations(environment.clock);
     this.#tickets = environment.ownTickets;
-    const admission = new Admission({ ...environment, review: () => this.#review() });
-    this.#admission = admission;
+    const revocations = new Revocations(environment);
+    this.#revocations = revocations;
+    const gate = new NodeGate({ ...environment, revocations });
+    this.#gate = gate;
+    gate.show(environment.local, this.#tickets);
+    gate.onReview(() => this.#expelRefused());
     const coordinates = new CoordinateEstimator(environment.local);
     this.#environment = {
       ...environment,
-      admission,
+      gate,
       coordinates,
       tickets: () => this.#tickets,
       revoked: (managed, revocations) => this.#revoke(revocations, managed).length,
@@ -147,10 +156,13 @@ export class ConnectionManager {
       tickets: environment.ownTickets,
       showTickets: (tickets) => {
         this.#tickets = tickets;
-        for (const managed of [...this.#all(), ...this.#retired]) managed.showTickets(tickets);
+        gate.show(environment.local, tickets);
+        for (const managed of [...this.#connections.values(), ...this.#retired])
+          managed.showTickets();
       },
-      isRevoked: (ticket) => admission.revocations.isRevoked(ticket, environment.clock.now()),
-      revocations: this.#revocations,
+      gate,
+      isRevoked: (ticket) => revocations.isRevoked(ticket, environment.clock.now()),
+      revocations: this.#revocationTexts,
       onDisconnect: (lost) => addListener(this.#lost, lost),
       onDiscovered: (found) => addListener(this.#discovered, found),
       isName: (address) => transport.names?.isName(address) ?? false,
@@ -317,8 +329,8 @@ export class ConnectionManager {
       [...this.#connections.values()].map((managed) => managed.close("going-away")),
     );
     await this.#transport.close();
-    this.#admission.close();
-    this.#revocations.close();
+    this.#gate.close();
+    this.#revocationTexts.close();
     this.#open.close();
   }
 
@@ -329,24 +341,24 @@ export class ConnectionManager {
 
   /** Adds revocations and passes new ones on. Returns those that are in force here. */
   #revoke(signed: readonly Uint8Array[], from?: ManagedConnection): readonly Uint8Array[] {
-    const { revocations } = this.#admission;
+    const revocations = this.#revocations;
     const outcomes = signed.map((each) => revocations.add(each, this.#environment.clock.now()));
     const added = signed.filter((_, at) => outcomes[at] === "added");
     if (added.length > 0) {
       this.#environment.log.info("peers were shut out, or tickets revoked", {
         count: added.length,
       });
-      this.#revocations.set(revocations.all.map(encodeRevocation));
+      this.#revocationTexts.set(revocations.all.map(encodeRevocation));
       if (from !== undefined) {
         for (const managed of this.#all()) if (managed !== from) void managed.revoke(added);
       }
-      this.#review();
+      this.#gate.review();
     }
     return signed.filter((_, at) => outcomes[at] !== "refused");
   }
 
   /** Closes connections to peers that are no longer allowed. */
-  #review(): void {
+  #expelRefused(): void {
     for (const managed of [...this.#admitted.values(), ...this.#retired].flat()) {
       if (!managed.isAllowed) managed.expel();
     }
@@ -495,7 +507,16 @@ export class ConnectionManager {
     if (known !== undefined) return known;
     const managed = new ManagedConnection(connection, this.#environment);
     this.#connections.set(connection, managed);
+    this.#countOpen(connection.peer, 1);
+    connection.onClose(() => this.#countOpen(connection.peer, -1));
     return managed;
+  }
+
+  #countOpen(peer: PeerId, change: 1 | -1): void {
+    const count = (this.#openCounts.get(peer) ?? 0) + change;
+    if (count > 0) return void this.#openCounts.set(peer, count);
+    this.#openCounts.delete(peer);
+    this.#gate.forget(peer);
   }
 
   #addAdmitted(managed: ManagedConnection): void {
@@ -510,7 +531,7 @@ export class ConnectionManager {
       scheduleUpgrades(managed, this.#environment, () => this.#upgradeConnection(peer));
     }
     this.#history.opened(managed);
-    void managed.revoke(this.#admission.revocations.all);
+    void managed.revoke(this.#revocations.all);
     this.#unreachable.settled(peer);
     this.#publish();
   }

@@ -11,6 +11,7 @@ import {
   type Random,
   type Timer,
 } from "@mosaik/primitives";
+import type { NodeGate } from "../access/gate.ts";
 import {
   type ConnectionTuning,
   linkCloseTimeoutMs,
@@ -18,7 +19,6 @@ import {
   undecidedMessagesMax,
   waitingChannelsMax,
 } from "../config.ts";
-import type { DecidedPeer } from "../decisions.ts";
 import type { Diagnostics } from "../diagnostics/diagnostics.ts";
 import { FramedLink } from "../link.ts";
 import { type LinkOwner, type MigratableLink, migrateLink } from "../link-migration.ts";
@@ -31,7 +31,6 @@ import {
 } from "../protocol.ts";
 import type { ConnectionInfo } from "../service.ts";
 import { type Channel, type Connection, pathOf } from "../transport.ts";
-import type { Admission } from "./admission.ts";
 import { type ControlMessage, ControlProtocol } from "./control-protocol.ts";
 import {
   type CoordinateEstimator,
@@ -83,8 +82,8 @@ export class ManagedConnection implements LinkOwner {
   #emptySince: number;
   #state: "handshaking" | "admitted" | "retired" | "over" = "handshaking";
   #waiting: Channel[] = [];
-  /** The peer with the tickets that it has shown, once it has proved the secret. */
-  #applicant: DecidedPeer | undefined;
+  /** The tickets of this node as the peer knows them. */
+  #shownTickets: readonly string[] | undefined;
   /** Messages that came while a rule decides about the peer. */
   #undecided: ControlMessage[] | undefined;
   /** Called with the answers to revocations, in their order. */
@@ -107,7 +106,10 @@ export class ManagedConnection implements LinkOwner {
       remote: connection.peer,
       nonce: random.bytes(32),
       keys: environment.keys,
-      tickets: environment.tickets,
+      tickets: () => {
+        this.#shownTickets = environment.tickets();
+        return this.#shownTickets;
+      },
     });
     this.admitted = new Promise((resolve, reject) => {
       this.#admit = resolve;
@@ -128,7 +130,8 @@ export class ManagedConnection implements LinkOwner {
 
   /** True if the peer may stay connected. */
   get isAllowed(): boolean {
-    return this.#applicant === undefined || this.#environment.admission.allows(this.#applicant);
+    const { gate } = this.#environment;
+    return gate.stillAllows({ peer: this.connection.peer }, gate.admission);
   }
 
   /** True for a connection through a relay. */
@@ -258,10 +261,12 @@ export class ManagedConnection implements LinkOwner {
     this.#over(reason, () => this.#linger());
   }
 
-  /** Shows the peer the tickets of this node, which have changed. */
-  showTickets(tickets: readonly string[]): void {
-    if (this.isAdmitted || this.#state === "retired")
-      this.#control?.send({ kind: "tickets", tickets });
+  /** Shows the peer the tickets of this node, if they have changed. */
+  showTickets(): void {
+    const tickets = this.#environment.tickets();
+    if (tickets === this.#shownTickets || !(this.isAdmitted || this.#state === "retired")) return;
+    this.#shownTickets = tickets;
+    this.#control?.send({ kind: "tickets", tickets });
   }
 
   /** Passes revocations on. Resolves with the number that the peer obeys, 0 if it does not answer. */
@@ -351,10 +356,7 @@ export class ManagedConnection implements LinkOwner {
       this.#environment.measured(this, roundTripMs);
       this.#locate(roundTripMs, message.coordinate);
     } else if (message.kind === "tickets") {
-      this.#applicant = this.#environment.admission.withTickets(
-        this.connection.peer,
-        message.tickets,
-      );
+      this.#environment.gate.show(this.connection.peer, message.tickets);
       if (!this.isAllowed) this.expel();
     } else if (message.kind === "revocations") {
       const count = this.#environment.revoked(this, message.revocations);
@@ -384,13 +386,13 @@ export class ManagedConnection implements LinkOwner {
   #take(step: HandshakeStep): void {
     if (step.refuse !== undefined) return this.#end(step.refuse);
     if (step.admitted === undefined) return this.#reply(step);
-    const { admission } = this.#environment;
-    this.#applicant = admission.withTickets(this.connection.peer, step.admitted);
-    const decision = admission.decide(this.#applicant);
-    if (decision === true) return this.#complete(step);
-    if (decision === false) return this.#end("not-admitted");
+    const { gate } = this.#environment;
+    const applicant = { peer: this.connection.peer };
+    gate.show(applicant.peer, step.admitted);
+    if (gate.allows(applicant, gate.admission)) return this.#complete(step);
+    if (gate.pending(applicant, gate.admission) === undefined) return this.#end("not-admitted");
     this.#undecided = [];
-    void decision.then((isAllowed) => {
+    void gate.decide(applicant, gate.admission).then((isAllowed) => {
       if (this.#state !== "handshaking") return;
       const messages = this.#undecided ?? [];
       this.#undecided = undefined;
@@ -415,6 +417,7 @@ export class ManagedConnection implements LinkOwner {
     this.#deadline.cancel();
     this.#liveness = new Liveness({ now: clock.monotonic(), isDialler, ...options });
     this.connection.admitted();
+    this.showTickets(); // they may have changed during the handshake
     this.#environment.admitted(this);
     this.#admit();
     this.#tick(); // the first ping measures the peer's clock
@@ -546,7 +549,7 @@ export interface ConnectionEnvironment {
   readonly keys: HandshakeInit["keys"];
   /** The tickets of this node. */
   readonly tickets: () => readonly string[];
-  readonly admission: Admission;
+  readonly gate: NodeGate;
   /** The peer passes revocations on. Returns how many of them are in force here. */
   revoked(session: ManagedConnection, revocations: readonly Uint8Array[]): number;
   readonly clock: Clock;

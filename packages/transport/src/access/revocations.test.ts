@@ -26,10 +26,10 @@ it("shuts a peer out until it is over or lifted", () => {
   const revocations = create();
   expect(revocations.add(signed(), 20)).toBe("added");
   expect(revocations.add(signed(), 20)).toBe("known");
-  expect([999, 1_000].map((now) => revocations.isShutOut(member.peer, now))).toEqual([true, false]);
-  expect(revocations.isShutOut(authority.peer, 20)).toBe(false);
+  expect([999, 1_000].map((now) => revocations.isBanned(member.peer, now))).toEqual([true, false]);
+  expect(revocations.isBanned(authority.peer, 20)).toBe(false);
   revocations.add(signed({ at: 30, isLifted: true }), 40);
-  expect(revocations.isShutOut(member.peer, 40)).toBe(false);
+  expect(revocations.isBanned(member.peer, 40)).toBe(false);
   expect(revocations.all).toHaveLength(1);
 });
 
@@ -82,7 +82,7 @@ it("forgets the one that ends first where there are too many", () => {
     revocations.add(signed({ id: peerOf(at), until: 1_000 + at }), 20);
   }
   expect(revocations.all).toHaveLength(revocationsMax);
-  expect([0, 1].map((at) => revocations.isShutOut(peerOf(at), 20))).toEqual([false, true]);
+  expect([0, 1].map((at) => revocations.isBanned(peerOf(at), 20))).toEqual([false, true]);
 });
 
 it("the id of a ticket does not depend on how its signature is written", () => {
@@ -100,7 +100,7 @@ it("decoding never throws, whatever the bytes are", () => {
       changed[at % changed.byteLength] = value;
       for (const each of [bytes, changed]) revocations.add(each, 20);
       decodeRevocation(String.fromCharCode(...bytes));
-      expect(revocations.isShutOut(authority.peer, 20)).toBe(false);
+      expect(revocations.isBanned(authority.peer, 20)).toBe(false);
     }),
     { numRuns: inject("fuzzCases") },
   );

@@ -85,6 +85,8 @@ export class Revocations {
   readonly #held = new Map<string, Held>();
   /** The signatures of those that are held: most arrive many times. */
   readonly #signatures = new Set<string>();
+  /** The results of `withoutRevoked()`, each with the time at which a revocation in it ends. */
+  #filtered = new WeakMap<readonly string[], { valid: readonly string[]; until: number }>();
 
   constructor(init: {
     readonly network: NetworkId;
@@ -121,18 +123,36 @@ export class Revocations {
     this.#delete(key);
     this.#held.set(key, { signed: Uint8Array.from(signed), revocation });
     this.#signatures.add(signatureOf(signed));
+    this.#filtered = new WeakMap();
     this.#makeRoom(nowMs);
     return this.#held.has(key) ? "added" : "refused";
   }
 
   /** True if a peer is shut out. */
-  isShutOut(peer: PeerId, nowMs: number): boolean {
-    return this.#isInForce(`peer ${peer}`, nowMs);
+  isBanned(peer: PeerId, nowMs: number): boolean {
+    return this.#held.size > 0 && this.#isInForce(`peer ${peer}`, nowMs);
   }
 
   /** True if a ticket was revoked. */
   isRevoked(ticket: string, nowMs: number): boolean {
     return this.#held.size > 0 && this.#isInForce(`ticket ${ticketId(ticket)}`, nowMs);
+  }
+
+  /** The tickets that are not revoked: the same list if none is. Remembered by list, as every request asks for it. */
+  withoutRevoked(tickets: readonly string[], nowMs: number): readonly string[] {
+    if (this.#held.size === 0) return tickets;
+    const known = this.#filtered.get(tickets);
+    if (known !== undefined && nowMs < known.until) return known.valid;
+    const ends = tickets.map((ticket) => this.#endOf(`ticket ${ticketId(ticket)}`, nowMs));
+    const rest = tickets.filter((_, at) => ends[at] === undefined);
+    const valid = rest.length === tickets.length ? tickets : rest;
+    this.#filtered.set(tickets, { valid, until: Math.min(...ends.flatMap((end) => end ?? [])) });
+    return valid;
+  }
+
+  /** When the revocation of a peer or ticket ends; `undefined` if none is in force. */
+  #endOf(key: string, nowMs: number): number | undefined {
+    return this.#isInForce(key, nowMs) ? this.#held.get(key)?.revocation.until : undefined;
   }
 
   #isInForce(key: string, nowMs: number): boolean {

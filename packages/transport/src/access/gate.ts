@@ -1,0 +1,240 @@
+import {
+  type Clock,
+  every,
+  type Logger,
+  type NetworkId,
+  OncePerTurn,
+  type PeerId,
+} from "@mosaik/primitives";
+import { doubtMsMax, reviewIntervalMs } from "../config.ts";
+import { type Answer, Answers, type Question } from "./answers.ts";
+import { type Grant, GrantSet } from "./grants.ts";
+import type { Revocations } from "./revocations.ts";
+import type { Rule, TicketRule } from "./rules.ts";
+
+/** A peer that asks for something: a link to it, or its catalog entry. A rule gets the same object. */
+export interface Applicant {
+  readonly peer: PeerId;
+  /** The tickets in its catalog entry, which count only while the peer is not connected. */
+  readonly tickets?: readonly string[];
+  /** The version of its catalog entry. */
+  readonly version?: Question["version"];
+}
+
+/** What a peer needs in order to do something: a grant, the consent of a rule, or both. */
+export interface Right<Peer = Applicant> {
+  /** The grant that the peer needs, if the node has `admit` or `grants`. Otherwise every peer has every grant. */
+  readonly grant?: Grant | undefined;
+  /** A rule, such as the `allow` of a definition. Pass the same function each time: its answers are cached by it. */
+  readonly rule?: Rule<Peer> | undefined;
+  /** Where faults of the rule are logged. Default: the node's log. */
+  readonly log?: Pick<Logger, "error"> | undefined;
+}
+
+/**
+ * Decides what peers may do. A node has one gate, and every service asks it before it gives or accepts data.
+ *
+ * The gate judges a connected peer by the tickets that it has shown on its connection, whether or not it is in the
+ * catalog, and this node by its own tickets. Revoked tickets never count, and a banned peer may do nothing.
+ *
+ * @example
+ * ```ts
+ * import type { Link, ServiceContext } from "@mosaik/transport";
+ *
+ * const readPrices = { grant: "read:collection:prices" } as const;
+ *
+ * export function guard({ gate }: ServiceContext, link: Link<unknown>): Disposable {
+ *   if (!gate.allows(link, readPrices)) link.close("not-allowed");
+ *   return gate.onReview(() => {
+ *     if (!gate.stillAllows(link, readPrices)) link.close("not-allowed");
+ *   });
+ * }
+ * ```
+ */
+export interface Gate {
+  /** True if peers have only the grants that they were given, because the node has `admit` or `grants`. */
+  readonly checksGrants: boolean;
+  /** True if a peer has a right at this moment. Cheap enough for every request. If false, see {@link Gate.pending}. */
+  allows<Peer extends Applicant>(who: Peer, right: Right<Peer>): boolean;
+  /**
+   * After a refusal: a promise if an asynchronous rule is still deciding, as when the peer has just shown a new ticket.
+   * Ask again when it resolves, which takes at most 10 seconds. `undefined` if the refusal stands.
+   */
+  pending<Peer extends Applicant>(who: Peer, right: Right<Peer>): Promise<void> | undefined;
+  /** Like {@link Gate.allows}, but waits for a rule that is still deciding. */
+  decide<Peer extends Applicant>(who: Peer, right: Right<Peer>): Promise<boolean>;
+  /**
+   * Like {@link Gate.allows}, for something that is already running, such as a subscription. After one of the peer's
+   * tickets was revoked, it gives an asynchronous rule 400 ms to find that the remaining tickets suffice.
+   */
+  stillAllows<Peer extends Applicant>(who: Peer, right: Right<Peer>): boolean;
+  /**
+   * Calls `review` whenever answers may have changed: after a revocation, a change of tickets or a rule's answer, and
+   * twice a second, because tickets expire. End there whatever {@link Gate.stillAllows} refuses.
+   */
+  onReview(review: () => void): Disposable;
+}
+
+/** Grants that the configuration of a node gives: by peer id, and under `*` to every admitted peer. */
+export type ConfiguredGrants = Readonly<Record<string, readonly Grant[]>>;
+
+/** The settings and surroundings of a {@link NodeGate}. */
+export interface GateInit {
+  readonly network: NetworkId;
+  /** The id of this node. */
+  readonly local: PeerId;
+  readonly clock: Clock;
+  readonly log: Pick<Logger, "error">;
+  /** The rule that admits peers to the network, and reads the grants in their tickets. Default: all are admitted. */
+  readonly admit?: TicketRule | undefined;
+  readonly grants?: ConfiguredGrants | undefined;
+  /** Default: nothing is ever revoked. */
+  readonly revocations?: Pick<Revocations, "isBanned" | "withoutRevoked">;
+}
+
+const noTickets: readonly string[] = [];
+
+/** The {@link Gate} of a node, with the methods by which its connections keep it informed. */
+export class NodeGate implements Gate {
+  readonly checksGrants: boolean;
+  /** The right to be connected to this node. */
+  readonly admission: Right;
+  readonly #init: GateInit;
+  readonly #configured: ReadonlyMap<string, GrantSet>;
+  /** The tickets that this node and its connected peers have last shown. */
+  readonly #shown = new Map<PeerId, readonly string[]>();
+  readonly #answers = new WeakMap<Rule<never>, Answers<Question>>();
+  readonly #reviewers = new Set<() => void>();
+  readonly #nextReview: OncePerTurn;
+  #stopReviews: (() => void) | undefined;
+
+  constructor(init: GateInit) {
+    const { admit, grants } = init;
+    this.#init = init;
+    this.checksGrants = admit !== undefined || grants !== undefined;
+    this.admission = { rule: admit as Rule<Applicant> | undefined }; // the gate adds the tickets
+    this.#configured = new Map(
+      Object.entries(grants ?? {}).map(([peer, given]) => [peer, new GrantSet(given)]),
+    );
+    this.#nextReview = new OncePerTurn(init.clock, () => this.review());
+    if (admit !== undefined) this.#answersOf(admit, init.log);
+  }
+
+  allows<Peer extends Applicant>(who: Peer, right: Right<Peer>): boolean {
+    return this.#allows(who, right, 0);
+  }
+
+  stillAllows<Peer extends Applicant>(who: Peer, right: Right<Peer>): boolean {
+    return this.#allows(who, right, doubtMsMax);
+  }
+
+  pending<Peer extends Applicant>({ peer }: Peer, right: Right<Peer>): Promise<void> | undefined {
+    const pendingOf = (rule: Rule<never> | undefined) =>
+      rule && this.#answers.get(rule)?.pending(peer);
+    return pendingOf(right.rule) ?? pendingOf(right.grant && this.#init.admit);
+  }
+
+  async decide<Peer extends Applicant>(who: Peer, right: Right<Peer>): Promise<boolean> {
+    // The rule may be busy with earlier tickets of the peer, and is then asked about the present ones next.
+    while (!this.allows(who, right)) {
+      const pending = this.pending(who, right);
+      if (pending === undefined) return false;
+      await pending;
+    }
+    return true;
+  }
+
+  onReview(review: () => void): Disposable {
+    const reviewer = (): void => review(); // the same function may be given twice
+    this.#reviewers.add(reviewer);
+    return { [Symbol.dispose]: () => void this.#reviewers.delete(reviewer) };
+  }
+
+  /** Notes the tickets that this node or a connected peer shows from now on. */
+  show(peer: PeerId, tickets: readonly string[]): void {
+    const { admit } = this.#init;
+    const isChange = this.#shown.has(peer);
+    this.#shown.set(peer, tickets);
+    if (admit !== undefined) this.#answers.get(admit)?.renew(peer);
+    if (isChange && this.#stopReviews !== undefined) this.#nextReview.schedule();
+  }
+
+  /** Forgets the tickets of a peer whose last connection has closed. */
+  forget(peer: PeerId): void {
+    if (peer !== this.#init.local) this.#shown.delete(peer);
+  }
+
+  /** Lets all services check what they have allowed. */
+  review(): void {
+    for (const reviewer of [...this.#reviewers]) {
+      if (this.#reviewers.has(reviewer)) reviewer();
+    }
+  }
+
+  /** Ends the reviews. Idempotent. */
+  close(): void {
+    this.#reviewers.clear();
+    this.#stopReviews?.();
+    this.#stopReviews = () => {};
+  }
+
+  #allows<Peer extends Applicant>(who: Peer, right: Right<Peer>, doubtMs: number): boolean {
+    const { clock, revocations } = this.#init;
+    const { grant, rule, log = this.#init.log } = right;
+    const now = clock.now();
+    if (revocations?.isBanned(who.peer, now)) return false;
+    if (grant !== undefined && !this.#isGranted(who, grant, now)) return false;
+    if (rule === undefined) return true;
+
+    const answer = this.#answersOf(rule, log).about(this.#questionAbout(who, now), log);
+    if (now >= answer.until) return false;
+    if (this.#withoutRevoked(answer.tickets, now) === answer.tickets) return true;
+    // The yes may rest on the ticket that was revoked, and the rule has not yet answered without it.
+    answer.doubtedAt ??= clock.monotonic();
+    return clock.monotonic() - answer.doubtedAt < doubtMs;
+  }
+
+  #isGranted(who: Applicant, grant: Grant, now: number): boolean {
+    if (!this.checksGrants) return true;
+    if (this.#configured.get(who.peer)?.has(grant) || this.#configured.get("*")?.has(grant)) {
+      return true;
+    }
+    const answer = this.#admissionOf(who, now);
+    if (answer === undefined || now >= answer.until) return false;
+    const valid = this.#withoutRevoked(answer.tickets, now);
+    return answer.grants.some(
+      ({ ticket, until, set }) => now < until && set.has(grant) && valid.includes(ticket),
+    );
+  }
+
+  /** What `admit` says about a peer. It sees tickets only, so a new catalog entry alone is no reason to ask again. */
+  #admissionOf(who: Applicant, now: number): Answer | undefined {
+    const { admit, log } = this.#init;
+    if (admit === undefined) return undefined;
+    const { peer, tickets = noTickets, version } = who;
+    const holder = this.#shown.has(peer) ? { peer } : { peer, tickets, version };
+    return this.#answersOf(admit, log).about(this.#questionAbout(holder, now), log);
+  }
+
+  #questionAbout(who: Applicant, now: number): Question {
+    const shown = this.#shown.get(who.peer) ?? who.tickets ?? noTickets;
+    return { ...who, network: this.#init.network, tickets: this.#withoutRevoked(shown, now) };
+  }
+
+  #withoutRevoked(tickets: readonly string[], now: number): readonly string[] {
+    return this.#init.revocations?.withoutRevoked(tickets, now) ?? tickets;
+  }
+
+  #answersOf(rule: Rule<never>, log: Pick<Logger, "error">): Answers<Question> {
+    const known = this.#answers.get(rule);
+    if (known !== undefined) return known;
+    const { clock } = this.#init;
+    if (rule.warning !== undefined) log.error(rule.warning, {});
+    // Nothing expires on a node that has no rules, so it needs no timer.
+    this.#stopReviews ??= every(clock, reviewIntervalMs, () => this.review());
+    const asked = rule as Rule<Question>; // it gets the applicant that came with it
+    const answers = new Answers(asked, clock, () => this.#nextReview.schedule());
+    this.#answers.set(rule, answers);
+    return answers;
+  }
+}

@@ -1,0 +1,107 @@
+import { MosaikError } from "@mosaik/primitives";
+
+/**
+ * The actions on each kind of resource, each with the other actions that it includes. Writing includes reading,
+ * because the outcome of a conditional write reveals the stored value.
+ */
+const actionsByKind = {
+  collection: { read: [], write: ["read"], manage: ["read", "write"] },
+  queue: { read: [], add: [], work: [], manage: ["read", "add", "work"] },
+  lock: { hold: [] },
+  election: { hold: [] },
+  schedule: { hold: [] },
+  stream: { retain: [] },
+  view: { serve: [] },
+} as const;
+
+type Kind = keyof typeof actionsByKind;
+
+/** The kinds of resources in the key space. A data node has a copy of them all, so `keep:data` includes them. */
+const keySpaceKinds: readonly Kind[] = ["collection", "queue", "lock", "election", "schedule"];
+
+/**
+ * A permission that a ticket or the configuration of a node gives to a peer: `ACTION:KIND:NAME`, such as
+ * `read:collection:prices` or `add:queue:emails`. A name that ends in `*` stands for all names with that prefix.
+ *
+ * Four grants name no resource: `list:data` shows the names of everything in the key space, `keep:data` lets a node be
+ * a data node and includes every right in the key space, `operate:node` allows actions through diagnostics, and `*`
+ * grants everything.
+ */
+export type Grant =
+  | { [K in Kind]: `${keyof (typeof actionsByKind)[K] & string}:${K}:${string}` }[Kind]
+  | "list:data"
+  | "keep:data"
+  | "operate:node"
+  | "*";
+
+/** What each `ACTION:KIND:` gives: itself, and the actions that it includes. */
+const included: ReadonlyMap<string, readonly string[]> = new Map(
+  Object.entries(actionsByKind).flatMap(([kind, actions]) =>
+    Object.entries<readonly string[]>(actions).map(([action, others]) => [
+      `${action}:${kind}:`,
+      [action, ...others].map((each) => `${each}:${kind}:`),
+    ]),
+  ),
+);
+
+/** The grants that name no resource, each with the others that it includes. */
+const wholeGrants: Readonly<Record<string, readonly string[]>> = {
+  "list:data": [],
+  "keep:data": [
+    "list:data",
+    ...keySpaceKinds.flatMap((kind) =>
+      Object.keys(actionsByKind[kind]).map((action) => `${action}:${kind}:*`),
+    ),
+  ],
+  "operate:node": [],
+  "*": [],
+};
+
+/** All that a grant gives, with the actions that it includes. Empty if the text is not a grant. */
+function expand(grant: string): readonly string[] {
+  const others = Object.hasOwn(wholeGrants, grant) ? wholeGrants[grant] : undefined;
+  if (others !== undefined) return [grant, ...others];
+  const [, head = "", name] = /^([a-z]+:[a-z]+:)([^*]+\*?|\*)$/s.exec(grant) ?? [];
+  return (included.get(head) ?? []).map((each) => `${each}${name}`);
+}
+
+/**
+ * Checks grants that a caller gave.
+ *
+ * @throws `TypeError` if they are not a list of strings. `RangeError` if one of them is not a grant.
+ */
+export function checkGrants(name: string, grants: unknown): asserts grants is readonly Grant[] {
+  if (!Array.isArray(grants) || grants.some((grant) => typeof grant !== "string")) {
+    throw new TypeError(`${name} must be a list of grants, such as ["read:collection:prices"]`);
+  }
+  const invalid = grants.find((grant) => expand(grant).length === 0);
+  if (invalid === undefined) return;
+  const forms = [...included.keys()].map((head) => `${head}NAME`).concat(Object.keys(wholeGrants));
+  throw new RangeError(
+    `${name} has "${invalid}", which is not a grant: expected one of ${forms.join(", ")}. A NAME may end in * to match a prefix`,
+  );
+}
+
+/** Creates the error for a request that needs a grant which this node does not have. */
+export function missingGrant(grant: Grant): MosaikError {
+  const message = `this node lacks the grant "${grant}": give it a ticket from \`mosaik ticket issue --grant '${grant}'\``;
+  return new MosaikError("NOT_ALLOWED", message, { detail: "grant", data: { grant } });
+}
+
+/** Grants in a form that is quick to search. Unknown ones, as a later release may issue them, give nothing. */
+export class GrantSet {
+  readonly #exact = new Set<string>();
+  readonly #prefixes: string[] = [];
+
+  constructor(grants: readonly string[]) {
+    for (const grant of grants.flatMap(expand)) {
+      if (grant.endsWith("*")) this.#prefixes.push(grant.slice(0, -1));
+      else this.#exact.add(grant);
+    }
+  }
+
+  /** True if the set includes a grant. */
+  has(grant: Grant): boolean {
+    return this.#exact.has(grant) || this.#prefixes.some((prefix) => grant.startsWith(prefix));
+  }
+}
