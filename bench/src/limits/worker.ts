@@ -62,7 +62,11 @@ const answers: Answers<Calls> = {
       const definition = definitions[name] as typeof definitions.quotes; // items are made to fit
       producers.set(
         name,
-        node.streams.produce(definition, { ...options, onlineWhen: { atLeast: 0 } }),
+        node.streams.produce(definition, {
+          ...options,
+          onlineWhen: { atLeast: 0 },
+          maxConsumersPerPeer: 1_024,
+        }),
       );
     }
     return node.addresses[0] ?? "";

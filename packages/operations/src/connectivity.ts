@@ -162,7 +162,7 @@ const subscriptionCauses: ReadonlyMap<string, ConnectivityCause> = new Map(
       kind: "no-capacity",
       certainty: "certain",
       text: "the producer or the consumer has reached its maximum number of subscriptions",
-      remedy: "increase maxConsumers, or consume from other producers",
+      remedy: "increase maxConsumers or maxConsumersPerPeer, or consume from other producers",
     },
     "too-slow": {
       kind: "too-slow",

@@ -17,8 +17,8 @@ export interface HistoryEnvironment extends NodeEnvironment {
 /** Largest number of producers per history or view in diagnostics. */
 export const reportedProducersMax = 256;
 
-/** Largest number of connections of readers that a node serves per protocol, unidentified ones included. */
-export const readersMax = 1_024;
+/** Largest number of readers that a node serves per protocol, unidentified ones included. One peer may have half. */
+export const readersMax = 2_048;
 
 /** Time in which a reader must send its first message. */
 export const openTimeoutMs = 10_000;

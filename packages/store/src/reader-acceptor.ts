@@ -1,4 +1,5 @@
 import type { Clock } from "@mosaik/primitives";
+import { SharedPlaces } from "@mosaik/streams/advanced";
 import type { CloseReason, Link, LinkListener } from "@mosaik/transport";
 import { earlyRequestsMax, openTimeoutMs, readersMax } from "./config.ts";
 
@@ -21,11 +22,11 @@ type OpenHandler<Message, ReaderLink> = (
  */
 export class ReaderAcceptor<
   Message extends { readonly kind: string },
-  ReaderLink extends Pick<Link<Message>, "listen" | "close">,
+  ReaderLink extends Pick<Link<Message>, "peer" | "listen" | "close">,
 > {
   readonly #clock: Clock;
   readonly #open: OpenHandler<Message, ReaderLink>;
-  #links = 0;
+  readonly #links = new SharedPlaces(readersMax);
 
   constructor(clock: Clock, open: OpenHandler<Message, ReaderLink>) {
     this.#clock = clock;
@@ -33,8 +34,7 @@ export class ReaderAcceptor<
   }
 
   accept(link: ReaderLink): void {
-    if (this.#links >= readersMax) return link.close("overloaded");
-    this.#links++;
+    if (!this.#links.take(link.peer)) return link.close("overloaded");
     const timer = this.#clock.after(openTimeoutMs, () => link.close("timeout"));
     let reader: LinkListener<Message> | undefined;
     let ended: CloseReason | undefined;
@@ -55,7 +55,7 @@ export class ReaderAcceptor<
       },
       drained: () => reader?.drained?.(),
       closed: (reason) => {
-        this.#links--;
+        this.#links.release(link.peer);
         timer.cancel();
         ended = reason;
         reader?.closed(reason);

@@ -24,4 +24,5 @@ export type {
   KeptGroupsOptions,
 } from "./producer/kept-groups.ts";
 export type { GroupItemOrigin } from "./producer/work-queue.ts";
+export { SharedPlaces } from "./shared-places.ts";
 export { NamedKeepers } from "./wire.ts";

@@ -207,6 +207,9 @@ export const groupsMax = 128;
 /** How many of those one peer may have started, so that it cannot take the room of all others. */
 export const groupsPerPeerMax = 32;
 
+/** Members of one peer that a keeper accepts for a stream: enough for one in each group that the keeper can have. */
+export const keptMembersPerPeerMax: number = groupsMax;
+
 /** Largest number of keepers of a stream that a node remembers and names to readers. */
 export const namedKeepersMax = 64;
 
@@ -248,6 +251,20 @@ export const workWarningIntervalMs = 10_000;
 /** Default of `maxConsumers`. */
 export const consumersMaxDefault = 1_024;
 
+/**
+ * Default of `maxConsumersPerPeer`. Too small: a node with many consumers of one stream is refused. Too large: one peer
+ * multiplies the work of a producer.
+ */
+export const consumersPerPeerMaxDefault = 32;
+
+/**
+ * How much a producer evaluates for the consumers of one peer, for each item. The unit is a field, an operator or a
+ * value of a filter. The budget is `partsPerConsumer` for each consumer that the peer may have, and at least one filter
+ * of the largest size with `latestBy`. A count is used rather than measured time, so that the same filters are accepted
+ * on every machine and under any load.
+ */
+export const selectionCosts = { partsPerConsumer: 16, partsOfLatest: 16 } as const;
+
 /** Default of `windowBytes`: enough for 4 GB/s at a round-trip time of 1 ms. */
 export const windowBytesDefault = 4 * 1024 * 1024;
 /** Smallest `windowBytes`. A smaller window would need a credit message every few items. */
@@ -285,8 +302,8 @@ export const producersMax = 1_024;
  */
 export const rememberedMax = 4_096;
 
-/** Inbound links that have not sent their first message yet; more are refused. */
-export const pendingLinksMax = 1_024;
+/** Inbound links that have not been answered yet; more are refused. One peer may have half of them. */
+export const pendingLinksMax = 2_048;
 
 /** Default of the largest batch that `batches()` yields, items. */
 export const batchItemsDefault = 1_024;

@@ -38,7 +38,7 @@ describe("a filter", () => {
   ];
   it.each(cases)("%j matches: %s", (filter, expected) => {
     expect(compileFilter(filter)(quote)).toBe(expected);
-    expect(readFilter(encodeFilter(filter))?.(quote)).toBe(expected);
+    expect(readFilter(encodeFilter(filter))?.matches(quote)).toBe(expected);
   });
 
   it("never finds a missing field, or one of another type, greater or less", () => {

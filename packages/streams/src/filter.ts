@@ -74,12 +74,19 @@ export function encodeFilter(filter: unknown): Uint8Array {
   throw new RangeError(`the filter has ${bytes.byteLength} bytes; at most ${bytesMax} are allowed`);
 }
 
-/** Reads a filter that a consumer sent. Undefined if this release cannot evaluate it: the consumer does then. */
-export function readFilter(bytes: Uint8Array): ((item: unknown) => boolean) | undefined {
+/**
+ * Reads a filter that a consumer sent. `parts`: the number of its fields, operators and values. Undefined if this
+ * release cannot evaluate it: the consumer does then.
+ */
+export function readFilter(
+  bytes: Uint8Array,
+): { readonly matches: (item: unknown) => boolean; readonly parts: number } | undefined {
   const decoded = superjsonCodec.decode(bytes);
   if (!decoded.ok) return undefined;
   try {
-    return compileFilter(decoded.value);
+    const compiler = new FilterCompiler();
+    const matches = compiler.filter(decoded.value, 0);
+    return { matches, parts: compiler.parts };
   } catch {
     return undefined;
   }
@@ -96,7 +103,7 @@ export function formatFilter(bytes: Uint8Array): string {
 
 /** Checks and compiles one filter, and counts its parts. */
 class FilterCompiler {
-  #parts = 0;
+  parts = 0;
 
   filter(filter: unknown, depth: number): Test {
     if (!isPlainObject(filter)) {
@@ -193,8 +200,8 @@ class FilterCompiler {
   }
 
   #count(parts: number): void {
-    this.#parts += parts;
-    if (this.#parts <= filterLimits.valuesMax) return;
+    this.parts += parts;
+    if (this.parts <= filterLimits.valuesMax) return;
     throw new RangeError(
       `a filter can have at most ${filterLimits.valuesMax} values, fields and operators`,
     );
@@ -226,6 +233,7 @@ function anyValueAt(path: readonly string[], test: Test): Test {
   function search(value: unknown, at: number, seen?: Set<unknown>[]): boolean {
     const name = path[at];
     if (name === undefined) return test(value) || (Array.isArray(value) && value.some(test));
+    if (value === undefined) return test(value); // the rest of a long path must cost nothing
     if (!Array.isArray(value)) return search(readField(value, name), at + 1, seen);
 
     // In an item with cycles or shared parts, a long path would reach the same array exponentially often.

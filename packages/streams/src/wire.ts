@@ -320,7 +320,7 @@ export type StreamReason =
   | "not-found"
   /** The producer's `allow` rule rejects this node. */
   | "not-allowed"
-  /** The producer has reached `maxConsumers`. */
+  /** The producer has reached `maxConsumers`, or this node has reached its share of consumers, filters or groups. */
   | "no-capacity"
   /** This node fell further behind than the producer's lag policy allows. */
   | "too-slow"

@@ -200,7 +200,7 @@ export class RawConsumer {
   #isSlotNeeded = false;
   #isClosed = false;
   #wasTooSlow = false;
-  #wasGroupRefused = false;
+  #hasLackedRoom = false;
   /** Timer of the next measurement of the producers' load. */
   #measuring: Timer | undefined;
 
@@ -455,11 +455,13 @@ export class RawConsumer {
       const text =
         "the consumer was too slow, and items are lost: read faster, or use another lag policy";
       log.warn(text, { producer: peer });
-    } else if (refusal === "no-capacity" && this.#consumer.member && !this.#wasGroupRefused) {
-      this.#wasGroupRefused = true; // one warning: the member tries again and again
-      const text =
-        "a producer or keeper has no room for this member or its consumer group, so the member gets no items from it yet: use fewer groups or consumers for the stream";
-      log.warn(text, { producer: peer, group: this.#consumer.request.group?.name });
+    } else if (refusal === "no-capacity" && !this.#hasLackedRoom) {
+      this.#hasLackedRoom = true; // one warning: the consumer tries again and again
+      const { group } = this.#consumer.request;
+      const text = group
+        ? "a producer or keeper has no room for this member or its consumer group, so the member gets no items from it yet: use fewer groups or consumers for the stream"
+        : "a producer has no room for this consumer or its filter, so the consumer gets no items from it yet: use fewer consumers or smaller filters, or increase maxConsumers or maxConsumersPerPeer of the producer";
+      log.warn(text, { producer: peer, ...(group && { group: group.name }) });
     } else log.debug("not subscribed", { producer: peer, reason: refusal });
     const reason = refusal === undefined ? {} : { reason: refusal };
     this.#emit("stream.disconnected", { producer: peer, ...reason });

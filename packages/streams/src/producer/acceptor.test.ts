@@ -53,7 +53,7 @@ describe("a subscribe acceptor", () => {
     expect(heard).toEqual(["too-slow"]);
   });
 
-  it("limits the links without a first message", () => {
+  it("lets one peer have half of the links without a first message", () => {
     const acceptor = new SubscribeAcceptor(
       new World({ seed: 1 }).clock(),
       () => ({
@@ -62,7 +62,7 @@ describe("a subscribe acceptor", () => {
       }),
       () => 0,
     );
-    const ends = Array.from({ length: pendingLinksMax + 1 }, link);
+    const ends = Array.from({ length: pendingLinksMax / 2 + 1 }, link);
     for (const end of ends) acceptor.accept(end.link);
     expect(ends.map(({ ends }) => ends.length).reduce((sum, count) => sum + count, 0)).toBe(1);
     ends[0]?.listener().message(subscribe);

@@ -2,6 +2,7 @@ import { PeerDecisions, type PeerInfo, type PeerRule } from "@mosaik/discovery";
 import type { Clock, Logger, PeerId } from "@mosaik/primitives";
 import type { CloseReason, LinkListener } from "@mosaik/transport";
 import { pendingLinksMax, subscribeTimeoutMs } from "../config.ts";
+import { SharedPlaces } from "../shared-places.ts";
 import type { FollowRequest, StreamLink, StreamMessage, StreamReason, Subscribe } from "../wire.ts";
 
 /** The listener of a link that was accepted; `undefined` if the link was closed. */
@@ -18,7 +19,7 @@ export class SubscribeAcceptor {
   readonly #clock: Clock;
   readonly #subscribe: SubscribeHandler;
   readonly #countConsumers: (stream: Uint8Array) => number;
-  #pending = 0;
+  readonly #pending = new SharedPlaces(pendingLinksMax);
 
   /** `countConsumers`: returns how many consumers the producer of a stream has. */
   constructor(
@@ -32,15 +33,14 @@ export class SubscribeAcceptor {
   }
 
   accept(link: StreamLink): void {
-    if (this.#pending >= pendingLinksMax) return link.close("overloaded");
-    this.#pending++;
+    if (!this.#pending.take(link.peer)) return link.close("overloaded");
     let isPending = true;
     let isAsked = false;
     let listener: Accepted;
     let ended: CloseReason | undefined;
     const timer = this.#clock.after(subscribeTimeoutMs, () => link.close("timeout"));
     const settle = (): void => {
-      if (isPending) this.#pending--;
+      if (isPending) this.#pending.release(link.peer);
       isPending = false;
       timer.cancel();
     };

@@ -463,7 +463,7 @@ export class FanOut {
     this.#overrun = hasSpace(space) ? [...consumers].filter(holdsUp) : [];
     if (this.confirmations !== undefined) space = least(space, this.confirmations.space);
     const groups = this.#hasGroups ? this.#subscribers?.groups : undefined;
-    this.#budget.limitTo(groups === undefined ? space : groups.limit(space));
+    this.#budget.limitTo(groups?.limit(space, consumers, this.connected.isOnlineWith([])) ?? space);
     const before = this.#outcome;
     if (!this.#isOpen) this.#outcome = "closed";
     else if (!this.#isOnline || this.confirmations?.hasKeepers === false) this.#outcome = "offline";

@@ -3,6 +3,7 @@ import { type PeerId, waitAtMost } from "@mosaik/primitives";
 import {
   consumersMaxDefault,
   idleKeptGroupsMax,
+  keptMembersPerPeerMax,
   lagDefaults,
   type StreamsEnvironment,
 } from "../config.ts";
@@ -135,9 +136,7 @@ export class KeptGroups {
     const { name, concurrency, isPartitioned } = request.group;
     // Without the keys, this node would break the order that the member relies on.
     if (isPartitioned && !this.#hasKeys) return void link.close("incompatible");
-    if (!this.#groups.hasRoomFor(name, link.peer) || !this.#options.hasRoomFor(name, link.peer)) {
-      return void link.close("no-capacity");
-    }
+    if (!this.#hasRoomFor(name, link.peer)) return void link.close("no-capacity");
     const versionFor = (version: number): number => {
       const isOwn = version === this.#definition.version;
       const writes = isOwn ? (this.#translation?.versions ?? []) : [];
@@ -197,6 +196,14 @@ export class KeptGroups {
     }
     for (const group of this.#groups.all) this.#end(group);
     this.#admission.close();
+  }
+
+  /** True if a peer stays within its share of members and groups with one more member. */
+  #hasRoomFor(name: string, peer: PeerId): boolean {
+    const present = this.#groups.members.filter(({ info }) => info.peer === peer);
+    const isOwn = peer === this.#environment.context.peer;
+    if (!isOwn && present.length >= keptMembersPerPeerMax) return false;
+    return this.#groups.hasRoomFor(name, peer) && this.#options.hasRoomFor(name, peer);
   }
 
   get #hasKeys(): boolean {

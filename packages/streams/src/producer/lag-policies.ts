@@ -3,7 +3,7 @@ import { batchBytes } from "../config.ts";
 import type { LaggingConsumer, QueueSpace, Space } from "./outgoing-queue.ts";
 
 const unlimited: Space = { itemsLeft: Infinity, bytesLeft: Infinity };
-const oneBatch: Space = { itemsLeft: Infinity, bytesLeft: batchBytes };
+export const oneBatch: Space = { itemsLeft: Infinity, bytesLeft: batchBytes };
 
 /**
  * Space that a producer may fill before it must wait. `waits`: false if it does not wait for `disconnect` at all.

@@ -1,10 +1,11 @@
-import { encodeHex } from "@mosaik/primitives";
+import { encodeHex, type Timer } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
+import { stallMs } from "../config.ts";
 import type { StreamIdentity } from "../define-stream.ts";
 import type { ConsumerGroup } from "./consumer-group.ts";
 import { ConsumerGroups } from "./consumer-groups.ts";
-import { least } from "./lag-policies.ts";
-import type { EncodedBatch, Lag, Space } from "./outgoing-queue.ts";
+import { hasSpace, least, oneBatch } from "./lag-policies.ts";
+import type { EncodedBatch, Lag, LaggingConsumer, Space } from "./outgoing-queue.ts";
 import type { ProducerRun } from "./producer-run.ts";
 import type { ProducerStats } from "./producer-stats.ts";
 import type { GroupItemOrigin } from "./work-queue.ts";
@@ -15,6 +16,8 @@ export interface LiveGroupsInit {
   readonly definition: StreamIdentity;
   readonly run: ProducerRun;
   readonly lag: Lag;
+  /** True if the producer waits for a group even while that delays its other consumers. */
+  readonly mayHoldUp: boolean;
   readonly stats: ProducerStats;
   /** Called when the queue of a group may have got shorter. */
   onProgress(): void;
@@ -28,6 +31,12 @@ export class LiveGroups extends ConsumerGroups {
   /** The origin of the items of each run, with the sequence at which the run began. */
   readonly #runStarts = new WeakMap<GroupItemOrigin, number>();
   #current: { readonly incarnation: Uint8Array; readonly origin: GroupItemOrigin } | undefined;
+  /** The groups with full queues that the producer has gone on without. They lose their oldest items. */
+  readonly #overrun = new WeakSet<ConsumerGroup>();
+  /** Runs while a producer that needs no consumer waits for a group. */
+  #stall: Timer | undefined;
+  /** True once it has waited for long enough, until no queue is more than half full. */
+  #isStalled = false;
   #isFinishing = false;
 
   constructor(init: LiveGroupsInit) {
@@ -76,20 +85,44 @@ export class LiveGroups extends ConsumerGroups {
       group.push(shared);
       if (group.members.size === 0 || lag.policy === "drop-oldest")
         stats.countLost(group.trim(lag));
+      else if (this.#overrun.has(group)) stats.countOverrun(group.name, group.trim(lag));
     }
   }
 
-  /** Limits the space that a producer may fill: it waits for groups with members, unless it drops items. */
-  limit(space: Space): Space {
-    const { policy, itemsMax, bytesMax } = this.#init.lag;
-    if (policy === "drop-oldest") return space;
+  /**
+   * Limits the space that a producer may fill. It waits for groups with members, unless it drops items.
+   *
+   * Any consumer can invent a group and read nothing. So unless groups may hold up the producer, it goes on without a
+   * full group as it does without a slow consumer: one batch at a time while another consumer or group is about to run
+   * out of items, and after a while if it is online without any consumer.
+   */
+  limit(space: Space, consumers: Iterable<LaggingConsumer>, needsNoConsumer: boolean): Space {
+    const { lag, mayHoldUp } = this.#init;
+    if (lag.policy === "drop-oldest") return space;
+    const groups = this.all.filter(({ members }) => members.size > 0);
+    const full: ConsumerGroup[] = [];
     let left = space;
-    for (const { members, queue } of this.all) {
-      if (members.size === 0) continue;
-      const { items, bytes } = queue.waiting;
-      left = least(left, { itemsLeft: itemsMax - items, bytesLeft: bytesMax - bytes });
+    for (const group of groups) {
+      const own = this.#spaceOf(group);
+      if (!hasSpace(own)) full.push(group);
+      else {
+        left = least(left, own);
+        this.#overrun.delete(group);
+      }
     }
-    return left;
+    if (this.#isStalled)
+      this.#isStalled = needsNoConsumer && !groups.every((group) => this.#isHalfEmpty(group));
+    // With a group that has room, the producer must go on for that group, and at its pace.
+    const isAlone = needsNoConsumer && full.length === groups.length;
+    this.#watchStall(!mayHoldUp && isAlone && full.length > 0);
+    if (full.length === 0) return left;
+    const isNeeded =
+      (isAlone && this.#isStalled) ||
+      groups.some((group) => this.#isStarving(group)) ||
+      [...consumers].some(({ queue }) => queue.isStarving);
+    if (mayHoldUp || !isNeeded) return { itemsLeft: 0, bytesLeft: 0 };
+    for (const group of full) this.#overrun.add(group);
+    return least(left, oneBatch);
   }
 
   /** Ends the subscriptions of each group once it has finished everything. */
@@ -100,12 +133,40 @@ export class LiveGroups extends ConsumerGroups {
 
   /** Gives up all groups, and tells each how many items it has not finished. The members must be closed afterwards. */
   close(): void {
+    this.#stall?.cancel();
     for (const group of this.all) {
       const unfinished = group.queue.waiting.items + group.unacknowledged;
       this.forget(group);
       if (unfinished > 0) group.lose(this.#init.context.peer, unfinished);
       group.share();
     }
+  }
+
+  #spaceOf({ queue }: ConsumerGroup): Space {
+    const { itemsMax, bytesMax } = this.#init.lag;
+    return { itemsLeft: itemsMax - queue.waiting.items, bytesLeft: bytesMax - queue.waiting.bytes };
+  }
+
+  #isHalfEmpty({ queue: { waiting } }: ConsumerGroup): boolean {
+    const { itemsMax, bytesMax } = this.#init.lag;
+    return waiting.items * 2 <= itemsMax && waiting.bytes * 2 <= bytesMax;
+  }
+
+  /** True if a member of a group could take an item now. */
+  #isStarving(group: ConsumerGroup): boolean {
+    return this.#isHalfEmpty(group) && [...group.members].some(({ hasRoom }) => hasRoom);
+  }
+
+  #watchStall(isWaiting: boolean): void {
+    if (isWaiting) {
+      this.#stall ??= this.#init.context.clock.after(stallMs, () => {
+        this.#isStalled = true;
+        this.#init.onProgress();
+      });
+      return;
+    }
+    this.#stall?.cancel();
+    this.#stall = undefined;
   }
 
   #progress(group: ConsumerGroup): void {

@@ -6,7 +6,7 @@ import { expect, it } from "vitest";
 import { itemCost } from "../credit.ts";
 import { NewestQueue } from "./newest-queue.ts";
 import type { EncodedBatch } from "./outgoing-queue.ts";
-import { Selections } from "./selection.ts";
+import { readSelectionRequest, Selections } from "./selection.ts";
 
 const lag = { policy: "latest", itemsMax: 1_000, bytesMax: 1e6 } as const;
 
@@ -21,8 +21,9 @@ const encode = ({ number }: Quote) => frame(frameKinds.data, Uint8Array.of(numbe
 /** Passes quotes through a selection of the newest ones of each symbol. */
 function selectedBy(key: string | undefined) {
   const selections = new Selections(new World({ seed: 1 }).clock(), () => {});
-  const selection = selections.join({ lag: { policy: "latest", ...(key && { key }) } });
-  if (selection === undefined) throw new Error("not selected");
+  const request = readSelectionRequest({ lag: { policy: "latest", ...(key && { key }) } });
+  if (request === undefined) throw new Error("not selected");
+  const selection = selections.join(request);
   return (quotes: readonly Quote[]): EncodedBatch => {
     for (const quote of quotes) {
       if (selections.matches(quote)) selections.add(quote, 2);

@@ -1,6 +1,11 @@
 import { checkRule, type PeerRule } from "@mosaik/discovery";
 import { type Clock, checkInteger, checkOptions, type OptionNames } from "@mosaik/primitives";
-import { consumersMaxDefault, lagDefaults, latestBytesMaxDefault } from "../config.ts";
+import {
+  consumersMaxDefault,
+  consumersPerPeerMaxDefault,
+  lagDefaults,
+  latestBytesMaxDefault,
+} from "../config.ts";
 import { checkCountOptions, type SubscriptionCount } from "../connected-peers.ts";
 import type { ProducedStream } from "../diagnostics.ts";
 import type { Subscribe } from "../wire.ts";
@@ -35,8 +40,10 @@ export interface LagOptions {
   /** Bytes that the producer queues for one consumer. Default: 8 MiB, and 64 MiB for a consumer with `latestBy`. */
   readonly bytesMax?: number;
   /**
-   * Allows consumers to choose `wait`, which lets a slow one delay all others. Default: only if that is `policy`.
-   * Consumers that choose it without permission are refused with `not-allowed`.
+   * Lets a slow consumer delay all others: consumers may choose `wait`, and the producer always waits for consumer
+   * groups. Default: only if `policy` is `wait`. Consumers that choose `wait` without permission are refused with
+   * `not-allowed`. **Without it, a group whose queue is full loses its oldest items while another consumer needs new
+   * items**, unless the stream's definition has an `allow.work` rule.
    */
   readonly allowWait?: boolean;
 }
@@ -47,6 +54,12 @@ export interface ProduceOptions {
   readonly allow?: PeerRule;
   /** Largest number of consumers. More are refused with `no-capacity`. Default: 1,024. */
   readonly maxConsumers?: number;
+  /**
+   * Largest number of consumers of one other node, members of consumer groups included. It also limits the filters of
+   * that node: together they may have 16 fields, operators and values for each consumer that it may have, and at least
+   * 272. More are refused with `no-capacity`. Default: 32, and at most half of `maxConsumers`.
+   */
+  readonly maxConsumersPerPeer?: number;
   /**
    * The consumers that the producer needs to be online; `send()` waits for them. Default: one consumer. A new producer
    * also waits, for at most a second, for the other consumers that it knows of, so that they get its first items.
@@ -83,6 +96,7 @@ export interface ProduceOptions {
 const produceOptions: OptionNames<ProduceOptions> = {
   allow: true,
   maxConsumers: true,
+  maxConsumersPerPeer: true,
   onlineWhen: true,
   confirm: true,
   lag: true,
@@ -122,6 +136,7 @@ export function checkProduceOptions(options: ProduceOptions): void {
 export interface ProducerSettings {
   readonly allow: PeerRule | undefined;
   readonly consumersMax: number;
+  readonly consumersPerPeerMax: number;
   /** The keepers that must confirm an item, if any must. */
   readonly confirm: ConfirmOptions | undefined;
   readonly lag: Lag;
@@ -149,6 +164,9 @@ export interface ProducerSettings {
 export function producerSettings(options: ProduceOptions, clock: Clock): ProducerSettings {
   const { maxConsumers = consumersMaxDefault, lag = {}, egress = {} } = options;
   checkInteger("maxConsumers", maxConsumers, 0);
+  const half = Math.max(1, Math.floor(maxConsumers / 2));
+  const { maxConsumersPerPeer = Math.min(consumersPerPeerMaxDefault, half) } = options;
+  checkInteger("maxConsumersPerPeer", maxConsumersPerPeer, 1);
   const confirm = options.confirm === true ? {} : options.confirm || undefined;
   if (confirm) checkInteger("confirm.keepers", confirm.keepers ?? 1, 1, maxConsumers);
   const checked = checkedLag(lag);
@@ -156,6 +174,7 @@ export function producerSettings(options: ProduceOptions, clock: Clock): Produce
   return {
     allow: options.allow,
     consumersMax: maxConsumers,
+    consumersPerPeerMax: maxConsumersPerPeer,
     confirm,
     lag: checked,
     latestLag: { ...checked, policy: "latest", bytesMax: lag.bytesMax ?? latestBytesMaxDefault },

@@ -19,6 +19,7 @@ export class ProducerStats {
   #measurement: OncePerTurn | undefined;
   #hasWarned = false;
   #hasWarnedOfKeys = false;
+  #hasWarnedOfOverrun = false;
   #lost = 0;
   /** Dropped items by minute of the monotonic clock, the oldest first. */
   readonly #lostByMinute = new Map<number, number>();
@@ -73,6 +74,17 @@ export class ProducerStats {
     const message =
       "data loss: the producer closed, or a consumer group had no members for too long, before the group had finished its items: await flush() before close(), or retain the stream and use history.work()";
     this.#context.log.child(this.#stream).warn(message, { group, items });
+  }
+
+  /** Counts the items that a slow consumer group loses because the producer does not wait for it, and warns once. */
+  countOverrun(group: string, items: number): void {
+    if (items === 0) return;
+    this.countLost(items);
+    if (this.#hasWarnedOfOverrun) return;
+    this.#hasWarnedOfOverrun = true;
+    const message =
+      "data loss: the queue of a consumer group is full, and its oldest items are dropped so that the stream can go on: add members, make the producer wait for groups with lag.allowWait or an allow.work rule, or retain the stream and use history.work()";
+    this.#context.log.child(this.#stream).warn(message, { group });
   }
 
   /** Says once that the producer waits for a consumer. */

@@ -1,6 +1,6 @@
-import { type Clock, encodeHex, superjsonCodec, type Timer } from "@mosaik/primitives";
+import { type Clock, encodeHex, type PeerId, superjsonCodec, type Timer } from "@mosaik/primitives";
 import { frameHeaderBytes } from "@mosaik/transport/advanced";
-import { keyBytesMax, lostFilters } from "../config.ts";
+import { filterLimits, keyBytesMax, lostFilters, selectionCosts } from "../config.ts";
 import { readField } from "../field-path.ts";
 import { formatFilter, readFilter } from "../filter.ts";
 import type { SelectionState, Subscribe } from "../wire.ts";
@@ -15,6 +15,8 @@ import type { EncodedBatch, NewestItem } from "./outgoing-queue.ts";
 export class Selection {
   /** The filter as text for people, if there is one. */
   readonly filter: string | undefined;
+  /** What it costs to evaluate for an item, see `selectionCosts`. */
+  readonly cost: number;
   /** Consumers that use it. */
   users = 0;
   /** Unique among the selections of the producer. */
@@ -34,11 +36,13 @@ export class Selection {
 
   constructor(init: {
     readonly number: number;
+    readonly cost: number;
     readonly filter: string | undefined;
     readonly matches: ((item: unknown) => boolean) | undefined;
     readonly keyOf: ((item: unknown) => unknown) | undefined;
   }) {
     this.#number = init.number;
+    this.cost = init.cost;
     this.filter = init.filter;
     this.#matches = init.matches;
     this.#keyOf = init.keyOf;
@@ -123,6 +127,40 @@ function copyFrames(all: EncodedBatch, frames: readonly number[]): Uint8Array {
   return copy;
 }
 
+/** What a consumer asks a producer to evaluate for each item. */
+export interface SelectionRequest {
+  /** Equal for requests that can share a selection. */
+  readonly id: string;
+  readonly cost: number;
+  readonly filter: string | undefined;
+  readonly matches: ((item: unknown) => boolean) | undefined;
+  readonly keyOf: ((item: unknown) => unknown) | undefined;
+}
+
+/** Reads the choices of a consumer. Undefined if it gets all items. */
+export function readSelectionRequest({
+  filter: bytes,
+  lag,
+}: Pick<Subscribe, "filter" | "lag">): SelectionRequest | undefined {
+  const filter = bytes && readFilter(bytes);
+  const isNewest = lag?.policy === "latest";
+  if (filter === undefined && !isNewest) return undefined;
+  const usedBytes = filter && bytes;
+  return {
+    id: JSON.stringify([usedBytes && encodeHex(usedBytes), isNewest && [lag.key]]),
+    cost: (filter?.parts ?? 0) + (isNewest ? selectionCosts.partsOfLatest : 0),
+    filter: usedBytes && formatFilter(usedBytes),
+    matches: filter?.matches,
+    keyOf: isNewest ? keyReader(lag.key) : undefined,
+  };
+}
+
+/** The cost that the selections of a peer may have together, if it may have this many consumers. */
+export function selectionBudget(consumersMax: number): number {
+  const { partsPerConsumer, partsOfLatest } = selectionCosts;
+  return Math.max(filterLimits.valuesMax + partsOfLatest, consumersMax * partsPerConsumer);
+}
+
 /** The selections of a producer's consumers. */
 export class Selections {
   /** True if all consumers get all items. A field: it is read for every item. */
@@ -130,8 +168,8 @@ export class Selections {
   readonly #clock: Clock;
   readonly #onForget: () => void;
   readonly #byRequest = new Map<string, Selection>();
-  /** Selections whose last consumer was lost, the oldest first, with the timers that end them. */
-  readonly #lost = new Map<Selection, Timer>();
+  /** Selections whose last consumer was lost, the oldest first, each with its peer and the timer that ends it. */
+  readonly #lost = new Map<Selection, { readonly peer: PeerId; readonly timer: Timer }>();
   #lastNumber = 0;
   #all: readonly Selection[] = [];
   /** Bytes of the items in the producer's current batch. */
@@ -143,37 +181,52 @@ export class Selections {
     this.#onForget = onForget;
   }
 
-  /** The selection for a consumer. Undefined if it gets all items. The producer's current batch must be empty. */
-  join({ filter, lag }: Pick<Subscribe, "filter" | "lag">): Selection | undefined {
-    const matches = filter && readFilter(filter);
-    const isNewest = lag?.policy === "latest";
-    if (matches === undefined && !isNewest) return undefined;
-    const usedFilter = matches && filter;
-    const request = JSON.stringify([usedFilter && encodeHex(usedFilter), isNewest && [lag.key]]);
-    let selection = this.#byRequest.get(request);
+  /**
+   * True if a peer stays within its budget with one more consumer. `used`: the selections of its present consumers.
+   * Selections that are only kept for its lost consumers count too, and are forgotten if that makes room.
+   */
+  makeRoom(
+    request: SelectionRequest,
+    peer: PeerId,
+    used: readonly (Selection | undefined)[],
+    budget: number,
+  ): boolean {
+    const requested = this.#byRequest.get(request.id);
+    let cost = request.cost;
+    for (const each of new Set(used)) if (each !== requested) cost += each?.cost ?? 0;
+    if (cost > budget) return false;
+    for (const [selection, lost] of [...this.#lost]) {
+      if (lost.peer !== peer || selection === requested) continue;
+      if (cost + selection.cost > budget) this.#forget(selection);
+      else cost += selection.cost;
+    }
+    return true;
+  }
+
+  /** The selection for a consumer. The producer's current batch must be empty. */
+  join(request: SelectionRequest): Selection {
+    let selection = this.#byRequest.get(request.id);
     if (selection === undefined) {
-      const text = usedFilter && formatFilter(usedFilter);
-      const keyOf = isNewest ? keyReader(lag.key) : undefined;
-      selection = new Selection({ number: ++this.#lastNumber, filter: text, matches, keyOf });
-      this.#byRequest.set(request, selection);
+      selection = new Selection({ ...request, number: ++this.#lastNumber });
+      this.#byRequest.set(request.id, selection);
       this.#all = [...this.#byRequest.values()];
     }
     selection.users++;
-    this.#lost.get(selection)?.cancel();
+    this.#lost.get(selection)?.timer.cancel();
     this.#lost.delete(selection);
     this.empty = false;
     return selection;
   }
 
   /** Ends a consumer's use of its selection. `isLost`: the consumer may come back, and ask what it has missed. */
-  leave(selection: Selection, isLost: boolean): void {
+  leave(selection: Selection, peer: PeerId, isLost: boolean): void {
     if (--selection.users > 0) return;
     if (!isLost) return this.#forget(selection);
     const timer = this.#clock.after(lostFilters.keepMs, () => {
       this.#forget(selection);
       this.#onForget();
     });
-    this.#lost.set(selection, timer);
+    this.#lost.set(selection, { peer, timer });
     const [oldest] = this.#lost.keys();
     if (this.#lost.size > lostFilters.countMax && oldest !== undefined) this.#forget(oldest);
   }
@@ -184,7 +237,7 @@ export class Selections {
   }
 
   #forget(selection: Selection): void {
-    this.#lost.get(selection)?.cancel();
+    this.#lost.get(selection)?.timer.cancel();
     this.#lost.delete(selection);
     for (const [request, each] of this.#byRequest) {
       if (each === selection) this.#byRequest.delete(request);

@@ -1,4 +1,5 @@
 import { allRules, type PeerInfo } from "@mosaik/discovery";
+import type { PeerId } from "@mosaik/primitives";
 import type { LinkListener } from "@mosaik/transport";
 import type { StreamsEnvironment } from "../config.ts";
 import { withRoundTrip } from "../connected-peers.ts";
@@ -19,7 +20,12 @@ import { PausedConsumers } from "./paused-consumers.ts";
 import { type ProducerSettings, policyFor } from "./produce-options.ts";
 import type { ProducerRun } from "./producer-run.ts";
 import type { ProducerStats } from "./producer-stats.ts";
-import { Selections } from "./selection.ts";
+import {
+  readSelectionRequest,
+  type SelectionRequest,
+  Selections,
+  selectionBudget,
+} from "./selection.ts";
 import { SendQueue } from "./send-queue.ts";
 import { withPolicy } from "./shared-resources.ts";
 
@@ -146,9 +152,8 @@ export class Subscribers {
       );
     }
     if (refusal !== undefined || info === undefined) return this.#refuse(link, refusal);
-    if (message.group && this.groups?.hasRoomFor(message.group.name, link.peer) === false) {
-      return this.#refuse(link, "no-capacity");
-    }
+    const choice = message.group ? undefined : readSelectionRequest(message);
+    if (!this.#hasRoomFor(link.peer, message, choice)) return this.#refuse(link, "no-capacity");
     if (message.after && !this.#ensureLatest(message.after))
       return this.#refuse(link, "no-capacity");
     this.#producer.distribute();
@@ -187,6 +192,7 @@ export class Subscribers {
           agreed,
           bulk,
           first,
+          choice,
         );
     stats.accept(link.peer);
     const keepers = group ? [] : this.#namedKeepers();
@@ -275,6 +281,19 @@ export class Subscribers {
     this.tree?.close();
   }
 
+  /** True if a peer stays within its share of consumers, groups and filters with one more consumer. */
+  #hasRoomFor(peer: PeerId, { group }: Subscribe, choice: SelectionRequest | undefined): boolean {
+    const { environment, settings } = this.#producer;
+    if (group && this.groups?.hasRoomFor(group.name, peer) === false) return false;
+    if (peer === environment.context.peer) return true;
+    const present = this.all.filter(({ info }) => info.peer === peer);
+    if (present.length >= settings.consumersPerPeerMax) return false;
+    if (choice === undefined) return true;
+    const used = present.map(({ selection }) => selection);
+    const budget = selectionBudget(settings.consumersPerPeerMax);
+    return this.selections.makeRoom(choice, peer, used, budget);
+  }
+
   #refuse(link: StreamLink, reason: StreamReason = "not-allowed"): undefined {
     link.close(reason);
     this.#producer.stats.refuse(link.peer, reason);
@@ -323,13 +342,15 @@ export class Subscribers {
     agreed: number,
     bulk: BulkWindow | undefined,
     sequence: number,
+    choice: SelectionRequest | undefined,
   ): OutgoingStream {
     const { definition, environment, settings, stats } = this.#producer;
     const { version } = definition;
     // The filter and the key are about items of the consumer's version.
     const isSameVersion = agreed === version && agreed === message.version;
     const isSameForm = message.traces === settings.traces;
-    const selection = isSameVersion && isSameForm ? this.selections.join(message) : undefined;
+    const selection =
+      choice && isSameVersion && isSameForm ? this.selections.join(choice) : undefined;
     const chosen = policyFor(message.lag, selection, settings);
     // A keeper that is too slow gets the unconfirmed items when it subscribes again; dropped ones it would never get.
     const policy = message.keeps && chosen === "drop-oldest" ? "disconnect" : chosen;
@@ -375,7 +396,8 @@ export class Subscribers {
     if (keeper !== undefined) this.#producer.confirmations?.leave(keeper);
     const wasRelayed = this.tree?.remove(stream) === true;
     if (!this.active.delete(stream) && !this.paused?.delete(stream) && !wasRelayed) return;
-    if (stream.selection !== undefined) this.selections.leave(stream.selection, isLost);
+    if (stream.selection !== undefined)
+      this.selections.leave(stream.selection, stream.info.peer, isLost);
     this.#producer.changed();
   }
 
@@ -405,13 +427,14 @@ export class Subscribers {
   }
 
   #consumerGroups(): LiveGroups {
-    const { definition, environment, run, stats } = this.#producer;
+    const { definition, environment, run, settings, stats } = this.#producer;
     this.groups ??= new LiveGroups({
       context: environment.context,
       definition,
       run,
       stats,
       lag: this.#lag,
+      mayHoldUp: settings.allowsWait,
       onProgress: () => this.#producer.progressed(),
       onLeave: () => this.#producer.changed(),
     });

@@ -27,7 +27,7 @@ test("filters match the items that MongoDB finds with them", () => {
   const items = rows.flatMap(({ item }) => item ?? []);
   const queries = rows.filter(({ filter }) => filter !== undefined);
   const wrong = queries.flatMap(({ line, filter, matches }) => {
-    const test = readFilter(encodeFilter(filter));
+    const test = readFilter(encodeFilter(filter))?.matches;
     const ours = items.map((item) => (test?.(item) ? "x" : ".")).join("");
     return test !== undefined && ours === matches ? [] : { line, ours };
   });
