@@ -4,7 +4,12 @@ import type { Service, ServiceFactory } from "@mosaik/transport";
 import { KeyspaceClient, type WaitOptions } from "./client/client.ts";
 import { reservedPrefix } from "./config.ts";
 import { ClientSection } from "./diagnostics/client-section.ts";
-import { catalogCollection, dropCollection, listCollections } from "./kinds/common.ts";
+import {
+  catalogCollection,
+  dropCollection,
+  listCollections,
+  lookUpCollection,
+} from "./kinds/common.ts";
 import { type CollectionInfo, call } from "./operation.ts";
 import { version } from "./version.ts";
 
@@ -14,6 +19,7 @@ export interface Keyspace extends Service {
    * Lists the application's collections and queues, sorted by name.
    *
    * @throws `UNAVAILABLE` if there is no data node, or `NO_QUORUM` if most of them are missing.
+   * `NOT_ALLOWED` without the grant `list:data`, in a network that asks for tickets.
    */
   list(options?: WaitOptions): Promise<CollectionInfo[]>;
   /**
@@ -21,7 +27,8 @@ export interface Keyspace extends Service {
    * Handles that are still open see an empty collection, and create it again with their next write.
    *
    * @returns Whether there was a collection with this name.
-   * @throws `UNAVAILABLE`, `NO_QUORUM` or `UNKNOWN_OUTCOME`.
+   * @throws `UNAVAILABLE`, `NO_QUORUM` or `UNKNOWN_OUTCOME`. `NOT_ALLOWED` without the grant
+   * `manage:collection:NAME` or `manage:queue:NAME`, in a network that asks for tickets.
    */
   drop(name: string, options?: WaitOptions): Promise<boolean>;
   /**
@@ -56,7 +63,10 @@ export function keyspace(): ServiceFactory<Keyspace, { discovery: Discovery }> {
               `"${name}" belongs to mosaik itself, and cannot be dropped`,
             );
           }
-          const collection = (await list(client, options)).find((one) => one.name === name);
+          const collection = await client.run(
+            call(catalogCollection, lookUpCollection, name),
+            options,
+          );
           if (collection !== undefined)
             await client.run(call(collection, dropCollection, null), options);
           return collection !== undefined;

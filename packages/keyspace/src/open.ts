@@ -14,6 +14,7 @@ export interface Open extends Service {
    *
    * @throws `INCOMPATIBLE` if the name is in use with another kind or codec; the message says what is stored there.
    * `UNAVAILABLE` if no data node answers within ten seconds, and `NO_QUORUM` if most of them are missing.
+   * `NOT_ALLOWED` if the network asks for tickets, and this node has no grant for the collection or queue.
    * @example
    * ```ts
    * import { createNode, defineMap } from "mosaik";
@@ -42,10 +43,13 @@ export function openService(): ServiceFactory<Open, { data: Keyspace }> {
         // Most collections exist already, and a read spares the log an entry for each process that starts.
         // A limit is written in any case, because it may have changed.
         const hasLimit = definition.limit !== undefined;
-        if (hasLimit || !(await client.run(call(definition, exists, null), options))) {
+        const find = () => client.run(call(definition, exists, null), options);
+        if (hasLimit || !(await find())) {
           await client
             .run(call(definition, createCollection, null), options)
             .catch((error: unknown) => {
+              // A node that may only read sees an empty collection until a writer creates it.
+              if (isMosaikError(error, "NOT_ALLOWED")) return find();
               // Opening again is always safe, so the caller only needs to know why there was no answer.
               if (!isMosaikError(error, "UNKNOWN_OUTCOME")) throw error;
               throw isMosaikError(error.cause)

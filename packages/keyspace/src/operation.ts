@@ -1,6 +1,14 @@
 import { MosaikError } from "@mosaik/primitives";
 import * as v from "valibot";
-import { type Entry, isKey, type Key, type ReadonlyTable, type Table } from "./table.ts";
+import type { Needs, Requirement } from "./rights.ts";
+import {
+  type Entry,
+  isKey,
+  type Key,
+  type Range,
+  type ReadonlyTable,
+  type Table,
+} from "./table.ts";
 
 /** A call as it travels or is stored: its operation is still a name, and its input is not checked yet. */
 export interface NamedCall {
@@ -51,6 +59,8 @@ export interface CollectionInfo extends CollectionRef {
 export interface ReadContext {
   /** The time of the key space, in milliseconds since 1970. It never falls. */
   readonly now: number;
+  /** The peer id of the client. It is empty for the requests of the data nodes themselves. */
+  readonly peer: string;
   /** All collections, sorted by name. */
   collections(): readonly CollectionInfo[];
   /** Whether a collection is in the catalog. */
@@ -73,8 +83,8 @@ export interface WriteContext extends ReadContext {
    * exclusive may be granted. It lies in the past at all other times.
    */
   readonly graceUntil: number;
-  /** The peer id of the client. It is empty for the writes of the data nodes themselves. */
-  readonly peer: string;
+  /** False if the client lacks a right that the write needs only for its output. The output must then reveal no data. */
+  readonly mayRead: boolean;
   /** Whether the data has outgrown the quota and its reserve, so that nothing may start that would add to it. */
   isReserveSpent(): boolean;
   /** A number that is higher than every version and token so far. */
@@ -108,6 +118,8 @@ export interface EndedLease {
 interface OperationBase<Input> {
   /** A name that is unique among all operations, such as `map.set`. */
   readonly name: string;
+  /** The rights that a client needs for it. The data node that receives the request checks them. */
+  readonly needs: Needs<Input>;
   /** Checks the input, which comes from a client that data nodes do not trust. */
   readonly input: v.GenericSchema<unknown, Input>;
 }
@@ -140,20 +152,22 @@ export type AnyOperation = Operation<unknown, unknown>;
 /** Declares a read. */
 export function defineRead<Input, Output>(
   name: string,
+  needs: Needs<NoInfer<Input>>,
   input: v.GenericSchema<unknown, Input>,
   run: ReadOperation<Input, Output>["run"],
 ): ReadOperation<Input, Output> {
-  return { name, access: "read", input, run };
+  return { name, access: "read", needs, input, run };
 }
 
 /** Declares a write. */
 export function defineWrite<Input, Output>(
   name: string,
+  needs: Needs<NoInfer<Input>>,
   input: v.GenericSchema<unknown, Input>,
   run: WriteOperation<Input, Output>["run"],
   allowance: Allowance = "quota",
 ): WriteOperation<Input, Output> {
-  return { name, access: "write", allowance, input, run };
+  return { name, access: "write", allowance, needs, input, run };
 }
 
 /** One operation on one collection, with its input. */
@@ -198,8 +212,12 @@ export interface Kind {
   readonly name: string;
   /** Its operations, beside the common operations that every kind has. */
   readonly operations: readonly AnyOperation[];
-  /** Whether its collections belong to mosaik itself. Exactly those have names that begin with `mosaik/`. */
-  readonly isInternal?: boolean;
+  /** For a kind that belongs to mosaik itself: all its collections. Only those have names that begin with `mosaik/`. */
+  readonly ownCollections?: readonly CollectionRef[];
+  /** The need to read a range of its entries, if less than the right to read the whole collection is enough. */
+  needToRead?(range: Range, collection: CollectionRef): Requirement | undefined;
+  /** The need to hold a lease for a key. Default: the right to work on the collection. */
+  needToLease?(key: Key, collection: CollectionRef): Requirement;
   /** Whether each entry stands alone, so that a limit may evict it. */
   readonly mayEvict?: boolean;
   /**

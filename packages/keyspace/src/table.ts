@@ -93,6 +93,17 @@ export function keyAfter(key: Key): Key {
   return `${key}\0`;
 }
 
+/** The range that has only one key. */
+export function keyRange(key: Key): Range {
+  return { start: key, end: keyAfter(key) };
+}
+
+/** Whether a range has no key outside another range. */
+export function isWithin({ start = "", end }: Range, outer: Range): boolean {
+  if (start < (outer.start ?? "")) return false;
+  return outer.end === undefined || (end !== undefined && end <= outer.end);
+}
+
 /** The range of all keys that begin with a prefix. */
 export function prefixRange(prefix: Key): Range {
   // The end is the prefix with its last byte raised by one, after any bytes that cannot be raised are cut off.

@@ -223,7 +223,11 @@ describe("node.lock", () => {
       const node = await cluster.dataNode(alone);
       const { lease } = await node.lock("invoice");
       for (const id of [lease.id, "unknown"]) {
-        const claim = call(locksCollection, claimLock, { lease: id, mayWait: true });
+        const claim = call(locksCollection, claimLock, {
+          name: "invoice",
+          lease: id,
+          mayWait: true,
+        });
         await expect(node.data.client.run(claim)).rejects.toMatchObject({ code: "NOT_ALLOWED" });
       }
     }));

@@ -20,7 +20,7 @@ import { decodeData, encodeData } from "../src/wire.ts";
 import { type Client, type Cluster, inCluster, leaderOf } from "./cluster.ts";
 
 /** Adds to each key and keeps its TTL. It refuses a negative result, after it has changed the keys before that one. */
-const add = defineWrite("add", v.record(v.string(), v.number()), (table, amounts) => {
+const add = defineWrite("add", "write", v.record(v.string(), v.number()), (table, amounts) => {
   for (const [key, amount] of Object.entries(amounts)) {
     const entry = table.get(key);
     const sum = (entry === undefined ? 0 : decodeData<number>(entry.value)) + amount;

@@ -34,6 +34,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/groups/src/raft/": ["@mosaik/primitives"],
   "packages/groups/src/storage/records.ts": ["@mosaik/primitives"],
   "packages/groups/src/storage/recovery.ts": ["@mosaik/primitives"],
+  "packages/keyspace/src/rights.ts": ["@mosaik/primitives"],
   "packages/keyspace/src/kinds/": ["@mosaik/primitives", "valibot"],
   "packages/keyspace/src/state/": [
     "@mosaik/primitives",

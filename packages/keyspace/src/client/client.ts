@@ -17,7 +17,7 @@ import {
   writeBytesMax,
 } from "../config.ts";
 import type { ClientReport } from "../diagnostics/client-section.ts";
-import { catalogCollection, countEntries } from "../kinds/common.ts";
+import { catalogCollection, probe } from "../kinds/common.ts";
 import { type Call, type CollectionRef, call } from "../operation.ts";
 import {
   type DataNodeStatus,
@@ -134,7 +134,7 @@ export class KeyspaceClient implements Executor {
       firstVersion: async () => {
         if (this.#closing !== undefined) throw closed();
         if (this.#connection.link === undefined)
-          await this.read(call(catalogCollection, countEntries, null));
+          await this.read(call(catalogCollection, probe, null));
         return this.#firstVersion ?? 0;
       },
       write: (calls) => this.#write(this.#leaseWrites, calls, undefined),

@@ -3,6 +3,7 @@ import {
   detached,
   encodeHex,
   every,
+  isMosaikError,
   MosaikError,
   type Timer,
 } from "@mosaik/primitives";
@@ -13,6 +14,7 @@ import {
   checkLease,
   endEarlierRuns,
   grantLease,
+  type LeaseRef,
   type LeaseTerms,
   leasePrefix,
   leasesCollection,
@@ -88,12 +90,13 @@ export class Leases {
     const seen = await this.#host.firstVersion();
     const id = this.#prefix + (++this.#lastNumber).toString(36);
     const { name, kind, codec } = terms.collection;
+    const granted = { ...terms, collection: { name, kind, codec }, id };
     const calls = [
       ...(this.#hasEndedEarlierRuns ? [] : [call(leasesCollection, endEarlierRuns, { seen })]),
-      call(leasesCollection, grantLease, { ...terms, collection: { name, kind, codec }, id }),
+      call(leasesCollection, grantLease, granted),
       use(id),
     ];
-    const lease: HeldLease = new HeldLease(id, terms, this.#context.clock, this.#host, () =>
+    const lease: HeldLease = new HeldLease(granted, this.#context.clock, this.#host, () =>
       this.#held.delete(lease),
     );
     // It is listed before it is granted, so that closing the node or a restore also ends a grant that is under way.
@@ -128,6 +131,7 @@ export class Leases {
 class HeldLease implements Lease {
   readonly id: string;
   readonly check: Call<void>;
+  readonly #ref: LeaseRef;
   readonly #leaseMs: number;
   readonly #isExclusive: boolean;
   readonly #clock: Clock;
@@ -140,9 +144,11 @@ class HeldLease implements Lease {
   #stopRenewing: (() => void) | undefined;
   #releasing: Promise<void> | undefined;
 
-  constructor(id: string, terms: LeaseTerms, clock: Clock, host: LeaseHost, ended: () => void) {
+  constructor(terms: LeaseTerms & LeaseRef, clock: Clock, host: LeaseHost, ended: () => void) {
+    const { id, collection, key } = terms;
     this.id = id;
-    this.check = call(leasesCollection, checkLease, id);
+    this.#ref = { id, collection, key };
+    this.check = call(leasesCollection, checkLease, this.#ref);
     this.#leaseMs = terms.leaseMs;
     this.#isExclusive = terms.isExclusive;
     this.#clock = clock;
@@ -216,11 +222,13 @@ class HeldLease implements Lease {
     if (!this.isHeld) return;
     const safeUntilMs = this.#safeEnd();
     try {
-      const { outputs } = await this.#host.write([call(leasesCollection, renewLease, this.id)]);
+      const { outputs } = await this.#host.write([call(leasesCollection, renewLease, this.#ref)]);
       if (outputs[0] !== true) this.lose("the data nodes have ended it");
       else this.#safeUntilMs = Math.max(this.#safeUntilMs, safeUntilMs);
-    } catch {
-      // A failed renewal is no evidence that the lease has ended. It is lost when its time is over.
+    } catch (error) {
+      // Any other failure is no evidence that the lease has ended. It is then lost when its time is over.
+      if (isMosaikError(error, "NOT_ALLOWED"))
+        this.lose(`its renewal was refused: ${error.message}`);
     }
   }
 }

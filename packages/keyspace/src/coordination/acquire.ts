@@ -17,6 +17,8 @@ export interface LockRequest {
 /** A place in the queue of a lock. Releasing the lease gives it up. */
 export interface QueuedClaim {
   readonly collection: CollectionRef;
+  /** The key of the lock's name. */
+  readonly name: Key;
   readonly lease: Lease;
   /** The fencing token if the lock was free, and `null` otherwise. */
   readonly token: number | null;
@@ -42,9 +44,9 @@ export async function queueForLock(
   { mayWait, signal }: { readonly mayWait: boolean; readonly signal: AbortSignal },
 ): Promise<QueuedClaim> {
   signal.throwIfAborted();
-  const { collection } = request;
+  const { collection, key: name } = request;
   const granting = client.leases.grant({ ...request, isExclusive: true }, (lease) =>
-    call(collection, claimLock, { lease, mayWait }),
+    call(collection, claimLock, { name, lease, mayWait }),
   );
   // A write cannot be called back, so a lease that arrives after the caller has left is given back.
   const giveBack = (): void =>
@@ -53,13 +55,13 @@ export async function queueForLock(
       () => {},
     );
   const { lease, output } = await abortable(granting, signal, giveBack);
-  return { collection, lease, ...output };
+  return { collection, name, lease, ...output };
 }
 
 /**
  * Waits until a place has the lock, and returns the fencing token. It returns `undefined` if the lease was lost first.
  *
- * @throws the signal's reason; `CLOSED` or `DATA_LOST`. Unless it returns a token, it releases the lease.
+ * @throws the signal's reason; `NOT_ALLOWED`, `CLOSED` or `DATA_LOST`. Unless it returns a token, it releases the lease.
  */
 export async function waitForTurn(
   client: KeyspaceClient,
@@ -81,11 +83,11 @@ export async function waitForTurn(
 /** Resolves with the token once the claim has one, or with `undefined` once the claim or its lease has ended. */
 async function watchClaim(
   client: KeyspaceClient,
-  { collection, lease, version }: QueuedClaim,
+  { collection, name, lease, version }: QueuedClaim,
   signal: AbortSignal,
 ): Promise<number | undefined> {
   const { clock, random } = client.context;
-  const key = claimKey(lease.id);
+  const key = claimKey(name, lease.id);
   const { promise, resolve, reject } = Promise.withResolvers<number | undefined>();
   const look = (entry: Entry | undefined): void => {
     const token = entry && readClaim(entry).token;

@@ -219,7 +219,11 @@ export class ClientLink {
         readAt,
       } = next;
       const outcome = readSlices.run(() =>
-        unlessEngineFails(() => member.machine.read(request, readAt) ?? "needs-time"),
+        unlessEngineFails(
+          () =>
+            member.machine.read(request, readAt, { peer: link.peer, check: undefined }) ??
+            "needs-time",
+        ),
       );
       if (outcome === undefined) this.#notRead([next.read]);
       else if (outcome === "needs-time") needTime.push(next);

@@ -34,9 +34,9 @@ export function describeLocks(machine: KeyspaceMachine): Infer<typeof LocksSecti
   const locks = lockCollections.flatMap(([kind, collection]) => {
     const table = machine.view(collection);
     const claimants = leases.flatMap(([id, lease]): Claimant[] => {
-      const claim = table.get(claimKey(id));
-      if (claim === undefined) return [];
       const { key: name, peer, leaseMs } = readLease(lease);
+      const claim = table.get(claimKey(name, id));
+      if (claim === undefined) return [];
       return [{ ...readClaim(claim), name, peer, leaseMs }];
     });
     const queues = Map.groupBy(claimants, ({ name }) => name);

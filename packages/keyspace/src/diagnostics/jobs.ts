@@ -54,7 +54,12 @@ export function describeJobs(
     return { jobs: job === undefined ? [] : [detailOf(queue, table, job)] };
   }
   const { store, head } = machine;
-  const context = { now: head.now, collections: () => store.list(), has: store.has.bind(store) };
+  const context = {
+    now: head.now,
+    peer: "",
+    collections: () => store.list(),
+    has: store.has.bind(store),
+  };
   const limit = Math.min(query.limit ?? jobsPerPage, jobsPerPage);
   const page =
     prefix === undefined

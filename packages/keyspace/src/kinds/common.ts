@@ -1,6 +1,6 @@
 import { MosaikError } from "@mosaik/primitives";
 import * as v from "valibot";
-import { pageBytesMax, pageEntriesMax, reservedPrefix } from "../config.ts";
+import { collectionNameMax, pageBytesMax, pageEntriesMax, reservedPrefix } from "../config.ts";
 import {
   type AnyOperation,
   type CollectionInfo,
@@ -13,13 +13,15 @@ import {
   type ReadOperation,
   type WriteOperation,
 } from "../operation.ts";
-import type { Entry, Key, Range } from "../table.ts";
+import { need, needToRead } from "../rights.ts";
+import { type Entry, type Key, keyRange, type Range } from "../table.ts";
 import { deleteSchedulesOf } from "./schedules.ts";
 import { checkReads, fetchEntries } from "./transactions.ts";
 
 /** Reads one entry. */
 export const getEntry: ReadOperation<Key, Entry | undefined> = defineRead(
   "get",
+  (key, { collection, kindOf }) => [needToRead(keyRange(key), collection, kindOf(collection))],
   keySchema,
   (table, key) => table.get(key),
 );
@@ -58,18 +60,27 @@ export function pageOf(all: Iterable<readonly [Key, Entry]>, limit: number): Pag
 /** Reads the first page of a range. */
 export const readPage: ReadOperation<PageRequest, Page> = defineRead(
   "page",
+  (range, { collection, kindOf }) => [needToRead(range, collection, kindOf(collection))],
   pageRequestSchema,
   (table, { limit = pageEntriesMax, ...range }) => pageOf(table.scan(range), limit),
 );
 
 /** Counts the entries of a collection. */
-export const countEntries: ReadOperation<null, number> = defineRead("count", v.null(), (table) =>
-  table.count(),
+export const countEntries: ReadOperation<null, number> = defineRead(
+  "count",
+  "read",
+  v.null(),
+  (table) => table.count(),
 );
 
 /** Whether a collection is in the catalog. Like every operation, it fails if the name has another kind or codec. */
 export const exists: ReadOperation<null, boolean> = defineRead(
   "exists",
+  (_input, { collection }) => [
+    collection.kind === "queue"
+      ? need(collection, "add", "work", "read")
+      : need(collection, "read"),
+  ],
   v.null(),
   (_table, _input, context, collection) => context.has(collection),
 );
@@ -77,6 +88,9 @@ export const exists: ReadOperation<null, boolean> = defineRead(
 /** Enters a collection into the catalog, which fixes its kind and its codec, and stores its limit. */
 export const createCollection: WriteOperation<null, void> = defineWrite(
   "create",
+  (_input, { collection }) => [
+    collection.kind === "queue" ? need(collection, "add", "work") : need(collection, "write"),
+  ],
   v.null(),
   (_table, _input, context, collection) => context.create(collection),
   "reserve",
@@ -85,6 +99,7 @@ export const createCollection: WriteOperation<null, void> = defineWrite(
 /** Removes a collection with all its entries. */
 export const dropCollection: WriteOperation<null, void> = defineWrite(
   "drop",
+  "manage",
   v.null(),
   (_table, _input, context, collection) => {
     if (collection.name.startsWith(reservedPrefix)) {
@@ -109,12 +124,35 @@ export const commonOperations: readonly AnyOperation[] = [
 
 /** Lists the collections whose names sort after `after`, a page at a time. An empty page is the last. */
 export const listCollections: ReadOperation<{ readonly after: string }, readonly CollectionInfo[]> =
-  defineRead("catalog.list", v.object({ after: v.string() }), (_table, { after }, context) =>
-    context
-      .collections()
-      .filter(({ name }) => name > after)
-      .slice(0, pageEntriesMax),
+  defineRead(
+    "catalog.list",
+    "read",
+    v.object({ after: v.string() }),
+    (_table, { after }, context) =>
+      context
+        .collections()
+        .filter(({ name }) => name > after)
+        .slice(0, pageEntriesMax),
   );
+
+/** Finds the kind and the codec of a collection that the client wants to drop. */
+export const lookUpCollection: ReadOperation<string, CollectionRef | undefined> = defineRead(
+  "catalog.find",
+  (name) => [{ anyOf: [`manage:collection:${name}`, `manage:queue:${name}`] }],
+  v.pipe(v.string(), v.maxLength(collectionNameMax)),
+  (_table, name, context) => {
+    const found = context.collections().find((one) => one.name === name);
+    return found && { name, kind: found.kind, codec: found.codec };
+  },
+);
+
+/** Reads nothing, and needs no right. A client uses it to wait for a data node. */
+export const probe: ReadOperation<null, null> = defineRead(
+  "catalog.probe",
+  () => [],
+  v.null(),
+  () => null,
+);
 
 /** The catalog is addressed like a collection, although it has no entries. */
 export const catalogCollection: CollectionRef = {
@@ -126,6 +164,6 @@ export const catalogCollection: CollectionRef = {
 /** The kind of {@link catalogCollection}. */
 export const catalogKind: Kind = {
   name: "catalog",
-  isInternal: true,
-  operations: [listCollections],
+  ownCollections: [catalogCollection],
+  operations: [listCollections, lookUpCollection, probe],
 };

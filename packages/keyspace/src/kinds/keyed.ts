@@ -38,6 +38,7 @@ export function expiryOf(lifetime: Lifetime, before: Entry | undefined, now: num
 /** Whether there is an entry, without sending its value. */
 export const hasEntry: ReadOperation<Key, boolean> = defineRead(
   "has",
+  "read",
   keySchema,
   (table, key) => table.get(key) !== undefined,
 );
@@ -45,6 +46,7 @@ export const hasEntry: ReadOperation<Key, boolean> = defineRead(
 /** Reads the value of an entry, without its version and its expiry. */
 export const getValue: ReadOperation<Key, Uint8Array | undefined> = defineRead(
   "value",
+  "read",
   keySchema,
   (table, key) => table.get(key)?.value,
 );
@@ -52,6 +54,7 @@ export const getValue: ReadOperation<Key, Uint8Array | undefined> = defineRead(
 /** Reads the values of the first keys, as many as fit into a page. `null` stands for a missing entry. */
 export const getValues: ReadOperation<readonly Key[], readonly (Uint8Array | null)[]> = defineRead(
   "getMany",
+  "read",
   keysSchema,
   (table, keys) => {
     const values: (Uint8Array | null)[] = [];
@@ -69,6 +72,7 @@ export const getValues: ReadOperation<readonly Key[], readonly (Uint8Array | nul
 /** The milliseconds that an entry has left, `null` if it never expires, or `undefined` if there is none. */
 export const getTtl: ReadOperation<Key, number | null | undefined> = defineRead(
   "ttl",
+  "read",
   keySchema,
   (table, key, { now }) => {
     const entry = table.get(key);
@@ -91,6 +95,7 @@ const insertionSchema = v.object({
 /** Stores entries. */
 export const setEntries: WriteOperation<Insertion, void> = defineWrite(
   "set",
+  "write",
   insertionSchema,
   (table, { entries, lifetime }, { now }) => {
     for (const [key, value] of entries) {
@@ -104,6 +109,7 @@ export const setEntries: WriteOperation<Insertion, void> = defineWrite(
 /** Stores the entries whose keys are free, and returns their number. */
 export const addEntries: WriteOperation<Insertion, number> = defineWrite(
   "add",
+  "write",
   insertionSchema,
   (table, { entries, lifetime }, { now }) => {
     let added = 0;
@@ -119,6 +125,7 @@ export const addEntries: WriteOperation<Insertion, number> = defineWrite(
 /** Removes entries, and returns how many there were. */
 export const deleteEntries: WriteOperation<readonly Key[], number> = defineWrite(
   "deleteMany",
+  "write",
   keysSchema,
   (table, keys) => keys.filter((key) => table.delete(key)).length,
 );
@@ -129,6 +136,7 @@ export const expireEntry: WriteOperation<
   boolean
 > = defineWrite(
   "expire",
+  "write",
   v.object({ key: keySchema, lifetime: lifetimeSchema }),
   (table, { key, lifetime }, { now }) => {
     const entry = table.get(key);
@@ -160,6 +168,7 @@ interface Swap {
 /** Replaces or removes an entry if it has the expected bytes, and returns whether it had. */
 export const swapEntry: WriteOperation<Swap, boolean> = defineWrite(
   "swap",
+  "write",
   v.object({
     key: keySchema,
     expected: v.nullable(comparisonSchema),
@@ -200,6 +209,7 @@ interface Increment {
 /** Adds to a number, and returns the result. It refuses with `REJECTED`, and says why in `data.reason`. */
 export const incrementEntry: WriteOperation<Increment, number> = defineWrite(
   "increment",
+  "write",
   v.object({
     key: keySchema,
     by: finiteSchema,

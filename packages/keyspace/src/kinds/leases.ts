@@ -10,11 +10,20 @@ import {
   type EndedLease,
   type Kind,
   keySchema,
+  type ReadContext,
   type ReadOperation,
   type WriteContext,
   type WriteOperation,
 } from "../operation.ts";
-import { type Entry, type Key, prefixRange, type Table, take } from "../table.ts";
+import { type NeedScope, need, needToKeep, type Requirement } from "../rights.ts";
+import {
+  type Entry,
+  type Key,
+  prefixRange,
+  type ReadonlyTable,
+  type Table,
+  take,
+} from "../table.ts";
 import { decodeData, encodeData } from "../wire.ts";
 
 /**
@@ -60,9 +69,48 @@ export function leasePrefix(peer: string): string {
 /** The schema of the id of a lease. */
 export const leaseIdSchema: v.GenericSchema<unknown, string> = v.pipe(keySchema, v.maxLength(96));
 
+/**
+ * Names a lease together with what it guards. A data node checks the rights for a request before the request reaches
+ * the log, when its own copy may not have the lease yet, so the request itself has to say which right it depends on.
+ */
+export interface LeaseRef extends Pick<LeaseTerms, "collection" | "key"> {
+  readonly id: string;
+}
+
+const leaseRefSchema = v.object({
+  id: leaseIdSchema,
+  collection: collectionSchema,
+  key: keySchema,
+});
+
+function needsOfLease({ collection, key }: LeaseRef, { kindOf }: NeedScope): Requirement[] {
+  return [kindOf(collection).needToLease?.(key, collection) ?? need(collection, "work")];
+}
+
+/** A node needs no right to end its own leases, so it can still give them back after it has lost a grant. */
+function onlyOwnLeases(): Requirement[] {
+  return [];
+}
+
+/** The entry of a lease, if the lease is held and guards what the client says. @throws `NOT_ALLOWED` for another's lease. */
+export function findOwnLease(
+  leases: ReadonlyTable,
+  { id, collection, key }: LeaseRef,
+  context: ReadContext,
+): Entry | undefined {
+  checkHolder(id, context);
+  const entry = leases.get(id);
+  if (entry === undefined) return undefined;
+  const terms = readLease(entry);
+  const { name, kind, codec } = terms.collection;
+  const isSame = name === collection.name && kind === collection.kind && codec === collection.codec;
+  return isSame && terms.key === key ? entry : undefined;
+}
+
 /** Grants a lease under an id that its holder has chosen. */
 export const grantLease: WriteOperation<LeaseTerms & { readonly id: string }, void> = defineWrite(
   "lease.grant",
+  needsOfLease,
   v.object({
     id: leaseIdSchema,
     leaseMs: v.pipe(counterSchema, v.minValue(leaseMsMin), v.maxValue(leaseMsMax)),
@@ -82,13 +130,13 @@ export const grantLease: WriteOperation<LeaseTerms & { readonly id: string }, vo
 );
 
 /** Renews a lease, and returns false if it has ended. */
-export const renewLease: WriteOperation<string, boolean> = defineWrite(
+export const renewLease: WriteOperation<LeaseRef, boolean> = defineWrite(
   "lease.renew",
-  leaseIdSchema,
-  (table, id, context) => {
-    checkHolder(id, context);
-    const entry = table.get(id);
-    if (entry !== undefined) table.put(id, entry.value);
+  needsOfLease,
+  leaseRefSchema,
+  (table, lease, context) => {
+    const entry = findOwnLease(table, lease, context);
+    if (entry !== undefined) table.put(lease.id, entry.value);
     return entry !== undefined;
   },
   "always",
@@ -97,6 +145,7 @@ export const renewLease: WriteOperation<string, boolean> = defineWrite(
 /** Gives a lease back. It has no effect if the lease has ended. */
 export const releaseLease: WriteOperation<string, void> = defineWrite(
   "lease.release",
+  onlyOwnLeases,
   leaseIdSchema,
   (table, id, context) => {
     checkHolder(id, context);
@@ -108,6 +157,7 @@ export const releaseLease: WriteOperation<string, void> = defineWrite(
 /** Ends a lease that its holder could no longer rely on. Its work was cut short, as if the lease had expired. */
 export const abandonLease: WriteOperation<string, void> = defineWrite(
   "lease.abandon",
+  onlyOwnLeases,
   leaseIdSchema,
   (table, id, context) => {
     checkHolder(id, context);
@@ -117,11 +167,12 @@ export const abandonLease: WriteOperation<string, void> = defineWrite(
 );
 
 /** Fails with `LEASE_LOST` unless a lease is still held. As a part of a write, it fences the whole write. */
-export const checkLease: ReadOperation<string, void> = defineRead(
+export const checkLease: ReadOperation<LeaseRef, void> = defineRead(
   "lease.check",
-  leaseIdSchema,
-  (table, id) => {
-    if (table.get(id) !== undefined) return;
+  needsOfLease,
+  leaseRefSchema,
+  (table, lease, context) => {
+    if (findOwnLease(table, lease, context) !== undefined) return;
     throw new MosaikError("LEASE_LOST", "the lease has ended, so nothing was written");
   },
 );
@@ -132,6 +183,7 @@ export const checkLease: ReadOperation<string, void> = defineRead(
  */
 export const endEarlierRuns: WriteOperation<{ readonly seen: number }, void> = defineWrite(
   "lease.end-earlier-runs",
+  onlyOwnLeases,
   v.object({ seen: counterSchema }),
   (table, { seen }, context) => {
     const own = take(table, prefixRange(leasePrefix(context.peer)), Number.POSITIVE_INFINITY);
@@ -151,6 +203,7 @@ export const expireLease: WriteOperation<
   void
 > = defineWrite(
   "lease.expire",
+  () => [needToKeep],
   v.object({ id: leaseIdSchema, renewedAt: counterSchema }),
   (table, { id, renewedAt }, context) => {
     if (context.peer !== "") throw new MosaikError("NOT_ALLOWED", "only data nodes expire leases");
@@ -176,7 +229,7 @@ export function endLease(
 /** The kind of {@link leasesCollection}. */
 export const leaseKind: Kind = {
   name: "lease",
-  isInternal: true,
+  ownCollections: [leasesCollection],
   operations: [
     grantLease,
     renewLease,
@@ -188,7 +241,7 @@ export const leaseKind: Kind = {
   ],
 };
 
-function checkHolder(id: string, { peer }: WriteContext): void {
+function checkHolder(id: string, { peer }: ReadContext): void {
   if (id.startsWith(leasePrefix(peer))) return;
   throw new MosaikError("NOT_ALLOWED", `the lease ${id} belongs to another node`);
 }

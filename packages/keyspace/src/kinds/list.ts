@@ -59,7 +59,7 @@ function refuseIndex(table: ReadonlyTable, index: number): never {
 export const readListItem: ReadOperation<
   number,
   { readonly value: Uint8Array; readonly ttlMs: number | null } | undefined
-> = defineRead("list.at", indexSchema, (table, index, { now }) => {
+> = defineRead("list.at", "read", indexSchema, (table, index, { now }) => {
   const entry = locate(table, index)?.[1];
   if (entry === undefined) return undefined;
   return { value: entry.value, ttlMs: entry.expiresAt === 0 ? null : entry.expiresAt - now };
@@ -74,6 +74,7 @@ export const sliceList: ReadOperation<
   { readonly page: Page; readonly length: number | null }
 > = defineRead(
   "list.slice",
+  "read",
   v.object({ from: indexSchema, to: v.nullable(indexSchema) }),
   (table, { from, to }) => {
     const fromStart = (index: number) => (index < 0 ? Math.max(0, table.count() + index) : index);
@@ -96,6 +97,7 @@ export const insertListItems: WriteOperation<
   void
 > = defineWrite(
   "list.insert",
+  "write",
   v.object({
     index: v.nullable(indexSchema),
     values: v.pipe(v.array(bytesSchema), v.maxLength(pageEntriesMax)),
@@ -118,6 +120,7 @@ export const setListItem: WriteOperation<
   void
 > = defineWrite(
   "list.set",
+  "write",
   v.object({ index: indexSchema, value: bytesSchema, lifetime: lifetimeSchema }),
   (table, { index, value, lifetime }, { now }) => {
     const [key, before] = locate(table, index) ?? refuseIndex(table, index);
@@ -136,6 +139,7 @@ export const changeListItem: WriteOperation<
   boolean
 > = defineWrite(
   "list.change",
+  "write",
   v.object({
     index: indexSchema,
     expected: v.optional(comparisonSchema),
@@ -155,6 +159,7 @@ export const changeListItem: WriteOperation<
 /** Exchanges two values, each with its TTL. */
 export const swapListItems: WriteOperation<readonly [number, number], void> = defineWrite(
   "list.swap",
+  "write",
   v.tuple([indexSchema, indexSchema]),
   (table, [one, other]) => {
     const [oneKey, first] = locate(table, one) ?? refuseIndex(table, one);
@@ -168,6 +173,7 @@ export const swapListItems: WriteOperation<readonly [number, number], void> = de
 /** Removes the value at an index, and returns it. */
 export const removeListItem: WriteOperation<number, Uint8Array | undefined> = defineWrite(
   "list.remove",
+  "write",
   indexSchema,
   (table, index) => {
     const item = locate(table, index);
@@ -179,6 +185,7 @@ export const removeListItem: WriteOperation<number, Uint8Array | undefined> = de
 /** Removes values beyond a length from the end, a page of them at most, and returns their number. */
 export const truncateList: WriteOperation<number, number> = defineWrite(
   "list.truncate",
+  "write",
   counterSchema,
   (table, length) => {
     const last = take(table, { reverse: true }, Math.min(table.count() - length, pageEntriesMax));

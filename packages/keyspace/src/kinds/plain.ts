@@ -20,6 +20,7 @@ export const putEntry: WriteOperation<
   void
 > = defineWrite(
   "put",
+  "write",
   v.object({
     key: keySchema,
     value: bytesSchema,
@@ -33,13 +34,17 @@ export const putEntry: WriteOperation<
 /** Removes an entry, and returns whether there was one. */
 export const deleteEntry: WriteOperation<Key, boolean> = defineWrite(
   "delete",
+  "write",
   keySchema,
   (table, key) => table.delete(key),
 );
 
 /** Removes all entries. */
-export const clearEntries: WriteOperation<null, void> = defineWrite("clear", v.null(), (table) =>
-  table.clear(),
+export const clearEntries: WriteOperation<null, void> = defineWrite(
+  "clear",
+  "write",
+  v.null(),
+  (table) => table.clear(),
 );
 
 /**

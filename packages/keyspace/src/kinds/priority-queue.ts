@@ -138,6 +138,7 @@ const allRanks: Range = { start: rankPrefix };
 /** Reads the first items of a range of ranks. */
 export const readRankedItems: ReadOperation<PageRequest, Page> = defineRead(
   "priority-queue.page",
+  "read",
   pageRequestSchema,
   (table, { limit = pageEntriesMax, ...range }) =>
     pageOf(scanItems(table, range, Math.min(limit, pageEntriesMax)), limit),
@@ -156,6 +157,7 @@ export interface RankedInsertion {
 /** Stores items, and evicts the lowest ones beyond the capacity. It returns how many were stored and not evicted at once. */
 export const putRankedItems: WriteOperation<RankedInsertion, number> = defineWrite(
   "priority-queue.put",
+  "write",
   v.object({
     items: v.pipe(
       v.array(v.tuple([prioritySchema, keySchema, bytesSchema])),
@@ -196,6 +198,7 @@ interface RankedChange {
 /** Changes an item, and returns false if there is none or its value is not the expected one. */
 export const changeRankedItem: WriteOperation<RankedChange, boolean> = defineWrite(
   "priority-queue.change",
+  "write",
   v.object({
     key: keySchema,
     expected: v.optional(comparisonSchema),
@@ -217,7 +220,7 @@ export const changeRankedItem: WriteOperation<RankedChange, boolean> = defineWri
 
 /** Removes the item with the lowest or the highest rank, and returns its key and its stored entry. */
 export const popRankedItem: WriteOperation<"min" | "max", readonly [Key, Entry] | undefined> =
-  defineWrite("priority-queue.pop", v.picklist(["min", "max"]), (table, end) => {
+  defineWrite("priority-queue.pop", "write", v.picklist(["min", "max"]), (table, end) => {
     const [first] = table.scan({ ...allRanks, reverse: end === "max" });
     if (first === undefined) return undefined;
     const key = keyOfRank(first[0]);
@@ -229,6 +232,7 @@ export const popRankedItem: WriteOperation<"min" | "max", readonly [Key, Entry] 
 /** Removes the items of some keys, and returns how many there were. */
 export const deleteRankedItems: WriteOperation<readonly Key[], number> = defineWrite(
   "priority-queue.delete",
+  "write",
   v.pipe(v.array(keySchema), v.maxLength(pageEntriesMax)),
   (table, keys) => keys.filter((key) => removeByKey(table, key)).length,
 );
@@ -236,6 +240,7 @@ export const deleteRankedItems: WriteOperation<readonly Key[], number> = defineW
 /** Removes the first items of a range of priorities, a page of them at most, and returns their number. */
 export const deleteRankedRange: WriteOperation<PriorityRange, number> = defineWrite(
   "priority-queue.delete-range",
+  "write",
   v.object({
     atLeast: v.optional(prioritySchema),
     above: v.optional(prioritySchema),

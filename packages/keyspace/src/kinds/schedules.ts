@@ -12,7 +12,16 @@ import {
   type WriteContext,
   type WriteOperation,
 } from "../operation.ts";
-import { type Entry, type Key, prefixRange, type Table, take } from "../table.ts";
+import { need, needToHold, needToKeep, type Requirement, textOf } from "../rights.ts";
+import {
+  type Entry,
+  isWithin,
+  type Key,
+  keyRange,
+  prefixRange,
+  type Table,
+  take,
+} from "../table.ts";
 import { decodeData, encodeData } from "../wire.ts";
 
 /**
@@ -74,6 +83,18 @@ function actionKey(record: Key): Key {
   return `a${record.slice(recordPrefix.length)}`;
 }
 
+/** The need to store or delete a schedule of a queue, or without a queue a schedule of `node.schedule`. */
+function needToChange(queue: string, name: string): Requirement {
+  if (queue === "") return { anyOf: [`hold:schedule:${name}`] };
+  return need({ kind: "queue", name: queue }, "manage");
+}
+
+/** The need for the record under a key, if that is the key of a schedule of `node.schedule`. */
+function needToRun(key: Key): Requirement | undefined {
+  const prefix = scheduleKey("");
+  return key.startsWith(prefix) ? needToHold("schedule", key.slice(prefix.length)) : undefined;
+}
+
 /** Decodes the entry under a {@link scheduleKey}. */
 export function readSchedule({ value, version }: Entry): StoredSchedule {
   return { ...decodeData<ScheduleRecord>(value), version };
@@ -97,6 +118,11 @@ const timeSchema = v.pipe(counterSchema, v.maxValue(8.64e15));
 /** Creates a schedule, or changes its terms and keeps its progress. */
 export const storeSchedule: WriteOperation<ScheduleUpdate, StoredSchedule> = defineWrite(
   "schedule.store",
+  // The action runs later, when its author may be gone, so the rights for it are checked now.
+  ({ terms, action }, { needsOf }) =>
+    action === null
+      ? [needToChange("", terms.name)]
+      : [needToChange(action.collection.name, terms.name), ...needsOf(action)],
   v.object({
     terms: v.object({
       name: nameSchema,
@@ -163,6 +189,7 @@ export const advanceSchedule: WriteOperation<
   StoredSchedule | null
 > = defineWrite(
   "schedule.advance",
+  ({ key }) => [needToRun(key) ?? needToKeep],
   v.object({
     key: keySchema,
     version: counterSchema,
@@ -187,6 +214,7 @@ export const finishRun: WriteOperation<
   StoredSchedule | null
 > = defineWrite(
   "schedule.finish",
+  ({ name }) => [needToChange("", name)],
   v.object({ name: nameSchema, atMs: timeSchema }),
   (table, { name, atMs }, context) => {
     const key = scheduleKey("", name);
@@ -202,6 +230,7 @@ export const fireSchedule: WriteOperation<
   void
 > = defineWrite(
   "schedule.fire",
+  () => [needToKeep],
   v.object({ key: keySchema, version: counterSchema, atMs: timeSchema }),
   (table, { key, version, atMs }, context) => {
     checkDataNode(context);
@@ -223,6 +252,7 @@ export const deleteSchedule: WriteOperation<
   boolean
 > = defineWrite(
   "schedule.delete",
+  ({ queue, name }) => [needToChange(queue, name)],
   v.object({ queue: nameSchema, name: nameSchema }),
   (table, { queue, name }) => remove(table, scheduleKey(queue, name)),
 );
@@ -237,7 +267,15 @@ export function deleteSchedulesOf({ name }: CollectionRef, context: WriteContext
 /** The kind of {@link schedulesCollection}. */
 export const scheduleKind: Kind = {
   name: "schedule",
-  isInternal: true,
+  ownCollections: [schedulesCollection],
+  needToRead: (range) => {
+    const { start = "" } = range;
+    const [queue = ""] = start.slice(recordPrefix.length).split("\xff", 1);
+    if (queue === "") return isWithin(range, keyRange(start)) ? needToRun(start) : undefined;
+    const name = textOf(queue);
+    const isOfQueue = isWithin(range, prefixRange(scheduleKey(name)));
+    return isOfQueue ? need({ kind: "queue", name }, "read") : undefined;
+  },
   operations: [storeSchedule, advanceSchedule, finishRun, fireSchedule, deleteSchedule],
 };
 

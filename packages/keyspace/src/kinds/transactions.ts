@@ -14,6 +14,7 @@ import type { Entry, Key, ReadonlyTable } from "../table.ts";
 /** Reads the entries of some keys, with `null` for an absent key. It stops early when a page is full. */
 export const fetchEntries: ReadOperation<readonly Key[], readonly (Entry | null)[]> = defineRead(
   "transaction.read",
+  "read",
   v.pipe(v.array(keySchema), v.maxLength(pageEntriesMax)),
   (table, keys) => {
     const entries: (Entry | null)[] = [];
@@ -51,6 +52,7 @@ export interface ReadSet {
  */
 export const checkReads: WriteOperation<ReadSet, void> = defineWrite(
   "transaction.check",
+  "read",
   v.object({
     version: counterSchema,
     present: v.array(keySchema),

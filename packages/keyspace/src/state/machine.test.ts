@@ -17,11 +17,12 @@ import { memoryEngine } from "./engine.ts";
 import { KeyspaceMachine } from "./machine.ts";
 import { Registry } from "./registry.ts";
 
-const crash = defineWrite("crash", v.null(), (table) => {
+const reader = { peer: "", check: undefined };
+const crash = defineWrite("crash", "write", v.null(), (table) => {
   table.put("half", Uint8Array.of(1));
   throw new TypeError("a bug");
 });
-const putView = defineWrite("put-view", v.null(), (table) => {
+const putView = defineWrite("put-view", "write", v.null(), (table) => {
   table.put("view", new Uint8Array(1_000).subarray(1, 4));
   return null;
 });
@@ -96,7 +97,7 @@ class Subject {
   }
 
   read<Output>(read: Call<Output>, at?: ReadPoint): { output: Output; point: ReadPoint } {
-    const answer = this.machine.read(encodeRead(read, at), this.now);
+    const answer = this.machine.read(encodeRead(read, at), this.now, reader);
     if (answer === undefined) throw new Error("the time must be committed first");
     const outcome = decodeOutcome(answer);
     if (!outcome.ok) throw outcome.error;
@@ -290,7 +291,7 @@ describe("the state machine of the key space", () => {
     const screw = writer.read(call(prices, getEntry, "screw")).output;
     expect(writer.machine.head.version).toBe(screw?.version);
     expect(() =>
-      writer.machine.read(encodeRead(call(prices, getEntry, "nail"), undefined), 0),
+      writer.machine.read(encodeRead(call(prices, getEntry, "nail"), undefined), 0, reader),
     ).toThrow(failure);
     const expirer = failing();
     expirer.now += 500;

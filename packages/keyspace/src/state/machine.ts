@@ -10,6 +10,7 @@ import {
 } from "../config.ts";
 import { endLease, leasesCollection, readLease } from "../kinds/leases.ts";
 import { type Call, type CollectionRef, inCollection, type WriteContext } from "../operation.ts";
+import { needsOfCall, type Requirement } from "../rights.ts";
 import { type ReadonlyTable, take } from "../table.ts";
 import {
   decodeRead,
@@ -18,6 +19,7 @@ import {
   encodeFailure,
   encodeSuccess,
   type FrameFailure,
+  type Numbered,
   type WriteFrame,
 } from "../wire.ts";
 import type { LoggedChange } from "./change-log.ts";
@@ -49,7 +51,7 @@ export type KeyspaceCommand =
 
 type TimedCommand = Stamp &
   (
-    | { readonly kind: "frame"; readonly peer: string; readonly frame: WriteFrame }
+    | ({ readonly kind: "frame"; readonly peer: string } & CheckedFrame)
     /** Advances the time, removes some expired entries, and carries out writes of the data node itself. */
     | { readonly kind: "tick"; readonly writes: readonly Uint8Array[] }
     /** Begins an epoch: the group was bootstrapped, restored or recovered, and so has a new `instance`. */
@@ -64,6 +66,25 @@ type TimedCommand = Stamp &
         readonly overheadBytes: number;
       }
   );
+
+/**
+ * A frame with the verdicts of the data node that has received it. Rights depend on tickets and on the time, so they
+ * are checked once, before the log, and all data nodes apply the same verdicts.
+ */
+export interface CheckedFrame {
+  readonly frame: WriteFrame;
+  /** The places of the writes that were refused, each with its outcome. Those writes are empty in the frame. */
+  readonly refused?: readonly Numbered[];
+  /** The places of the writes whose output must reveal no data. */
+  readonly blind?: readonly number[];
+}
+
+/** The client of a read. */
+export interface Reader {
+  readonly peer: string;
+  /** Throws `NOT_ALLOWED` unless the client meets the needs. It is absent if the client has every right. */
+  readonly check: ((needs: readonly Requirement[]) => void) | undefined;
+}
 
 /** The outcomes of the writes of a command, or the reason why a frame has none. */
 export type CommandResult = readonly Uint8Array[] | FrameFailure;
@@ -192,8 +213,8 @@ export class KeyspaceMachine
     }
     this.#doChores(command.kind === "tick" ? choreWorkPerTick : choreWorkPerFrame);
     this.quota.followData();
-    if (command.kind === "frame") return this.#applyFrame(command.peer, command.frame);
-    return command.writes.map((write) => this.#applyWrite(write, ""));
+    if (command.kind === "frame") return this.#applyFrame(command.peer, command);
+    return command.writes.map((write) => this.#applyWrite(write, "", true));
   }
 
   /**
@@ -204,14 +225,16 @@ export class KeyspaceMachine
    * whose clock is behind, show it again. The same goes if too many expired entries are in the way, of which each tick
    * removes some.
    */
-  read(bytes: Uint8Array, readAt: number): Uint8Array | undefined {
+  read(bytes: Uint8Array, readAt: number, { peer, check }: Reader): Uint8Array | undefined {
     const { version, now } = this.#head;
     let collection: CollectionRef | undefined;
     let table: TableView | undefined;
     try {
       const request = decodeRead(bytes);
       collection = request.call.collection;
-      const { operation, input } = this.#registry.resolve(request.call);
+      const call = this.#registry.resolve(request.call);
+      check?.(needsOfCall(call, this.#registry));
+      const { operation, input } = call;
       if (operation.access !== "read")
         throw new MosaikError("INVALID_VALUE", `${operation.name} is a write`);
       const point = request.point ?? { version, committedAt: now, readAt: Math.max(now, readAt) };
@@ -219,6 +242,7 @@ export class KeyspaceMachine
       table = new TableView(this.store, collection, point);
       const context = {
         now: point.readAt,
+        peer,
         collections: () => this.store.list(),
         has: (ref: CollectionRef) => this.store.has(ref),
       };
@@ -379,10 +403,8 @@ export class KeyspaceMachine
     return true;
   }
 
-  #applyFrame(
-    peer: string,
-    { session: nonce, epoch, writes, ...order }: WriteFrame,
-  ): CommandResult {
+  #applyFrame(peer: string, { frame, refused, blind }: CheckedFrame): CommandResult {
+    const { session: nonce, epoch, writes, ...order } = frame;
     if (epoch !== this.#head.epoch) return "refused";
     const session = sessionKey(peer, nonce);
     const { sequence } = order;
@@ -394,14 +416,18 @@ export class KeyspaceMachine
       const answer = this.#sessions.lookUp(session, sequence);
       return typeof answer === "string" ? "forgotten" : answer.outcomes;
     }
-    const outcomes = writes.map((write) => this.#applyWrite(write, peer));
+    // The decoded bytes are views of the command, and the session keeps its outcomes for long.
+    const refusals = refused && new Map(refused.map(([at, bytes]) => [at, new Uint8Array(bytes)]));
+    const outcomes = writes.map(
+      (write, at) => refusals?.get(at) ?? this.#applyWrite(write, peer, !blind?.includes(at)),
+    );
     this.#sessions.answer(session, { sequence, position, outcomes });
     return outcomes;
   }
 
   /** Applies one atomic write, and returns its encoded outcome. */
-  #applyWrite(bytes: Uint8Array, peer: string): Uint8Array {
-    const context = this.#context(peer);
+  #applyWrite(bytes: Uint8Array, peer: string, mayRead: boolean): Uint8Array {
+    const context = this.#context(peer, mayRead);
     let collection: CollectionRef | undefined;
     let outcome: Uint8Array;
     const sizeCheck = new SizeCheck(this.store, this.quota, context);
@@ -434,12 +460,13 @@ export class KeyspaceMachine
   }
 
   /** The context of the next write, which gets the next version. */
-  #context(peer: string, version: number = ++this.#head.version): WriteContext {
+  #context(peer: string, mayRead = true, version: number = ++this.#head.version): WriteContext {
     const { store } = this;
     const head = this.#head;
     const context: WriteContext = {
       version,
       peer,
+      mayRead,
       now: head.now,
       wallMs: this.#wallMs,
       epoch: head.epoch,
@@ -466,7 +493,7 @@ export class KeyspaceMachine
       call: <Output>({ collection, operation, input }: Call<Output>) =>
         operation.run(context.table(collection), input, context, collection),
       resolve: (named) => this.#registry.resolve(named),
-      actingAs: (other) => this.#context(other, version),
+      actingAs: (other) => this.#context(other, mayRead, version),
     };
     return context;
   }

@@ -9,6 +9,7 @@ import {
   type Kind,
   type NamedCall,
 } from "../operation.ts";
+import { needsOfCall, type Requirement } from "../rights.ts";
 
 /** Finds the kinds and operations that requests name, and checks the requests against them. */
 export class Registry {
@@ -31,11 +32,14 @@ export class Registry {
       const message = `its name must have 1 to ${collectionNameMax} characters, and its codec no more`;
       throw new MosaikError("INVALID_VALUE", message);
     }
-    if (name.startsWith(reservedPrefix) !== (kind.isInternal === true)) {
+    const own = kind.ownCollections;
+    // A client that could create `mosaik/locks` with another kind or codec would break the locks of all nodes.
+    const isFit = own?.some((one) => one.name === name && one.codec === codec);
+    if (!(isFit ?? !name.startsWith(reservedPrefix))) {
       const message = `names that begin with "${reservedPrefix}" are reserved for mosaik's own collections`;
       throw new MosaikError("INVALID_VALUE", message);
     }
-    if (limit !== undefined && (kind.isInternal || (limit.evicts && !kind.mayEvict)))
+    if (limit !== undefined && (own !== undefined || (limit.evicts && !kind.mayEvict)))
       throw new MosaikError("INVALID_VALUE", `a ${kindName} cannot have this limit`);
     return kind;
   }
@@ -46,6 +50,11 @@ export class Registry {
     if (operation === undefined)
       throw unsupported(`the operation "${name}" of a ${collection.kind}`);
     return { collection, operation, input: checkInput(operation, input) };
+  }
+
+  /** What the client of a call needs. @throws as `resolve`. */
+  needsOf(named: NamedCall): readonly Requirement[] {
+    return needsOfCall(this.resolve(named), this);
   }
 }
 

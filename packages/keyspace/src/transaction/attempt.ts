@@ -215,6 +215,7 @@ export class Attempt implements TransactionExecutor {
     const context: WriteContext = {
       now,
       peer: this.#client.context.peer,
+      mayRead: true, // the data nodes have checked the reads that fill these tables
       table: (collection) => this.#table(collection),
       call: ({ collection, operation, input }) =>
         operation.run(this.#table(collection), input, context, collection),

@@ -173,7 +173,9 @@ export class DraftTable implements Table {
     const count = this.#hasReadCount ? this.fetched.count : undefined;
     const hasRead = present.length + absent.length + ranges.length > 0 || count !== undefined;
     if (version === undefined || !hasRead) return [];
-    return [call(this.collection, checkReads, { version, present, absent, ranges, count })];
+    // The limit is left out, because storing it takes the right to write.
+    const checked = { ...this.collection, limit: undefined };
+    return [call(checked, checkReads, { version, present, absent, ranges, count })];
   }
 
   /** The calls that carry out the buffered writes. */

@@ -19,6 +19,7 @@
  *
  * @module
  */
+import { encodeUtf8, equalBytes, MosaikError } from "@mosaik/primitives";
 import {
   counterKey,
   counterKeyBytes,
@@ -29,6 +30,7 @@ import {
   take,
 } from "../../table.ts";
 import { decodeData, encodeData } from "../../wire.ts";
+import { leasePrefix } from "../leases.ts";
 import { queueLimits } from "./limits.ts";
 import { pack, Unpacker } from "./packing.ts";
 
@@ -169,6 +171,8 @@ export interface JobRecord {
 
 /** A worker. Its number is the version of the write in which it joined. */
 export interface WorkerRecord {
+  /** Its node, as {@link holderOf} names it. */
+  readonly holder: Uint8Array;
   /** The number of assignments that it wants at a time. */
   slots: number;
   /** The number of its assignments, including revoked ones. */
@@ -369,8 +373,8 @@ function decodeOptional<Value>(bytes: Uint8Array | null): Value | null {
 
 /** Encodes the record of a worker. */
 export function encodeWorker(worker: WorkerRecord): Uint8Array {
-  const { slots, assigned, suspectToken, isReserved, stuck, startWithinMs } = worker;
-  return pack([slots, assigned, suspectToken, Number(isReserved), stuck, startWithinMs]);
+  const { slots, assigned, suspectToken, isReserved, stuck, startWithinMs, holder } = worker;
+  return pack([slots, assigned, suspectToken, Number(isReserved), stuck, startWithinMs], [holder]);
 }
 
 /** Decodes the record of a worker. */
@@ -383,7 +387,20 @@ export function decodeWorker(bytes: Uint8Array): WorkerRecord {
     isReserved: next.number() === 1,
     stuck: next.number(),
     startWithinMs: next.number(),
+    holder: next.bytes() ?? new Uint8Array(0),
   };
+}
+
+/** The bytes that stand for a node in the record of its worker. */
+export function holderOf(peer: string): Uint8Array {
+  return encodeUtf8(leasePrefix(peer));
+}
+
+/** @throws `NOT_ALLOWED` if a worker is registered, and runs on another node than `peer`. */
+export function checkWorker(table: ReadonlyTable, worker: number, peer: string): void {
+  const entry = table.get(queueKeys.worker + counterKey(worker));
+  if (entry === undefined || equalBytes(decodeWorker(entry.value).holder, holderOf(peer))) return;
+  throw new MosaikError("NOT_ALLOWED", `the worker ${worker} belongs to another node`);
 }
 
 /** Encodes the head of a queue. */

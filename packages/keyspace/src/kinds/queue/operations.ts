@@ -4,6 +4,7 @@ import { pageBytesMax } from "../../config.ts";
 import { decodeKey, encodeKey } from "../../encoding/key-format.ts";
 import {
   bytesSchema,
+  type CollectionRef,
   counterSchema,
   defineRead,
   defineWrite,
@@ -13,10 +14,20 @@ import {
   type WriteContext,
   type WriteOperation,
 } from "../../operation.ts";
-import { type Key, keyAfter, prefixRange, type ReadonlyTable, type Table } from "../../table.ts";
-import { leaseIdSchema, leasesCollection, readLease } from "../leases.ts";
+import { need, type Requirement } from "../../rights.ts";
 import {
+  isWithin,
+  type Key,
+  keyAfter,
+  prefixRange,
+  type ReadonlyTable,
+  type Table,
+} from "../../table.ts";
+import { findOwnLease, leaseIdSchema, leasesCollection } from "../leases.ts";
+import {
+  checkWorker,
   decodeJob,
+  encodeJob,
   idInIndex,
   indexPrefixes,
   type JobError,
@@ -108,15 +119,29 @@ const reportSchema = v.variant("kind", [
 /** The job that {@link addJob} has added or found. The value of a new job is not sent back. */
 type AddOutput = Omit<StoredJob, "id" | "value"> & { readonly existingValue?: Uint8Array };
 
+/** Replacing a job removes it, and it may be the job of another node, so that takes more than the right to add. */
+function needsToAdd(jobs: readonly NewJob[], queue: CollectionRef): Requirement[] {
+  return [need(queue, jobs.some(({ replace }) => replace) ? "manage" : "add")];
+}
+
 /** Adds a job, unless its id is taken and it replaces nothing. */
 export const addJob: WriteOperation<NewJob, AddOutput> = defineWrite(
   "queue.add",
+  (job, { collection }) => [
+    ...needsToAdd([job], collection),
+    { ...need(collection, "read"), isOnlyForOutput: true },
+  ],
   newJobSchema,
   (table, job, context): AddOutput => {
     const isNew = change(table, context, (queue) => queue.add(job));
     const entry = table.get(queueKeys.job + job.id);
     invariant(entry !== undefined, "a job that was added or found is stored");
     const { value: record, version } = entry;
+    if (!isNew && !context.mayRead) {
+      // A node that may only add could otherwise read any job by adding one with the same id.
+      const blank = { ...decodeJob(record), error: "", output: null };
+      return { record: encodeJob(blank), version, existingValue: job.value };
+    }
     const existingValue = isNew ? undefined : table.get(queueKeys.value + job.id)?.value;
     return existingValue ? { record, version, existingValue } : { record, version };
   },
@@ -125,6 +150,7 @@ export const addJob: WriteOperation<NewJob, AddOutput> = defineWrite(
 /** Adds jobs, and returns the number of those whose ids were not taken. */
 export const addJobs: WriteOperation<readonly NewJob[], number> = defineWrite(
   "queue.add-many",
+  (jobs, { collection }) => needsToAdd(jobs, collection),
   batchOf(newJobSchema),
   (table, jobs: readonly NewJob[], context) =>
     change(table, context, (queue) => jobs.filter((job) => queue.add(job)).length),
@@ -142,6 +168,7 @@ export const addScheduledJob: WriteOperation<
   void
 > = defineWrite(
   "queue.add-scheduled",
+  "add",
   v.object({
     name: v.pipe(v.string(), v.maxLength(queueLimits.scheduleNameLength)),
     atMs: timeSchema,
@@ -158,6 +185,7 @@ export const addScheduledJob: WriteOperation<
 /** Lets dead letters and cancelled jobs wait again, and returns their number. */
 export const retryJobs: WriteOperation<readonly Key[], number> = defineWrite(
   "queue.retry",
+  "manage",
   batchOf(keySchema),
   (table, ids: readonly Key[], context) =>
     change(table, context, (queue) => ids.filter((id) => queue.retry(id)).length),
@@ -167,6 +195,7 @@ export const retryJobs: WriteOperation<readonly Key[], number> = defineWrite(
 /** Ends the delay of jobs, and returns the number of those that were delayed. */
 export const promoteJobs: WriteOperation<readonly Key[], number> = defineWrite(
   "queue.promote",
+  "manage",
   batchOf(keySchema),
   (table, ids: readonly Key[], context) =>
     change(table, context, (queue) => ids.filter((id) => queue.promote(id)).length),
@@ -176,6 +205,7 @@ export const promoteJobs: WriteOperation<readonly Key[], number> = defineWrite(
 /** Cancels jobs, and returns the number of those that had not ended. */
 export const cancelJobs: WriteOperation<readonly Key[], number> = defineWrite(
   "queue.cancel",
+  "manage",
   batchOf(keySchema),
   (table, ids: readonly Key[], context) =>
     change(table, context, (queue) => ids.filter((id) => queue.cancel(id)).length),
@@ -185,6 +215,7 @@ export const cancelJobs: WriteOperation<readonly Key[], number> = defineWrite(
 /** Removes jobs, and returns the number of those that existed. */
 export const removeJobs: WriteOperation<readonly Key[], number> = defineWrite(
   "queue.remove",
+  "manage",
   batchOf(keySchema),
   (table, ids: readonly Key[], context) =>
     change(table, context, (queue) => ids.filter((id) => queue.remove(id)).length),
@@ -194,6 +225,7 @@ export const removeJobs: WriteOperation<readonly Key[], number> = defineWrite(
 /** Changes the mode, and returns false if the queue was in it already. */
 export const setQueueMode: WriteOperation<QueueMode, boolean> = defineWrite(
   "queue.set-mode",
+  "manage",
   v.picklist(["running", "paused", "draining"]),
   (table, mode, context) => change(table, context, (queue) => queue.setMode(mode)),
   "always",
@@ -213,6 +245,7 @@ export const registerWorker: WriteOperation<
   { readonly worker: number; readonly now: number }
 > = defineWrite(
   "queue.register",
+  "work",
   v.object({
     lease: leaseIdSchema,
     state: workerStateSchema,
@@ -229,10 +262,8 @@ export const registerWorker: WriteOperation<
   }),
   (table, { lease, state, rules, isNew }, context, collection) => {
     // Without a lease for this very queue, nothing would ever remove the worker.
-    const entry = context.table(leasesCollection).get(lease);
-    const guarded = entry && readLease(entry).collection;
-    const { name, kind, codec } = collection;
-    if (guarded?.name !== name || guarded.kind !== kind || guarded.codec !== codec) {
+    const leases = context.table(leasesCollection);
+    if (findOwnLease(leases, { id: lease, collection, key: "" }, context) === undefined) {
       throw new MosaikError("LEASE_LOST", "a worker needs a lease for its queue");
     }
     return change(table, context, (queue) => {
@@ -254,6 +285,7 @@ export const reportRuns: WriteOperation<
   { readonly isRegistered: boolean; readonly now: number }
 > = defineWrite(
   "queue.report",
+  "work",
   v.object({
     worker: counterSchema,
     state: workerStateSchema,
@@ -262,6 +294,7 @@ export const reportRuns: WriteOperation<
   }),
   (table, { worker, state, started, reports }, context) =>
     change(table, context, (queue) => {
+      checkWorker(table, worker, context.peer);
       for (const run of started) queue.started(run);
       for (const report of reports) queue.report(worker, report);
       return { isRegistered: queue.update(worker, state), now: context.now };
@@ -271,16 +304,18 @@ export const reportRuns: WriteOperation<
 
 /** Fails with `LEASE_LOST` unless a run still holds its job. As a part of a write, it fences the whole write. */
 export const checkRun: ReadOperation<{ readonly id: Key; readonly token: number }, void> =
-  defineRead("queue.check-run", v.object(runEntries), (table, { id, token }) => {
+  defineRead("queue.check-run", "work", v.object(runEntries), (table, { id, token }, { peer }) => {
     const entry = table.get(queueKeys.job + id);
     const job = entry && decodeJob(entry.value);
-    if (job?.state === "running" && job.token === token) return;
+    if (job?.state === "running" && job.token === token)
+      return checkWorker(table, job.worker, peer);
     throw new MosaikError("LEASE_LOST", "this run no longer holds its job, so nothing was written");
   });
 
 /** Reads one job. */
 export const getJob: ReadOperation<Key, StoredJob | undefined> = defineRead(
   "queue.get",
+  "read",
   keySchema,
   readJob,
 );
@@ -288,6 +323,7 @@ export const getJob: ReadOperation<Key, StoredJob | undefined> = defineRead(
 /** Reads the errors that a job keeps, oldest first. A job that does not exist has none. */
 export const getJobErrors: ReadOperation<Key, JobError[]> = defineRead(
   "queue.errors",
+  "read",
   keySchema,
   (table, id) => {
     const entry = table.get(queueKeys.job + id);
@@ -298,6 +334,7 @@ export const getJobErrors: ReadOperation<Key, JobError[]> = defineRead(
 /** Reads the mode and the counts. */
 export const getQueueStatus: ReadOperation<null, QueueStatus> = defineRead(
   "queue.status",
+  "read",
   v.null(),
   (table, _input, { now }) => readQueueStatus(table, now),
 );
@@ -314,6 +351,7 @@ export const readJobPage: ReadOperation<
   JobPage
 > = defineRead(
   "queue.list",
+  "read",
   v.object({ state: v.picklist(jobStates), start: v.optional(keySchema), limit: counterSchema }),
   (table, { state, start = "", limit }): JobPage => {
     const prefix = indexPrefixes[state];
@@ -355,6 +393,9 @@ export const queueKind: Kind = {
     getQueueStatus,
     readJobPage,
   ],
+  // A worker follows its assignments. It may see those of other workers too, whose jobs it could have been given.
+  needToRead: (range, queue) =>
+    isWithin(range, prefixRange(queueKeys.assignment)) ? need(queue, "work") : undefined,
   // The timer is the only entry that expires.
   expired: (table, _key, _entry, context) => change(table, context, (queue) => queue.wake()),
   leaseEnded: (table, { id, reason }, context) =>

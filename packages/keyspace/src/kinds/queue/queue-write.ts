@@ -25,6 +25,7 @@ import {
   errorKey,
   errorKeys,
   hasEnded,
+  holderOf,
   idInIndex,
   indexKey,
   indexPrefixes,
@@ -213,6 +214,7 @@ export class QueueWrite {
     }
     this.#table.put(queueKeys.lease + lease, encodeData(number));
     this.#workers.set(number, {
+      holder: holderOf(this.#context.peer),
       slots: 0,
       assigned: 0,
       suspectToken: 0,
