@@ -1,9 +1,8 @@
 import { decodeUtf8, MosaikError } from "@mosaik/primitives";
+import type { Grant } from "@mosaik/transport";
 import { reservedPrefix } from "./config.ts";
 import type { Call, CollectionRef, Kind, NamedCall } from "./operation.ts";
 import type { Key, Range } from "./table.ts";
-
-type Grant = string;
 
 /** What a lock of the key space stands for. */
 export type LockSort = "lock" | "election" | "schedule";
