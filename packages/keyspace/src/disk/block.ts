@@ -43,6 +43,8 @@ export class EntryBlock {
   #bytes: Uint8Array;
   #view: DataView;
   #recordsEnd = headerBytes;
+  /** The offset of the record before the one that was sought last, or of the first. The next search may begin here. */
+  #finger = headerBytes;
   /** True while a checkpoint reads the buffer. A change then works on a copy. */
   #isLent = false;
   #isReleased = false;
@@ -122,8 +124,12 @@ export class EntryBlock {
 
   /** The offset of the first record whose key is not below a key of the block's range. */
   seek(key: Key): number {
-    let at = headerBytes;
-    while (at < this.#recordsEnd && this.#compare(at, key) < 0) at = this.next(at);
+    // A write seeks the key that was just read, and keys often come in ascending order.
+    if (this.#finger !== headerBytes && this.#compare(this.#finger, key) >= 0)
+      this.#finger = headerBytes;
+    let at = this.#finger;
+    for (; at < this.#recordsEnd && this.#compare(at, key) < 0; at = this.next(at))
+      this.#finger = at;
     return at;
   }
 
@@ -191,11 +197,13 @@ export class EntryBlock {
 
   /** Moves the records from `at` on into a new block. `before` is the offset of the last record that stays. */
   split(before: number, at: number, id: number): EntryBlock {
-    const key = this.key(at);
-    const start = key.slice(0, sharedLength(this.key(before), key) + 1);
+    // It is read anew rather than sliced from the key, because V8 compares a sliced string several times more slowly.
+    const startBytes = sharedLength(this.key(before), this.key(at)) + 1;
+    const start = readKey(this.#bytes, at + recordHeaderBytes, startBytes);
     const right = new EntryBlock(id, start, this.#end, this.#buffers);
     right.#append(this.#bytes.subarray(at, this.#recordsEnd));
     this.#recordsEnd = at;
+    this.#finger = headerBytes;
     this.#setEnd(start);
     this.#moveTo(at); // the buffer may have grown for the record that caused the split
     return right;
@@ -279,6 +287,7 @@ export class EntryBlock {
   /** Moves the records that begin at one offset to another. Every change of the records begins here. */
   #moveTail(from: number, to: number): void {
     const recordsEnd = this.#recordsEnd + to - from;
+    if (Math.min(from, to) <= this.#finger) this.#finger = headerBytes;
     if (this.#isLent || recordsEnd > this.#bytes.byteLength) {
       this.#moveTo(Math.max(recordsEnd, this.#recordsEnd));
     }
