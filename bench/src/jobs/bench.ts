@@ -111,8 +111,9 @@ async function measureRate(
       if (ran > jobs) console.error(`${side}: ${ran - jobs} of ${jobs} jobs ran again`);
       return { jobsPerSecond: (jobs * 1_000) / tookMs };
     };
-    const [rounds, ms] = options.quick ? [3, 500] : [7, 2_000];
-    for (const side of sides) await rate(side, 2_000); // a warm-up
+    // Until V8 has optimized the code of all processes, which takes seconds, the rates mostly measure its compiler.
+    const [warmUpMs, rounds, ms] = options.quick ? [2_000, 3, 500] : [10_000, 7, 2_000];
+    for (const side of sides) await rate(side, warmUpMs);
     const found = await inTurns(sides, rounds, (side) => rate(side, ms));
     return compareSides(sides, found);
   } finally {

@@ -16,6 +16,13 @@ export const workerLeaseMsMax = 86_400_000;
  * back, because its job may have been cancelled or taken away meanwhile.
  */
 export const startWithinMsDefault = 1_000;
+/**
+ * How long the jobs that a worker is given in a row should keep it busy, in milliseconds. Slower jobs are dealt out one
+ * by one. Quick ones go in larger turns, because a message to each worker would cost more than running them does.
+ */
+export const turnMs = 20;
+/** The weight of the latest handler in the average duration from which a worker computes its turn. */
+export const latestRunWeight = 1 / 16;
 /** The events that may wait for the reader of `worker.events()`. Beyond that the oldest are dropped. */
 export const workerEventsMax = 1_000;
 /** The pause before a worker repeats a request that has failed. */

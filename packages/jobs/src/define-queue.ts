@@ -154,7 +154,7 @@ export function defineQueue<Value, Result = unknown, Input = Value, Returned = R
     createTransactionHandle: (transaction, client) => ({
       add: async (value, job) => {
         checkOptions("add()", job, jobOptions);
-        const added = format.newJob(value, job, client.context.random);
+        const added = format.newJob(value, job, client.context);
         transaction.defer(call(queue, addJobs, [added]));
         return { id: decodeJobId(added.id) };
       },

@@ -1,6 +1,7 @@
 import { decodeKey, encodeKey, type Key, Values } from "@mosaik/keyspace";
 import { decodeJob, type NewJob, queueLimits, type StoredJob } from "@mosaik/keyspace/queue";
 import {
+  type Clock,
   type Codec,
   checkInteger,
   checkType,
@@ -23,6 +24,12 @@ export const jobOptions: OptionNames<JobOptions> = {
   timeoutMs: true,
   replace: "boolean",
 };
+
+/** What the id of a job is made from. */
+interface IdSources {
+  readonly clock: Clock;
+  readonly random: Random;
+}
 
 /** Checks, encodes and decodes what the jobs of one queue carry. */
 export class JobFormat<Value, Result> {
@@ -51,9 +58,9 @@ export class JobFormat<Value, Result> {
   }
 
   /** @throws `TypeError` or `RangeError` for a bad option; `INVALID_VALUE` or `TOO_LARGE` for a bad value. */
-  newJob(value: unknown, options: JobOptions | undefined, random: Random): NewJob {
+  newJob(value: unknown, options: JobOptions | undefined, context: IdSources): NewJob {
     const { id, priority, delayMs, at, replace } = options ?? {};
-    const key = encodeJobId(id === undefined ? encodeHex(random.bytes(12)) : id);
+    const key = encodeJobId(id === undefined ? newJobId(context) : id);
     if (priority !== undefined) checkPriority(priority);
     checkDueTime({ delayMs, at });
     if (replace === true && id === undefined)
@@ -148,6 +155,14 @@ export class JobFormat<Value, Result> {
     const data = { collection: this.#queue, field, bytes: bytes.byteLength };
     throw new MosaikError("TOO_LARGE", message, { data });
   }
+}
+
+/**
+ * An id that begins with the time, as a UUID of version 7 does. Jobs that are added together are then stored together,
+ * so a large backlog needs few reads and writes of the disk.
+ */
+function newJobId({ clock, random }: IdSources): string {
+  return Math.floor(clock.now()).toString(36).padStart(8, "0") + encodeHex(random.bytes(8));
 }
 
 /** @throws `RangeError` if a number cannot be a priority. */

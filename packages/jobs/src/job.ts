@@ -56,7 +56,7 @@ export interface JobOptions {
   /**
    * An id of 1 to 256 characters that deduplicates the job: while the queue has a job with this id, even a completed
    * one, adding another has no effect. **Set it if you may add a job twice**, for example after `UNKNOWN_OUTCOME`.
-   * Default: a new, unique id.
+   * Default: a new, unique id that begins with the time.
    */
   readonly id?: string | undefined;
   /** An integer. Jobs with a higher priority start first, and equal ones in the order of adding. Default: 0. */

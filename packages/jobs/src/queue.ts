@@ -23,6 +23,7 @@ import {
   type JobPage,
   type JobState,
   jobStates,
+  type NewJob,
   promoteJobs,
   type QueueMode,
   type QueueStatus,
@@ -109,8 +110,14 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    */
   async add(value: Input, options?: JobOptions & WaitOptions): Promise<AddedJob<Value, Result>> {
     checkOptions("add()", options, addOptions);
-    const job = this.#format.newJob(value, options, this.#client.context.random);
-    const { record, version, existingValue } = await this.#run(addJob, job, options);
+    const job = this.#format.newJob(value, options, this.#client.context);
+    // A job shares a write with others only if nothing can refuse or withdraw it alone.
+    const canShare =
+      options?.id === undefined && options?.signal === undefined && job.capacity === undefined;
+    const shared = canShare
+      ? await this.#client.runGathered(this.#queue, addJobs, job, sizeOf(job))
+      : null;
+    const { record, version, existingValue } = shared ?? (await this.#run(addJob, job, options));
     const stored = { id: job.id, record, version, value: existingValue ?? job.value };
     return { ...this.#format.job(stored), isNew: existingValue === undefined };
   }
@@ -130,11 +137,12 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     const encoded = [...jobs].map((job) => {
       checkType("a job of addMany()", "an object such as { value }", job, job !== undefined);
       checkOptions("a job of addMany()", job, jobWithValue);
-      return this.#format.newJob(job.value, job, this.#client.context.random);
+      return this.#format.newJob(job.value, job, this.#client.context);
     });
     let added = 0;
-    for (const batch of inBatches(encoded, ({ id, value }) => id.length + value.byteLength)) {
-      added += await this.#run(addJobs, batch, options);
+    for (const batch of inBatches(encoded, sizeOf)) {
+      const outputs = await this.#run(addJobs, batch, options);
+      added += outputs.filter((output) => output !== null).length;
     }
     return added;
   }
@@ -450,4 +458,8 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   ): Promise<Out> {
     return this.#client.run(call(this.#queue, operation, input), { signal: options?.signal });
   }
+}
+
+function sizeOf({ id, value }: NewJob): number {
+  return id.length + value.byteLength;
 }

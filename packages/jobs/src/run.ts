@@ -67,9 +67,9 @@ export class Run<Value> {
   /**
    * Calls the handler. It never rejects.
    *
-   * @param returned - called when the handler has returned or thrown, which may be long after the run has ended.
+   * @param returned - called with its duration when the handler has returned or thrown, which may be long after the run has ended.
    */
-  async execute(returned: () => void): Promise<void> {
+  async execute(returned: (tookMs: number) => void): Promise<void> {
     const { client, queue, format, handler } = this.#init;
     const { clock, meter } = client.context;
     const { attempt, waitedMs, value } = this.#assignment;
@@ -86,10 +86,9 @@ export class Run<Value> {
     } catch (thrown) {
       this.#fail(thrown, isPermanent(thrown));
     }
-    returned();
-    meter
-      .histogram(queueMetrics.runTime, queue.name)
-      .observe((clock.monotonic() - startedMs) / 1_000);
+    const tookMs = clock.monotonic() - startedMs;
+    returned(tookMs);
+    meter.histogram(queueMetrics.runTime, queue.name).observe(tookMs / 1_000);
   }
 
   /** Takes the job from the run, unless the run has ended. Nothing is reported. */

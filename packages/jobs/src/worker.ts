@@ -29,6 +29,8 @@ import {
   closeReleaseMs,
   closeReportsMs,
   closeTimeoutMsDefault,
+  latestRunWeight,
+  turnMs,
   workerBackoff,
   workerEventsMax,
 } from "./config.ts";
@@ -85,6 +87,8 @@ export class Worker<Value> implements JobWorker {
   #registration: Registration | undefined;
   /** What the queue is known to have stored about this worker; `undefined` if that has to be confirmed. */
   #confirmed: WorkerState | undefined;
+  /** How long recent handlers have taken. A new worker assumes slow ones. */
+  #averageRunMs = turnMs;
   #hasJoined = false;
   #isBusy = false;
   #failures = 0;
@@ -188,7 +192,9 @@ export class Worker<Value> implements JobWorker {
   #ownState(): WorkerState {
     const { stuck } = this;
     const slots = this.#state === "working" ? this.#init.concurrency - stuck : 0;
-    return { slots, stuck, startWithinMs: this.#startDeadline.withinMs };
+    const jobsInTurn = Math.min(Math.floor(turnMs / this.#averageRunMs), this.#init.concurrency);
+    const turnJobs = Math.max(1, jobsInTurn);
+    return { slots, stuck, startWithinMs: this.#startDeadline.withinMs, turnJobs };
   }
 
   #hasNews(): boolean {
@@ -336,7 +342,8 @@ export class Worker<Value> implements JobWorker {
     };
     held.run = new Run(this.#init, listener, held.key, token, assignment);
     this.#handlers.add(token);
-    void held.run.execute(() => {
+    void held.run.execute((tookMs) => {
+      this.#averageRunMs += latestRunWeight * (tookMs - this.#averageRunMs);
       this.#handlers.delete(token);
       this.#changed();
     });

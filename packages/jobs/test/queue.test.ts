@@ -28,6 +28,64 @@ it("a job runs once on one of the workers, which take turns, and its result reac
     });
   }));
 
+it.each([
+  { jobs: "quick", runMs: 0, shares: [0, 8] },
+  { jobs: "slow", runMs: 50, shares: [4, 4] },
+])("workers that have seen $jobs jobs get $shares of the next eight", ({ runMs, shares }) =>
+  withQueue({}, async (queue, cluster) => {
+    const counts = [0, 0];
+    for (const at of [0, 1]) {
+      const handler = async () => {
+        counts[at] = (counts[at] ?? 0) + 1;
+        if (runMs > 0) await cluster.sleep(runMs);
+      };
+      queue.work(handler, { concurrency: 64 });
+    }
+    await untilWorkers(queue, cluster, 2);
+    const run = async (count: number) => {
+      counts.fill(0);
+      const jobs = await Promise.all(Array.from({ length: count }, () => queue.add(1)));
+      await Promise.all(jobs.map((job) => queue.waitFor(job)));
+    };
+    await run(128);
+    await run(8);
+    expect(counts.sort()).toEqual(shares);
+  }),
+);
+
+it("adds of one turn share a write, keep their place among other writes, and fail alone", () =>
+  withQueue({}, async (queue) => {
+    const withdrawn = new AbortController();
+    const adds = [queue.add(1), queue.add("two" as never), queue.add(3, { priority: 3 })];
+    adds.push(queue.add(4, { signal: withdrawn.signal }), queue.add(5));
+    withdrawn.abort(new Error("withdrawn"));
+    const draining = queue.drain();
+    adds.push(queue.add(6));
+    const outcomes = await Promise.all(
+      adds.map((add) => add.catch((error) => error.code ?? error.message)),
+    );
+    await draining;
+    expect(outcomes).toMatchObject([
+      { value: 1, priority: 0, isNew: true },
+      "INVALID_VALUE",
+      { value: 3, priority: 3, version: outcomes[0].version },
+      "withdrawn",
+      { value: 5 },
+      "REJECTED",
+    ]);
+    expect((await collect(queue.jobs("waiting"))).map(({ value }) => value)).toEqual([3, 1, 5]);
+  }));
+
+it("a job that is added just before its node closes is stored", () =>
+  withQueue({}, async (queue, cluster) => {
+    const client = await cluster.client();
+    const own = await client.open(numbers());
+    await own.counts();
+    const adding = own.add(1);
+    await client.close();
+    expect(await queue.get((await adding).id)).toMatchObject({ value: 1 });
+  }));
+
 it("a job is a plain object, and its id makes it unique", () =>
   withQueue({}, async (queue) => {
     const job = await queue.add(1, { id: "one" });

@@ -37,6 +37,9 @@ export const messageBytesMax: number = 4 * MiB;
 export const requestTimeoutMs = 10_000;
 /** The most writes that share one frame, and so one command of the log. */
 export const frameWritesMax = 256;
+/** The most items, and bytes of items, that a client gathers into one write. A larger item travels alone. */
+export const gatheredItemsMax = 256;
+export const gatheredBytesMax: number = 16 * KiB;
 /** The most frames that a session has sent without having their results. */
 export const framesInFlightMax = 32;
 /**

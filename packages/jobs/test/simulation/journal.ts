@@ -21,7 +21,8 @@ const serialOf = (priority: number): number => 999 - (priority % 1_000);
 
 /** A call of `add`. All times of the journal are those of the simulation. */
 export interface Addition extends Task {
-  readonly id: string;
+  /** An id that the queue chooses is known only once the add is acknowledged. */
+  id: string | undefined;
   readonly attempts: number;
   readonly replaces: boolean;
   readonly notBeforeMs: number;

@@ -46,7 +46,7 @@ function* checkSteps(journal: Journal): Generator<string> {
 function problemOf(step: Step, journal: Journal): string | undefined {
   const { serial, before, after, replacedBy } = step;
   const added = journal.additions[serial];
-  if (added?.id !== step.id) return "nobody has added it";
+  if (added === undefined || (added.id ?? step.id) !== step.id) return "nobody has added it";
   if (after === undefined) {
     if (replacedBy !== undefined)
       return journal.additions[replacedBy]?.replaces ? undefined : "a duplicate replaced it";

@@ -27,10 +27,10 @@ const isCutOff = ({ faults }: Plan): boolean =>
 /** Bugs that the simulation must find. Most of them are faults that an earlier queue really had. */
 export const mutants: readonly Mutant<Plan>[] = [
   mutant("bad-id-spreads", "one bad id rejects the other adds that are under way", always, [
-    "const job = this.#format.newJob(value, options, this.#client.context.random);",
+    "const job = this.#format.newJob(value, options, this.#client.context);",
     `const before = this.bad;
        let job;
-       try { job = this.#format.newJob(value, options, this.#client.context.random); } catch (error) { throw (this.bad = error); }
+       try { job = this.#format.newJob(value, options, this.#client.context); } catch (error) { throw (this.bad = error); }
        await null;
        if (this.bad !== before) throw this.bad;`,
   ]),
@@ -201,7 +201,7 @@ export const mutants: readonly Mutant<Plan>[] = [
     "no-global-limit",
     "the global concurrency is off by one",
     (plan) => plan.globalConcurrency !== undefined,
-    ["head.counts.running < runningMax", "head.counts.running <= runningMax"],
+    ["head.counts.running >= concurrency", "head.counts.running > concurrency"],
   ),
   mutant(
     "close-hangs",

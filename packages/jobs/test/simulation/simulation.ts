@@ -156,7 +156,8 @@ class Story {
     let [behaviour = "quick"] = sample(random, plan.behaviours, 1);
     // Each of these costs five processes, which is most of the time of a seed.
     if (behaviour === "kills" && ++this.#killers > 2) behaviour = "quick";
-    const id = existingId ?? `job ${serial}`;
+    // Jobs without an id share a write with those that are added in the same turn.
+    const id = existingId ?? (random.next() < 0.4 ? undefined : `job ${serial}`);
     const delayMs = random.next() < 0.2 ? 1_500 : 0;
     const ownAttempts = random.next() < 0.3 ? randomInteger(random, 1, 2) : undefined;
     const addition: Addition = {
@@ -177,6 +178,7 @@ class Story {
       .add({ serial, behaviour }, options)
       .catch((error) => this.#failed("add", error));
     if (!job?.isNew) return;
+    addition.id = job.id;
     addition.isAcknowledged = true;
     void queue
       .waitFor(job)
@@ -200,8 +202,8 @@ class Story {
   async #change(queue: Queue<Task, Outcome>, kind: JobChange, wanted?: Addition): Promise<void> {
     const { journal, random, now, trace } = this.#stage;
     const target = wanted ?? sample(random, journal.additions.slice(-5), 1)[0];
-    if (target === undefined) return;
-    const { id } = target;
+    const id = target?.id;
+    if (id === undefined) return;
     if (kind === "replace" || kind === "duplicate") return this.#add(queue, id, kind === "replace");
     trace(`${kind} ${id}`);
     journal.changes.push({ kind, id, atMs: now() });

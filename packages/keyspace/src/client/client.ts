@@ -28,6 +28,7 @@ import {
   type ReadPoint,
 } from "../wire.ts";
 import { DataNodeConnection } from "./connection.ts";
+import { Gatherer, type ListOperation } from "./gatherer.ts";
 import { Leases } from "./leases.ts";
 import { ReadQueue } from "./read-queue.ts";
 import type { QueueHost } from "./requests.ts";
@@ -86,6 +87,7 @@ export class KeyspaceClient implements Executor {
   readonly #connection: DataNodeConnection;
   readonly #writes: WriteSession;
   readonly #leaseWrites: WriteSession;
+  readonly #gatherer: Gatherer;
   readonly #reads: ReadQueue;
   readonly #subscriptions: Subscriptions;
   readonly #catalog: Disposable;
@@ -128,6 +130,7 @@ export class KeyspaceClient implements Executor {
     let lastId = 0;
     this.#writes = new WriteSession(host, () => ++lastId);
     this.#leaseWrites = new WriteSession(host, () => ++lastId);
+    this.#gatherer = new Gatherer(context.clock, (gathered) => this.run(gathered));
     this.#reads = new ReadQueue(host);
     this.#subscriptions = new Subscriptions(() => this.#connection.attachedLink);
     this.leases = new Leases(context, {
@@ -174,6 +177,20 @@ export class KeyspaceClient implements Executor {
   async run<Output>(call: Call<Output>, options?: WaitOptions): Promise<Output> {
     if (call.operation.access === "read") return (await this.read(call, options)).output;
     return (await this.write([call], options)).outputs[0] as Output; // the output of that call
+  }
+
+  /**
+   * Carries out a write that takes a list, for one item of about this many bytes, and resolves with the output for that
+   * item. Successive calls in one turn of the event loop share a write, so they succeed or fail together. Use it only
+   * for an item that cannot be refused for a reason of its own.
+   */
+  runGathered<Item, Output>(
+    collection: CollectionRef,
+    operation: ListOperation<Item, Output>,
+    item: Item,
+    bytes: number,
+  ): Promise<Output> {
+    return this.#gatherer.add(collection, operation, item, bytes);
   }
 
   /**
@@ -240,6 +257,7 @@ export class KeyspaceClient implements Executor {
   }
 
   async #close(): Promise<void> {
+    this.#gatherer.flush();
     // Without a data node nothing can finish, and closing should not take seconds to find that out.
     const waitMs = this.#connection.link === undefined ? 0 : clientCloseWaitMs;
     // The writes go first, because they may have been made under a lock.
@@ -264,6 +282,7 @@ export class KeyspaceClient implements Executor {
     calls: readonly Call[],
     signal: AbortSignal | undefined,
   ): Promise<Written> {
+    this.#gatherer.flush();
     this.#check(calls, signal);
     const bytes = checkSize("write", calls, encodeWrite(calls), writeBytesMax);
     const { numbers, outputs } = await this.#request(session, bytes, signal);

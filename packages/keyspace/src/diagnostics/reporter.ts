@@ -81,7 +81,7 @@ export class Reporter implements Disposable {
       }),
       diagnostics.addAction(AddJobAction, async (input) => {
         const [added] = (await write([addJobCall(node.machine, input)])).outputs;
-        return { isNew: added === 1 };
+        return { isNew: Array.isArray(added) && added[0] !== null };
       }),
       diagnostics.addAction(ChangeQueueAction, async (input) => {
         const [output] = (await write([queueCall(node.machine, input)])).outputs;

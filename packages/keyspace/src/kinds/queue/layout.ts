@@ -184,6 +184,7 @@ export interface WorkerRecord {
   /** As the worker has reported them. */
   stuck: number;
   startWithinMs: number;
+  turnJobs: number;
 }
 
 /** What a worker needs to run a job. */
@@ -373,8 +374,11 @@ function decodeOptional<Value>(bytes: Uint8Array | null): Value | null {
 
 /** Encodes the record of a worker. */
 export function encodeWorker(worker: WorkerRecord): Uint8Array {
-  const { slots, assigned, suspectToken, isReserved, stuck, startWithinMs, holder } = worker;
-  return pack([slots, assigned, suspectToken, Number(isReserved), stuck, startWithinMs], [holder]);
+  const { slots, assigned, suspectToken, isReserved, stuck, startWithinMs, turnJobs } = worker;
+  return pack(
+    [slots, assigned, suspectToken, Number(isReserved), stuck, startWithinMs, turnJobs],
+    [worker.holder],
+  );
 }
 
 /** Decodes the record of a worker. */
@@ -387,6 +391,7 @@ export function decodeWorker(bytes: Uint8Array): WorkerRecord {
     isReserved: next.number() === 1,
     stuck: next.number(),
     startWithinMs: next.number(),
+    turnJobs: next.number(),
     holder: next.bytes() ?? new Uint8Array(0),
   };
 }

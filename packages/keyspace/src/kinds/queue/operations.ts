@@ -74,6 +74,7 @@ const positiveSchema = v.pipe(counterSchema, v.minValue(1));
 const workerStateSchema = v.object({
   slots: upTo(queueLimits.concurrency),
   stuck: upTo(queueLimits.concurrency),
+  turnJobs: v.pipe(positiveSchema, v.maxValue(queueLimits.concurrency)),
   startWithinMs: durationSchema,
 });
 const valueSchema = bytesUpTo(queueLimits.valueBytes);
@@ -117,7 +118,7 @@ const reportSchema = v.variant("kind", [
 ]);
 
 /** The job that {@link addJob} has added or found. The value of a new job is not sent back. */
-type AddOutput = Omit<StoredJob, "id" | "value"> & { readonly existingValue?: Uint8Array };
+export type AddOutput = Omit<StoredJob, "id" | "value"> & { readonly existingValue?: Uint8Array };
 
 /** Replacing a job removes it, and it may be the job of another node, so that takes more than the right to add. */
 function needsToAdd(jobs: readonly NewJob[], queue: CollectionRef): Requirement[] {
@@ -134,26 +135,26 @@ export const addJob: WriteOperation<NewJob, AddOutput> = defineWrite(
   newJobSchema,
   (table, job, context): AddOutput => {
     const isNew = change(table, context, (queue) => queue.add(job));
-    const entry = table.get(queueKeys.job + job.id);
-    invariant(entry !== undefined, "a job that was added or found is stored");
-    const { value: record, version } = entry;
+    const output = readAdded(table, job.id);
     if (!isNew && !context.mayRead) {
       // A node that may only add could otherwise read any job by adding one with the same id.
-      const blank = { ...decodeJob(record), error: "", output: null };
-      return { record: encodeJob(blank), version, existingValue: job.value };
+      const blank = { ...decodeJob(output.record), error: "", output: null };
+      return { ...output, record: encodeJob(blank), existingValue: job.value };
     }
     const existingValue = isNew ? undefined : table.get(queueKeys.value + job.id)?.value;
-    return existingValue ? { record, version, existingValue } : { record, version };
+    return existingValue ? { ...output, existingValue } : output;
   },
 );
 
-/** Adds jobs, and returns the number of those whose ids were not taken. */
-export const addJobs: WriteOperation<readonly NewJob[], number> = defineWrite(
+/** Adds jobs. It returns the record of each, or `null` if its id was taken. */
+export const addJobs: WriteOperation<readonly NewJob[], (AddOutput | null)[]> = defineWrite(
   "queue.add-many",
   (jobs, { collection }) => needsToAdd(jobs, collection),
   batchOf(newJobSchema),
-  (table, jobs: readonly NewJob[], context) =>
-    change(table, context, (queue) => jobs.filter((job) => queue.add(job)).length),
+  (table, jobs: readonly NewJob[], context) => {
+    const areNew = change(table, context, (queue) => jobs.map((job) => queue.add(job)));
+    return jobs.map(({ id }, at) => (areNew[at] ? readAdded(table, id) : null));
+  },
 );
 
 /** Adds the job of a schedule for one of its times, which the scheduler puts into `atMs`. */
@@ -411,6 +412,12 @@ function change<Output>(
   const output = run(queue);
   queue.finish();
   return output;
+}
+
+function readAdded(table: ReadonlyTable, id: Key): AddOutput {
+  const entry = table.get(queueKeys.job + id);
+  invariant(entry !== undefined, "a job that was added or found is stored");
+  return { record: entry.value, version: entry.version };
 }
 
 /** Reads a job with its value. */

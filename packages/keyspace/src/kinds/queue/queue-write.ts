@@ -2,6 +2,7 @@ import { invariant, MosaikError } from "@mosaik/primitives";
 import { reserveRetryMs } from "../../config.ts";
 import type { WriteContext } from "../../operation.ts";
 import {
+  compareKeys,
   counterKey,
   type Key,
   prefixRange,
@@ -68,6 +69,8 @@ export interface WorkerState {
   readonly stuck: number;
   /** How long after an assignment it may still start the handler, in milliseconds. */
   readonly startWithinMs: number;
+  /** The most jobs that it is given in a row before the next worker has its turn. */
+  readonly turnJobs: number;
 }
 
 /** A run of a rate-limited queue whose handler has started, with the `startBy` of its assignment. */
@@ -102,6 +105,8 @@ export class QueueWrite {
   readonly #context: WriteContext;
   readonly #head: QueueHead;
   readonly #changedJobs = new Map<Key, JobRecord>();
+  /** The keys that the index of waiting jobs has gained. Most of them leave it again before they have to be stored. */
+  readonly #newlyWaiting = new Set<Key>();
   readonly #workers = new Map<number, WorkerRecord>();
   #mode: QueueMode;
 
@@ -186,7 +191,7 @@ export class QueueWrite {
     this.#deleteErrors(job);
     this.#head.counts[job.state]--;
     this.#revoke(id, job);
-    if (job.state !== "running") this.#table.delete(indexKey(id, job));
+    this.#unindex(id, job);
     return true;
   }
 
@@ -221,6 +226,7 @@ export class QueueWrite {
       isReserved: false,
       stuck: 0,
       startWithinMs: 0,
+      turnJobs: 1,
     });
     this.#head.workers++;
     this.update(number, state);
@@ -228,12 +234,12 @@ export class QueueWrite {
   }
 
   /** Stores what a worker says about itself, and returns false if it is not registered. */
-  update(number: number, { slots, stuck, startWithinMs }: WorkerState): boolean {
+  update(number: number, { slots, stuck, startWithinMs, turnJobs }: WorkerState): boolean {
     const worker = this.#worker(number);
     if (worker === undefined) return false;
     if (this.#head.stuck === 0 && stuck > 0) this.#head.stuckSince = this.#context.now;
     this.#head.stuck += stuck - worker.stuck;
-    this.#changeWorker(number, worker, { slots, stuck, startWithinMs });
+    this.#changeWorker(number, worker, { slots, stuck, startWithinMs, turnJobs });
     return true;
   }
 
@@ -314,6 +320,7 @@ export class QueueWrite {
   finish(): void {
     const table = this.#table;
     this.#startJobs();
+    this.#storeNewlyWaiting();
     for (const state of endStates) this.#trim(state);
     for (const [id, job] of this.#changedJobs) table.put(queueKeys.job + id, encodeJob(job));
     for (const [number, worker] of this.#workers) {
@@ -338,18 +345,52 @@ export class QueueWrite {
     return job;
   }
 
-  /** Changes the state of a job. The index of running jobs consists of the assignments, which the callers maintain. */
+  /** Changes the state of a job. */
   #move(id: Key, before: JobRecord | undefined, after: JobRecord): void {
     const { counts } = this.#head;
     if (before !== undefined) {
       counts[before.state]--;
-      if (before.state !== "running") this.#table.delete(indexKey(id, before));
+      this.#unindex(id, before);
     }
     counts[after.state]++;
-    if (after.state !== "running") this.#table.put(indexKey(id, after), nothing);
+    this.#index(id, after);
     this.#changedJobs.set(id, after);
     if (after.state === "delayed") this.#wakeBy(after.atMs);
     if (hasEnded(after.state)) this.#wakeBy(after.atMs + this.#retention(after.state).forMs);
+  }
+
+  /** The index of running jobs consists of the assignments, which are made and removed elsewhere. */
+  #index(id: Key, job: JobRecord): void {
+    if (job.state === "waiting") this.#newlyWaiting.add(indexKey(id, job));
+    else if (job.state !== "running") this.#table.put(indexKey(id, job), nothing);
+  }
+
+  #unindex(id: Key, job: JobRecord): void {
+    if (job.state === "running") return;
+    const key = indexKey(id, job);
+    if (job.state !== "waiting" || !this.#newlyWaiting.delete(key)) this.#table.delete(key);
+  }
+
+  #storeNewlyWaiting(): void {
+    for (const key of this.#newlyWaiting) this.#table.put(key, nothing);
+    this.#newlyWaiting.clear();
+  }
+
+  /** Returns a function that reads the first keys of the index of waiting jobs, from a key on. */
+  #waitingReader(): (start: Key, limit: number) => Key[] {
+    if (this.#head.counts.waiting === this.#newlyWaiting.size) {
+      // The workers keep up, so no job was waiting before this write.
+      const sorted = [...this.#newlyWaiting].sort(compareKeys);
+      let at = 0;
+      return (start, limit) => {
+        const hasPassed = (key: Key): boolean => key < start || !this.#newlyWaiting.has(key);
+        while (at < sorted.length && hasPassed(sorted[at] ?? "")) at++;
+        return sorted.slice(at, at + limit);
+      };
+    }
+    this.#storeNewlyWaiting();
+    const { end } = prefixRange(indexPrefixes.waiting);
+    return (start, limit) => take(this.#table, { start, end }, limit).map(([key]) => key);
   }
 
   #checkRoom(capacity = Number.POSITIVE_INFINITY): void {
@@ -435,55 +476,74 @@ export class QueueWrite {
     else this.#changeWorker(number, worker, { assigned, suspectToken: 0, isReserved: false });
   }
 
-  /** Assigns waiting jobs to the workers with free slots. */
+  /** Assigns waiting jobs to the workers with free slots, which take turns. */
   #startJobs(): void {
     const head = this.#head;
     if (this.#mode === "paused" || head.counts.waiting === 0 || head.workers === 0) return;
-    const { rateJobs, rateMs, concurrency } = this.#rules();
-    const runningMax = concurrency === 0 ? Number.POSITIVE_INFINITY : concurrency;
     this.#forgetStarts();
-    let range = prefixRange(indexPrefixes.waiting);
-    let started = 0;
-    let bytes = 0;
-    while (head.counts.waiting > 0 && head.counts.running < runningMax) {
-      let number = this.#nextFreeWorker(head.lastWorker);
-      const key = number === undefined ? undefined : this.#firstKey(range);
-      if (key === undefined) break;
-      if (rateJobs > 0 && head.recentStarts >= rateJobs) {
-        const oldest = this.#firstKey(prefixRange(queueKeys.starts));
-        invariant(oldest !== undefined, "the runs that count against the rate limit are stored");
-        this.#wakeBy(readCounter(oldest, 1) + rateMs);
-        break;
-      }
-      if (started >= queueLimits.batchJobs || bytes >= queueLimits.startedBytes) {
-        this.#wakeBy(this.#context.now);
-        break;
-      }
-      // The result of a run is never refused. So this is what keeps results from growing a full key space without end.
-      if (this.#context.isReserveSpent()) {
-        this.#wakeBy(this.#context.now + reserveRetryMs);
-        break;
-      }
-      const rank = readCounter(key, 1);
-      if (rank < ranks.firstPriority)
-        number = this.#workerForSuspect(this.#indexedJob(idInIndex(key)));
-      // Suspects that no worker can take must not hold up the other jobs.
-      if (number === undefined)
-        range = { ...range, start: indexPrefixes.waiting + counterKey(rank + 1) };
-      else {
-        bytes += this.#assign(idInIndex(key), number);
-        started++;
+    const readWaiting = this.#waitingReader();
+    const handedOut = { jobs: 0, bytes: 0 };
+    let start = indexPrefixes.waiting;
+    while (head.counts.waiting > 0) {
+      const free = this.#nextFreeWorker(head.lastWorker);
+      if (free === undefined) return;
+      const { slots, assigned, turnJobs } = this.#freeWorker(free);
+      const keys = readWaiting(start, Math.min(turnJobs, slots - assigned));
+      if (keys.length === 0) return;
+      for (const key of keys) {
+        if (!this.#mayStartAnother(handedOut)) return;
+        const id = idInIndex(key);
+        const rank = readCounter(key, 1);
+        const isSuspect = rank < ranks.firstPriority;
+        const number = isSuspect ? this.#workerForSuspect(this.#indexedJob(id)) : free;
+        // Suspects that no worker can take must not hold up the other jobs.
+        if (number === undefined) start = indexPrefixes.waiting + counterKey(rank + 1);
+        else {
+          handedOut.bytes += this.#assign(id, number);
+          handedOut.jobs++;
+        }
+        // A suspect may have taken a slot of the worker whose turn it is, or reserved all of them.
+        if (isSuspect) break;
       }
     }
+  }
+
+  /** Whether the limits allow another run. If only time stands in its way, the timer is set. */
+  #mayStartAnother(handedOut: { readonly jobs: number; readonly bytes: number }): boolean {
+    const head = this.#head;
+    const { now } = this.#context;
+    const { rateJobs, rateMs, concurrency } = this.#rules();
+    if (concurrency > 0 && head.counts.running >= concurrency) return false;
+    if (rateJobs > 0 && head.recentStarts >= rateJobs) {
+      const oldest = this.#firstKey(prefixRange(queueKeys.starts));
+      invariant(oldest !== undefined, "the runs that count against the rate limit are stored");
+      this.#wakeBy(readCounter(oldest, 1) + rateMs);
+      return false;
+    }
+    if (handedOut.jobs >= queueLimits.batchJobs || handedOut.bytes >= queueLimits.startedBytes) {
+      this.#wakeBy(now);
+      return false;
+    }
+    // The result of a run is never refused. So this is what keeps results from growing a full key space without end.
+    if (this.#context.isReserveSpent()) {
+      this.#wakeBy(now + reserveRetryMs);
+      return false;
+    }
+    return true;
+  }
+
+  #freeWorker(number: number): WorkerRecord {
+    const worker = this.#worker(number);
+    invariant(worker !== undefined, "the index of free workers lists registered workers");
+    return worker;
   }
 
   /** Starts a run, and returns the size of the job's value. */
   #assign(id: Key, number: number): number {
     const job = this.#indexedJob(id);
     const value = this.#table.get(queueKeys.value + id)?.value;
-    const worker = this.#worker(number);
     invariant(value !== undefined, "every job has a value");
-    invariant(worker !== undefined, "the index of free workers lists registered workers");
+    const worker = this.#freeWorker(number);
     const token = this.#context.nextToken();
     const attempt = job.attempt + 1;
     const atMs = this.#context.now;
