@@ -148,9 +148,10 @@ export interface Discovery extends Service {
   find(peer: PeerId, options?: { readonly signal?: AbortSignal }): Promise<PeerInfo | undefined>;
   /**
    * True while `offering(kind, id)` of the catalog may lack peers, as a question about the id has no answer yet. The
-   * catalog changes when it has. Check it before concluding that no peer offers the id.
+   * catalog changes when it has. Check it before concluding that no peer offers the id. Questions to peers for which
+   * `counts` returns false are left out, so that a peer whose answer does not matter cannot keep the caller waiting.
    */
-  isAsking(kind: string, id: Digest): boolean;
+  isAsking(kind: string, id: Digest, counts?: (peer: PeerId) => boolean): boolean;
   /**
    * Follows the events from now on. A slow reader gets a `lagged` event with the number of events it
    * missed. Ends when `signal` aborts or the service closes.

@@ -113,8 +113,10 @@ export class OfferQueries {
   }
 
   /** True while a peer that may have an id has not answered the first question about it. */
-  isAsking(kind: string, id: Digest): boolean {
-    return [...this.#peers.values()].some(({ unanswered }) => unanswered.get(kind)?.has(id));
+  isAsking(kind: string, id: Digest, counts = (_peer: PeerId): boolean => true): boolean {
+    return [...this.#peers].some(
+      ([peer, { unanswered }]) => unanswered.get(kind)?.has(id) && counts(peer),
+    );
   }
 
   /** Handles an event of the catalog. */

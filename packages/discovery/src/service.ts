@@ -243,9 +243,9 @@ class RunningDiscovery implements Discovery {
     return this.info(peer);
   }
 
-  isAsking(kind: string, id: Digest): boolean {
+  isAsking(kind: string, id: Digest, counts?: (peer: PeerId) => boolean): boolean {
     this.#offers.look(kind, id);
-    return this.#watcher?.wantOffer(kind, id) === false || this.#offers.isAsking(kind, id);
+    return this.#watcher?.wantOffer(kind, id) === false || this.#offers.isAsking(kind, id, counts);
   }
 
   events(options: { readonly signal?: AbortSignal } = {}): AsyncIterable<DiscoveryEvent> {

@@ -301,6 +301,8 @@ export const bondLimits = {
   observersMax: 1_024,
   dialsMax: 16,
   pendingMax: 64,
+  /** Handshakes that show a peer to be no member, after which its offer no longer keeps a group from starting. */
+  denialsMax: 3,
   peersMax: 1_024,
   /** Members that an observer bonds with: one is its source, the other a standby. */
   sourcesMax: 2,

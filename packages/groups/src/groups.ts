@@ -1,6 +1,6 @@
 import type { PeerPreference, PeerRule } from "@mosaik/discovery";
 import type { Condition, GroupId, PeerId, Watch } from "@mosaik/primitives";
-import type { Service } from "@mosaik/transport";
+import type { Grant, Service } from "@mosaik/transport";
 import type { GroupTimings, GroupTuning } from "./config.ts";
 import type { GroupKey } from "./group-key.ts";
 import type { GroupSettings } from "./raft/limits.ts";
@@ -16,7 +16,7 @@ export interface Groups extends Service {
    * another handle to the same member, which stays until its last handle is closed. Resolves when
    * the storage is open: await `when.online()` before you rely on a leader.
    *
-   * @throws `CLOSED`, `ALREADY_EXISTS` or `STORAGE_FAILED`;
+   * @throws `CLOSED`, `NOT_ALLOWED`, `ALREADY_EXISTS` or `STORAGE_FAILED`;
    * `RangeError` where an option is out of range.
    */
   join<Command, Result, Query, Answer, Input = Command>(
@@ -87,6 +87,11 @@ export interface JoinOptions<Command, Result, Query, Answer, Input = Command> {
    * With a rule, peers that are not in the catalog are refused.
    */
   readonly allow?: PeerRule;
+  /**
+   * A grant that every member and observer needs beside the key, on nodes that have `admit` or `grants`. The group of
+   * the key space asks for `keep:data`. Default: none.
+   */
+  readonly grant?: Grant;
   /** Limits for experts, such as how often snapshots are taken. The defaults suit most groups. */
   readonly tuning?: GroupTuning;
 }

@@ -1,4 +1,4 @@
-import { allRules, checkRule, type Discovery, isAllowed, PreferredPeers } from "@mosaik/discovery";
+import { allRules, checkRule, type Discovery, PreferredPeers } from "@mosaik/discovery";
 import {
   checkDefinition,
   checkInteger,
@@ -13,7 +13,7 @@ import {
   type OptionNames,
 } from "@mosaik/primitives";
 import { systemSha256 } from "@mosaik/primitives/system";
-import type { ServiceContext, ServiceFactory } from "@mosaik/transport";
+import { missingGrant, type ServiceContext, type ServiceFactory } from "@mosaik/transport";
 import { type GroupTuning, groupTimings, lowPriorityFactor } from "./config.ts";
 import { describeGroups } from "./diagnostics.ts";
 import { GroupHandle } from "./group.ts";
@@ -134,6 +134,11 @@ class GroupsService implements Groups {
       signature: options.machine.signature,
     });
     const { preference = usualPreference, storage } = options;
+    const { gate, peer } = this.#context;
+    const { grant } = options;
+    if (grant !== undefined && gate.checksGrants && !(await gate.decide({ peer }, { grant }))) {
+      throw missingGrant(grant);
+    }
     if (options.machine.allow) await this.#checkPolicy(options.machine, preference);
     for (;;) {
       this.#checkOpen();
@@ -169,7 +174,7 @@ class GroupsService implements Groups {
     for (const right of ["read", "write"] as const) {
       const rule = allow[right];
       if (rule === undefined || (right === "write" && preference === "observer")) continue;
-      if (await isAllowed(rule, me, this.#context)) continue;
+      if (await this.#context.gate.decide(me, { rule })) continue;
       const remedy = right === "write" ? "; join as an observer to read only" : "";
       const message = `this node may not ${right} the group of "${name}": it lacks what \`allow.${right}\` asks for, such as a ticket${remedy}`;
       throw new MosaikError("NOT_ALLOWED", message);
@@ -208,6 +213,7 @@ class GroupsService implements Groups {
           joinsOnly,
           limits,
           allow: { ...definition.allow, ...(read && { read }) },
+          grant: options.grant,
           ...(preferred && { preferred }),
           storage: log,
           stored,
@@ -271,6 +277,7 @@ const joinNames: OptionNames<JoinOptions<never, never, never, never>> = {
   preference: true,
   prefer: true,
   allow: true,
+  grant: true,
   tuning: true,
 };
 const tuningNames: OptionNames<GroupTuning> = {

@@ -56,6 +56,27 @@ export const bookkeepingBytes = 200;
 /** The most watches of one client at one data node. */
 export const watchesMax = 65_536;
 
+/** What one peer may take of a data node, over all its links. */
+export const peerLimits = {
+  /** A node has one link for its client, one for comparing clocks, and one for each action of diagnostics. */
+  links: 32,
+  watches: watchesMax as number,
+  /** The bytes of the names and prefixes of those watches, with their bookkeeping. */
+  watchBytes: (32 * MiB) as number,
+  /** Twice a client's window, because the reads of a link that has just closed may still wait for a majority. */
+  reads: (2 * readsInFlightMax) as number,
+  /**
+   * A client has two sessions and may send a frame again before the answer to it has come, so it may exceed the window
+   * of one session.
+   */
+  frameBytes: (8 * bytesInFlightMax) as number,
+  /**
+   * Frames with nothing but refused writes, checks of reads and releases of leases pass through the log too. A peer
+   * that may change nothing must not fill the log with them.
+   */
+  idleBytes: { burst: (4 * MiB) as number, perSecond: (256 * KiB) as number },
+};
+
 /** How often a busy client checks its deadlines and asks its data node for a sign of life, in milliseconds. */
 export const pingIntervalMs = 400;
 /** A client looks for another data node after this many pings without any message. */

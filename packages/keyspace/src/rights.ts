@@ -32,6 +32,9 @@ export type Needs<Input> =
   // A method is checked bivariantly, so that an operation with a specific input is an operation with any input.
   | { of(input: Input, scope: NeedScope): readonly Requirement[] }["of"];
 
+/** The right of a data node, in the form in which the gate is asked for it. */
+export const keepData = { grant: "keep:data" } as const;
+
 /** The need to be a data node. */
 export const needToKeep: Requirement = { anyOf: ["keep:data"] };
 

@@ -102,6 +102,19 @@ export function encodeWrite(calls: readonly Call[]): Uint8Array {
   return encodeData(calls.map(packCall));
 }
 
+/**
+ * The bytes with which every write begins that consists of one call like this one, whatever its input and its limit
+ * are. They include the lengths of both lists, so a write with further calls begins differently.
+ */
+export function headOfWrite({ collection, operation }: NamedCall): Uint8Array {
+  const { name, kind, codec, limit } = collection;
+  const placeholders = limit === undefined ? [0] : [0, 0]; // each takes one byte
+  return encodeData([[name, kind, codec, operation, ...placeholders]]).subarray(
+    0,
+    -placeholders.length,
+  );
+}
+
 /** The values of the calls may be views of the bytes. @throws `INVALID_VALUE` if the bytes are malformed. */
 export function decodeWrite(bytes: Uint8Array): NamedCall[] {
   const calls = decodeData(lent(bytes));
@@ -294,6 +307,8 @@ export type Reply =
     }
   /** The watch has missed changes, and continues after `version`. */
   | { readonly kind: "resync"; readonly id: number; readonly version: number }
+  /** The watch was refused, or its client has lost the right to it. `outcome` is the encoded error. */
+  | { readonly kind: "not-watched"; readonly id: number; readonly outcome: Uint8Array }
   | { readonly kind: "time"; readonly round: number; readonly wallMs: number };
 
 /** Any message of the protocol. */
@@ -347,6 +362,7 @@ const messageSchema: v.GenericSchema<unknown, KeyspaceMessage> = v.variant("kind
   }),
   v.object({ kind: v.literal("unwatch"), id }),
   v.object({ kind: v.literal("resync"), id, version }),
+  v.object({ kind: v.literal("not-watched"), id, outcome: bytesSchema }),
   v.object({
     kind: v.literal("not-written"),
     id,

@@ -6,7 +6,7 @@ import {
   type PeerId,
   type Watch,
 } from "@mosaik/primitives";
-import type { ServiceContext } from "@mosaik/transport";
+import type { Grant, ServiceContext } from "@mosaik/transport";
 import { Carryover } from "../client/carryover.ts";
 import { ClientSessions } from "../client/client-sessions.ts";
 import { LeaderClient, ReadIndexQueue } from "../client/leader-client.ts";
@@ -215,6 +215,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       incarnation: storage.incarnation,
       memberKind: kind,
       allow: init.allow,
+      grant: init.grant,
       preferred: init.preferred,
       listener: this,
     });
@@ -401,6 +402,10 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   down(member: MemberId): void {
     this.#snapshots.lost(member);
     this.#driver.post({ kind: "bond", member, memberKind: "data", up: false });
+    this.#updateObstacle();
+  }
+
+  candidatesChanged(): void {
     this.#updateObstacle();
   }
 
@@ -663,6 +668,7 @@ export interface GroupNodeInit<Command, Result, Query, Answer> extends RaftNodeI
   readonly identity: GroupIdentity;
   readonly definition: MachineDefinition<Command, Result, Query, Answer>;
   readonly allow: GroupPolicy;
+  readonly grant?: Grant | undefined;
   /** Scores of the members that an observer can have bonds with. Default: any. */
   readonly preferred?: PreferredPeers;
   readonly predecessor: Predecessor | undefined;

@@ -6,6 +6,8 @@ interface Prospect {
   dialAtMs: number;
   /** Failed dials since the last bond. */
   failures: number;
+  /** Handshakes since the last bond in which it was not in the group, or had another key. */
+  denials: number;
   /** Times of its protocol violations, monotonic ms, oldest first. */
   violationsMs: number[];
   bannedUntilMs: number;
@@ -128,6 +130,7 @@ export class BondDialer {
     prospect.state = "bonded";
     prospect.dialAtMs = nowMs;
     prospect.failures = 0;
+    prospect.denials = 0;
   }
 
   /** Handles a lost bond: the peer is dialled again soon. */
@@ -145,6 +148,18 @@ export class BondDialer {
     prospect.state = "idle";
     prospect.failures++;
     prospect.dialAtMs = nowMs + backoffMs(bondLimits.backoff, prospect.failures, this.#random);
+  }
+
+  /** Counts a handshake in which a peer was not in the group, or had another key. True if it is a stranger now. */
+  denied(peer: PeerId): boolean {
+    const prospect = this.#prospects.get(peer);
+    if (prospect) prospect.denials++;
+    return this.isStranger(peer);
+  }
+
+  /** True if a peer has shown several times that it is no member. Once is not enough: a member may be restarting. */
+  isStranger(peer: PeerId): boolean {
+    return (this.#prospects.get(peer)?.denials ?? 0) >= bondLimits.denialsMax;
   }
 
   /** Postpones the next dial of a peer that does not help for now. */
@@ -174,6 +189,7 @@ export class BondDialer {
     const prospect: Prospect = {
       dialAtMs: nowMs + this.#firstWaitMs(peer),
       failures: 0,
+      denials: 0,
       violationsMs: [],
       bannedUntilMs: 0,
       state: "idle",

@@ -429,8 +429,3 @@ export function decodeCommandFrame(bytes: Uint8Array): CommandFrame | undefined 
     return { session, sequence, settled, givenAt, commands };
   });
 }
-
-/** True for a frame of an observer that changes the state or settings of the group. */
-export function isWrite({ kind }: Frame): boolean {
-  return kind === "submit" || kind === "configure" || kind === "transfer";
-}

@@ -1,4 +1,4 @@
-import type { Clock } from "@mosaik/primitives";
+import type { Clock, PeerId } from "@mosaik/primitives";
 import type { CloseReason } from "@mosaik/transport";
 import { bondLimits } from "../config.ts";
 import type { BondMessage, GroupLink } from "../wire.ts";
@@ -13,7 +13,8 @@ type Hello = Extract<BondMessage, { kind: "hello" }>;
 export class HelloAcceptor {
   readonly #clock: Clock;
   readonly #welcome: (link: GroupLink, hello: Hello) => Listener | undefined;
-  #pending = 0;
+  /** The links that have not said hello, counted per peer, so that one peer cannot take the places of the others. */
+  readonly #pending = new Map<PeerId, number>();
 
   /** `welcome` returns the next listener, or `undefined` if it closes the link. */
   constructor(clock: Clock, welcome: (link: GroupLink, hello: Hello) => Listener | undefined) {
@@ -22,15 +23,20 @@ export class HelloAcceptor {
   }
 
   accept(link: GroupLink): void {
-    if (this.#pending >= bondLimits.pendingMax) return link.close("overloaded");
-    this.#pending++;
+    const { peer } = link;
+    const pending = this.#pending.get(peer) ?? 0;
+    if (pending >= bondLimits.pendingMax) return link.close("overloaded");
+    this.#pending.set(peer, pending + 1);
     let isPending = true;
     let ended: CloseReason | undefined;
     const timer = this.#clock.after(bondLimits.handshakeTimeoutMs, () => link.close("timeout"));
     const introduced = (): void => {
-      if (isPending) this.#pending--;
+      if (!isPending) return;
       isPending = false;
       timer.cancel();
+      const left = (this.#pending.get(peer) ?? 0) - 1;
+      if (left > 0) this.#pending.set(peer, left);
+      else this.#pending.delete(peer);
     };
     const first: Listener = {
       message: (message) => {

@@ -1,10 +1,4 @@
-import {
-  type Discovery,
-  PeerDecisions,
-  type PeerInfo,
-  type PeerRule,
-  type PreferredPeers,
-} from "@mosaik/discovery";
+import type { Discovery, PeerInfo, PreferredPeers } from "@mosaik/discovery";
 import {
   Deadline,
   decodeId,
@@ -14,15 +8,16 @@ import {
   type PeerId,
   type Timer,
 } from "@mosaik/primitives";
-import type { CloseReason, ServiceContext } from "@mosaik/transport";
+import type { CloseReason, Grant, Right, ServiceContext } from "@mosaik/transport";
 import { bondLimits } from "../config.ts";
 import type { GroupIdentity } from "../group-key.ts";
 import { type MemberId, type MemberKind, memberId } from "../raft/membership.ts";
 import type { GroupPolicy } from "../state-machine.ts";
 import type { BondMessage, GroupLink, GroupProtocol } from "../wire.ts";
 import { BondDialer, BondedPeers } from "./dialing.ts";
-import { decodeFrames, encodeFrame, encodeSharedFrame, type Frame, isWrite } from "./frames.ts";
+import { decodeFrames, encodeFrame, encodeSharedFrame, type Frame } from "./frames.ts";
 import { type BondRole, type BondStep, PeerHandshake } from "./handshake.ts";
+import { judgeFrame } from "./sender-roles.ts";
 
 /** Events of a member's bonds. */
 export interface PeerLinksListener {
@@ -34,6 +29,8 @@ export interface PeerLinksListener {
   received(member: MemberId, frames: readonly Frame[]): void;
   /** A send queue that `isFull` reported as full has room again. */
   drained(): void;
+  /** The peers that may be members may have changed, and with them the `obstacle`. */
+  candidatesChanged(): void;
   /** A peer violated the protocol. */
   alarm(peer: PeerId, reason: string): void;
 }
@@ -47,6 +44,8 @@ export interface PeerLinksInit {
   readonly memberKind: MemberKind;
   /** Rules for peers that know the key. Default: all are accepted, and may write. */
   readonly allow: GroupPolicy;
+  /** The grant that every bonded peer needs. */
+  readonly grant?: Grant | undefined;
   /** Scores of the members that an observer can have bonds with. Default: any. */
   readonly preferred?: PreferredPeers | undefined;
   readonly listener: PeerLinksListener;
@@ -60,8 +59,10 @@ export interface PeerLinksInit {
 export class PeerLinks {
   readonly #init: PeerLinksInit;
   readonly #plan: BondDialer;
-  readonly #admitted: PeerDecisions | undefined;
-  readonly #writers: PeerDecisions | undefined;
+  /** What a peer needs for any bond, and what it needs in order to write or to be a member. */
+  readonly #toRead: Right<PeerInfo>;
+  readonly #toWrite: Right<PeerInfo>;
+  readonly #reviews: Disposable | undefined;
   /** Authenticated links, by peer. */
   readonly #bonds = new Map<PeerId, PeerLink>();
   readonly #byMember = new Map<MemberId, PeerLink>();
@@ -92,14 +93,19 @@ export class PeerLinks {
     const isObserver = memberKind === "observer";
     this.#init = init;
     this.#plan = new BondDialer(context.peer, context.random, isObserver);
-    const { clock, log } = context;
+    const { clock, gate } = context;
     if (isObserver && init.preferred) {
       this.#stopComparing = every(clock, bondLimits.compareMs, () => this.#preferBetter());
     }
-    const decisionsOf = (rule: PeerRule | undefined) =>
-      rule && new PeerDecisions(rule, { clock, log, review: () => this.review() });
-    this.#admitted = decisionsOf(init.allow.read);
-    this.#writers = decisionsOf(init.allow.write);
+    const { grant, allow } = init;
+    this.#toRead = { grant, rule: allow.read };
+    this.#toWrite = { grant, rule: allow.write };
+    if ((grant !== undefined && gate.checksGrants) || allow.read || allow.write) {
+      this.#reviews = gate.onReview(() => {
+        this.review();
+        init.listener.candidatesChanged();
+      });
+    }
     if (!isObserver) this.#offer = discovery.offer("group.member", identity.announced);
     this.#watching = discovery.catalog.subscribe(() => this.review());
     context.clock.soon(() => this.review());
@@ -161,6 +167,7 @@ export class PeerLinks {
   /**
    * The reason why this node may not bootstrap a group now, or `undefined`. A timeout never clears
    * it: a node that has not joined its network, or knows of members that have not answered, waits.
+   * Anyone can repeat the offer of a group, so peers that cannot be members do not count.
    */
   get obstacle(): string | undefined {
     const { discovery, identity } = this.#init;
@@ -169,10 +176,13 @@ export class PeerLinks {
     if (clock.differing.size * 2 > clock.compared) {
       return "the clock of this node differs from those of its peers, so members may be hidden";
     }
-    if (discovery.isAsking("group.member", identity.announced)) {
+    if (discovery.isAsking("group.member", identity.announced, (peer) => this.#mayBeMember(peer))) {
       return "peers were asked for members of the group, and have not answered yet";
     }
-    const silent = this.#offering.filter((peer) => !this.#peers.includes(peer));
+    const silent = this.#offering.filter(
+      (peer) =>
+        !this.#peers.includes(peer) && !this.#plan.isStranger(peer) && this.#mayBeMember(peer),
+    );
     const [first] = silent;
     if (first === undefined) return undefined;
     const others = silent.length > 1 ? ` and ${silent.length - 1} more` : "";
@@ -200,31 +210,42 @@ export class PeerLinks {
     const { context, discovery } = this.#init;
     for (const [peer, bond] of this.#bonds) {
       bond.info = discovery.info(peer) ?? bond.info;
-      const mayStay = bond.memberKind === "observer" || this.#mayWrite(peer);
-      if (!this.#admits(peer) || !mayStay) bond.link.close("not-allowed");
-      else this.#refuseIfOutdated(bond.link);
+      const mayStay =
+        this.#has(this.#toRead, peer, "stillAllows") &&
+        (bond.memberKind === "observer" || this.#has(this.#toWrite, peer, "stillAllows"));
+      if (mayStay) this.#refuseIfOutdated(bond.link);
+      else bond.link.close("not-allowed");
     }
     const peers = new Set([...this.#offering, ...this.#recorded, ...this.#lists.peers]);
-    const admitted = [...peers].filter((peer) => this.#admits(peer));
-    this.#plan.wanted(admitted, context.clock.monotonic());
+    // A member that is not in the catalog can show its grants only once it has been dialled.
+    const isWorthDialling = (peer: PeerId): boolean =>
+      this.#has(this.#toRead, peer) ||
+      (this.#toRead.rule === undefined && discovery.info(peer) === undefined);
+    this.#plan.wanted([...peers].filter(isWorthDialling), context.clock.monotonic());
     this.#dial();
   }
 
-  /** True if a peer may have a bond. */
-  #admits(peer: PeerId): boolean {
-    return this.#allows(this.#admitted, peer);
+  /**
+   * Asks the gate whether a peer has a right. A rule gets the peer's catalog entry: the last one, if it has left the
+   * catalog. Its tickets are those of its connection in any case.
+   */
+  #has(right: Right<PeerInfo>, peer: PeerId, how: "allows" | "stillAllows" = "allows"): boolean {
+    const { context, discovery } = this.#init;
+    const { grant, rule } = right;
+    if (rule === undefined && (grant === undefined || !context.gate.checksGrants)) return true;
+    const info = discovery.info(peer) ?? this.#bonds.get(peer)?.info;
+    if (info !== undefined) return context.gate[how](info, right);
+    return rule === undefined && context.gate[how]({ peer }, { grant });
   }
 
-  /** True if a peer may write, and so be a member that can lead. */
-  #mayWrite(peer: PeerId): boolean {
-    return this.#allows(this.#writers, peer);
-  }
-
-  /** The decision about a peer by its catalog entry: the last one, if it has left the catalog. */
-  #allows(decisions: PeerDecisions | undefined, peer: PeerId): boolean {
-    if (decisions === undefined) return true;
-    const info = this.#init.discovery.info(peer) ?? this.#bonds.get(peer)?.info;
-    return info !== undefined && decisions.allows(info);
+  /** False if a peer cannot be a member, whatever it announces. True while the gate has not decided. */
+  #mayBeMember(peer: PeerId): boolean {
+    const { context, discovery } = this.#init;
+    const info = discovery.info(peer);
+    if (info === undefined) return true;
+    return [this.#toRead, this.#toWrite].every(
+      (right) => this.#has(right, peer) || context.gate.pending(info, right) !== undefined,
+    );
   }
 
   /** Peers that are in the group according to the catalog. */
@@ -253,8 +274,7 @@ export class PeerLinks {
   close(reason: "left" | "going-away" | "internal"): void {
     if (this.#closed) return;
     this.#closed = true;
-    this.#admitted?.close();
-    this.#writers?.close();
+    this.#reviews?.[Symbol.dispose]();
     this.#timer?.cancel();
     this.#announcement?.cancel();
     this.#offer?.[Symbol.dispose]();
@@ -269,7 +289,9 @@ export class PeerLinks {
     const { member } = bond;
     if (member === undefined) return;
     if (this.#refuseIfOutdated(bond.link)) return;
-    if (bond.memberKind !== "observer" && !this.#mayWrite(peer)) {
+    // This node may have dialled the peer before it knew its tickets, or the peer may have lost them meanwhile.
+    if (!this.#has(this.#toRead, peer)) return bond.link.close("not-allowed");
+    if (bond.memberKind !== "observer" && !this.#has(this.#toWrite, peer)) {
       return bond.link.close("not-allowed", "it may not write: let it be an observer");
     }
     this.#incompatible.delete(peer);
@@ -313,11 +335,16 @@ export class PeerLinks {
   received(bond: PeerLink, frames: readonly Frame[]): void {
     const { member } = bond;
     if (member === undefined || this.#byMember.get(member) !== bond) return;
-    const isReader = bond.memberKind === "observer" && this.#writers !== undefined;
-    if (isReader && frames.some(isWrite) && !this.#mayWrite(bond.link.peer)) {
-      return bond.link.close("not-allowed", "it may not write");
+    if (bond.memberKind !== "observer") return this.#init.listener.received(member, frames);
+    const role = this.#has(this.#toWrite, bond.link.peer) ? "writer" : "reader";
+    const refused = frames.find((frame) => judgeFrame(frame, role) === "refuse");
+    if (refused !== undefined) {
+      const isWrite = judgeFrame(refused, "writer") === "take";
+      const reason = isWrite ? "it may not write" : "an observer may not act as a member";
+      return bond.link.close("not-allowed", reason);
     }
-    this.#init.listener.received(member, frames);
+    const taken = frames.filter((frame) => judgeFrame(frame, role) === "take");
+    this.#init.listener.received(member, taken);
   }
 
   /** Handles room in the send queue of a link. */
@@ -377,6 +404,9 @@ export class PeerLinks {
     if (isViolation(reason)) this.#countViolation(peer, reason, bond.member !== undefined);
     if (this.#forget(bond)) this.#plan.lost(peer, now);
     else if (wasPending) this.#plan.failed(peer, now);
+    const isDenial =
+      reason.name === "not-proven" || (reason.name === "not-found" && reason.by === "remote");
+    if (wasPending && isDenial && this.#plan.denied(peer)) this.#init.listener.candidatesChanged();
     this.#dial();
   }
 
@@ -402,7 +432,7 @@ export class PeerLinks {
     if (this.#closed) return "left";
     if (this.#init.memberKind === "observer") return "not-found";
     if (this.#plan.isBanned(peer, now)) return "not-found";
-    if (!this.#admits(peer)) return "not-allowed";
+    if (!this.#has(this.#toRead, peer)) return "not-allowed";
     if (this.#plan.prefersOwn(peer)) return "duplicate";
     return this.#pending.size >= bondLimits.pendingMax ? "overloaded" : undefined;
   }

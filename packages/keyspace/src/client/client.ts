@@ -79,6 +79,7 @@ interface Loss {
  * - `UNAVAILABLE` or `NO_QUORUM`: it was not carried out. The message gives the cause and the remedy.
  * - `UNKNOWN_OUTCOME`: a write was sent, and may or may not have been applied, at most once.
  * - `TOO_LARGE`, `OVERLOADED`, `DATA_LOST` or `CLOSED`: it was not sent.
+ * - `NOT_ALLOWED`: this node lacks the grant that the message names. Nothing has changed.
  * - The error with which its operation refused it, in which case nothing has changed.
  */
 export class KeyspaceClient implements Executor {
@@ -91,6 +92,7 @@ export class KeyspaceClient implements Executor {
   readonly #reads: ReadQueue;
   readonly #subscriptions: Subscriptions;
   readonly #catalog: Disposable;
+  readonly #reviews: Disposable;
   readonly #epoch = new WatchSource(0);
   #known: Known | undefined;
   /** The leader that was last named over the present link. */
@@ -144,6 +146,11 @@ export class KeyspaceClient implements Executor {
       wake: () => this.#wake(),
     });
     this.#catalog = discovery.catalog.subscribe(() => {
+      if (this.#stopPinging !== undefined) this.#connection.review();
+    });
+    this.#reviews = context.gate.onReview(() => {
+      if (!context.gate.checksGrants) return;
+      this.#connection.dropUntrusted();
       if (this.#stopPinging !== undefined) this.#connection.review();
     });
   }
@@ -270,6 +277,7 @@ export class KeyspaceClient implements Executor {
     void this.leases.releaseAll();
     this.#stopPinging?.();
     this.#catalog[Symbol.dispose]();
+    this.#reviews[Symbol.dispose]();
     this.#connection.close();
     for (const queue of [this.#leaseWrites, this.#writes, this.#reads]) queue.failAll(closed());
     this.#subscriptions.fail(closed(), () => true);
@@ -420,6 +428,8 @@ export class KeyspaceClient implements Executor {
         return this.#reads.notRead(message.ids);
       case "changes":
         return this.#subscriptions.changes(message.id, message.version, message.changes);
+      case "not-watched":
+        return this.#subscriptions.refused(message.id, message.outcome);
       case "resync":
         return this.#subscriptions.resync(message.id, message.version);
       default:

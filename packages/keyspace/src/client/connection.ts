@@ -1,7 +1,8 @@
-import type { Discovery } from "@mosaik/discovery";
+import type { Discovery, PeerEntry } from "@mosaik/discovery";
 import { backoffMs, Deadline, MosaikError, type PeerId, sample } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { candidatesMax, dataNodeDialTimeoutMs, dialBackoff, missedPingsMax } from "../config.ts";
+import { keepData } from "../rights.ts";
 import {
   type DataNodeStatus,
   dataNodeOffer,
@@ -115,6 +116,14 @@ export class DataNodeConnection {
     if (next !== undefined) this.#dial(next);
   }
 
+  /** Closes the links to data nodes that no longer have the grant to keep data. */
+  dropUntrusted(): void {
+    for (const candidate of [...this.#candidates.values()]) {
+      const { peer, link } = candidate;
+      if (link && !this.#context.gate.stillAllows({ peer }, keepData)) this.#giveUp(candidate);
+    }
+  }
+
   /** The error for a request that no data node has carried out: the cause, and the remedy. */
   explain(): MosaikError {
     const answering = [...this.#candidates.values()].filter(
@@ -131,6 +140,11 @@ export class DataNodeConnection {
     if (known > 0) {
       const message = `none of the ${known} data nodes answers; check that they run, and that this node can reach them`;
       return new MosaikError("UNAVAILABLE", message, { cause: this.#lastDialError });
+    }
+    const untrusted = this.#offering().length;
+    if (untrusted > 0) {
+      const message = `none of the ${untrusted} nodes that offer the key space has the grant "keep:data", so this node does not use them; give the data nodes tickets with that grant`;
+      return new MosaikError("UNAVAILABLE", message);
     }
     // The advice to start a data node would be harmful here: the data is in the folders of those that are gone.
     if (this.#hasBeenServed) {
@@ -177,11 +191,19 @@ export class DataNodeConnection {
     this.#listener.detached();
   }
 
+  /** The nodes that offer the key space and may keep it. Any other node could make up its answers. */
   #dataNodes(): PeerId[] {
+    const { gate } = this.#context;
+    return this.#offering()
+      .filter((entry) => gate.allows(entry, keepData))
+      .map(({ peer }) => peer);
+  }
+
+  #offering(): readonly PeerEntry[] {
     const catalog = this.#discovery.catalog.value;
     const { kind, id } = dataNodeOffer;
-    const others = catalog.offering(kind, id).map(({ peer }) => peer);
-    return catalog.me.offers.get(kind)?.has(id) ? [catalog.me.peer, ...others] : others;
+    const others = catalog.offering(kind, id);
+    return catalog.me.offers.get(kind)?.has(id) ? [catalog.me, ...others] : others;
   }
 
   /** Dials data nodes, because none of those that the client has links to is usable. */
@@ -239,6 +261,11 @@ export class DataNodeConnection {
       return this.#lost(candidate);
     } finally {
       deadline[Symbol.dispose]();
+    }
+    // The catalog may be out of date. The tickets that the data node has shown on its connection decide.
+    if (!this.#context.gate.allows({ peer: candidate.peer }, keepData)) {
+      link.close();
+      return this.#lost(candidate);
     }
     candidate.link = link;
     link.listen({

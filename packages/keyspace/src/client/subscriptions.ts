@@ -2,7 +2,7 @@ import { MosaikError } from "@mosaik/primitives";
 import { watchesMax } from "../config.ts";
 import type { CollectionRef } from "../operation.ts";
 import type { Key } from "../table.ts";
-import { type Change, decodeChanges, type KeyspaceLink } from "../wire.ts";
+import { type Change, decodeChanges, decodeOutcome, type KeyspaceLink } from "../wire.ts";
 
 /** The callbacks of a subscription. They are called synchronously, in order, and must not throw. */
 export interface ChangeListener {
@@ -18,7 +18,10 @@ export interface ChangeListener {
   resync(version: number): void;
   /** The data node has confirmed that nothing has changed since the last call, up to `version`. It does so regularly. */
   current?(version: number): void;
-  /** The subscription has ended, with `CLOSED` or `DATA_LOST`. While no data node is ready, it only waits. */
+  /**
+   * The subscription has ended, with `CLOSED`, `DATA_LOST`, `NOT_ALLOWED` or `OVERLOADED`. While no data node is ready,
+   * it only waits.
+   */
   failed(error: MosaikError): void;
 }
 
@@ -152,6 +155,15 @@ export class Subscriptions {
     subscription.hasStarted = true;
     subscription.needsResync = false;
     subscription.listener.resync(version);
+  }
+
+  /** The data node has refused a subscription, or has ended it because this node has lost the grant. */
+  refused(id: number, outcome: Uint8Array): void {
+    const subscription = this.#byId.get(id);
+    const decoded = decodeOutcome(outcome);
+    if (subscription === undefined || decoded.ok) return;
+    this.#remove(subscription);
+    subscription.listener.failed(decoded.error);
   }
 
   /** Ends the subscriptions to the collections that `isAffected` selects. */

@@ -1,6 +1,7 @@
 import { type Clock, Deadline, every, type PeerId } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { clockRate, clockRoundMs, dataNodeDialTimeoutMs } from "../config.ts";
+import { keepData } from "../rights.ts";
 import type { Stamp } from "../state/machine.ts";
 import { type KeyspaceLink, KeyspaceProtocol } from "../wire.ts";
 
@@ -101,8 +102,9 @@ export class AgreedClock {
       this.#links.set(peer, link);
       link.listen({
         message: (message) => {
-          if (message.kind === "time" && message.round === this.#round)
-            this.#answer(peer, message.wallMs);
+          if (message.kind !== "time" || message.round !== this.#round) return;
+          // A voter that has lost its grant stays in the list of voters until it is replaced.
+          if (this.#context.gate.allows({ peer }, keepData)) this.#answer(peer, message.wallMs);
         },
         closed: () => void this.#links.delete(peer),
       });

@@ -1,16 +1,17 @@
-import { isMosaikError } from "@mosaik/primitives";
+import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import {
-  bytesInFlightMax,
+  bookkeepingBytes,
   encodedKeyBytesMax,
   frameWritesMax,
   messageBytesTarget,
+  peerLimits,
   readBytesMax,
-  readsInFlightMax,
-  watchesMax,
 } from "../config.ts";
+import type { Requirement } from "../rights.ts";
 import { unlessEngineFails } from "../state/engine.ts";
-import type { Stamp } from "../state/machine.ts";
+import type { Reader, Stamp } from "../state/machine.ts";
+import type { Registry } from "../state/registry.ts";
 import {
   type DataNodeStatus,
   type FrameFailure,
@@ -19,10 +20,13 @@ import {
   type KeyspaceMessage,
   type Numbered,
   numberedBytes,
+  type Reply,
   type Request,
   type WriteFrame,
 } from "../wire.ts";
+import { ClientRights, encodeRefusal, refusalOf } from "./client-rights.ts";
 import type { KeyspaceMember } from "./member.ts";
+import type { PeerLoad } from "./peer-loads.ts";
 import type { ReadSlices } from "./read-slices.ts";
 import type { ServedWatch, Watches } from "./watches.ts";
 
@@ -30,6 +34,7 @@ import type { ServedWatch, Watches } from "./watches.ts";
 export interface Server {
   readonly context: ServiceContext;
   readonly member: KeyspaceMember;
+  readonly registry: Registry;
   readonly watches: Watches;
   readonly readSlices: ReadSlices;
   /** The time for a request; `undefined` if this data node cannot serve requests yet. */
@@ -43,34 +48,40 @@ interface ReadyRead {
   readonly readAt: number;
 }
 
-/**
- * A client has two sessions and may send a frame again before the answer to it has come, so it may exceed the window
- * of one session. Beyond this limit its frames are refused.
- */
-const frameBytesPendingMax = 8 * bytesInFlightMax;
-
 /** A data node's end of the link to one client. */
 export class ClientLink {
   readonly #link: KeyspaceLink;
   readonly #server: Server;
+  readonly #load: PeerLoad;
+  readonly #rights: ClientRights;
+  readonly #reader: Reader;
   readonly #watches = new Map<number, ServedWatch>();
-  /** Watches that wait for a barrier before they start. */
+  /** Watches that wait for a barrier or for the gate before they start. */
   readonly #starting = new Set<ServedWatch>();
   #readyReads: ReadyRead[] = [];
-  #readsPending = 0;
   readonly #resumeReads = (): void => this.#answerReads();
-  #frameBytesPending = 0;
+  /** The refusals that were sent since the link was last seen to have room. */
+  #unreadRefusals = 0;
   /** Whether the peer has asked for the status, and so wants to hear when it changes. */
   #wantsStatus = false;
 
-  constructor(link: KeyspaceLink, server: Server, closed: () => void) {
+  constructor(link: KeyspaceLink, server: Server, load: PeerLoad, closed: () => void) {
     this.#link = link;
     this.#server = server;
+    this.#load = load;
+    const { gate } = server.context;
+    const rights = new ClientRights(gate, server.registry, link.peer);
+    this.#rights = rights;
+    const check = gate.checksGrants ? rights.check.bind(rights) : undefined;
+    this.#reader = { peer: link.peer, check };
+    load.links++;
     link.listen({
       message: (message) => this.#receive(message),
       drained: () => this.#resume(),
       closed: () => {
-        for (const watch of this.#watches.values()) server.watches.remove(watch);
+        for (const id of this.#watches.keys()) this.#unwatch(id);
+        load.reads -= this.#readyReads.splice(0).length;
+        load.links--;
         closed();
       },
     });
@@ -92,6 +103,20 @@ export class ClientLink {
     let areWatchesCurrent = true;
     for (const { feed } of this.#watches.values()) areWatchesCurrent &&= feed !== undefined;
     this.#link.send({ kind: "status", status: { ...this.#server.status(), areWatchesCurrent } });
+  }
+
+  /** Ends the watches for which the peer no longer has the right. */
+  reviewRights(): void {
+    // A peer may have thousands of watches, but they rest on few grants.
+    const verdicts = new Map<string, boolean>();
+    for (const watch of this.#watches.values()) {
+      const { requirement } = watch;
+      if (requirement === undefined || this.#starting.has(watch)) continue;
+      const [grant] = requirement.anyOf;
+      const isMet = verdicts.get(grant) ?? this.#rights.meets(requirement);
+      verdicts.set(grant, isMet);
+      if (!isMet) this.#refuse(watch, requirement);
+    }
   }
 
   close(): void {
@@ -139,17 +164,31 @@ export class ClientLink {
       return link.close("protocol-violation", `a frame has 1 to ${frameWritesMax} writes`);
     }
     const stamp = this.#server.stamp();
-    if (stamp === undefined || this.#frameBytesPending > frameBytesPendingMax) {
+    const load = this.#load;
+    if (stamp === undefined || load.frameBytes > peerLimits.frameBytes) {
       return this.#notWritten(id, "refused");
     }
+    const { checked, isOfWriter } = this.#rights.checkFrame(frame);
+    // The client may have shown a new ticket just before this frame. It sends the frame again in a moment.
+    const isLimited = checked.refused !== undefined || checked.blind !== undefined;
+    if (isLimited && this.#rights.pending !== undefined) return this.#notWritten(id, "refused");
     const bytes = frame.writes.reduce((sum, write) => sum + write.byteLength, 1_024);
-    this.#frameBytesPending += bytes;
+    if (!isOfWriter) {
+      const nowMs = this.#server.context.clock.monotonic();
+      if (load.idleBytes.available(nowMs) <= 0) return this.#notWritten(id, "refused");
+      const refusals = checked.refused ?? [];
+      load.idleBytes.spend(
+        nowMs,
+        refusals.reduce((sum, one) => sum + numberedBytes(one), bytes),
+      );
+    }
+    load.frameBytes += bytes;
     try {
       const result = await this.#server.member.group.execute({
         kind: "frame",
         ...stamp,
         peer: link.peer,
-        frame,
+        ...checked,
       });
       if (typeof result === "string") return this.#notWritten(id, result);
       // The changes go first, so that a client's own watches have seen its write when the write resolves.
@@ -162,25 +201,41 @@ export class ClientLink {
       const hadNoEffect = isMosaikError(error, "NO_QUORUM") || isMosaikError(error, "OVERLOADED");
       this.#notWritten(id, hadNoEffect ? "refused" : "uncertain");
     } finally {
-      this.#frameBytesPending -= bytes;
+      load.frameBytes -= bytes;
     }
   }
 
   #notWritten(id: number, failure: FrameFailure): void {
-    this.#link.send({ kind: "not-written", id, failure, version: this.#server.status().version });
+    this.#sendRefusal({ kind: "not-written", id, failure, version: this.#server.status().version });
+  }
+
+  /** Refusals are sent even if the link is full, so a peer that never reads them is cut off before they pile up. */
+  #sendRefusal(refusal: Reply): void {
+    this.#unreadRefusals = this.#link.full ? this.#unreadRefusals + 1 : 0;
+    if (this.#unreadRefusals > peerLimits.watches) this.#link.close("overloaded");
+    else this.#link.send(refusal);
   }
 
   async #read(reads: readonly Numbered[]): Promise<void> {
-    this.#readsPending += reads.length;
     if (
-      this.#readsPending > readsInFlightMax ||
+      this.#load.reads + reads.length > peerLimits.reads ||
       reads.some(([, read]) => read.byteLength > readBytesMax)
     ) {
       return this.#link.close("overloaded", "too many or too large reads");
     }
+    if (reads.length === 0) return; // it would wait at the barrier without counting against the limit
+    this.#load.reads += reads.length;
     const readAt = this.#server.stamp()?.now;
     if (readAt === undefined || !(await this.#barrier())) return this.#notRead(reads);
-    for (const read of reads) this.#readyReads.push({ read, readAt });
+    // The client may have shown a new ticket just before these reads.
+    const { pending } = this.#rights;
+    if (pending !== undefined) await pending;
+    this.#makeReady(reads.map((read) => ({ read, readAt })));
+  }
+
+  #makeReady(reads: readonly ReadyRead[]): void {
+    if (this.#link.closed) return this.#notRead(reads.map(({ read }) => read));
+    this.#readyReads.push(...reads);
     this.#answerReads();
   }
 
@@ -199,13 +254,14 @@ export class ClientLink {
     const link = this.#link;
     const { readSlices, member } = this.#server;
     const waiting = this.#readyReads;
+    this.#readyReads = [];
     const needTime: ReadyRead[] = [];
     let answers: Numbered[] = [];
     let bytes = 0;
     let at = 0;
     const send = (): void => {
       if (answers.length > 0) link.send({ kind: "answers", answers });
-      this.#readsPending -= answers.length;
+      this.#load.reads -= answers.length;
       answers = [];
       bytes = 0;
     };
@@ -219,11 +275,7 @@ export class ClientLink {
         readAt,
       } = next;
       const outcome = readSlices.run(() =>
-        unlessEngineFails(
-          () =>
-            member.machine.read(request, readAt, { peer: link.peer, check: undefined }) ??
-            "needs-time",
-        ),
+        unlessEngineFails(() => member.machine.read(request, readAt, this.#reader) ?? "needs-time"),
       );
       if (outcome === undefined) this.#notRead([next.read]);
       else if (outcome === "needs-time") needTime.push(next);
@@ -234,7 +286,8 @@ export class ClientLink {
       }
     }
     send();
-    this.#readyReads = waiting.slice(at);
+    if (link.closed) this.#load.reads -= waiting.length - at;
+    else this.#readyReads = waiting.slice(at);
     if (needTime.length > 0) void this.#readAfterTick(needTime);
   }
 
@@ -246,29 +299,30 @@ export class ClientLink {
     // As after a failed barrier, the status tells the client why.
     const hasTicked = (await ticking?.catch(() => undefined)) !== undefined;
     if (!hasTicked) return this.#notRead(reads.map(({ read }) => read));
-    this.#readyReads.push(...reads);
-    this.#answerReads();
+    this.#makeReady(reads);
   }
 
   #notRead(reads: readonly Numbered[]): void {
-    this.#readsPending -= reads.length;
-    this.#link.send({ kind: "not-read", ids: reads.map(([id]) => id) });
+    this.#load.reads -= reads.length;
+    this.#sendRefusal({ kind: "not-read", ids: reads.map(([id]) => id) });
   }
 
-  async #watch({
-    id,
-    collection,
-    prefix,
-    after,
-  }: Extract<Request, { kind: "watch" }>): Promise<void> {
-    const { name, kind, codec } = collection;
-    const size = prefix.length + name.length + kind.length + codec.length;
-    if (
-      this.#watches.has(id) ||
-      this.#watches.size >= watchesMax ||
-      size > 2 * encodedKeyBytesMax
-    ) {
-      return this.#link.close("overloaded", "too many or too large watches");
+  async #watch(request: WatchRequest): Promise<void> {
+    const { id, collection, prefix, after } = request;
+    const load = this.#load;
+    if (this.#watches.has(id) || sizeOf(request) > 2 * encodedKeyBytesMax) {
+      return this.#link.close("protocol-violation", "a watch is too large, or its id is in use");
+    }
+    let requirement: Requirement | undefined;
+    try {
+      if (load.watches >= peerLimits.watches || load.watchBytes >= peerLimits.watchBytes) {
+        const message = `this node has ${load.watches} watches at a data node, which allows it no more; end some of them first`;
+        throw new MosaikError("OVERLOADED", message);
+      }
+      if (this.#server.context.gate.checksGrants)
+        requirement = this.#rights.needToWatch(collection, prefix);
+    } catch (error) {
+      return this.#notWatched(request, error);
     }
     const { version } = this.#server.member.machine.head;
     const cursor = after ?? version;
@@ -277,24 +331,54 @@ export class ClientLink {
       id,
       collection,
       prefix,
+      requirement,
       cursor,
       feed: undefined,
     };
     this.#watches.set(id, watch);
-    if (cursor > version) {
-      // The client may come from a data node that is ahead of this one. Only the barrier tells that from a bad version.
-      this.#starting.add(watch);
-      const isCurrent = await this.#barrier();
+    load.watches++;
+    load.watchBytes += sizeOf(watch) + bookkeepingBytes;
+    this.#starting.add(watch);
+    try {
+      if (cursor > version) {
+        // The client may come from a data node that is ahead of this one. Only the barrier tells that from a bad version.
+        if (!(await this.#barrier())) return this.close();
+      }
+      // The client may have shown a new ticket just before this request.
+      while (requirement !== undefined && !this.#rights.meets(requirement)) {
+        const { pending } = this.#rights;
+        if (this.#watches.get(id) !== watch) return;
+        if (pending === undefined) return this.#refuse(watch, requirement);
+        await pending;
+      }
+    } finally {
       this.#starting.delete(watch);
-      if (!isCurrent) return this.close();
-      if (this.#watches.get(id) !== watch) return;
     }
-    this.#server.watches.catchUp(watch);
+    if (this.#watches.get(id) === watch) this.#server.watches.catchUp(watch);
+  }
+
+  #refuse(watch: ServedWatch, requirement: Requirement): void {
+    this.#unwatch(watch.id);
+    this.#notWatched(watch, refusalOf(requirement));
+  }
+
+  #notWatched({ id, collection }: Pick<WatchRequest, "id" | "collection">, error: unknown): void {
+    this.#sendRefusal({ kind: "not-watched", id, outcome: encodeRefusal(collection, error) });
   }
 
   #unwatch(id: number): void {
     const watch = this.#watches.get(id);
+    if (watch === undefined) return;
     this.#watches.delete(id);
-    if (watch !== undefined) this.#server.watches.remove(watch);
+    this.#load.watches--;
+    this.#load.watchBytes -= sizeOf(watch) + bookkeepingBytes;
+    this.#server.watches.remove(watch);
   }
+}
+
+type WatchRequest = Extract<Request, { kind: "watch" }>;
+
+function sizeOf({ collection, prefix }: Pick<WatchRequest, "collection" | "prefix">): number {
+  const { name, kind, codec } = collection;
+  return prefix.length + name.length + kind.length + codec.length;
 }

@@ -17,15 +17,22 @@ import {
   checkOptions,
   digest,
   encodeId,
+  MosaikError,
   type NetworkId,
   OncePerTurn,
   type OptionNames,
 } from "@mosaik/primitives";
-import type { Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
-import { logMemoryBytes, quotaBytesDefault, quotaBytesMin } from "../config.ts";
+import {
+  missingGrant,
+  type Service,
+  type ServiceContext,
+  type ServiceFactory,
+} from "@mosaik/transport";
+import { logMemoryBytes, peerLimits, quotaBytesDefault, quotaBytesMin } from "../config.ts";
 import { type ReportedNode, Reporter } from "../diagnostics/reporter.ts";
 import { type DataEngine, DiskMachine } from "../disk/disk-machine.ts";
 import { builtInKinds } from "../kinds/index.ts";
+import { keepData } from "../rights.ts";
 import type { LoggedChange } from "../state/change-log.ts";
 import { isEngineFailure, memoryEngine, unlessEngineFails } from "../state/engine.ts";
 import {
@@ -53,6 +60,7 @@ import { LeaderDuties } from "./leader-duties.ts";
 import { LeaseTimers } from "./lease-timers.ts";
 import type { KeyspaceGroup, KeyspaceMember } from "./member.ts";
 import { OtherKeyspaces } from "./other-keyspaces.ts";
+import { PeerLoads } from "./peer-loads.ts";
 import { QuotaKeeper } from "./quota-keeper.ts";
 import { ReadSlices } from "./read-slices.ts";
 import { ScheduleTimers } from "./schedule-timers.ts";
@@ -129,6 +137,9 @@ export interface DataNode extends Service {
  * Makes a node of `composeNode` a data node. It stores bytes and runs only built-in operations, so it needs none of
  * the application's definitions. `createNode` adds this service if it is given `dir` or `data: "memory"`.
  *
+ * A node with `admit` or `grants` checks the grants of its clients. It needs the grant `keep:data` itself, and fails to
+ * start with `NOT_ALLOWED` without it.
+ *
  * @example
  * ```ts
  * import { dataNode } from "@mosaik/keyspace";
@@ -146,6 +157,7 @@ export function dataNode(
     package: { name: "@mosaik/keyspace", version },
     dependencies: ["discovery", "groups"],
     create: async (context, { discovery, groups }) => {
+      await checkMayKeepData(context);
       const storage = options.storage ?? groups.storage;
       // The member starts to apply its log before `join` resolves. The running node then loads what it has missed.
       let running: RunningDataNode | undefined;
@@ -165,6 +177,7 @@ export function dataNode(
         storage,
         founders: named,
         preference: "normal",
+        grant: keepData.grant,
         timings: { ...keyspaceTimings, ...options.timings },
         tuning: { logMemoryBytes, ...(hasOneFounder && { minVoters: 1 }), ...options.tuning },
       };
@@ -197,8 +210,19 @@ export function dataNode(
   };
 }
 
+/** Without the grant the other data nodes would refuse this node, and it might start a key space that no client uses. */
+async function checkMayKeepData({ gate, peer }: ServiceContext): Promise<void> {
+  if (!gate.checksGrants || (await gate.decide({ peer }, keepData))) return;
+  const { code, message, detail, data } = missingGrant(keepData.grant);
+  const remedy = "or pass `data: false` to run it as a client";
+  throw new MosaikError(code, `a data node cannot start, because ${message}, ${remedy}`, {
+    detail,
+    data,
+  });
+}
+
 /**
- * The key of the group of a network's key space. It is no secret: admission to the network is what protects it. Data
+ * The key of the group of a network's key space. It is no secret: the grant `keep:data` is what protects it. Data
  * nodes in memory have another key than those on disk, so that neither kind ever takes over the other's log.
  */
 export function keyspaceGroupKey(network: NetworkId, isDurable: boolean): GroupKey {
@@ -241,6 +265,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
   readonly clock: AgreedClock;
   readonly leases: LeaseTimers;
   readonly readSlices: ReadSlices;
+  readonly registry = new Registry(builtInKinds);
   readonly schedules: ScheduleTimers;
   machine: KeyspaceMachine;
   watches: Watches;
@@ -280,12 +305,20 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     const changed = (): void => this.#flush.schedule();
     this.#others = new OtherKeyspaces({ context, discovery, group, isDurable, changed });
     this.#crashes = new CrashedHolders(context, this.leases, changed);
+    const loads = new PeerLoads(context.clock);
     this.#resources = [
       this.#crashes,
       new Reporter(context, discovery, this),
       context.serve(KeyspaceProtocol, (link) => {
-        const served: ClientLink = new ClientLink(link, this, () => this.#links.delete(served));
+        const load = loads.of(link.peer);
+        if (load.links >= peerLimits.links) return link.close("overloaded", "too many links");
+        const served: ClientLink = new ClientLink(link, this, load, () =>
+          this.#links.delete(served),
+        );
         this.#links.add(served);
+      }),
+      context.gate.onReview(() => {
+        if (context.gate.checksGrants) for (const link of this.#links) link.reviewRights();
       }),
       discovery.offer(dataNodeOffer.kind, dataNodeOffer.id),
       group.status.subscribe(

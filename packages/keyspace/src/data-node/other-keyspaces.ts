@@ -17,6 +17,7 @@ import {
   otherKindIntervalMs,
   splitReportMs,
 } from "../config.ts";
+import { keepData } from "../rights.ts";
 import { type DataNodeStatus, dataNodeOffer, KeyspaceProtocol } from "../wire.ts";
 import type { KeyspaceGroup } from "./member.ts";
 
@@ -233,7 +234,7 @@ export class OtherKeyspaces implements Disposable {
   }
 }
 
-/** The status of another data node, or `undefined` if it does not answer. */
+/** The status of another data node, or `undefined` if it does not answer or may not keep data. */
 async function statusOf(
   context: ServiceContext,
   peer: PeerId,
@@ -243,6 +244,11 @@ async function statusOf(
   const { signal } = deadline;
   try {
     const link = await context.open(KeyspaceProtocol, peer, { signal });
+    // Any peer could otherwise keep the data nodes from starting, by claiming to have a key space of the other kind.
+    if (context.gate.checksGrants && !(await context.gate.decide({ peer }, keepData))) {
+      link.close();
+      return undefined;
+    }
     const answer = new Promise<DataNodeStatus | undefined>((resolve) => {
       link.listen({
         message: (message) => resolve(message.kind === "status" ? message.status : undefined),

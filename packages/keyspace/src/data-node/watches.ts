@@ -1,5 +1,6 @@
 import { messageBytesTarget } from "../config.ts";
 import type { CollectionRef } from "../operation.ts";
+import type { Requirement } from "../rights.ts";
 import { changeBytes, type LoggedChange } from "../state/change-log.ts";
 import type { KeyspaceMachine } from "../state/machine.ts";
 import type { Key } from "../table.ts";
@@ -11,6 +12,8 @@ export interface ServedWatch {
   readonly id: number;
   readonly collection: CollectionRef;
   readonly prefix: Key;
+  /** What its client needs for as long as it runs; `undefined` if every peer has every right. */
+  readonly requirement: Requirement | undefined;
   /** The version up to which it has been sent all changes. It is kept only while the watch is not in a feed. */
   cursor: number;
   /** The feed that it is in while it is up to date. */
