@@ -50,7 +50,8 @@ export async function servePage(options: { readonly port?: number } = {}): Promi
   const links = new Map<string, string>();
   const server = createServer((request, response) => {
     const fragment = links.get(request.url ?? "");
-    if (fragment === undefined) void answer(request, response, building);
+    // A rejection that nothing handles would end the process, and with it the demo.
+    if (fragment === undefined) answer(request, response, building).catch(() => response.destroy());
     else response.writeHead(302, { ...headers, location: `/${fragment}` }).end();
   });
   const port = await new Promise<number>((resolve, reject) => {
@@ -108,7 +109,7 @@ async function answer(
   const refuse = (status: number): void => say(status, "text/plain", "");
   if (!/^(127\.0\.0\.1|localhost)(:\d+)?$/.test(request.headers.host ?? "")) return refuse(421);
   if (request.method !== "GET" && request.method !== "HEAD") return refuse(405);
-  const { pathname } = new URL(request.url ?? "/", "http://localhost");
+  const [pathname = "/"] = (request.url ?? "/").split("?");
   const file = normalize(join(folder, pathname === "/" ? "index.html" : pathname));
   const type = types[extname(file)];
   if (!file.startsWith(folder + sep) || type === undefined) return refuse(404);

@@ -46,6 +46,8 @@ describe.skipIf(process.platform === "win32")("the background process", () => {
     expect(await mosaik("names", "peers")).toBe("north\n");
     await vi.waitUntil(isUp, { timeout });
     expect(await mosaik("names", "peers")).toBe("north\n"); // it has joined
+    await once(createConnection(socket()).end('{"args":["sta').resume(), "close"); // a request that is cut off
+    expect(await isUp()).toBe(true);
     const met = new Set<string>();
     node.discovery.catalog.subscribe(({ peers }) => {
       for (const peer of peers.keys()) met.add(peer);

@@ -1,4 +1,6 @@
 import { request } from "node:http";
+import { connect } from "node:net";
+import { text } from "node:stream/consumers";
 import { discovery } from "@mosaik/discovery";
 import { WatchSource } from "@mosaik/primitives";
 import { composeNode, diagnostics } from "@mosaik/transport";
@@ -133,13 +135,33 @@ test("only this machine can connect unless the address names another host", asyn
   expect(server.url).toBe(`http://127.0.0.1:${server.port}`);
 });
 
-test("a request whose answer throws harms no other", async () => {
+test("a request whose answer throws or cannot be sent harms no other", async () => {
   await using server = await serveHttp(listen, ({ path }) => {
     if (path === "/broken") throw new Error("out of order");
+    if (path === "/header") return { status: 302, headers: { location: "one\ntwo" } };
+    if (path === "/body") return { status: 200, body: 7 as never };
     return { status: 200, body: "fine" };
   });
+  expect(await ask(server, "/header")).toEqual([500, expect.stringContaining("location")]);
+  await expect(ask(server, "/body")).rejects.toMatchObject({ code: "ECONNRESET" });
   expect(await ask(server, "/broken")).toEqual([500, "out of order\n"]);
   expect(await ask(server, "/")).toEqual([200, "fine"]);
+});
+
+test.each(servers)("%s survives requests that are not valid", async (_, serve) => {
+  await using node = await startNode();
+  await using server = await serve(node, { listen });
+  const statusOf = async (line: string): Promise<string | undefined> => {
+    const socket = connect(server.port, "127.0.0.1");
+    socket.write(`${line}\r\nhost: 127.0.0.1\r\nconnection: close\r\n\r\n`);
+    return (await text(socket)).split(" ")[1];
+  };
+  for (const path of ["//", "/%", "*", "http://[/", "/__proto__"]) {
+    expect(await statusOf(`GET ${path} HTTP/1.1`)).toMatch(/^40[04]$/);
+  }
+  expect(await statusOf("no request at all")).toBe("400");
+  expect(await statusOf("CONNECT 127.0.0.1:1 HTTP/1.1")).toBeUndefined();
+  expect(await statusOf("GET / HTTP/1.1")).toBe("404");
 });
 
 test.each(servers)("%s says what is wrong with its arguments", async (name, serve) => {

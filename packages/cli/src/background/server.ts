@@ -45,8 +45,14 @@ export async function serveBackground(environment: Environment): Promise<void> {
   };
   const server = createServer((socket) => {
     socket.on("error", () => {}); // its command was interrupted
-    createInterface({ input: socket }).once("line", (line) => {
-      answer(JSON.parse(line), socket).catch(() => socket.destroy()); // a process of the same build sent it
+    const lines = createInterface({ input: socket });
+    lines.on("error", () => {}); // It repeats the errors of the socket.
+    lines.once("line", async (line) => {
+      try {
+        await answer(JSON.parse(line), socket);
+      } catch {
+        socket.destroy(); // A request that is cut off or malformed must not end the other commands.
+      }
     });
   });
   // The command that started this process, to join its network.

@@ -56,6 +56,14 @@ test("without the path, or with a guess at it, nothing is served", async () => {
   }
 });
 
+test("a path that is no URL is refused like any other, and the server goes on", async () => {
+  for (const odd of ["//", "//[", "/%", "*", "/\\"]) {
+    expect(await ask(odd)).toMatchObject({ status: 403, body: "" });
+  }
+  expect(await ask(`${path}%00.html`)).toMatchObject({ status: 404 });
+  expect(await ask(path)).toMatchObject({ status: 200 });
+});
+
 test("other origins, other names and other methods are refused", async () => {
   const { port } = link;
   expect(await ask(path, { host: `evil.example:${port}` })).toMatchObject({ status: 421 });

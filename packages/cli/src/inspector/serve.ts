@@ -49,7 +49,8 @@ export async function servePage(folder: string, address: string): Promise<Served
     });
     const status = refusal(request, port);
     if (status !== undefined) return reply(status);
-    const { pathname } = new URL(request.path, "http://127.0.0.1");
+    // The path is compared as it was sent. Parsing it as a URL would throw for paths such as "//".
+    const pathname = request.path;
     const fragment = links.get(pathname);
     if (fragment !== undefined) {
       links.delete(pathname);

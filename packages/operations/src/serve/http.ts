@@ -13,7 +13,7 @@ export interface HttpServer extends AsyncDisposable {
 /** A request to {@link serveHttp}. Its body is not read. */
 export interface HttpRequest {
   readonly method: string;
-  /** The path without the query string. */
+  /** The path without the query string, exactly as the client sent it. It need not be a valid URL path. */
   readonly path: string;
   /** The headers by their lower-case names. */
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
@@ -28,7 +28,8 @@ export interface HttpResponse {
 
 /**
  * Starts the small HTTP server on which `serveHealth` and `serveMetrics` are built. It is for tools;
- * applications have a web framework. If `answer` throws, that request gets status 500.
+ * applications have a web framework. If `answer` throws, or returns a response that cannot be
+ * sent, that request gets status 500 and the server keeps running.
  *
  * @param listen - `host:port`, or `:port` for this machine only. Port 0 picks a free port.
  * @throws `INVALID_CONFIG` if `listen` is not such an address, and with
@@ -48,22 +49,20 @@ export async function serveHttp(
   if (http === undefined) throw failure("this runtime has no HTTP server; Node.js has one");
 
   const server = http.createServer(async ({ method = "", url = "", headers }, response) => {
-    let answered: HttpResponse;
+    const send = ({ status, headers: own, body }: HttpResponse): void => {
+      // The status text is given, because a failed attempt leaves its own text behind.
+      response.writeHead(status, http.STATUS_CODES[status], { ...defaultHeaders, ...own });
+      response.end(body);
+    };
+    // Sending is inside the `try` too: Node throws if a header repeats a control character of the
+    // request, and an exception that leaves this function would end the process.
     try {
-      answered = await answer({ method, path: url.replace(/\?.*/s, ""), headers });
+      send(await answer({ method, path: url.replace(/\?.*/s, ""), headers }));
     } catch (thrown) {
+      if (response.headersSent) return void response.destroy();
       const error = inspectable(thrown);
-      answered = {
-        status: 500,
-        body: `${error instanceof Error ? error.message : String(error)}\n`,
-      };
+      send({ status: 500, body: `${error instanceof Error ? error.message : String(error)}\n` });
     }
-    response.writeHead(answered.status, {
-      "content-type": "text/plain; charset=utf-8",
-      "cache-control": "no-store",
-      ...answered.headers,
-    });
-    response.end(answered.body);
   });
   await new Promise<void>((resolve, reject) => {
     // The listener stays: a later failure to accept one connection must not end the process.
@@ -87,6 +86,8 @@ export async function serveHttp(
     [Symbol.asyncDispose]: close,
   };
 }
+
+const defaultHeaders = { "content-type": "text/plain; charset=utf-8", "cache-control": "no-store" };
 
 const listenFailures: Readonly<Record<string, string>> = {
   EADDRINUSE: "the port is in use: stop the program that uses it, or use another port",
