@@ -55,3 +55,7 @@ it("timers of the clock and listeners of a watch do not run in the context that 
   });
   expect(seen).toEqual([undefined, undefined, undefined]);
 });
+
+it("a version of Node whose context cannot be erased is refused at the start", () => {
+  expect(() => createDetach([])).toThrow("cannot give callbacks an empty AsyncLocalStorage");
+});

@@ -1,5 +1,6 @@
 import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 import type { Detach } from "../detached.ts";
+import { MosaikError } from "../error.ts";
 
 /**
  * The descriptions of the symbols under which a resource keeps the context that it was created in: one for each
@@ -7,13 +8,36 @@ import type { Detach } from "../detached.ts";
  */
 const contextKeys: readonly unknown[] = ["kResourceStore", "context_frame"];
 
-/** Creates the function that runs others with every `AsyncLocalStorage` empty. */
-export function createDetach(): Detach {
+/**
+ * Creates the function that runs others with every `AsyncLocalStorage` empty.
+ *
+ * @param keys - Only tests pass it, to play a version of Node that keeps the context elsewhere.
+ * @throws `INCOMPATIBLE` in a version of Node whose context cannot be erased. Callbacks would otherwise see the
+ * data of an unrelated request.
+ */
+export function createDetach(keys: readonly unknown[] = contextKeys): Detach {
+  if (globalThis.navigator?.userAgent.startsWith("Node.js/")) checkErasing(keys);
+  return detachWithout(keys);
+}
+
+/** Tries it out, because Node 22 has the fields only while an `AsyncLocalStorage` is in use. */
+function checkErasing(keys: readonly unknown[]): void {
+  const probe = new AsyncLocalStorage<true>();
+  const inherited = probe.run(true, () => detachWithout(keys))(() => probe.getStore());
+  probe.disable(); // In Node 22, a storage that is in use slows down every promise.
+  if (inherited === undefined) return;
+  throw new MosaikError(
+    "INCOMPATIBLE",
+    `mosaik cannot give callbacks an empty AsyncLocalStorage in Node ${process.versions.node}: update mosaik, or use a version of Node that it was tested with`,
+  );
+}
+
+function detachWithout(keys: readonly unknown[]): Detach {
   // Node has no public way to get an empty context. The present one is not good enough: a program that imports
   // mosaik lazily loads this module inside its first request. So we erase what the resource has inherited.
   const root = new AsyncResource("mosaik");
   const inherited = Object.getOwnPropertySymbols(root).filter(({ description }) =>
-    contextKeys.includes(description),
+    keys.includes(description),
   );
   for (const key of inherited) Reflect.set(root, key, undefined);
 

@@ -1,9 +1,10 @@
 import type { Connection, Stream } from "@libp2p/interface";
 import { channelsBeforeAdmissionMax, receivedBeforeAdmissionMax } from "./options.ts";
+import { privateFields } from "./private-fields.ts";
 
 /** Fields of libp2p's connection that its types do not show. */
 interface ConnectionFields {
-  readonly muxer?: {
+  readonly muxer: {
     /** Returns true if the data are needed no more. Everything that the connection receives must pass through it. */
     onData(data: { readonly byteLength: number }): unknown;
     addEventListener(type: "stream", listener: (event: CustomEvent<Stream>) => void): void;
@@ -20,11 +21,16 @@ interface ConnectionFields {
  *   answer, whether this node speaks it or not.
  * - The channels of a peer that this node has dialled wait without an answer: it may have admitted this node first.
  * - It can open and send no more than a handshake needs. So thousands of connections take little memory.
+ *
+ * @throws `INCOMPATIBLE` if the connection lacks a field that the limits are patched into.
  */
 export function limitBeforeAdmission(connection: Connection, open: readonly string[]): () => void {
-  const fields = connection as unknown as ConnectionFields;
+  const fields = privateFields<ConnectionFields>("connection", connection, {
+    "muxer.onData": "function",
+    onIncomingStream: "function",
+    "components.registrar.getProtocols": "function",
+  });
   const { muxer, onIncomingStream, components } = fields;
-  if (muxer === undefined) return () => {};
   const { onData } = muxer;
   let bytes = 0;
   muxer.onData = (data) => {

@@ -22,6 +22,7 @@ import {
   readBufferBytesMax,
   writeBufferBytesMax,
 } from "./options.ts";
+import { privateFields } from "./private-fields.ts";
 import type { Relay, RelayInit } from "./relay.ts";
 
 /** A libp2p node, as far as it is used here. */
@@ -82,9 +83,11 @@ export async function createLibp2pNode(init: LibNodeInit): Promise<LibNode> {
     services: {
       parts: (components) => {
         const { transportManager, addressManager, peerStore } = components;
+        privateFields("transport manager", transportManager, { add: "function" });
         forgetProtocols(peerStore);
         // it writes our addresses into the peer store a second after each change, the last time
         // after the node has stopped, which keeps the process alive; they are not used
+        privateFields("address manager", addressManager, { _updatePeerStoreAddresses: "function" });
         Object.assign(addressManager, { _updatePeerStoreAddresses: () => {} });
         parts = {
           dial: (address, signal, from) =>

@@ -1,5 +1,6 @@
 import type { ListenOptions, Server } from "node:net";
 import type { Listener, Transport } from "@libp2p/interface";
+import { privateFields } from "./private-fields.ts";
 
 /**
  * Makes a transport listen on ports that no other process has. Workers of `node:cluster` share each port otherwise,
@@ -17,8 +18,9 @@ export function withOwnPorts<Components>(
 }
 
 function exclusive(listener: Listener): Listener {
-  const { server } = listener as { server?: Server }; // a field that the types of libp2p do not show
-  if (server === undefined) return listener;
+  const { server } = privateFields<{ server: Server }>("listener", listener, {
+    "server.listen": "function",
+  });
   const listen = server.listen.bind(server) as (
     options: ListenOptions,
     done?: () => void,

@@ -1,5 +1,6 @@
 import type { Socket } from "node:net";
 import type { Connection, Transport } from "@libp2p/interface";
+import { privateFields } from "./private-fields.ts";
 
 type Dial = Transport["dial"];
 type Upgrader = Parameters<Dial>[1]["upgrader"];
@@ -45,8 +46,10 @@ function anyAddressLike(address: string): string | undefined {
 function noting(upgrader: Upgrader): Upgrader {
   const upgradeOutbound: Upgrader["upgradeOutbound"] = async (plain, options) => {
     if (options.initiator === false) Object.assign(plain, { direction: "inbound" });
-    const { socket } = plain as { socket?: Socket }; // a field that the types of libp2p do not show
-    const port = socket?.localPort;
+    const { socket } = privateFields<{ socket: Socket }>("TCP connection", plain, {
+      socket: "object",
+    });
+    const port = socket.localPort;
     const connection = await upgrader.upgradeOutbound(plain, options);
     if (port !== undefined) ports.set(connection, port);
     return connection;

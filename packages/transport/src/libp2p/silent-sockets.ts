@@ -2,6 +2,7 @@ import type { Server, Socket } from "node:net";
 import type { Listener, Transport } from "@libp2p/interface";
 import { HalfOpen } from "../connections/half-open.ts";
 import { handshakeTimeoutMs } from "./options.ts";
+import { privateFields } from "./private-fields.ts";
 
 /**
  * Makes a TCP transport take inbound connections with their first bytes. Until then one costs its socket, where libp2p
@@ -22,7 +23,9 @@ export function withoutSilentSockets<Components>(
 }
 
 function awaitFirstBytes(listener: Listener, silentMax: number): Listener {
-  const { server } = listener as Listener & { readonly server: Server }; // its types do not show it
+  const { server } = privateFields<{ server: Server }>("TCP listener", listener, {
+    "server.listeners": "function",
+  });
   const [accept] = server.listeners("connection") as ((socket: Socket) => void)[];
   if (accept === undefined) throw new Error("the TCP transport does not accept connections");
   const silent = new HalfOpen<Socket>();

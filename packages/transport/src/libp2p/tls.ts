@@ -33,6 +33,7 @@ import {
 } from "asn1js";
 import type { Uint8ArrayList } from "uint8arraylist";
 import { loadedOnUse } from "./coalesce.ts";
+import { privateFields } from "./private-fields.ts";
 
 /**
  * TLS 1.3 as libp2p specifies it. On a TCP socket, Node's TLS reads and writes directly, where `@libp2p/tls`
@@ -162,6 +163,7 @@ class Handshake {
 
   async run(): Promise<SecuredConnection> {
     const { connection, options } = this.#init;
+    privateFields("TCP connection", connection, { sendReset: "function" });
     const secured = await this.#begin();
     // Node crashes when the socket is reset during the handshake.
     Object.assign(connection, { sendReset: () => secured.destroy() });

@@ -247,7 +247,13 @@ class Libp2pTransport implements Transport {
   #connected(connection: LibConnection): void {
     // Connections through a relay, and those by WebRTC that they arrange, are between its members.
     if (pathOf(connection.remoteAddr.toString()) === "direct") {
-      this.#limited.set(connection, limitBeforeAdmission(connection, this.#open));
+      try {
+        this.#limited.set(connection, limitBeforeAdmission(connection, this.#open));
+      } catch (error) {
+        // These fields exist only on a connection, so they cannot be checked when the node starts.
+        this.#context.log.error("closed a connection whose limits cannot be enforced", { error });
+        return connection.abort(new Error("the limits before admission cannot be enforced"));
+      }
     }
     if (connection.direction === "outbound") {
       this.#underway.set(connection, []);

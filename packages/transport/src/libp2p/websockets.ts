@@ -4,6 +4,7 @@ import type { Listener, MultiaddrConnection, Transport, Upgrader } from "@libp2p
 import { type WebSocketsComponents, webSockets } from "@libp2p/websockets";
 import type { Logger } from "@mosaik/primitives";
 import { handshakeTimeoutMs, type Libp2pSettings, webSocketMessageBytesMax } from "./options.ts";
+import { privateFields } from "./private-fields.ts";
 
 /**
  * libp2p's WebSockets with limits and cleanup. Without them, an invalid frame of a peer crashes the
@@ -27,27 +28,40 @@ export function safeWebSockets(
       dial(address, { ...options, upgrader: minding(options.upgrader) });
     transport.createListener = (options) => {
       const listener = createListener({ ...options, upgrader: minding(options.upgrader) });
-      limit(listener, settings.connectionsMax + settings.handshakesMax);
-      checkOrigins(listener, settings, log);
+      protectListener(listener, settings, log);
       return listener;
     };
     return transport;
   };
 }
 
+/**
+ * Applies the limits and the check of origins to a listener, before it listens.
+ *
+ * @throws `INCOMPATIBLE` if the listener lacks a field that they are patched into.
+ */
+export function protectListener(listener: Listener, settings: Libp2pSettings, log: Logger): void {
+  const fields = privateFields<ListenerFields>("WebSocket listener", listener, {
+    "server.listen": "function",
+    "wsServer.options.maxPayload": "number",
+  });
+  limit(fields, settings.connectionsMax + settings.handshakesMax);
+  checkOrigins(fields, settings, log);
+}
+
 /** Wraps an upgrader so that its sockets are always closed. */
 function minding(upgrader: Upgrader): Upgrader {
   const mind = async <Result>(
     connection: MultiaddrConnection,
-    upgraded: Promise<Result>,
+    upgrade: () => Promise<Result>,
   ): Promise<Result> => {
-    const socket = socketOf(connection);
-    socket?.addEventListener("error", () => {}); // it closes by itself, and has no other listener
-    connection.addEventListener("close", (event) => {
-      if (event.error !== undefined) (socket?.terminate ?? socket?.close)?.call(socket);
-    });
     try {
-      return await upgraded;
+      const socket = socketOf(connection);
+      socket.addEventListener("error", () => {}); // it closes by itself, and has no other listener
+      connection.addEventListener("close", (event) => {
+        if (event.error !== undefined) (socket.terminate ?? socket.close).call(socket);
+      });
+      return await upgrade();
     } catch (error) {
       connection.abort(error instanceof Error ? error : new Error(String(error)));
       throw error;
@@ -56,17 +70,14 @@ function minding(upgrader: Upgrader): Upgrader {
   const { upgradeInbound, upgradeOutbound } = upgrader;
   return Object.assign(Object.create(upgrader), {
     upgradeInbound: (...args: Parameters<typeof upgradeInbound>) =>
-      mind(args[0], upgradeInbound.apply(upgrader, args)),
+      mind(args[0], () => upgradeInbound.apply(upgrader, args)),
     upgradeOutbound: (...args: Parameters<typeof upgradeOutbound>) =>
-      mind(args[0], upgradeOutbound.apply(upgrader, args)),
+      mind(args[0], () => upgradeOutbound.apply(upgrader, args)),
   });
 }
 
 /** Limits what unknown peers can do before the handshake. */
-function limit(listener: Listener, socketsMax: number): void {
-  // in fields that the types of libp2p do not show
-  const { server, wsServer } = listener as Partial<ListenerFields>;
-  if (server === undefined || wsServer === undefined) return;
+function limit({ server, wsServer }: ListenerFields, socketsMax: number): void {
   server.maxConnections = socketsMax;
   wsServer.options.maxPayload = webSocketMessageBytesMax;
   // ends what stays silent; a socket that becomes a WebSocket has its timeout taken away
@@ -76,9 +87,7 @@ function limit(listener: Listener, socketsMax: number): void {
 }
 
 /** Refuses pages that may not connect, with the status 403. */
-function checkOrigins(listener: Listener, settings: Libp2pSettings, log: Logger): void {
-  const { wsServer } = listener as Partial<ListenerFields>; // see `limit`
-  if (wsServer === undefined) return;
+function checkOrigins({ wsServer }: ListenerFields, settings: Libp2pSettings, log: Logger): void {
   const reported = new Set<string>();
   wsServer.options.verifyClient = ({ req }, answer) => {
     const { origin } = req.headers;
@@ -130,7 +139,8 @@ interface AnySocket {
   terminate?(): void;
 }
 
-function socketOf(connection: MultiaddrConnection): AnySocket | undefined {
-  // in a field that the types of libp2p do not show
-  return (connection as { websocket?: AnySocket }).websocket;
+function socketOf(connection: MultiaddrConnection): AnySocket {
+  const types = { "websocket.addEventListener": "function" } as const;
+  return privateFields<{ websocket: AnySocket }>("WebSocket connection", connection, types)
+    .websocket;
 }
