@@ -64,9 +64,8 @@ async function revoke(
   const file = requireOption(options.authorityKey, "--authority-key");
   const secretKey = readSecretKey(environment, file);
   const authority = ed25519.identity(secretKey).peer;
-  const start = (init: Parameters<typeof startCliNode>[0]) =>
-    startCliNode({ ...init, authorities: [authority] });
-  await withCustomNode(environment, options, start, async (session) => {
+  const withAuthority = { ...options, authority: [...new Set([...(options.authority ?? []), authority])] };
+  await withCustomNode(environment, withAuthority, startCliNode, async (session) => {
     const { of, done } = await choose(session);
     const { node } = session;
     const signed = issueRevocation({

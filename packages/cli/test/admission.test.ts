@@ -1,82 +1,74 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ed25519 } from "@mosaik/primitives/system";
-import { createNode } from "mosaik";
-import { issueTicket, jwtTickets } from "mosaik/tickets";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { issueRevocation, issueTicket, jwtTickets } from "@mosaik/discovery/tickets";
+import { encodeHex } from "@mosaik/primitives";
+import { ed25519, systemRandom } from "@mosaik/primitives/system";
+import { createNode, defineFunction } from "mosaik";
+import { expect, onTestFinished, test } from "vitest";
 import { invoke } from "./invoke.ts";
-import { golden } from "./transcript.ts";
 
-/** Keys that no other test uses: commands remember the names of peers. */
-const keyOf = (digit: string) => digit.repeat(63).padStart(64, "a");
-const bytesOf = (digit: string) => Uint8Array.from(Buffer.from(keyOf(digit), "hex"));
-const peerOf = (digit: string) => ed25519.identity(bytesOf(digit)).peer;
-const [issuer, operator, lost] = ["1", "2", "3"] as const;
+const network = "admission";
+const issuerKey = systemRandom.bytes(32);
+const issuer = ed25519.identity(issuerKey).peer;
+const local = { network, listen: ["127.0.0.1:0"], mdns: false };
 
-let cwd = "";
-beforeEach(() => {
-  cwd = mkdtempSync(join(tmpdir(), "mosaik-admission-"));
-  writeFileSync(join(cwd, "issuer.key"), keyOf(issuer));
-  writeFileSync(join(cwd, "operator.key"), keyOf(operator));
+async function ticketHolder() {
+  const secretKey = systemRandom.bytes(32);
+  const { peer } = ed25519.identity(secretKey);
+  const { ticket } = await issueTicket({ secretKey: issuerKey, network, peer, class: "join" });
+  return { secretKey, tickets: [ticket] };
+}
+
+test("a command admits whom its context admits, and remembers the bans that it has learnt", async () => {
+  const admit = jwtTickets({ issuer, class: "join" });
+  await using seed = await createNode({ ...local, ...(await ticketHolder()), admit, authorities: [issuer] });
+  await using member = await createNode({ ...local, ...(await ticketHolder()) });
+  await using banned = await createNode({ ...local, ...(await ticketHolder()) });
+  await using ticketless = await createNode(local);
+  await seed.revoke(issueRevocation({ secretKey: issuerKey, network, peer: banned.peer }));
+
+  const cwd = mkdtempSync(join(tmpdir(), "mosaik-admission-"));
+  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  const own = await ticketHolder();
+  writeFileSync(join(cwd, "key"), encodeHex(own.secretKey));
+  writeFileSync(join(cwd, "ticket"), own.tickets.join("\n"));
+  const where = { cwd, env: { XDG_CONFIG_HOME: cwd, MOSAIK_CONTEXT: "shop" } };
+  const settings = `--network ${network} --seed ${seed.addresses[0]} --key-file key --ticket-file ticket --admit ${issuer} --authority ${issuer} --timeout 2m`;
+  const added = await invoke(`context add shop ${settings}`.split(" "), { cwd, env: { XDG_CONFIG_HOME: cwd } });
+  expect(added).toMatchObject({ exitCode: 0 });
+
+  const stop = new AbortController();
+  onTestFinished(() => stop.abort());
+  const started = Promise.withResolvers<unknown>();
+  const serving = invoke("functions serve echo --listen 127.0.0.1:0 -- cat".split(" "), {
+    ...where,
+    signal: stop.signal,
+    onOut: started.resolve,
+  });
+  await Promise.race([started.promise, serving.then(({ err }) => Promise.reject(new Error(err)))]);
+  await seed.discovery.when.discovered({ atLeast: 1 });
+  const [address = ""] = [...seed.discovery.catalog.value.peers.values()].flatMap(({ addresses }) => addresses);
+
+  await expect(ticketless.connect(address)).rejects.toMatchObject({ code: "NOT_ALLOWED" });
+  await expect(banned.connect(address)).rejects.toMatchObject({ code: "NOT_ALLOWED" });
+  await member.connect(address);
+  expect(await member.functions.call(defineFunction<string, string>("echo"), "hello")).toBe("hello");
+  stop.abort();
+  await serving;
+
+  // The banned peer is the only seed now, so no node could tell the command of the ban.
+  const misled = await invoke(["peers", "ls", "--seed", banned.addresses[0] ?? ""], where);
+  expect(misled.err).toContain("NOT_ALLOWED");
 });
-afterEach(() => rmSync(cwd, { recursive: true }));
 
-const ticketOf = async (digit: string) =>
-  (await issueTicket({ secretKey: bytesOf(issuer), peer: peerOf(digit), class: "join" })).ticket;
-
-test("an operator with a ticket shuts a member out, and lets it in again", async () => {
-  const shared = {
-    network: "shop",
-    listen: ["127.0.0.1:0"],
-    admit: jwtTickets({ issuer: peerOf(issuer), class: "join" }),
-    authorities: [peerOf(issuer)],
-  };
-  await using seed = await createNode({
-    ...shared,
-    tickets: [await ticketOf("4")],
-    secretKey: bytesOf("4"),
+test("every node that a command starts is built from `baseInit`", () => {
+  const cwd = join(import.meta.dirname, "../src");
+  const sources = globSync("**/*.ts", { cwd, exclude: ["init/**", "**/*.test.ts"] });
+  const starts = sources.flatMap((file) => {
+    const calls = readFileSync(join(cwd, file), "utf8").matchAll(/(?:create|compose)Node\(\s*(.*\n.*)/g);
+    return [...calls].map(([, options = ""]) => ({ file, options }));
   });
-  await using laptop = await createNode({
-    ...shared,
-    ...{ seeds: seed.addresses, secretKey: bytesOf(lost), tickets: [await ticketOf(lost)] },
-    joinWithinMs: 10_000,
-  });
-  const to = ["--network", "shop", "--seed", seed.addresses[0] ?? ""];
-  const refused = await invoke(["peers", "ls", ...to], { cwd });
-  expect(refused.err).toContain("needs a valid ticket");
-
-  writeFileSync(join(cwd, "operator.jwt"), await ticketOf(operator));
-  const joins = [...to, "--key-file", "operator.key", "--ticket-file", "operator.jwt"];
-  const site = {
-    nodes: [
-      { name: "lost", peer: laptop.peer },
-      { name: "seed", peer: seed.peer },
-    ],
-    join: joins,
-  };
-  const ban = ["peers", "ban", laptop.peer, "--yes"];
-  const authority = ["--authority-key", "issuer.key"];
-  await golden(
-    site,
-    "peers-ban",
-    { args: [...ban, "--authority-key", "operator.key"], cwd },
-    { args: [...ban, ...authority, "--json"], cwd },
-    { args: [...ban, ...authority, "--lift"], cwd },
-  );
-  await vi.waitUntil(() => seed.connections.value.has(laptop.peer), 30_000);
-  await invoke([...ban, ...joins, ...authority], { cwd });
-  await vi.waitUntil(() => !seed.connections.value.has(laptop.peer), 5_000);
-
-  const ticket = await ticketOf(lost);
-  await golden(
-    site,
-    "ticket-revoke",
-    { args: ["ticket", "revoke", ticket, ...authority], cwd },
-    { args: ["ticket", "revoke", "ticket", ...authority], cwd },
-  );
-  const revoked = await invoke(["ticket", "revoke", ticket, ...joins, ...authority, "--json"], {
-    cwd,
-  });
-  expect(JSON.parse(revoked.out)).toMatchObject({ obeying: [seed.peer], lifted: false });
-}, 90_000);
+  expect(starts.length).toBeGreaterThan(5);
+  expect(starts.filter(({ options }) => !/^\{\s*\.\.\.init,/.test(options))).toEqual([]);
+});

@@ -50,6 +50,15 @@ export function joining(command: Command) {
     .option("--secret-env <name>", "environment variable with the network secret")
     .option("--ticket-file <path>", "file with the tickets of this node's key, one a line")
     .option("--key-file <path>", "file with this node's own key, from keygen (default: a new key)")
+    .option(
+      "--admit <issuer>",
+      'peer id of an issuer: admit only peers with a ticket of the class "join" from it',
+    )
+    .option(
+      "--authority <id>",
+      "peer id of a key that may shut out peers and revoke tickets; repeatable",
+      collect,
+    )
     .option("--context <name>", "context to take settings from")
     .option("--tag <tag>", "tag of this node in the catalog; repeatable (default: cli)", collect)
     .option("--listen <address>", "address to listen on; repeatable", collect)
@@ -152,15 +161,6 @@ export function nodeOptions(name: string) {
         "text",
         "json",
       ] as const),
-    )
-    .option(
-      "--admit <issuer>",
-      'peer id of an issuer: admit only peers with a ticket of the class "join" from it',
-    )
-    .option(
-      "--authority <id>",
-      "peer id of a key that may shut out peers and revoke tickets; repeatable",
-      collect,
     )
     .option(
       "--origin <origin>",

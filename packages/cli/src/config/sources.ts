@@ -152,10 +152,15 @@ function readFields(file: string): Fields | undefined {
   }
 }
 
+/** The folder in which the command line keeps the settings of this user. */
+export function configFolder(environment: Environment): string {
+  const { XDG_CONFIG_HOME, HOME } = environment.env;
+  return join(XDG_CONFIG_HOME || join(HOME ?? homedir(), ".config"), "mosaik");
+}
+
 /** The folder of contexts, one file each, readable only by the user. */
 function contextsFolder(environment: Environment): string {
-  const { XDG_CONFIG_HOME, HOME } = environment.env;
-  return join(XDG_CONFIG_HOME || join(HOME ?? homedir(), ".config"), "mosaik", "contexts");
+  return join(configFolder(environment), "contexts");
 }
 
 /** The file of a context. */

@@ -13,10 +13,10 @@ import {
 import { type DiagnosticsService, DialsSection, dialFailure } from "@mosaik/transport/advanced";
 import { type Libp2pTransportOptions, libp2pLog, libp2pTransport } from "@mosaik/transport/libp2p";
 import { type JoinFlags, timeoutDefaultMs } from "../config/options.ts";
-import { readSecret, readText } from "../config/secrets.ts";
+import { readSecret } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
-import { readSecretKey } from "../keys.ts";
+import { admissionOf, rememberRevocations } from "./admission.ts";
 import { learnNames } from "../output/peer-label.ts";
 import { whenAborted } from "../output/repeat.ts";
 import { jsonLog } from "../terminal/stderr-log.ts";
@@ -56,7 +56,7 @@ export interface NodeDefaults {
 }
 
 /**
- * Builds the options of a node from those of the command line.
+ * Builds the options of a node from those of the command line. Every command that starts a node must use it.
  *
  * @throws `INVALID_CONFIG`, or errors of invalid invites and secrets.
  */
@@ -76,8 +76,6 @@ export async function baseInit(
     });
   const place = { text: options.secret, file: options.secretFile, env: options.secretEnv };
   const secret = await readSecret(environment, place);
-  const { ticketFile, keyFile } = options;
-  const tickets = ticketFile === undefined ? [] : readText(environment, ticketFile).split(/\s+/);
   // Even a command that logs nothing else must say who can reach its node, which the transport warns about.
   const isListening = options.listen !== undefined || listen !== "nowhere";
   const shownWarnings = logs !== undefined ? allWarnings : isListening ? transportWarnings : "";
@@ -88,8 +86,7 @@ export async function baseInit(
     ...(origins === undefined ? {} : { origins }),
   };
   return {
-    ...(keyFile !== undefined && { secretKey: readSecretKey(environment, keyFile) }),
-    tickets: tickets.filter((ticket) => ticket !== ""),
+    ...(await admissionOf(environment, options, name)),
     network: name,
     seeds,
     tags: tag ?? ["cli"],
@@ -246,8 +243,7 @@ export function withNode(
   const { listen, announce, mdns } = options;
   const start = (init: BaseInit) => {
     const { network, seeds, secret, tags, tickets } = init;
-    const { keyFile } = options;
-    const own = [secret, tags, tickets, keyFile];
+    const own = [secret, tags, tickets, options.keyFile, options.admit, init.authorities];
     const key = JSON.stringify([network, seeds, ...own, listen, announce, mdns]);
     return nodes.get(key, () => startCliNode(init));
   };
@@ -275,6 +271,7 @@ export async function withCustomNode<Node extends CliNode>(
   const deadline = deadlineOf(environment, options);
   const node = await start(init);
   try {
+    using _remembering = rememberRevocations(environment, init, node);
     if (isSearching) await whenFound(node, deadline, nothing);
     await whenJoined(node, addressesOf(init.seeds).length, deadline);
     const { catalog } = node.discovery;

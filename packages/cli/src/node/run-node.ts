@@ -1,5 +1,4 @@
 import { resolve } from "node:path";
-import { jwtTickets } from "@mosaik/discovery/tickets";
 import { quotaBytesMin } from "@mosaik/keyspace";
 import { serveHealth, serveMetrics } from "@mosaik/operations";
 import type { Libp2pTransportOptions } from "@mosaik/transport/libp2p";
@@ -8,6 +7,7 @@ import type { NodeFlags } from "../config/options.ts";
 import { readSecret } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
+import { rememberRevocations } from "../network/admission.ts";
 import { baseInit, type CliNode } from "../network/join.ts";
 import { notice, Printer } from "../output/printer.ts";
 import type { Line } from "../terminal/text.ts";
@@ -119,22 +119,20 @@ async function startNode(
     file: writeKeyFile,
     env: writeKeyEnv,
   });
-  return createNode({
+  const node = await createNode({
     ...init,
     ...(dir !== undefined && { dir: resolve(environment.cwd, dir) }),
     ...(data !== "disk" && { data: data === "memory" ? data : false }),
     ...(founders !== undefined && { founders }),
     quotaBytes: options.quota,
-    ...(options.admit !== undefined && {
-      admit: jwtTickets({ issuer: options.admit, class: "join" }),
-    }),
-    authorities: options.authority ?? [],
     diagnostics: {
       loopback: options.behindProxy === undefined,
       ...(reading === undefined ? {} : { readKey: reading }),
       ...(writing === undefined ? {} : { writeKey: writing }),
     },
   });
+  rememberRevocations(environment, init, node);
+  return node;
 }
 
 /** Additional endpoints and limits of the node. */

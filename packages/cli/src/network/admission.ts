@@ -1,0 +1,94 @@
+import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { digest } from "@mosaik/primitives";
+import type { ComposeNodeOptions, NodeHandle } from "@mosaik/transport";
+import type { JoinFlags } from "../config/options.ts";
+import { readText } from "../config/secrets.ts";
+import { configFolder } from "../config/sources.ts";
+import type { Environment } from "../environment.ts";
+import { readSecretKey } from "../keys.ts";
+
+/** The options of a node that say who it is, and whom it admits. */
+type Admission = Pick<
+  ComposeNodeOptions,
+  "secretKey" | "tickets" | "admit" | "authorities" | "revocations"
+>;
+
+/** A network, and the keys whose bans and revocations count in it. */
+type Network = Pick<ComposeNodeOptions, "network" | "authorities">;
+
+/**
+ * The admission settings of a command's node. Every command gets them from here, through `baseInit`, so that no
+ * command is a way into the network for a peer that the other nodes refuse.
+ *
+ * @throws `FILE_ERROR` or `USAGE` if the key or the tickets cannot be read.
+ */
+export async function admissionOf(
+  environment: Environment,
+  options: JoinFlags,
+  network: string,
+): Promise<Admission> {
+  const { ticketFile, keyFile, admit: issuer, authority: authorities = [] } = options;
+  const tickets = ticketFile === undefined ? [] : readText(environment, ticketFile).split(/\s+/);
+  return {
+    ...(keyFile !== undefined && { secretKey: readSecretKey(environment, keyFile) }),
+    tickets: tickets.filter((ticket) => ticket !== ""),
+    ...(issuer !== undefined && {
+      admit: (await import("@mosaik/discovery/tickets")).jwtTickets({ issuer, class: "join" }),
+    }),
+    authorities,
+    revocations: knownRevocations(revocationsFolder(environment, { network, authorities })),
+  };
+}
+
+/**
+ * Saves the bans and revocations that a node learns, for the next commands of this user. Without them, a command
+ * would admit a banned peer until it has reached a node that knows of the ban.
+ */
+export function rememberRevocations(
+  environment: Environment,
+  init: Network & Pick<Admission, "revocations">,
+  node: Pick<NodeHandle, "revocations">,
+): Disposable {
+  const folder = revocationsFolder(environment, init);
+  const fileOf = (text: string): string => join(folder, digest("mosaik/cli/revocation", text));
+  let saved = new Set(init.revocations);
+  // Each revocation has a file of its own, so commands that run at the same time cannot undo each other's work.
+  const save = (texts: readonly string[]): void => {
+    const present = new Set(texts);
+    try {
+      for (const text of texts.filter((each) => !saved.has(each))) {
+        mkdirSync(folder, { recursive: true, mode: 0o700 });
+        writeFileSync(fileOf(text), text);
+      }
+      // The node drops a revocation when it has expired, or when a later one replaces it.
+      for (const text of saved) if (!present.has(text)) rmSync(fileOf(text), { force: true });
+      saved = present;
+    } catch (error) {
+      const reason = error instanceof Error ? error.message : String(error);
+      environment.stderr.write(
+        `warning: cannot save the bans of the network, so the next command must learn them from a node again: ${reason}\n`,
+      );
+    }
+  };
+  save(node.revocations.value);
+  return node.revocations.subscribe(save);
+}
+
+/** The authorities are part of the name, because a node drops the revocations of keys that it does not obey. */
+function revocationsFolder(environment: Environment, { network, authorities = [] }: Network): string {
+  const name = digest("mosaik/cli/network", JSON.stringify([network, authorities.toSorted()]));
+  return join(configFolder(environment), "revocations", name);
+}
+
+function knownRevocations(folder: string): string[] {
+  return globSync("*", { cwd: folder }).flatMap((name) => {
+    try {
+      const text = readFileSync(join(folder, name), "utf8");
+      // A file that another command is still writing does not have the digest that it is named after.
+      return digest("mosaik/cli/revocation", text) === name ? [text] : [];
+    } catch {
+      return []; // Another command has just removed it.
+    }
+  });
+}
