@@ -4,9 +4,22 @@ import { join, resolve } from "node:path";
 import { rolldown } from "rolldown";
 import { dts } from "rolldown-plugin-dts";
 import type { Options } from "tsup";
+import { recordBundled } from "./bundled.shared.ts";
 
 /** Sources by the name of what is built of them, as in `{ index: "src/index.ts" }`. */
 type Entries = Readonly<Record<string, string>>;
+
+/** A plugin of esbuild. */
+export type Plugin = NonNullable<Options["esbuildPlugins"]>[number];
+
+/** Lists the third-party packages that esbuild has bundled. That includes any dev dependency which a source imports. */
+export const listBundled: Plugin = {
+  name: "list-bundled",
+  setup(build) {
+    build.initialOptions.metafile = true;
+    build.onEnd(({ metafile }) => recordBundled("dist", Object.keys(metafile?.inputs ?? {})));
+  },
+};
 
 /** How a package is built that runs wherever its imports do: one module, and its types, per entry. */
 export function library(entry: Entries): Options {
@@ -19,6 +32,7 @@ export function library(entry: Entries): Options {
     clean: true,
     splitting: true,
     treeshake: false,
+    esbuildPlugins: [listBundled],
     onSuccess: () => buildTypes(entry),
   };
 }

@@ -63,9 +63,9 @@ jobs:
       - name: Members of the last release can be upgraded one by one
         run: pnpm upgrade-test --json
       - uses: changesets/action/publish@v2
-      - name: Each release gets its SBOM, the list of all packages that it installs
+      - name: Each release gets its SBOM, the list of all packages that it installs or bundles
         run: |
-          pnpm --filter "./packages/*" sbom --prod --sbom-format cyclonedx --split --out 'sbom/%s-%v.cdx.json'
+          node tooling/release/sbom/main.ts sbom
           git fetch --tags --force
           for tag in $(git tag --points-at HEAD); do
             name=${tag#@} # @mosaik/cli@1.2.3: mosaik-cli-1.2.3

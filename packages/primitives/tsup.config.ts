@@ -1,6 +1,5 @@
-import { copyFile } from "node:fs/promises";
 import { defineConfig } from "tsup";
-import { buildTypes, library } from "../../tsup.shared.ts";
+import { library } from "../../tsup.shared.ts";
 
 const entries = {
   index: "src/index.ts",
@@ -23,9 +22,4 @@ const builtIn = [
 export default defineConfig({
   ...library(entries),
   noExternal: builtIn,
-  async onSuccess() {
-    await buildTypes(entries);
-    for (const name of builtIn)
-      await copyFile(`node_modules/${name}/LICENSE`, `dist/LICENSE.${name}`);
-  },
 });

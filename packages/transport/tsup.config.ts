@@ -1,5 +1,5 @@
 import { defineConfig } from "tsup";
-import { buildTypes, library } from "../../tsup.shared.ts";
+import { buildTypes, library, listBundled } from "../../tsup.shared.ts";
 import { bundleLibraries, importLibraries } from "./tsup.libraries.ts";
 
 const entries = {
@@ -15,7 +15,7 @@ const entries = {
 
 export default defineConfig({
   ...library(entries),
-  esbuildPlugins: [importLibraries],
+  esbuildPlugins: [importLibraries, listBundled],
   async onSuccess() {
     await buildTypes(entries);
     await bundleLibraries();

@@ -1,13 +1,12 @@
-import { globSync, readFileSync, writeFileSync } from "node:fs";
+import { globSync, readFileSync } from "node:fs";
 import { builtinModules } from "node:module";
 import { join } from "node:path";
 import { rolldown } from "rolldown";
 import { esmExternalRequirePlugin } from "rolldown/plugins";
-import type { Options } from "tsup";
+import { recordBundled } from "../../bundled.shared.ts";
+import type { Plugin } from "../../tsup.shared.ts";
 import manifest from "./package.json" with { type: "json" };
 import { unreachable } from "./unreachable.ts";
-
-type Plugin = NonNullable<Options["esbuildPlugins"]>[number];
 
 const folder = "dist/libraries";
 
@@ -42,7 +41,7 @@ export const importLibraries: Plugin = {
 /** Bundles of the libraries what the built modules import of them, for Node and for browsers, with all licences. */
 export async function bundleLibraries(): Promise<void> {
   const entries = entriesOf(globSync("dist/*.js").map((file) => readFileSync(file, "utf8")));
-  const licences = new Map<string, string>();
+  const modules: string[] = [];
   for (const platform of ["node", "browser"] as const) {
     const bundle = await rolldown({
       input: Object.fromEntries(
@@ -77,13 +76,9 @@ export async function bundleLibraries(): Promise<void> {
       // each file costs a start as much as 20 kB of code
       codeSplitting: { groups: [{ name: "shared", minShareCount: 2 }] },
     });
-    for (const part of output) {
-      if (part.type !== "chunk") continue;
-      for (const module of part.moduleIds) addLicence(licences, module);
-    }
+    modules.push(...output.flatMap((part) => (part.type === "chunk" ? part.moduleIds : [])));
   }
-  const texts = [...licences].sort(([one], [other]) => (one < other ? -1 : 1));
-  writeFileSync(join(folder, "LICENSES.md"), texts.map(([, text]) => text).join("\n"));
+  recordBundled(folder, modules);
 }
 
 /**
@@ -122,15 +117,4 @@ function entriesOf(built: readonly string[]): ReadonlyMap<string, string> {
       return [`${prefix}${name}`, `export ${wanted} from ${JSON.stringify(libraries.get(name))};`];
     }),
   );
-}
-
-function addLicence(licences: Map<string, string>, module: string): void {
-  const [root] = /^.*\/node_modules\/(@[^/]+\/)?[^/]+/.exec(module) ?? [];
-  if (root === undefined) return;
-  const { name, version, license } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
-  const key = `${name} ${version}`;
-  if (licences.has(key)) return;
-  const files = globSync("{LICEN[CS]E,LICEN[CS]E[-.]*}", { cwd: root }).sort();
-  const texts = files.map((file) => readFileSync(join(root, file), "utf8").trim());
-  licences.set(key, `# ${key}\n\n${license}\n\n${texts.join("\n\n")}\n`);
 }

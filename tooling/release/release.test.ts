@@ -1,5 +1,6 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { globSync } from "node:fs";
 import { copyFile, mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
@@ -7,6 +8,7 @@ import { createInterface } from "node:readline";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { bytesOf, installedPackages } from "./src/installed.ts";
 import { pnpm, run } from "./src/run.ts";
+import { fullNameOf, type Sbom, writeSboms } from "./src/sbom.ts";
 import { packAll, type Tarball } from "./src/tarball.ts";
 import { shapeProblems, typeProblems } from "./src/tarball-problems.ts";
 import { publishedPackages, root, withNeeds } from "./src/workspace.ts";
@@ -57,6 +59,42 @@ describe.each([...packages.keys()])("%s as it is published", (name) => {
     );
     expect(others.filter((path) => path !== "CHANGELOG.md")).toEqual([]);
     expect(paths.filter((path) => path.includes(".test."))).toEqual([]);
+  });
+});
+
+describe("the SBOMs of a release", () => {
+  beforeAll(() => writeSboms(join(folder, "sbom")), checkMs);
+
+  /** The names of the packages in the SBOM of one of ours. */
+  async function listedFor(name: string): Promise<string[]> {
+    const { version } = JSON.parse(tarball(name).manifest);
+    const file = `${name.replace("@", "").replace("/", "-")}-${version}.cdx.json`;
+    const sbom: Sbom = JSON.parse(await readFile(join(folder, "sbom", file), "utf8"));
+    const urls = sbom.components.map(({ purl }) => purl);
+    expect(new Set(urls).size).toBe(urls.length);
+    return sbom.components.map(fullNameOf);
+  }
+
+  it("list what is bundled into a package and into those that it needs, and nothing else", async () => {
+    const bundled = ["cborg", "msgpackr", "libp2p", "@libp2p/tls", "ws", "dns-packet"];
+    expect(await listedFor("mosaik")).toEqual(expect.arrayContaining([...bundled, "croner"]));
+    expect(await listedFor("mosaik")).not.toContain("preact");
+    expect(await listedFor("@mosaik/cli")).toEqual(expect.arrayContaining([...bundled, "preact"]));
+    expect(await listedFor("@mosaik/primitives")).not.toContain("libp2p");
+  });
+
+  it.each([...packages.values()])("list every package that the source maps of $name name", async (published) => {
+    const maps = globSync(join(published.folder, "dist/**/*.js.map"));
+    const texts = await Promise.all(maps.map((map) => readFile(map, "utf8")));
+    const sources: string[] = texts.flatMap((text) => JSON.parse(text).sources);
+    const names = sources.flatMap((source) => /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(source)?.[1] ?? []);
+    expect(await listedFor(published.name)).toEqual(expect.arrayContaining([...new Set(names)]));
+  });
+
+  it("are partly published inside the packages, for scanners of installed files", () => {
+    expect(tarball("@mosaik/primitives").paths).toContain("dist/bundled.cdx.json");
+    expect(tarball("@mosaik/transport").paths).toContain("dist/libraries/bundled.cdx.json");
+    expect(tarball("@mosaik/cli").paths).toContain("dist/inspector/bundled.cdx.json");
   });
 });
 
