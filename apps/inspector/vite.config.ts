@@ -7,7 +7,10 @@ const listBundled: Plugin = {
   name: "list-bundled",
   writeBundle({ dir = "dist" }, bundle) {
     const chunks = Object.values(bundle).filter((part) => part.type === "chunk");
-    recordBundled(dir, chunks.flatMap(({ moduleIds }) => moduleIds));
+    recordBundled(
+      dir,
+      chunks.flatMap(({ moduleIds }) => moduleIds),
+    );
   },
 };
 

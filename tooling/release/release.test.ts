@@ -83,13 +83,18 @@ describe("the SBOMs of a release", () => {
     expect(await listedFor("@mosaik/primitives")).not.toContain("libp2p");
   });
 
-  it.each([...packages.values()])("list every package that the source maps of $name name", async (published) => {
-    const maps = globSync(join(published.folder, "dist/**/*.js.map"));
-    const texts = await Promise.all(maps.map((map) => readFile(map, "utf8")));
-    const sources: string[] = texts.flatMap((text) => JSON.parse(text).sources);
-    const names = sources.flatMap((source) => /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(source)?.[1] ?? []);
-    expect(await listedFor(published.name)).toEqual(expect.arrayContaining([...new Set(names)]));
-  });
+  it.each([...packages.values()])(
+    "list every package that the source maps of $name name",
+    async (published) => {
+      const maps = globSync(join(published.folder, "dist/**/*.js.map"));
+      const texts = await Promise.all(maps.map((map) => readFile(map, "utf8")));
+      const sources: string[] = texts.flatMap((text) => JSON.parse(text).sources);
+      const names = sources.flatMap(
+        (source) => /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(source)?.[1] ?? [],
+      );
+      expect(await listedFor(published.name)).toEqual(expect.arrayContaining([...new Set(names)]));
+    },
+  );
 
   it("are partly published inside the packages, for scanners of installed files", () => {
     expect(tarball("@mosaik/primitives").paths).toContain("dist/bundled.cdx.json");

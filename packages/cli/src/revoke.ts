@@ -14,7 +14,7 @@ import { Printer } from "./output/printer.ts";
 
 /** Options of commands that revoke something. */
 export type RevokeFlags = JoinFlags & {
-  readonly authorityKey?: string | undefined;
+  readonly authorityKey?: string;
   readonly ttl?: number | undefined;
   readonly lift?: true | undefined;
   readonly yes?: true | undefined;
@@ -64,7 +64,10 @@ async function revoke(
   const file = requireOption(options.authorityKey, "--authority-key");
   const secretKey = readSecretKey(environment, file);
   const authority = ed25519.identity(secretKey).peer;
-  const withAuthority = { ...options, authority: [...new Set([...(options.authority ?? []), authority])] };
+  const withAuthority = {
+    ...options,
+    authority: [...new Set([...(options.authority ?? []), authority])],
+  };
   await withCustomNode(environment, withAuthority, startCliNode, async (session) => {
     const { of, done } = await choose(session);
     const { node } = session;

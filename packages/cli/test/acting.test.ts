@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { Interrupted } from "../src/errors.ts";
 import { type Cluster, nextMessage, startCluster } from "./cluster.ts";
-import { type InvokeOptions, invoke } from "./invoke.ts";
+import { asAuthority, type InvokeOptions, invoke } from "./invoke.ts";
 import { normalised } from "./transcript.ts";
 
 // The output of these commands, and their failures, are in the transcripts of live.test.ts.
@@ -14,8 +14,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 
-const key = { GOLDEN_KEY: "218ba46e5312d3b5c0a70bace4b41922" };
-const writing = ["--write-key-env", "GOLDEN_KEY"];
+const writing = asAuthority;
 
 /** Runs a command and interrupts it after a number of output lines. */
 const interrupted = (args: readonly string[], lines: number, options: InvokeOptions = {}) =>
@@ -87,7 +86,7 @@ describe("continuous commands", () => {
   test("collections watch prints current items and changes", async () => {
     const watching = interrupted(["collections", "watch", "prices", "--prefix", "ki"], 1);
     const set = ["collections", "set", "prices", "kiwi", "9", ...writing, ...cluster.join];
-    expect((await invoke(set, { env: key })).exitCode).toBe(0);
+    expect((await invoke(set)).exitCode).toBe(0);
     const { exitCode, out } = await watching;
     expect(exitCode).toBe(130);
     const written = JSON.parse(out);
@@ -104,9 +103,7 @@ describe("continuous commands", () => {
       signal: stop.signal,
     });
     const edit = async (...edited: readonly string[]) =>
-      expect((await invoke([...edited, ...writing, ...cluster.join], { env: key })).exitCode).toBe(
-        0,
-      );
+      expect((await invoke([...edited, ...writing, ...cluster.join])).exitCode).toBe(0);
     await edit("collections", "set", "prices", "fig", "7");
     await vi.waitUntil(() => written() === 'set "fig" 7\n', 20_000);
     await edit("collections", "delete", "prices", "fig", "--yes");
@@ -155,7 +152,7 @@ describe("commands that change something", () => {
 
   test("groups step-down changes the leader, which groups leader follows", async () => {
     const args = ["groups", "step-down", "counter", ...cluster.join];
-    const done = await invoke([...args, "--yes", "--json", ...writing], { env: key });
+    const done = await invoke([...args, "--yes", "--json", ...writing]);
     expect(done).toMatchObject({ exitCode: 0 });
     const { to } = JSON.parse(done.out);
     const leads = ["groups", "leader", "counter", ...cluster.join];
@@ -167,7 +164,7 @@ describe("commands that change something", () => {
   test("groups configure prints the settings of a group, and changes those that are given", async () => {
     const args = ["groups", "configure", "counter", ...cluster.join];
     const settings = async (...more: readonly string[]) => {
-      const { exitCode, out, err } = await invoke([...args, ...more, "--json"], { env: key });
+      const { exitCode, out, err } = await invoke([...args, ...more, "--json"]);
       expect({ exitCode, err }).toMatchObject({ exitCode: 0 });
       return JSON.parse(out);
     };
@@ -178,7 +175,7 @@ describe("commands that change something", () => {
     expect((await invoke([...args, ...wanted, "--yes"])).exitCode).toBe(6);
     expect(await settings(...wanted, "--yes", ...writing)).toEqual(changed);
     expect(await settings()).toEqual(changed);
-    const impossible = await invoke([...args, "--voters", "9", "--yes", ...writing], { env: key });
+    const impossible = await invoke([...args, "--voters", "9", "--yes", ...writing]);
     expect(impossible.exitCode).not.toBe(0);
     expect(impossible.err).toContain("votersMax must be from 1 to 7");
     const { out } = await invoke([...args, "-o", "table"]);

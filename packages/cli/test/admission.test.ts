@@ -16,13 +16,18 @@ const local = { network, listen: ["127.0.0.1:0"], mdns: false };
 async function ticketHolder() {
   const secretKey = systemRandom.bytes(32);
   const { peer } = ed25519.identity(secretKey);
-  const { ticket } = await issueTicket({ secretKey: issuerKey, network, peer, class: "join" });
+  const { ticket } = await issueTicket({ secretKey: issuerKey, peer, class: "join" });
   return { secretKey, tickets: [ticket] };
 }
 
 test("a command admits whom its context admits, and remembers the bans that it has learnt", async () => {
   const admit = jwtTickets({ issuer, class: "join" });
-  await using seed = await createNode({ ...local, ...(await ticketHolder()), admit, authorities: [issuer] });
+  await using seed = await createNode({
+    ...local,
+    ...(await ticketHolder()),
+    admit,
+    authorities: [issuer],
+  });
   await using member = await createNode({ ...local, ...(await ticketHolder()) });
   await using banned = await createNode({ ...local, ...(await ticketHolder()) });
   await using ticketless = await createNode(local);
@@ -35,7 +40,10 @@ test("a command admits whom its context admits, and remembers the bans that it h
   writeFileSync(join(cwd, "ticket"), own.tickets.join("\n"));
   const where = { cwd, env: { XDG_CONFIG_HOME: cwd, MOSAIK_CONTEXT: "shop" } };
   const settings = `--network ${network} --seed ${seed.addresses[0]} --key-file key --ticket-file ticket --admit ${issuer} --authority ${issuer} --timeout 2m`;
-  const added = await invoke(`context add shop ${settings}`.split(" "), { cwd, env: { XDG_CONFIG_HOME: cwd } });
+  const added = await invoke(`context add shop ${settings}`.split(" "), {
+    cwd,
+    env: { XDG_CONFIG_HOME: cwd },
+  });
   expect(added).toMatchObject({ exitCode: 0 });
 
   const stop = new AbortController();
@@ -48,12 +56,16 @@ test("a command admits whom its context admits, and remembers the bans that it h
   });
   await Promise.race([started.promise, serving.then(({ err }) => Promise.reject(new Error(err)))]);
   await seed.discovery.when.discovered({ atLeast: 1 });
-  const [address = ""] = [...seed.discovery.catalog.value.peers.values()].flatMap(({ addresses }) => addresses);
+  const [address = ""] = [...seed.discovery.catalog.value.peers.values()].flatMap(
+    ({ addresses }) => addresses,
+  );
 
   await expect(ticketless.connect(address)).rejects.toMatchObject({ code: "NOT_ALLOWED" });
   await expect(banned.connect(address)).rejects.toMatchObject({ code: "NOT_ALLOWED" });
   await member.connect(address);
-  expect(await member.functions.call(defineFunction<string, string>("echo"), "hello")).toBe("hello");
+  expect(await member.functions.call(defineFunction<string, string>("echo"), "hello")).toBe(
+    "hello",
+  );
   stop.abort();
   await serving;
 
@@ -66,7 +78,9 @@ test("every node that a command starts is built from `baseInit`", () => {
   const cwd = join(import.meta.dirname, "../src");
   const sources = globSync("**/*.ts", { cwd, exclude: ["init/**", "**/*.test.ts"] });
   const starts = sources.flatMap((file) => {
-    const calls = readFileSync(join(cwd, file), "utf8").matchAll(/(?:create|compose)Node\(\s*(.*\n.*)/g);
+    const calls = readFileSync(join(cwd, file), "utf8").matchAll(
+      /(?:create|compose)Node\(\s*(.*\n.*)/g,
+    );
     return [...calls].map(([, options = ""]) => ({ file, options }));
   });
   expect(starts.length).toBeGreaterThan(5);

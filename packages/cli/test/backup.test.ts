@@ -4,12 +4,12 @@ import { join } from "node:path";
 import { createNode, defineMap, type Node } from "mosaik";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { z } from "zod";
-import { type Invoked, invoke } from "./invoke.ts";
+import { authorities } from "./authority.ts";
+import { asAuthority, type Invoked, invoke } from "./invoke.ts";
 import { golden } from "./transcript.ts";
 
 // The tests share three data nodes on disk and one client, and run in order.
 const Accounts = defineMap("accounts", { schema: z.number() });
-const writeKey = "4759594e1cd7d8c0ddded044e50ce393";
 const folder = mkdtempSync(join(tmpdir(), "mosaik-backup-"));
 const common = { network: "bank", listen: ["127.0.0.1:0"] };
 const patience = { timeout: 60_000 };
@@ -18,7 +18,7 @@ let seed: Node;
 let client: Node;
 let dataNodes: Node[];
 
-/** Only the first data node has the write key, as the others must follow a restore without being asked. */
+/** Only the first data node obeys the authority, as the others must follow a restore without being asked. */
 async function startDataNodes(names: readonly string[]): Promise<Node[]> {
   const nodes = await Promise.all(
     names.map((name, at) =>
@@ -27,7 +27,7 @@ async function startDataNodes(names: readonly string[]): Promise<Node[]> {
         seeds: seed.addresses,
         dir: join(folder, name),
         founders: 3,
-        ...(at === 0 && { diagnostics: { writeKey } }),
+        ...(at === 0 && { authorities }),
       }),
     ),
   );
@@ -43,8 +43,8 @@ const joining = (): string[] => [
   "--timeout",
   "1m",
 ];
-const writing = ["--write-key-env", "KEY", "--yes"];
-const where = { cwd: folder, env: { KEY: writeKey } };
+const writing = [...asAuthority, "--yes"];
+const where = { cwd: folder };
 const mosaik = (...args: string[]): Promise<Invoked> => invoke([...args, ...joining()], where);
 
 async function succeeds(...args: string[]): Promise<string> {
@@ -155,9 +155,7 @@ test("a restore that is refused changes nothing, and leaves no file", async () =
   const cut = await mosaik("data", "restore", "cut.backup", ...writing);
   expect(cut.err).toContain("cannot be restored");
   expect((await mosaik("data", "restore", "bank.backup", "--yes")).exitCode).toBe(6);
-  expect((await mosaik("data", "restore", "bank.backup", "--write-key-env", "KEY")).exitCode).toBe(
-    2,
-  );
+  expect((await mosaik("data", "restore", "bank.backup", ...asAuthority)).exitCode).toBe(2);
   expect(readdirSync(folder)).toEqual(files);
   expect(await (await client.open(Accounts)).get("screw")).toBe(5);
 });

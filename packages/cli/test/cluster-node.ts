@@ -5,6 +5,7 @@ import { decodeHex } from "@mosaik/primitives";
 import { createNode, defineFunction, defineMap, defineStream, parseGroupKey } from "mosaik";
 import { groupTimings, memoryStorage } from "mosaik/advanced";
 import { z } from "zod";
+import { authorities } from "./authority.ts";
 import { Counter } from "./counter.ts";
 
 const [name = "", secretKey = "", groupKey = "", ...seeds] = process.argv.slice(2);
@@ -26,7 +27,7 @@ const node = await createNode({
   seeds,
   listen: ["127.0.0.1:0"],
   secretKey: decodeHex(secretKey),
-  diagnostics: { writeKey: "218ba46e5312d3b5c0a70bace4b41922" },
+  authorities,
   data: "memory",
   founders: 3,
   tuning: { data: { timings } },

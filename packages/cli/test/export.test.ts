@@ -1,16 +1,15 @@
 import { createNode, defineMap } from "mosaik";
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { invoke } from "./invoke.ts";
-
-const writeKey = "87d6aa4ff919cf108a73684c7fafb231";
+import { authorities } from "./authority.ts";
+import { asAuthority, invoke } from "./invoke.ts";
 
 test("an import restores what was exported: all pages, long values, bigint keys, dates and TTLs", async () => {
   await using node = await createNode({
     network: "archive",
     listen: ["127.0.0.1:0"],
     data: "memory",
-    diagnostics: { writeKey },
+    authorities,
   });
   const options = { key: z.union([z.string(), z.bigint()]), schema: z.unknown() };
   const from = await node.open(defineMap("from", options));
@@ -23,8 +22,8 @@ test("an import restores what was exported: all pages, long values, bigint keys,
   const join = ["--network", "archive", "--seed", node.addresses[0] ?? ""];
   const { out } = await invoke(["collections", "export", "from", ...join]);
   const input = `${out}{"key":"expired","value":1,"expiresAt":1}\n`;
-  const args = ["collections", "import", "to", "--write-key-env", "KEY", ...join];
-  const imported = await invoke(args, { input, env: { KEY: writeKey } });
+  const args = ["collections", "import", "to", ...asAuthority, ...join];
+  const imported = await invoke(args, { input });
   expect(JSON.parse(imported.out)).toMatchObject({ entries: 603, expired: 1 });
   expect(await to.size()).toBe(603);
   const copy = await to.replica();

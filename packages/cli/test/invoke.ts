@@ -6,6 +6,7 @@ import type { Environment } from "../src/environment.ts";
 import { Interrupted } from "../src/errors.ts";
 import type { KeptNodes } from "../src/network/kept-nodes.ts";
 import { run } from "../src/program.ts";
+import { authorityKey } from "./authority.ts";
 
 /** The result of a command. */
 export interface Invoked {
@@ -38,6 +39,10 @@ export interface InvokeOptions {
  */
 export const emptyFolder: string = mkdtempSync(join(tmpdir(), "mosaik-cli-"));
 writeFileSync(join(emptyFolder, "mosaik.config.json"), JSON.stringify({ timeout: "2m" }));
+
+/** The options that make a command an operator of nodes with the `authorities` of `authority.ts`. */
+export const asAuthority = ["--authority-key", join(emptyFolder, "authority")] as const;
+writeFileSync(asAuthority[1], authorityKey);
 
 /** Runs a command in this process. */
 export async function invoke(

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { KeptNodes } from "../src/network/kept-nodes.ts";
 import { type Cluster, startCluster } from "./cluster.ts";
 import { Counter } from "./counter.ts";
-import { emptyFolder, invoke } from "./invoke.ts";
+import { asAuthority, emptyFolder, invoke } from "./invoke.ts";
 import { golden as goldenAt, type Run } from "./transcript.ts";
 
 let cluster: Cluster;
@@ -30,7 +30,7 @@ const golden = (name: string, ...runs: readonly (Run | readonly string[])[]) =>
 
 /** Interrupts a command after a number of lines. */
 const lines = (count: number): Pick<Run, "until"> => ({ until: new RegExp(`(.*\n){${count}}`) });
-const writing = ["--write-key-env", "GOLDEN_KEY"];
+const writing = asAuthority;
 
 describe("before other commands are in the network, which these would show:", () => {
   test("join", () =>

@@ -1,6 +1,8 @@
 import { createNode, defineQueue, type JobWorker, type Node } from "mosaik";
 import { afterAll, beforeAll, test } from "vitest";
 import { z } from "zod";
+import { authorities } from "./authority.ts";
+import { asAuthority } from "./invoke.ts";
 import { golden as goldenAt, type Site } from "./transcript.ts";
 
 const Mails = defineQueue("mails", {
@@ -12,7 +14,6 @@ let node: Node;
 let worker: JobWorker;
 let isBroken = true;
 
-const env = { KEY: "87d6aa4ff919cf108a73684c7fafb231" };
 const site = (): Site => ({
   nodes: [{ name: "post", peer: node.peer }],
   join: ["--network", "mails", "--seed", node.addresses[0] ?? ""],
@@ -20,8 +21,8 @@ const site = (): Site => ({
 
 /** Compares the transcripts of a command with its golden file. */
 const golden = (name: string, ...runs: readonly (readonly string[])[]): Promise<void> => {
-  const acting = name === "ls" || name === "jobs" ? [] : ["--write-key-env", "KEY", "--yes"];
-  const all = runs.map((args) => ({ args: ["queue", name, ...args, ...acting], env }));
+  const acting = name === "ls" || name === "jobs" ? [] : [...asAuthority, "--yes"];
+  const all = runs.map((args) => ({ args: ["queue", name, ...args, ...acting] }));
   return goldenAt(site(), `queue-${name}`, ...all);
 };
 
@@ -30,7 +31,7 @@ beforeAll(async () => {
     network: "mails",
     data: "memory",
     listen: ["127.0.0.1:0"],
-    diagnostics: { writeKey: "87d6aa4ff919cf108a73684c7fafb231" },
+    authorities,
   });
   const mails = await node.open(Mails);
   worker = mails.work((to) => {
@@ -60,7 +61,7 @@ test("queues and their failed jobs are listed, and jobs are sent back", async ()
 
 test("a queue is dropped like a collection", async () => {
   await worker.close(); // it would create the queue again
-  const drop = ["collections", "drop", "mails", "--write-key-env", "KEY"];
+  const drop = ["collections", "drop", "mails", ...asAuthority];
   const runs = [drop, [...drop, "--yes"], ["collections", "ls"]];
-  await goldenAt(site(), "collections-drop", ...runs.map((args) => ({ args, env })));
+  await goldenAt(site(), "collections-drop", ...runs.map((args) => ({ args })));
 });

@@ -3,12 +3,11 @@ import { join } from "node:path";
 import { fileStorage } from "@mosaik/groups/node";
 import { createGroupKey, createNode, lanTimings } from "mosaik";
 import { expect, test, vi } from "vitest";
+import { authorities } from "./authority.ts";
 import { Counter } from "./counter.ts";
-import { emptyFolder, invoke } from "./invoke.ts";
+import { asAuthority, emptyFolder, invoke } from "./invoke.ts";
 import { startMember } from "./start-member.ts";
 import { golden, type Site } from "./transcript.ts";
-
-const writeKey = "874bdff4a4ddf07e413b3dfa87a3a83f";
 
 test("a group continues after most disks were lost, and from a snapshot", async () => {
   const folder = join(emptyFolder, "recover");
@@ -17,7 +16,7 @@ test("a group continues after most disks were lost, and from a snapshot", async 
   await using node = await createNode({
     network: "depot",
     listen: ["127.0.0.1:0"],
-    diagnostics: { writeKey },
+    authorities,
   });
   const seed = node.addresses[0] ?? "";
   const member = { network: "depot", seed, key };
@@ -42,15 +41,14 @@ test("a group continues after most disks were lost, and from a snapshot", async 
     ],
     join: ["--network", "depot", "--seed", seed],
   };
-  const env = { DEPOT_KEY: writeKey };
-  const acting = ["--write-key-env", "DEPOT_KEY", "--yes"];
+  const acting = [...asAuthority, "--yes"];
   const snapshot = join(folder, "counter.state");
   const saved = await invoke(["groups", "snapshot", "counter", "--out", snapshot, ...site.join]);
   expect(saved.exitCode).toBe(0);
   await group.execute({ add: 1 });
 
   const recover = ["groups", "recover", "counter", ...acting];
-  expect((await invoke([...recover, ...site.join], { env })).exitCode).toBe(2);
+  expect((await invoke([...recover, ...site.join])).exitCode).toBe(2);
   for (const other of others) other.kill("SIGKILL");
   await vi.waitUntil(() => !group.status.value.online, { timeout: 20_000 });
   const isSilent = () =>
@@ -69,17 +67,17 @@ test("a group continues after most disks were lost, and from a snapshot", async 
   const { version } = group.status.value;
   const show = (out: string): string =>
     out.replace(/position (\d+)/, (text, at) => (Number(at) >= version ? "position LAST" : text));
-  await golden(site, "groups-recover", { args: recover, env, show }, { args: recover, env });
+  await golden(site, "groups-recover", { args: recover, show }, { args: recover });
   expect(await group.execute({ add: 10 })).toBe(16);
 
   const restore = ["groups", "restore", "counter"];
   const cut = join(folder, "cut.state");
   writeFileSync(cut, readFileSync(snapshot).subarray(0, -1));
-  const refused = await invoke([...restore, cut, ...acting, ...site.join], { env });
+  const refused = await invoke([...restore, cut, ...acting, ...site.join]);
   expect(refused.err).toContain("cut.state cannot be restored: the file is incomplete");
   expect(existsSync(`${cut}.before`)).toBe(false);
 
-  // This node has no write key, so it can only follow by itself.
+  // This node obeys no authority, so it can only follow by itself.
   await using screen = await createNode({
     network: "depot",
     listen: ["127.0.0.1:0"],
@@ -94,8 +92,8 @@ test("a group continues after most disks were lost, and from a snapshot", async 
   await golden(
     site,
     "groups-restore",
-    { args: [...restore, snapshot, ...acting], env, show: showRestore },
-    { args: [...restore, "none.state", ...acting], env },
+    { args: [...restore, snapshot, ...acting], show: showRestore },
+    { args: [...restore, "none.state", ...acting] },
   );
   expect(await group.execute({ add: 0 })).toBe(5);
   expect(observer.status.value.instance).toBe(group.status.value.instance);

@@ -3,12 +3,11 @@ import { join } from "node:path";
 import { createNode, defineMap } from "mosaik";
 import { expect, test, vi } from "vitest";
 import { z } from "zod";
-import { emptyFolder, invoke } from "./invoke.ts";
+import { authorities } from "./authority.ts";
+import { asAuthority, emptyFolder, invoke } from "./invoke.ts";
 import { golden, type Site } from "./transcript.ts";
 
 const Prices = defineMap("prices", { schema: z.number() });
-
-const writeKey = "4759594e1cd7d8c0ddded044e50ce393";
 
 test("doctor explains a split brain, and groups keep ends it", async () => {
   const folder = join(emptyFolder, "split");
@@ -20,7 +19,7 @@ test("doctor explains a split brain, and groups keep ends it", async () => {
       network: "shop",
       listen: ["127.0.0.1:0"],
       founders: 2,
-      diagnostics: { writeKey },
+      authorities,
     };
     const first = closing.use(await createNode({ ...options, dir: join(folder, `${name}-1`) }));
     const second = closing.use(
@@ -65,15 +64,14 @@ test("doctor explains a split brain, and groups keep ends it", async () => {
   const keep = ["groups", "keep", "mosaik/keyspace"];
   const save = ["--save", file, "--yes"];
   const show = (out: string): string => out.replace(/^\d+ B/, "SIZE");
-  const env = { SHOP_KEY: writeKey };
-  const writing = ["--write-key-env", "SHOP_KEY"];
+  const writing = asAuthority;
   await golden(
     site,
     "groups-keep",
-    { args: [...keep, kept, "--save", file, ...writing], env },
+    { args: [...keep, kept, "--save", file, ...writing] },
     [...keep, "none", ...save],
     [...keep, kept, ...save],
-    { args: [...keep, kept, ...save, ...writing], env, sorted: true, show },
+    { args: [...keep, kept, ...save, ...writing], sorted: true, show },
   );
   expect(existsSync(file)).toBe(true);
   for (const name of ["south-1", "south-2"]) {

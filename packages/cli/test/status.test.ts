@@ -2,14 +2,14 @@ import { CatalogSection } from "@mosaik/discovery";
 import { createGroupKey, createNode, lanTimings } from "mosaik";
 import { memoryStorage, noMachine } from "mosaik/advanced";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { invoke } from "./invoke.ts";
+import { authorities } from "./authority.ts";
+import { asAuthority, invoke } from "./invoke.ts";
 import { startMember } from "./start-member.ts";
 import { golden } from "./transcript.ts";
 
 test("status is one line and an exit code, before and after a member was killed", async () => {
   const network = "ward";
-  const diagnostics = { writeKey: "4ec0634bd249607dff915563250d294a" };
-  await using node = await createNode({ network, listen: ["127.0.0.1:0"], diagnostics });
+  await using node = await createNode({ network, listen: ["127.0.0.1:0"], authorities });
   const seed = node.addresses[0] ?? "";
   const key = createGroupKey();
   const other = startMember({ network, seed, key });
@@ -34,12 +34,11 @@ test("status is one line and an exit code, before and after a member was killed"
   const lost = group.status.value.members.find(({ id }) => id !== group.me)?.peer ?? node.peer;
   await vi.waitUntil(() => !node.discovery.catalog.value.peers.has(lost), { timeout: 60_000 });
   const dismiss = ["peers", "dismiss", lost.slice(0, 8)];
-  const env = { WARD_KEY: diagnostics.writeKey };
   const nodes = [{ name: "lost-one", peer: lost }];
   await golden(
     { nodes, join },
     "peers-dismiss",
-    { args: [...dismiss, "--yes", "--write-key-env", "WARD_KEY"], env },
+    { args: [...dismiss, "--yes", ...asAuthority] },
     { args: [...dismiss, "--yes"] },
     { args: ["peers", "dismiss", "ffffffff", "--yes"] },
   );

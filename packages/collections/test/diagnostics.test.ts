@@ -27,7 +27,6 @@ import {
   defineSet,
 } from "../src/index.ts";
 
-const key = "4759594e1cd7d8c0ddded044e50ce393";
 const Prices = defineMap("prices", { schema: z.number() });
 
 const startClient = (cluster: Cluster) =>
@@ -40,13 +39,13 @@ const startClient = (cluster: Cluster) =>
 async function start(cluster: Cluster) {
   const server = await cluster.start({
     discovery: discovery(),
-    diagnostics: diagnostics({ writeKey: key }),
+    diagnostics: diagnostics(),
     groups: groups(),
     dataNode: dataNode({ founders: "this-node" }),
   });
   const client = await startClient(cluster);
   await client.data.list();
-  const tool = await client.diagnostics.inspect(server.peer, { grant: "write", key });
+  const tool = await server.diagnostics.inspect(server.peer);
   const edit = async (collection: string, change: "set" | "delete", ...entries: EntryEdit[]) =>
     (await tool.act(EditEntriesAction, { collection, change, entries })).changed;
   const entries = async (collection: string, query: object = {}) =>

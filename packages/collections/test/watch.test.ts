@@ -256,11 +256,10 @@ test("watchers and replicas miss nothing when the leader is killed", () =>
 
 test("running and resuming watchers and replicas follow a restore", () =>
   inCluster(async (cluster) => {
-    const writeKey = "7b12b2ba9ffcccbfc9f2bba5c13d922e";
     const server = await cluster.start({
       discovery: discovery(),
       groups: groups(),
-      diagnostics: diagnostics({ writeKey }),
+      diagnostics: diagnostics(),
       dataNode: dataNode({ founders: 1 }),
       ...keyspaceClient(),
     });
@@ -268,10 +267,7 @@ test("running and resuming watchers and replicas follow a restore", () =>
     using replica = await prices.replica();
     const running = follow(prices);
     await prices.set("nail", 9);
-    await using inspection = await server.diagnostics.inspect(server.peer, {
-      grant: "write",
-      key: writeKey,
-    });
+    await using inspection = await server.diagnostics.inspect(server.peer);
     const backup = await all(downloadSnapshot(inspection, server.dataNode.group.id));
     await prices.setMany([
       ["nail", 199],

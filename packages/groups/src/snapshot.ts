@@ -93,20 +93,20 @@ type SnapshotFile = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
  * The inspected member checks the whole file, and then continues the group as a new instance. All other
  * members and observers follow by themselves as soon as they meet it. Terms and positions keep rising.
  *
- * @param inspection - a connection with the grant to write, to a member that keeps the state.
+ * @param inspection - a connection of an operator to a member that keeps the state.
  * @param options - `signal` ends the upload, but is ignored once the last part has been sent.
  * @returns The id of the new instance, once the inspected member has stored the state and uses it.
  * @throws `UNKNOWN_OUTCOME` if the member or the connection ended at the last moment: `status.instance`
  * changes if the state was replaced. After any other error the group is unchanged: `CORRUPT_DATA` if the
  * file is incomplete or damaged, `HANDLER_FAILED` if the member refuses it, for example because it is of
- * another machine, and `NOT_ALLOWED` without the grant to write.
+ * another machine, and `NOT_ALLOWED` without the grant `operate:node`.
  * @example
  * ```ts
  * // not run: needs a group and a snapshot file
  * import { createReadStream } from "node:fs";
  * import { uploadSnapshot } from "@mosaik/groups";
  *
- * await using inspection = await node.diagnostics.inspect(peer, { grant: "write", key: writeKey });
+ * await using inspection = await node.diagnostics.inspect(peer);
  * await uploadSnapshot(inspection, group.id, createReadStream("monday.state"));
  * ```
  */

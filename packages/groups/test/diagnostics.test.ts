@@ -14,8 +14,6 @@ import {
 import { memoryStorage } from "../src/storage/memory/index.ts";
 import { Counter, testKey } from "./cluster.ts";
 
-const writeKey = "7b12b2ba9ffcccbfc9f2bba5c13d922e";
-
 test("an inspector sees members, positions, log and events, and can make the leader step down", async () => {
   const world = new World({ seed: 1 });
   const memory = createMemoryNetwork({
@@ -26,12 +24,13 @@ test("an inspector sees members, positions, log and events, and can make the lea
   const start = (number: number) =>
     composeNode({
       network: "test",
+      grants: { "*": ["*"] }, // every node may operate the others
       seeds: number === 1 ? [] : ["/memory/1"],
       transport: memory.transport({ address: `/memory/${number}` }),
       services: {
         discovery: discovery(),
         groups: groups(),
-        diagnostics: diagnostics({ writeKey }),
+        diagnostics: diagnostics(),
       },
       tuning: { system: { clock: world.clock(), random: world.random(`node ${number}`) } },
     });
@@ -58,8 +57,7 @@ test("an inspector sees members, positions, log and events, and can make the lea
     const at = members.findIndex(({ status }) => status.value.role === "leader");
     const [led, leader] = [members[at], nodes[at]];
     if (led === undefined || leader === undefined) throw new Error("the group has no leader");
-    const open = { grant: "write", key: writeKey } as const;
-    const inspection = await watcher.diagnostics.inspect(leader.peer, open);
+    const inspection = await watcher.diagnostics.inspect(leader.peer);
     const all = await inspection.read(GroupsSection);
     expect(all[led.id]).toMatchObject({
       machine: "counter",

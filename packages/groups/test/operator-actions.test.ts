@@ -18,8 +18,6 @@ import { emptyChain, encodeHead, extendChain, framed } from "../src/snapshots/sn
 import { MemoryDisk, memoryStorage } from "../src/storage/memory/index.ts";
 import { at, Counter, type CounterGroup, testKey } from "./cluster.ts";
 
-const writeKey = "7b12b2ba9ffcccbfc9f2bba5c13d922e";
-
 /** A simulated network of nodes that can be inspected. */
 class InspectedNetwork {
   readonly world: World;
@@ -36,10 +34,11 @@ class InspectedNetwork {
     const services = {
       discovery: discovery(),
       groups: groups(),
-      diagnostics: diagnostics({ writeKey }),
+      diagnostics: diagnostics(),
     };
     return composeNode({
       network: "test",
+      grants: { "*": ["*"] }, // every node may operate the others
       seeds,
       transport: this.#memory.transport({ address: `/memory/${number}` }),
       services,
@@ -107,7 +106,7 @@ class InspectedNetwork {
 type Node = Awaited<ReturnType<InspectedNetwork["start"]>>;
 
 function inspect(from: Node, peer: PeerId) {
-  return from.diagnostics.inspect(peer, { grant: "write", key: writeKey });
+  return from.diagnostics.inspect(peer);
 }
 
 const totalsOf = async (members: readonly CounterGroup[]): Promise<number[]> => {
@@ -157,9 +156,7 @@ test.each([1, 2, 3, 4, 5].slice(0, inject("casesMax")))(
       expect(other.status.value.term).toBeGreaterThanOrEqual(term);
       while (members.some(({ status }) => status.value.conflicts.length > 0))
         await world.sleep(100);
-      await using client = await at(nodes, 0).diagnostics.inspect(at(nodes, 2).peer, {
-        key: writeKey,
-      });
+      await using client = await at(nodes, 0).diagnostics.inspect(at(nodes, 2).peer);
       const told = await client.read(GroupsSection);
       expect(Object.keys(told[group]?.members ?? {})).toHaveLength(4);
       await Promise.all(nodes.map((node) => node.close()));

@@ -22,11 +22,10 @@ import {
 import { logInto, testKey } from "./cluster.ts";
 import { type ModelOptions, openModel } from "./model-machine.ts";
 
-const writeKey = "7b12b2ba9ffcccbfc9f2bba5c13d922e";
 const services = () => ({
   discovery: discovery(),
   groups: groups(),
-  diagnostics: diagnostics({ writeKey }),
+  diagnostics: diagnostics(),
 });
 
 /** The time until each verification of these members, in milliseconds. A whole day would take too long. */
@@ -109,7 +108,7 @@ export class NotesMember {
   inspect(): Promise<DiagnosticsClient> {
     const { node } = this.#running ?? {};
     if (node === undefined) throw new Error("the member was never started");
-    return node.diagnostics.inspect(node.peer, { key: writeKey, grant: "write" });
+    return node.diagnostics.inspect(node.peer);
   }
 
   async notes(consistency: "weak" | "strong" = "strong"): Promise<string[]> {

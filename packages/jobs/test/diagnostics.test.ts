@@ -13,13 +13,11 @@ import { expect, it } from "vitest";
 import { type Cluster, inCluster } from "../../keyspace/test/cluster.ts";
 import { hang, numbers } from "./setup.ts";
 
-const key = "4759594e1cd7d8c0ddded044e50ce393";
-
 /** Starts a data node, and a client that inspects it and has opened a queue. */
 async function start(cluster: Cluster) {
   const server = await cluster.start({
     discovery: discovery(),
-    diagnostics: diagnostics({ writeKey: key }),
+    diagnostics: diagnostics(),
     groups: groups(),
     dataNode: dataNode({ founders: "this-node" }),
   });
@@ -31,7 +29,7 @@ async function start(cluster: Cluster) {
   const queue = await client.open(
     numbers({ retry: { attempts: 2, backoffMs: 0 }, timeoutMs: 1_000 }),
   );
-  return { queue, tool: await client.diagnostics.inspect(server.peer, { grant: "write", key }) };
+  return { queue, tool: await server.diagnostics.inspect(server.peer) };
 }
 
 it("jobs in any state are found by the beginning of their ids, and one job is shown in detail", () =>

@@ -171,18 +171,14 @@ describe("node.lock", () => {
 
   test("is not granted after a restore until a holder that was cut off has stopped, and its token is higher", () =>
     inCluster(async (cluster) => {
-      const key = "7b12b2ba9ffcccbfc9f2bba5c13d922e";
       const server = await cluster.start({
         discovery: discovery(),
         groups: groups(),
-        diagnostics: diagnostics({ writeKey: key }),
+        diagnostics: diagnostics(),
         dataNode: dataNode({ ...alone, storage: memoryStorage({ disk: new MemoryDisk() }) }),
         ...keyspaceClient(),
       });
-      await using inspection = await server.diagnostics.inspect(server.peer, {
-        grant: "write",
-        key,
-      });
+      await using inspection = await server.diagnostics.inspect(server.peer);
       const { id } = server.dataNode.group;
       // The backup has a holder and a waiter of its own, and knows nothing of the later holder.
       const early = await server.lock("invoice");

@@ -168,7 +168,7 @@ interface Details {
     | "too-deep"
     | "forbidden-key";
   QUOTA_EXCEEDED: "key-space" | "collection-limit";
-  NOT_ALLOWED: "not-admitted" | "grant" | "diagnostics-key" | "zone-key";
+  NOT_ALLOWED: "not-admitted" | "grant" | "diagnostics-key" | "diagnostics-grant" | "zone-key";
   WRONG_NETWORK: "different-network" | "wrong-secret";
   VERIFICATION_FAILED:
     | "revocation"

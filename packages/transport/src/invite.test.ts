@@ -20,7 +20,7 @@ describe("an invite", () => {
   it("carries the keys to look into nodes, where it should", () => {
     const keys = {
       readKey: "68fb0c55b0d37de08a6ccb93ae2fa4ca",
-      writeKey: "71fe2bda34cd19f88a1d94b6c6a2a82f",
+      visitor: { secretKey: new Uint8Array(32).fill(7), tickets: ["a.b.c"] },
     };
     const invite = { network: "n", seeds: ["localhost:1"], ...keys };
     expect(parseInvite(formatInvite(invite))).toEqual(invite);

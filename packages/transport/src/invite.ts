@@ -1,8 +1,7 @@
 import { checkOptions, defineMessage, MosaikError, type OptionNames } from "@mosaik/primitives";
 import * as v from "valibot";
 import { fromBase64Url, toBase64Url } from "./base64url.ts";
-import { secretsMax } from "./config.ts";
-import type { DiagnosticsKeys } from "./diagnostics/access.ts";
+import { secretsMax, ticketLimits } from "./config.ts";
 import { checkSecrets } from "./secrets.ts";
 
 /** An invite: all that a new node needs to join a network. */
@@ -13,9 +12,15 @@ export interface Invite {
   readonly seeds: readonly string[];
   /** The network's secret, if the invite carries it. Several, a line each, while it is changed. */
   readonly secret?: string | undefined;
-  /** The keys to the diagnostics of the nodes, if the invite carries them. */
+  /** The read key of the nodes' diagnostics, if the invite carries it. */
   readonly readKey?: string | undefined;
-  readonly writeKey?: string | undefined;
+  /**
+   * The 32-byte secret key and the tickets with which the inspector's page joins, since it has no files to read them
+   * from. A node that has the invite among its `seeds` ignores them: two nodes must never share an identity.
+   */
+  readonly visitor?:
+    | { readonly secretKey: Uint8Array; readonly tickets: readonly string[] }
+    | undefined;
 }
 
 const inviteNames: OptionNames<Invite> = {
@@ -23,7 +28,7 @@ const inviteNames: OptionNames<Invite> = {
   seeds: true,
   secret: true,
   readKey: true,
-  writeKey: true,
+  visitor: true,
 };
 
 const prefix = "mosaik:";
@@ -31,13 +36,18 @@ const keyLengthMax = 256;
 const keyText = v.pipe(v.string(), v.maxLength(keyLengthMax));
 
 const InviteMessage = defineMessage<Invite>("mosaik/invite", {
-  bytesMax: 4096,
+  bytesMax: 16_384,
   schema: v.object({
     network: v.pipe(v.string(), v.minLength(1), v.maxLength(256)),
     seeds: v.pipe(v.array(v.pipe(v.string(), v.maxLength(512))), v.minLength(1), v.maxLength(16)),
     secret: v.optional(v.pipe(v.string(), v.maxLength(secretsMax * (keyLengthMax + 1)))),
     readKey: v.optional(keyText),
-    writeKey: v.optional(keyText),
+    visitor: v.optional(
+      v.object({
+        secretKey: v.pipe(v.instance(Uint8Array), v.length(32)),
+        tickets: v.pipe(v.array(v.string()), v.maxLength(ticketLimits.countMax)),
+      }),
+    ),
   }),
 });
 
@@ -80,7 +90,7 @@ function decode(text: string): Invite | undefined {
 }
 
 /**
- * Resolves invites among the seeds to addresses, and takes the secret and the keys that they carry.
+ * Resolves invites among the seeds to addresses, and takes the secret and the read key that they carry.
  *
  * @throws `INVALID_CONFIG`; `RangeError` where a secret is too short.
  */
@@ -91,10 +101,10 @@ export function resolveSeeds(init: {
 }): {
   readonly seeds: readonly string[];
   readonly secrets: readonly string[];
-  readonly keys: DiagnosticsKeys;
+  readonly readKey: string | undefined;
 } {
   let { secret } = init;
-  let keys: DiagnosticsKeys = {};
+  let readKey: string | undefined;
   const seeds = (init.seeds ?? []).flatMap((seed) => {
     if (!isInvite(seed)) return [seed];
     const invite = parseInvite(seed);
@@ -103,8 +113,8 @@ export function resolveSeeds(init: {
       throw new MosaikError("INVALID_CONFIG", message, { detail: "invite" });
     }
     secret ??= invite.secret;
-    keys = { read: keys.read ?? invite.readKey, write: keys.write ?? invite.writeKey };
+    readKey ??= invite.readKey;
     return invite.seeds;
   });
-  return { seeds, secrets: checkSecrets(secret), keys };
+  return { seeds, secrets: checkSecrets(secret), readKey };
 }

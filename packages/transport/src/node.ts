@@ -85,7 +85,7 @@ export interface ComposeNodeOptions<M = object> {
    */
   readonly tickets?: readonly string[];
   /**
-   * Peer ids of the keys that may shut out peers and revoke tickets, the same on all nodes. **Keep such a key off the
+   * Peer ids of the keys that may shut out peers, revoke tickets and appoint operators, the same on all nodes. **Keep such a key off the
    * nodes.** Default: none, so nothing can be revoked.
    */
   readonly authorities?: readonly string[];
@@ -163,7 +163,6 @@ const systemNames: OptionNames<SystemPorts> = { clock: true, random: true, ed255
 const inviteNames: OptionNames<InviteOptions> = {
   withSecret: "boolean",
   readKey: true,
-  writeKey: true,
 };
 
 /** Options of {@link NodeHandle.invite}: secrets that the invite carries. Default: none. */
@@ -172,8 +171,6 @@ export interface InviteOptions {
   readonly withSecret?: boolean;
   /** The key to read the diagnostics of nodes with the same `readKey`. */
   readonly readKey?: string;
-  /** The key to run actions on nodes with the same `writeKey`. */
-  readonly writeKey?: string;
 }
 
 /** A running node without its services. */
@@ -277,7 +274,7 @@ async function startNode<const M extends ServiceFactories>(
   init.signal?.throwIfAborted();
   const services: ServiceFactories = init.services;
   const order = buildOrder(services, reservedNames);
-  const { seeds, secrets, keys } = resolveSeeds(init);
+  const { seeds, secrets, readKey: invitedKey } = resolveSeeds(init);
   const cleanup = new Cleanup();
   cleanup.add(() => init.onClosed?.());
   cleanup.add(() => init.identity?.close());
@@ -290,7 +287,7 @@ async function startNode<const M extends ServiceFactories>(
     init.identity?.secretKey ?? init.secretKey ?? random.bytes(32),
   );
   const id = networkId(init.network);
-  const diagnostics = new DiagnosticsRegistry({ clock, log: log.child("diagnostics"), keys });
+  const diagnostics = new DiagnosticsRegistry({ clock, log: log.child("diagnostics"), invitedKey });
   const own = log.child("transport");
   const context = { network: id, identity, clock, random, log: own };
   const meter = createNodeMeter(diagnostics, init.meter && detachedMeter(init.meter));
@@ -406,7 +403,7 @@ async function startNode<const M extends ServiceFactories>(
     revoke: (revocation) => connections.revoke(revocation),
     invite: (options = {}) => {
       checkOptions("invite()", options, inviteNames);
-      const { withSecret = false, readKey, writeKey } = options;
+      const { withSecret = false, readKey } = options;
       const addresses = transport.addresses.value.slice(0, 16);
       if (addresses.length === 0) {
         const message =
@@ -418,7 +415,6 @@ async function startNode<const M extends ServiceFactories>(
         seeds: addresses,
         ...(withSecret && secrets.length > 0 && { secret: secrets.join("\n") }),
         ...(readKey === undefined ? {} : { readKey: checkGenerated("readKey", readKey) }),
-        ...(writeKey === undefined ? {} : { writeKey: checkGenerated("writeKey", writeKey) }),
       });
     },
     connect: async (seed, options = {}) => {

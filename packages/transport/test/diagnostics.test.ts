@@ -25,6 +25,7 @@ import {
 } from "../src/index.ts";
 import { createMemoryNetwork } from "../src/memory/index.ts";
 import { version } from "../src/version.ts";
+import { signedTicket } from "./signed-ticket.ts";
 
 const Tally = defineSection("tally", {
   version: 1,
@@ -40,6 +41,7 @@ const Content = defineSection("content", {
   value: v.string(),
   isContent: true,
 });
+const Prices = defineSection("prices", { version: 1, value: v.string(), isContent: true });
 const Add = defineAction("tally.add", { version: 1, input: v.number(), output: v.number() });
 
 /** A service that tells a tally. */
@@ -60,6 +62,11 @@ class TallyService implements Service {
       return Array.from({ length: from > 1_000 ? 300_000 : 3 }, (_, at) => from + at);
     });
     context.diagnostics.addSection(Content, () => "private");
+    context.diagnostics.addSection(
+      Prices,
+      () => "shared",
+      () => "read:collection:prices",
+    );
     context.diagnostics.addAction(Add, (by) => {
       if (by < 0) throw new Error("only more");
       this.total += by;
@@ -76,7 +83,7 @@ const tally: ServiceFactory<TallyService> = {
 };
 
 const readKey = "acf34345b4d512bec12999285075b726";
-const writeKey = "99fb68825fd6e710aec0740d73667470";
+const authority = ed25519.identity(new Uint8Array(32).fill(1));
 
 class Nodes {
   readonly world = new World({ seed: 1 });
@@ -93,6 +100,7 @@ class Nodes {
         transport: this.memory.transport(),
         tags: [name],
         seeds,
+        authorities: [authority.peer],
         services: { tally, diagnostics: diagnostics(options) },
         tuning: { system: { clock: this.world.clock(), random: this.world.random(name), ed25519 } },
       }),
@@ -106,12 +114,31 @@ class Nodes {
   }
 }
 
-async function inspected(options: DiagnosticsOptions = {}, key = writeKey) {
+/** Makes a node an operator of all others for a time, with a ticket of their authority. */
+async function appoint(
+  { world }: Nodes,
+  { context }: TallyService,
+  lifetimeMs = 86_400_000,
+): Promise<string> {
+  const exp = Math.ceil((context.clock.now() + lifetimeMs) / 1_000);
+  const claims = {
+    iss: authority.peer,
+    sub: context.peer,
+    network: "diagnostics",
+    grants: ["operate:node"],
+    exp,
+  };
+  const ticket = signedTicket(authority, claims);
+  context.showTickets([ticket]);
+  await world.run(10);
+  return ticket;
+}
+
+async function inspected(options: DiagnosticsOptions = {}) {
   const nodes = new Nodes();
-  const { one, two } = await nodes.pair({ writeKey, ...options });
-  const inspection = await nodes.world.settle(
-    one.diagnostics.inspect(two.peer, { grant: "write", key }),
-  );
+  const { one, two } = await nodes.pair(options);
+  await appoint(nodes, one.tally);
+  const inspection = await nodes.world.settle(one.diagnostics.inspect(two.peer));
   return { ...nodes, world: nodes.world, one, two, inspection };
 }
 
@@ -262,17 +289,26 @@ describe("an inspection", () => {
     expect(last?.value).toMatchObject({ facts: { n: diagnosticsLimits.eventsMax + extra - 1 } });
   });
 
-  it("acts with the grant to write alone", async () => {
-    const { world, one, two, inspection } = await inspected({ readKey });
+  it("acts for an operator until its ticket expires", async () => {
+    const nodes = new Nodes();
+    const { world } = nodes;
+    const { one, two } = await nodes.pair();
+    await appoint(nodes, one.tally, 60_000);
+    const inspection = await world.settle(one.diagnostics.inspect(two.peer));
+    expect(inspection.mayAct).toBe(true);
     expect(await world.settle(inspection.act(Add, 4))).toBe(4);
     await expect(world.settle(inspection.act(Add, -1))).rejects.toMatchObject({
       code: "HANDLER_FAILED",
       message: "only more",
     });
-    const reader = await world.settle(one.diagnostics.inspect(two.peer, { key: readKey }));
-    await expect(world.settle(reader.act(Add, 1))).rejects.toMatchObject({
+    const content = inspection.follow(Content, { everyMs: 3_600_000 });
+    expect((await world.settle(content.next())).value).toBe("private");
+    const ended = content.next().catch(({ code }) => code);
+    await world.run(62_000);
+    expect(await Promise.race([ended, Promise.resolve("still followed")])).toBe("NOT_ALLOWED");
+    await expect(world.settle(inspection.act(Add, 1))).rejects.toMatchObject({
       code: "NOT_ALLOWED",
-      detail: "diagnostics-key",
+      message: 'acting through diagnostics needs the grant "operate:node"',
     });
     expect(two.tally.total).toBe(4);
   });
@@ -297,7 +333,7 @@ describe("an inspection", () => {
       code: "UNAVAILABLE",
       detail: "connection-lost",
     });
-    const other = await world.settle(one.diagnostics.inspect(two.peer, { key: writeKey }));
+    const other = await world.settle(one.diagnostics.inspect(two.peer));
     const next = other.follow(Tally)[Symbol.asyncIterator]();
     await world.settle(next.next());
     const waiting = next.next();
@@ -317,7 +353,7 @@ describe("the entrance", () => {
     const open = new Nodes();
     const { one, two } = await open.pair();
     const inspection = await open.world.settle(one.diagnostics.inspect(two.peer));
-    expect(inspection.grant).toBe("read");
+    expect(inspection.mayAct).toBe(false);
     const shut = new Nodes();
     const pair = await shut.pair({ loopback: false });
     await expect(
@@ -325,7 +361,7 @@ describe("the entrance", () => {
     ).rejects.toMatchObject(refused);
   });
 
-  it("lets clients on this machine read content only with a key, such as that of their user", async () => {
+  it("lets clients on this machine read content only with the key of their user", async () => {
     const nodes = new Nodes();
     const keyOf = (digit: string): string => `${digit}3a8f0175cb94d26078f3ad1c5e96b42`;
     const userKey = (digit: string) => ({ localKey: async () => keyOf(digit) });
@@ -343,59 +379,64 @@ describe("the entrance", () => {
       return followed.value;
     };
     const code = "NOT_ALLOWED";
-    expect([await ask({}), await ask(userKey("b")), await ask({}, keyOf("c"))]).toEqual([
-      code,
-      code,
-      code,
-    ]);
-    expect([await ask(userKey("a")), await ask({}, readKey)]).toEqual(["private", "private"]);
+    expect([
+      await ask({}),
+      await ask(userKey("b")),
+      await ask({}, keyOf("c")),
+      await ask({}, readKey),
+    ]).toEqual([code, code, code, code]);
+    expect(await ask(userKey("a"))).toBe("private");
     const own = await nodes.world.settle(node.diagnostics.inspect(node.peer));
     expect(await nodes.world.settle(own.read(Content))).toBe("private");
   });
 
-  it("takes a key for what it is for: that to read does not write, that to write reads", async () => {
+  it("gives a node with the same settings no actions, and only content that it could get directly", async () => {
     const nodes = new Nodes();
-    const { one, two } = await nodes.pair({ loopback: false, readKey, writeKey });
-    const ask = (grant: "read" | "write", key: string): Promise<DiagnosticsClient> =>
-      nodes.world.settle(one.diagnostics.inspect(two.peer, { grant, key }));
-    expect((await ask("read", readKey)).grant).toBe("read");
-    expect((await ask("read", writeKey)).grant).toBe("read");
-    expect((await ask("write", writeKey)).grant).toBe("write");
-    await expect(ask("write", readKey)).rejects.toMatchObject(refused);
-    await expect(ask("read", "7c1e9a40b35fd8266e04c7f1a9b28d53")).rejects.toMatchObject(refused);
+    const settings = { loopback: false, readKey };
+    const [one, two] = [await nodes.node("one", settings), await nodes.node("two", settings)];
+    await nodes.world.settle(one.tally.context.connect(two.addresses[0] ?? ""));
+    const inspection = await nodes.world.settle(one.diagnostics.inspect(two.peer));
+    const lacking = { code: "NOT_ALLOWED", detail: "diagnostics-grant" };
+    await expect(nodes.world.settle(inspection.act(Add, 1))).rejects.toMatchObject(lacking);
+    await expect(nodes.world.settle(inspection.read(Content))).rejects.toMatchObject(lacking);
+    expect(await nodes.world.settle(inspection.read(Prices))).toBe("shared");
+    const wrong = one.diagnostics.inspect(two.peer, { key: "7c1e9a40b35fd8266e04c7f1a9b28d53" });
+    await expect(nodes.world.settle(wrong)).rejects.toMatchObject(refused);
   });
 
-  it("takes the key that an invite brought, or the node's own, where none is given", async () => {
+  it("lets an operator in without a key, and closes within a second after its ticket has expired", async () => {
     const nodes = new Nodes();
-    const shut = { loopback: false, readKey, writeKey };
-    const two = await nodes.node("two", shut);
-    const guest = await nodes.node("guest", {}, [two.invite({ readKey, writeKey })]);
+    const { one, two } = await nodes.pair({ loopback: false });
+    await appoint(nodes, one.tally, 5_000);
+    const inspection = await nodes.world.settle(one.diagnostics.inspect(two.peer));
+    expect(await nodes.world.settle(inspection.read(Content))).toBe("private");
+    await nodes.world.run(7_000);
+    expect(inspection.closed).toBe(true);
+  });
+
+  it("takes the key that an invite brought, where none is given", async () => {
+    const nodes = new Nodes();
+    const two = await nodes.node("two", { loopback: false, readKey });
     const reader = await nodes.node("reader", {}, [two.invite({ readKey })]);
-    const own = await nodes.node("own", { readKey, writeKey });
     const without = await nodes.node("without", {}, [two.invite()]);
-    const ask = async (from: typeof two, grant: "read" | "write"): Promise<DiagnosticsClient> => {
+    const ask = async (from: typeof two): Promise<DiagnosticsClient> => {
       await nodes.world.settle(from.tally.context.connect(two.addresses[0] ?? ""));
-      return nodes.world.settle(from.diagnostics.inspect(two.peer, { grant }));
+      return nodes.world.settle(from.diagnostics.inspect(two.peer));
     };
-    for (const from of [guest, own]) {
-      expect((await ask(from, "read")).grant).toBe("read");
-      expect((await ask(from, "write")).grant).toBe("write");
-    }
-    expect((await ask(reader, "read")).grant).toBe("read");
-    await expect(ask(reader, "write")).rejects.toMatchObject(refused);
-    await expect(ask(without, "read")).rejects.toMatchObject(refused);
+    expect((await ask(reader)).mayAct).toBe(false);
+    await expect(ask(without)).rejects.toMatchObject(refused);
   });
 
   it("does not say the keys to anybody", async () => {
     const nodes = new Nodes();
-    const two = await nodes.node("two", { readKey, writeKey });
-    const guest = await nodes.node("guest", {}, [two.invite({ readKey, writeKey })]);
+    const two = await nodes.node("two", { readKey });
+    const guest = await nodes.node("guest", {}, [two.invite({ readKey })]);
     expect(() => two.invite({ readKey: "guess" })).toThrow(/^readKey could be guessed/);
     for (const node of [two, guest]) {
       const inspection = await nodes.world.settle(node.diagnostics.inspect(node.peer));
       for (const section of [NodeSection, ConnectionsSection, DialsSection, RefusalsSection]) {
         const told = JSON.stringify(await nodes.world.settle(inspection.read(section as never)));
-        expect(told).not.toMatch(new RegExp(`mosaik:|${readKey}|${writeKey}`));
+        expect(told).not.toMatch(new RegExp(`mosaik:|${readKey}`));
       }
     }
   });

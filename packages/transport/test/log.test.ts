@@ -5,7 +5,6 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { libp2pLog } from "../src/libp2p/log.ts";
 import { createMemoryNetwork } from "../src/memory/index.ts";
 
-const writeKey = "7b12b2ba9ffcccbfc9f2bba5c13d922e";
 let lines: string[] = [];
 const log = libp2pLog();
 
@@ -76,11 +75,11 @@ test("an inspector that may write switches it, and every event is a line", async
           close: async () => {},
         }),
       },
-      diagnostics: diagnostics({ writeKey }),
+      diagnostics: diagnostics(),
     },
     log,
   });
-  const inspection = await node.diagnostics.inspect(node.peer, { grant: "write" });
+  const inspection = await node.diagnostics.inspect(node.peer);
   expect(await inspection.read(LogsSection)).toEqual({ namespaces: "" });
   await inspection.act(LogNamespacesAction, { namespaces: "mosaik:part" });
   expect((await inspection.read(LogsSection)).namespaces).toBe("mosaik:part");

@@ -7,7 +7,6 @@ export type Access =
   | { readonly state: "opening" }
   | {
       readonly state: "open";
-      readonly grant: "read" | "write";
       readonly sections: readonly string[];
     }
   /** The inspection failed, with the reason. */
@@ -64,7 +63,6 @@ const access = v.variant("state", [
   v.object({ state: v.literal("opening") }),
   v.object({
     state: v.literal("open"),
-    grant: v.picklist(["read", "write"]),
     sections: v.array(text),
   }),
   v.object({ state: v.literal("failed"), code: text, why: text }),

@@ -5,7 +5,7 @@ import { useEffect, useRef } from "preact/hooks";
 import { inspectionOf } from "../shell/app.ts";
 import { route } from "../shell/route.ts";
 
-/** A button that runs an action on a node after a confirmation. Disabled without write access. */
+/** A button that runs an action on a node after a confirmation. Disabled unless the page is an operator of that node. */
 export function ActionButton<Input, Output>(props: {
   readonly peer: string;
   readonly action: Action<Input, Output>;
@@ -26,7 +26,7 @@ export function ActionButton<Input, Output>(props: {
   }, [isConfirming.value]);
   const inspection = inspectionOf(peer);
   const may =
-    inspection?.grant === "write" &&
+    inspection?.mayAct === true &&
     inspection.actions.has(action.name) &&
     route.value.at === undefined;
   const act = async (): Promise<void> => {
@@ -48,7 +48,11 @@ export function ActionButton<Input, Output>(props: {
       <button
         type="button"
         disabled={!may}
-        title={may ? undefined : "Needs an invite with the write key"}
+        title={
+          may
+            ? undefined
+            : "Needs the grant operate:node: start mosaik inspect with --authority-key"
+        }
         onClick={confirm(true)}
       >
         {label}

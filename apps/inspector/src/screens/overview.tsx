@@ -99,7 +99,7 @@ function Moment({ at }: { readonly at: number | undefined }) {
   );
 }
 
-/** Buttons that declare the nodes of a problem gone for good, with the write key. */
+/** Buttons that declare the nodes of a problem gone for good, for operators. */
 function Dismissals({ of }: { readonly of: Problem }) {
   const { missing, snapshot } = view.value;
   const gone = missing.filter(({ id }) => of.causedBy.includes(id) && of.id.startsWith("node "));
@@ -108,7 +108,7 @@ function Dismissals({ of }: { readonly of: Problem }) {
       {gone.map(({ id }) => {
         const remembering = [...snapshot.peers.values()].find(
           (peer) =>
-            inspectionOf(peer.id)?.grant === "write" &&
+            inspectionOf(peer.id)?.mayAct === true &&
             sectionOf(peer, DisappearedSection)?.[id] !== undefined,
         );
         if (remembering === undefined) return null;

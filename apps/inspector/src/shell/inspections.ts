@@ -25,16 +25,14 @@ interface Watched {
 export class Inspections {
   readonly #diagnostics: DiagnosticsService;
   readonly #facts: FactQueue;
-  readonly #mayWrite: boolean;
   readonly #watched = new Map<PeerId, Watched>();
   readonly #queue: (() => void)[] = [];
   #opening = 0;
   #open = 0;
 
-  constructor(diagnostics: DiagnosticsService, facts: FactQueue, mayWrite: boolean) {
+  constructor(diagnostics: DiagnosticsService, facts: FactQueue) {
     this.#diagnostics = diagnostics;
     this.#facts = facts;
-    this.#mayWrite = mayWrite;
   }
 
   /** The diagnostics client of a peer, if its inspection is open. */
@@ -77,8 +75,8 @@ export class Inspections {
         attempt = 0;
         watched.inspection = inspection;
         this.#open += 1;
-        const { grant, sections } = inspection;
-        const access = { state: "open", grant, sections: [...sections.keys()] } as const;
+        const { sections } = inspection;
+        const access = { state: "open", sections: [...sections.keys()] } as const;
         this.#facts.push({ kind: "access", peer, access });
         await this.#followSections(inspection, watched).finally(() => {
           this.#open -= 1;
@@ -110,15 +108,6 @@ export class Inspections {
     try {
       this.#facts.push({ kind: "access", peer, access: { state: "opening" } });
       using deadline = new Deadline(systemClock, inspectorLimits.openTimeoutMs, { signal });
-      if (this.#mayWrite) {
-        const tried = await this.#diagnostics
-          .inspect(peer, { grant: "write", signal: deadline.signal })
-          .catch((error: unknown) => {
-            if (isMosaikError(error, "NOT_ALLOWED", "diagnostics-key")) return undefined;
-            throw error;
-          });
-        if (tried !== undefined) return tried;
-      }
       return await this.#diagnostics.inspect(peer, { signal: deadline.signal });
     } finally {
       this.#opening -= 1;

@@ -50,11 +50,12 @@ export async function openSession(
     network: invite.network,
     seeds: [text.trim()],
     tags: [inspectorTag],
+    ...invite.visitor,
     transport: libp2pTransport(),
     services: { discovery: discovery(), diagnostics: diagnostics() },
   });
   facts.push({ kind: "began", network: invite.network, me: node.peer });
-  const inspections = new Inspections(node.diagnostics, facts, invite.writeKey !== undefined);
+  const inspections = new Inspections(node.diagnostics, facts);
   follow(node, facts, inspections, report);
   return {
     network: invite.network,

@@ -1,11 +1,15 @@
 // A network in a process of its own, for pages to look into: a seed, sensors, aggregators that agree
 // on a ledger and keep the shared data, a recorder, a reader that is too slow. It writes a line with an invite
 // once all is well; then it obeys lines: `close <name>`, `start <name>`, `start all` who are not there.
+
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
+import { issueTicket } from "@mosaik/discovery/tickets";
 import type { CollectionDefinition } from "@mosaik/keyspace";
 import { decodeUtf8, encodeUtf8, isMosaikError } from "@mosaik/primitives";
+import { ed25519 } from "@mosaik/primitives/system";
+import { formatInvite } from "@mosaik/transport";
 import {
   createGroupKey,
   createNode,
@@ -52,7 +56,8 @@ const Ledger = defineMachine("ledger", {
 });
 
 const network = process.argv[2] ?? "weather";
-const writeKey = "122df377b927ca6579119c5f6e1e7c42";
+const authorityKey = crypto.getRandomValues(new Uint8Array(32));
+const authorities = [ed25519.identity(authorityKey).peer];
 const key = createGroupKey();
 const options = { key, founders: 3 } as const;
 const nodes = new Map<string, Node>();
@@ -67,7 +72,7 @@ async function start(name: string): Promise<void> {
     tags: [roleOf(name), `name=${name}`],
     listen: ["127.0.0.1:0", "ws://127.0.0.1:0"],
     seeds: seed === undefined ? [] : [seed.invite()],
-    diagnostics: { writeKey },
+    authorities,
     ...(roleOf(name) === "aggregator" && { data: "memory", founders: 3 }),
   });
   nodes.set(name, node);
@@ -160,7 +165,17 @@ await Promise.all(cast.map(start));
 const all = [...nodes.values()];
 await Promise.all(all.map((node) => node.discovery.when.discovered({ atLeast: all.length - 1 })));
 const names = Object.fromEntries([...nodes].map(([name, { peer }]) => [name, peer]));
-const invite = nodes.get("seed")?.invite({ writeKey });
+const secretKey = crypto.getRandomValues(new Uint8Array(32));
+const { ticket } = await issueTicket({
+  secretKey: authorityKey,
+  peer: ed25519.identity(secretKey).peer,
+  claims: { network, grants: ["operate:node"] },
+});
+const invite = formatInvite({
+  network,
+  seeds: nodes.get("seed")?.addresses ?? [],
+  visitor: { secretKey, tickets: [ticket] },
+});
 process.stdout.write(`${JSON.stringify({ invite, names })}\n`);
 
 function numbered(role: string, count: number): string[] {

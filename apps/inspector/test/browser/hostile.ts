@@ -71,7 +71,7 @@ function factsOf(number: number, text: string, count: number): Fact[] {
       access:
         number % 2 === 0
           ? { state: "failed", code: text, why: text }
-          : { state: "open", grant: "read", sections: [text] },
+          : { state: "open", sections: [text] },
     },
     section("node", {
       network: short,

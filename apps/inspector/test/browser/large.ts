@@ -76,7 +76,7 @@ function arrival(node: number, links: Links): Fact[] {
       at,
       kind: "access",
       peer,
-      access: { state: "open", grant: "read", sections: ["connections", "streams"] },
+      access: { state: "open", sections: ["connections", "streams"] },
     },
     section(
       at,

@@ -17,10 +17,10 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   "groups status": ["mosaik groups status ledger --watch"],
   "groups log": ["mosaik groups log ledger --limit 10"],
   "data backup": ["mosaik data backup shop-2026-01-31.backup"],
-  "data restore": ["mosaik data restore shop-2026-01-31.backup --write-key-file keys/admin"],
+  "data restore": ["mosaik data restore shop-2026-01-31.backup --authority-key keys/admin"],
   lock: ["mosaik lock nightly -- ./report.sh", "mosaik lock migration --wait 0 -- ./migrate.sh"],
   "collections get": ["mosaik collections get prices apple"],
-  "collections set": ["mosaik collections set prices apple 3 --ttl 1h --write-key-file keys/admin"],
+  "collections set": ["mosaik collections set prices apple 3 --ttl 1h --authority-key keys/admin"],
   "collections watch": [
     "mosaik collections watch prices",
     "mosaik collections watch prices apple -- ./changed.sh",

@@ -12,7 +12,7 @@ export function keygenCommand(environment: Environment) {
       "--renew <path>",
       "generate the next key of a group, from the file with its present key",
     )
-    .option("--network-secret", "generate a network secret; also suitable as a read or write key")
+    .option("--network-secret", "generate a network secret; also suitable as a read key")
     .addOption(
       new Option("--format <format>", "format of a node key")
         .choices(["hex", "base64", "libp2p"] as const)

@@ -56,7 +56,7 @@ export function joining(command: Command) {
     )
     .option(
       "--authority <id>",
-      "peer id of a key that may shut out peers and revoke tickets; repeatable",
+      "peer id of a key that may ban peers, revoke tickets and operate nodes; repeatable",
       collect,
     )
     .option("--context <name>", "context to take settings from")
@@ -80,18 +80,16 @@ export function inspecting(command: Command) {
     .option("--read-key <text>", "read key of the nodes' diagnostics (prefer --read-key-file)")
     .option("--read-key-file <path>", "file with the key; - for standard input")
     .option("--read-key-env <name>", "environment variable with the key")
+    .option(
+      "--authority-key <path>",
+      "file with the key of an authority, to act on nodes and read their data",
+    )
     .optionsGroup(optionGroups.own);
 }
 
 /** Adds the options of commands that run actions on nodes. */
 export function acting(command: Command) {
-  return inspecting(command)
-    .optionsGroup(optionGroups.connection)
-    .option("--write-key <text>", "write key of the nodes' diagnostics (prefer --write-key-file)")
-    .option("--write-key-file <path>", "file with the key; - for standard input")
-    .option("--write-key-env <name>", "environment variable with the key")
-    .optionsGroup(optionGroups.own)
-    .option("-y, --yes", "do not ask for confirmation");
+  return inspecting(command).option("-y, --yes", "do not ask for confirmation");
 }
 
 /** Adds the options of commands that shut out peers or revoke tickets. */
@@ -145,9 +143,6 @@ export function nodeOptions(name: string) {
     .option("--read-key <text>", "key that allows inspecting this node (prefer --read-key-file)")
     .option("--read-key-file <path>", "file with the key; - for standard input")
     .option("--read-key-env <name>", "environment variable with the key")
-    .option("--write-key <text>", "key that allows actions on this node (prefer --write-key-file)")
-    .option("--write-key-file <path>", "file with the key; - for standard input")
-    .option("--write-key-env <name>", "environment variable with the key")
     .option(
       "--health <address>",
       "serve /healthz and /readyz on this address, such as 127.0.0.1:8080",
@@ -220,7 +215,7 @@ export function collect(text: string, before: readonly string[] | undefined): st
  * Secrets that options can give. Each has three options: the text, a file and an environment
  * variable.
  */
-const secretNames = ["secret", "read-key", "write-key"] as const;
+const secretNames = ["secret", "read-key"] as const;
 
 /** The name of such a secret. */
 export type SecretName = (typeof secretNames)[number];

@@ -39,7 +39,7 @@ export function addContext(
   );
   const saved = (key: string, value: unknown): unknown => {
     if (key === "timeout") return `${value}ms`;
-    const isPath = key.endsWith("File") && value !== "-";
+    const isPath = (key.endsWith("File") || key === "authorityKey") && value !== "-";
     return isPath ? resolve(environment.cwd, `${value}`) : value; // contexts are used in any folder
   };
   const fields = Object.fromEntries(given.map(([key, value]) => [key, saved(key, value)]));

@@ -60,7 +60,7 @@ export async function openToRead(
 }
 
 /**
- * Connects to the diagnostics of a data node with the write key.
+ * Connects to the diagnostics of a data node to run actions there.
  *
  * @throws `NO_QUORUM` if no data node can serve requests.
  */

@@ -2,11 +2,12 @@ import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { formatInvite } from "@mosaik/transport";
-import type { ActFlags } from "../config/options.ts";
+import { type ActFlags, requireOption } from "../config/options.ts";
 import { readSecret } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
-import { readKeyOf, writeKeyOf } from "../network/inspect.ts";
+import { credentialsOf } from "../network/admission.ts";
+import { readKeyOf } from "../network/inspect.ts";
 import { type CliNode, findLocalKey, type NodeSession, withNode } from "../network/join.ts";
 import { notice, Printer } from "../output/printer.ts";
 import { whenAborted } from "../output/repeat.ts";
@@ -17,6 +18,8 @@ export type InspectorOptions = ActFlags & {
   readonly port?: string | undefined;
   readonly open: boolean;
   readonly page?: string | undefined;
+  readonly pageKeyFile?: string | undefined;
+  readonly pageTicketFile?: string | undefined;
 };
 
 const addressDefault = "127.0.0.1:4181";
@@ -26,6 +29,7 @@ export async function inspect(environment: Environment, options: InspectorOption
   const printer = new Printer(environment, options, "ndjson");
   const folder = options.page === undefined ? pageFolder() : resolve(environment.cwd, options.page);
   const address = addressOf(options.port ?? addressDefault);
+  checkPageCredentials(options);
   const defaults = { listen: "for-local-pages" } as const;
   await withNode(
     environment,
@@ -52,6 +56,16 @@ function addressOf(given: string): string {
   });
 }
 
+/** The page is a node of its own, so it cannot use the key and the tickets of this command. */
+function checkPageCredentials(options: InspectorOptions): void {
+  const { admit, authorityKey, pageKeyFile, pageTicketFile } = options;
+  if (pageTicketFile !== undefined) requireOption(pageKeyFile, "--page-key-file");
+  if (admit === undefined || (authorityKey ?? pageTicketFile) !== undefined) return;
+  throw new CliError("USAGE", "the network asks for tickets, and the page has none", {
+    hint: "add --page-key-file and --page-ticket-file, or --authority-key",
+  });
+}
+
 async function inviteOf(
   environment: Environment,
   options: InspectorOptions,
@@ -59,16 +73,20 @@ async function inviteOf(
 ): Promise<string> {
   const { secret: text, secretFile: file, secretEnv: env } = options;
   const secret = await readSecret(environment, { text, file, env });
-  const writeKey = await writeKeyOf(environment, options);
-  const isLocal = writeKey === undefined; // the key to write is for reading, too
-  const readKey =
-    (await readKeyOf(environment, options)) ?? (isLocal ? await findLocalKey() : undefined);
+  const readKey = (await readKeyOf(environment, options)) ?? (await findLocalKey());
+  // The browser gets a key of its own with a ticket that expires, and never the key of the authority.
+  const { pageKeyFile: keyFile, pageTicketFile: ticketFile, authorityKey } = options;
+  const visitor = await credentialsOf(
+    environment,
+    { keyFile, ticketFile, authorityKey },
+    node.name,
+  );
   return formatInvite({
     network: node.name,
     seeds: node.addresses.slice(0, 16),
     ...(secret === undefined ? {} : { secret }),
     ...(readKey === undefined ? {} : { readKey }),
-    ...(writeKey === undefined ? {} : { writeKey }),
+    ...(visitor.tickets.length > 0 && { visitor }),
   });
 }
 

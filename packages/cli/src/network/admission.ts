@@ -1,6 +1,7 @@
 import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { digest } from "@mosaik/primitives";
+import { ed25519, systemRandom } from "@mosaik/primitives/system";
 import type { ComposeNodeOptions, NodeHandle } from "@mosaik/transport";
 import type { JoinFlags } from "../config/options.ts";
 import { readText } from "../config/secrets.ts";
@@ -25,20 +26,67 @@ type Network = Pick<ComposeNodeOptions, "network" | "authorities">;
  */
 export async function admissionOf(
   environment: Environment,
-  options: JoinFlags,
+  options: JoinFlags & CredentialFiles,
   network: string,
 ): Promise<Admission> {
-  const { ticketFile, keyFile, admit: issuer, authority: authorities = [] } = options;
-  const tickets = ticketFile === undefined ? [] : readText(environment, ticketFile).split(/\s+/);
+  const { admit: issuer, authority: authorities = [] } = options;
+  const { secretKey, tickets } = await credentialsOf(environment, options, network);
+  // Without a given key, a node takes the key in its folder, and each node of a benchmark makes its own.
+  const isKeyFixed = options.keyFile !== undefined || options.authorityKey !== undefined;
   return {
-    ...(keyFile !== undefined && { secretKey: readSecretKey(environment, keyFile) }),
-    tickets: tickets.filter((ticket) => ticket !== ""),
+    ...(isKeyFixed && { secretKey }),
+    tickets,
     ...(issuer !== undefined && {
       admit: (await import("@mosaik/discovery/tickets")).jwtTickets({ issuer, class: "join" }),
     }),
     authorities,
     revocations: knownRevocations(revocationsFolder(environment, { network, authorities })),
   };
+}
+
+/** The files that say who a node of a command is. */
+export interface CredentialFiles {
+  readonly keyFile?: string | undefined;
+  readonly ticketFile?: string | undefined;
+  readonly authorityKey?: string | undefined;
+}
+
+/** How long the ticket that a command issues to itself is valid: a working day, for `top` and the inspector. */
+const operatorTicketMs = 12 * 3_600_000;
+
+/**
+ * The key and the tickets of a node. With the key of an authority, the node also gets a new ticket that makes it an
+ * operator. That ticket has the class "join", so it admits the node as well if the authority is the network's issuer.
+ *
+ * @throws `FILE_ERROR` or `USAGE` if a file cannot be read.
+ */
+export async function credentialsOf(
+  environment: Environment,
+  { keyFile, ticketFile, authorityKey }: CredentialFiles,
+  network: string,
+): Promise<{ readonly secretKey: Uint8Array; readonly tickets: readonly string[] }> {
+  const secretKey =
+    keyFile === undefined ? systemRandom.bytes(32) : readSecretKey(environment, keyFile);
+  const text = ticketFile === undefined ? "" : readText(environment, ticketFile);
+  const tickets = text.split(/\s+/).filter((ticket) => ticket !== "");
+  if (authorityKey === undefined) return { secretKey, tickets };
+  const { issueTicket } = await import("@mosaik/discovery/tickets");
+  const { ticket } = await issueTicket({
+    secretKey: readSecretKey(environment, authorityKey),
+    peer: ed25519.identity(secretKey).peer,
+    class: "join",
+    claims: { network, grants: ["operate:node"] },
+    lifetimeMs: operatorTicketMs,
+  });
+  return { secretKey, tickets: [...tickets, ticket] };
+}
+
+/** Differs if the content of one of the files does, so that a kept node never serves a command with other rights. */
+export function credentialsDigest(environment: Environment, files: CredentialFiles): string {
+  const texts = [files.keyFile, files.ticketFile, files.authorityKey].map(
+    (file) => file && readText(environment, file),
+  );
+  return digest("mosaik/cli/credentials", JSON.stringify(texts));
 }
 
 /**
@@ -76,7 +124,10 @@ export function rememberRevocations(
 }
 
 /** The authorities are part of the name, because a node drops the revocations of keys that it does not obey. */
-function revocationsFolder(environment: Environment, { network, authorities = [] }: Network): string {
+function revocationsFolder(
+  environment: Environment,
+  { network, authorities = [] }: Network,
+): string {
   const name = digest("mosaik/cli/network", JSON.stringify([network, authorities.toSorted()]));
   return join(configFolder(environment), "revocations", name);
 }

@@ -4,6 +4,8 @@ import type { DiagnosticsClient } from "@mosaik/transport/advanced";
 import type { ActFlags, InspectFlags } from "../config/options.ts";
 import { readSecret } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";
+import { CliError } from "../errors.ts";
+import { peerLabel } from "../output/peer-label.ts";
 import type { CliNode, NodeSession } from "./join.ts";
 
 /** Most concurrent inspections. */
@@ -15,15 +17,6 @@ export function readKeyOf(
   options: InspectFlags,
 ): Promise<string | undefined> {
   const { readKey: text, readKeyFile: file, readKeyEnv: env } = options;
-  return readSecret(environment, { text, file, env });
-}
-
-/** The write key of the nodes, if one was given. */
-export function writeKeyOf(
-  environment: Environment,
-  options: ActFlags,
-): Promise<string | undefined> {
-  const { writeKey: text, writeKeyFile: file, writeKeyEnv: env } = options;
   return readSecret(environment, { text, file, env });
 }
 
@@ -89,14 +82,26 @@ export async function inspectToRead(
   return node.diagnostics.inspect(peer, { signal, ...(key === undefined ? {} : { key }) });
 }
 
-/** Connects to a node to change something there: with the write key, where one is configured. */
+/**
+ * Connects to a node to run actions there.
+ *
+ * @throws `NOT_ALLOWED` if this command is not an operator of the node. So a command that acts on several nodes can
+ * find that out before it has changed any.
+ */
 export async function inspectToWrite(
   environment: Environment,
   options: ActFlags,
-  { node, deadline: signal }: NodeSession<CliNode>,
+  session: NodeSession<CliNode>,
   peer: PeerId,
 ): Promise<DiagnosticsClient> {
-  const key = await writeKeyOf(environment, options);
-  const init = { grant: "write", signal, ...(key === undefined ? {} : { key }) } as const;
-  return node.diagnostics.inspect(peer, init);
+  const client = await inspectToRead(environment, options, session, peer);
+  if (client.mayAct) return client;
+  client.close();
+  const message = `acting on the node ${peerLabel(peer)} needs the grant "operate:node"`;
+  throw new CliError("NOT_ALLOWED", message, {
+    detail: "diagnostics-grant",
+    ...(options.authorityKey !== undefined && {
+      hint: "the node does not obey this key: start it with --authority ID, or `authorities`",
+    }),
+  });
 }

@@ -16,10 +16,15 @@ import { type JoinFlags, timeoutDefaultMs } from "../config/options.ts";
 import { readSecret } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
-import { admissionOf, rememberRevocations } from "./admission.ts";
 import { learnNames } from "../output/peer-label.ts";
 import { whenAborted } from "../output/repeat.ts";
 import { jsonLog } from "../terminal/stderr-log.ts";
+import {
+  admissionOf,
+  type CredentialFiles,
+  credentialsDigest,
+  rememberRevocations,
+} from "./admission.ts";
 
 /** Options of a node without its services. */
 export type BaseInit = Omit<ComposeNodeOptions<object>, "services"> & {
@@ -234,7 +239,7 @@ export function deadlineOf(environment: Environment, options: JoinFlags): AbortS
  */
 export function withNode(
   environment: Environment,
-  options: JoinFlags,
+  options: JoinFlags & CredentialFiles,
   act: (session: NodeSession<CliNode>) => Promise<void>,
   defaults: NodeDefaults = {},
 ): Promise<void> {
@@ -242,8 +247,8 @@ export function withNode(
   if (nodes === undefined) return withCustomNode(environment, options, startCliNode, act, defaults);
   const { listen, announce, mdns } = options;
   const start = (init: BaseInit) => {
-    const { network, seeds, secret, tags, tickets } = init;
-    const own = [secret, tags, tickets, options.keyFile, options.admit, init.authorities];
+    const { network, seeds, secret, tags, authorities } = init;
+    const own = [secret, tags, options.admit, authorities, credentialsDigest(environment, options)];
     const key = JSON.stringify([network, seeds, ...own, listen, announce, mdns]);
     return nodes.get(key, () => startCliNode(init));
   };

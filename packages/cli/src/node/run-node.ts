@@ -102,7 +102,6 @@ async function startNode(
   data: NonNullable<RunFlags["data"]>,
 ): Promise<CliNode> {
   const { dir, founders, relay, readKey, readKeyFile, readKeyEnv } = options;
-  const { writeKey, writeKeyFile, writeKeyEnv } = options;
   const listen = relay === false ? "for-peers" : "for-peers-and-pages";
   const init = await baseInit(
     environment,
@@ -114,11 +113,6 @@ async function startNode(
     file: readKeyFile,
     env: readKeyEnv,
   });
-  const writing = await readSecret(environment, {
-    text: writeKey,
-    file: writeKeyFile,
-    env: writeKeyEnv,
-  });
   const node = await createNode({
     ...init,
     ...(dir !== undefined && { dir: resolve(environment.cwd, dir) }),
@@ -128,7 +122,6 @@ async function startNode(
     diagnostics: {
       loopback: options.behindProxy === undefined,
       ...(reading === undefined ? {} : { readKey: reading }),
-      ...(writing === undefined ? {} : { writeKey: writing }),
     },
   });
   rememberRevocations(environment, init, node);

@@ -67,8 +67,16 @@ export class Reporter implements Disposable {
       diagnostics.addSection(CollectionsSection, (query) =>
         describeCollections(node.machine, node.status().now, query?.start),
       ),
-      diagnostics.addSection(EntriesSection, (query) => describeEntries(node.machine, query)),
-      diagnostics.addSection(JobsSection, (query) => describeJobs(node.machine, query)),
+      diagnostics.addSection(
+        EntriesSection,
+        (query) => describeEntries(node.machine, query),
+        ({ collection }) => `read:collection:${collection}`,
+      ),
+      diagnostics.addSection(
+        JobsSection,
+        (query) => describeJobs(node.machine, query),
+        ({ queue }) => `read:queue:${queue}`,
+      ),
       diagnostics.addSection(LocksSection, () => describeLocks(node.machine)),
       diagnostics.addSection(SchedulesSection, () => describeSchedules(node.machine)),
       diagnostics.addAction(EditEntriesAction, async (input) => {

@@ -25,9 +25,6 @@ import { Journal } from "./journal.ts";
 import type { Plan } from "./plan.ts";
 import { type Client, Program, type Role } from "./program.ts";
 
-/** The key with which the operator may act on data nodes. */
-export const writeKey = "5f1c9a7e03b84d26c7e1a05b9d3f6824";
-
 /** Signatures that cost nothing. Real ones would take most of the time of a seed, and no node here lies. */
 const unsigned: Ed25519 = {
   identity: (key) => ({
@@ -294,7 +291,7 @@ export class Machine {
     const tuning = { snapshotEntries: plan.snapshotEntries, snapshotTrailing: 10 };
     const keeping = {
       groups: groups(),
-      diagnostics: diagnostics({ writeKey }),
+      diagnostics: diagnostics(),
       dataNode: dataNode({
         founders: 3,
         storage,

@@ -1,7 +1,7 @@
 import { downloadSnapshot, RecoverAction, uploadSnapshot } from "@mosaik/groups";
 import type { MemoryDisk } from "@mosaik/groups/memory";
 import { type Digest, isMosaikError, type Random, randomInteger, sample } from "@mosaik/primitives";
-import { type CrashMode, type Deployment, type Machine, writeKey } from "./deployment.ts";
+import type { CrashMode, Deployment, Machine } from "./deployment.ts";
 import { type Fault, stormMs } from "./plan.ts";
 
 const yearMs = 365 * 86_400_000;
@@ -307,10 +307,7 @@ export class Nemesis {
     if (node?.diagnostics === undefined || group === undefined || !isQuiet) return;
     // A backup from before the key space first began belongs to no key space, and its restore is reported as a loss.
     if (node.dataNode?.settled !== true) return;
-    await using inspection = await node.diagnostics.inspect(node.peer, {
-      grant: "write",
-      key: writeKey,
-    });
+    await using inspection = await node.diagnostics.inspect(node.peer);
     const file: Uint8Array[] = [];
     if (fault === "restore") {
       for await (const part of downloadSnapshot(inspection, group)) file.push(part);

@@ -9,6 +9,7 @@ import {
 import { doubtMsMax, reviewIntervalMs } from "../config.ts";
 import { type Answer, Answers, type Question } from "./answers.ts";
 import { type Grant, GrantSet } from "./grants.ts";
+import { type Authorities, operatorUntil } from "./operators.ts";
 import type { Revocations } from "./revocations.ts";
 import type { Rule, TicketRule } from "./rules.ts";
 
@@ -23,7 +24,7 @@ export interface Applicant {
 
 /** What a peer needs in order to do something: a grant, the consent of a rule, or both. */
 export interface Right<Peer = Applicant> {
-  /** The grant that the peer needs, if the node has `admit` or `grants`. Otherwise every peer has every grant. */
+  /** The grant that the peer needs, if the node has `admit` or `grants`. Otherwise every peer has every grant except `operate:node`. */
   readonly grant?: Grant | undefined;
   /** A rule, such as the `allow` of a definition. Pass the same function each time: its answers are cached by it. */
   readonly rule?: Rule<Peer> | undefined;
@@ -88,6 +89,8 @@ export interface GateInit {
   /** The rule that admits peers to the network, and reads the grants in their tickets. Default: all are admitted. */
   readonly admit?: TicketRule | undefined;
   readonly grants?: ConfiguredGrants | undefined;
+  /** The keys whose tickets can grant `operate:node`, whatever `admit` is. Default: none. */
+  readonly operators?: Authorities;
   /** Default: nothing is ever revoked. */
   readonly revocations?: Pick<Revocations, "isBanned" | "withoutRevoked">;
 }
@@ -104,6 +107,8 @@ export class NodeGate implements Gate {
   /** The tickets that this node and its connected peers have last shown. */
   readonly #shown = new Map<PeerId, readonly string[]>();
   readonly #answers = new WeakMap<Rule<never>, Answers<Question>>();
+  /** When each of the tickets that a peer shows stops making it an operator. Signatures are verified only once. */
+  readonly #operatorEnds = new Map<PeerId, readonly number[]>();
   readonly #reviewers = new Set<() => void>();
   readonly #nextReview: OncePerTurn;
   #stopReviews: (() => void) | undefined;
@@ -155,6 +160,7 @@ export class NodeGate implements Gate {
     const { admit } = this.#init;
     const isChange = this.#shown.has(peer);
     this.#shown.set(peer, tickets);
+    this.#operatorEnds.delete(peer);
     if (admit !== undefined) this.#answers.get(admit)?.renew(peer);
     if (isChange && this.#stopReviews !== undefined) this.#nextReview.schedule();
   }
@@ -162,6 +168,7 @@ export class NodeGate implements Gate {
   /** Forgets the tickets of a peer whose last connection has closed. */
   forget(peer: PeerId): void {
     if (peer !== this.#init.local) this.#shown.delete(peer);
+    this.#operatorEnds.delete(peer);
   }
 
   /** Lets all services check what they have allowed. */
@@ -195,7 +202,9 @@ export class NodeGate implements Gate {
   }
 
   #isGranted(who: Applicant, grant: Grant, now: number): boolean {
-    if (!this.checksGrants) return true;
+    if (grant === "operate:node") {
+      if (this.#isAppointed(who.peer, now)) return true;
+    } else if (!this.checksGrants) return true;
     if (this.#configured.get(who.peer)?.has(grant) || this.#configured.get("*")?.has(grant)) {
       return true;
     }
@@ -205,6 +214,20 @@ export class NodeGate implements Gate {
     return answer.grants.some(
       ({ ticket, until, set }) => now < until && set.has(grant) && valid.includes(ticket),
     );
+  }
+
+  /** True if a connected peer shows a ticket by which an authority has made it an operator. */
+  #isAppointed(peer: PeerId, now: number): boolean {
+    const { operators, clock } = this.#init;
+    const shown = this.#shown.get(peer) ?? noTickets;
+    if (operators === undefined || shown.length === 0) return false;
+    const ends =
+      this.#operatorEnds.get(peer) ?? shown.map((ticket) => operatorUntil(ticket, peer, operators));
+    this.#operatorEnds.set(peer, ends);
+    const valid = this.#withoutRevoked(shown, now);
+    if (!shown.some((ticket, at) => now < (ends[at] ?? 0) && valid.includes(ticket))) return false;
+    this.#stopReviews ??= every(clock, reviewIntervalMs, () => this.review()); // the ticket will expire
+    return true;
   }
 
   /** What `admit` says about a peer. It sees tickets only, so a new catalog entry alone is no reason to ask again. */

@@ -115,7 +115,7 @@ export class ConnectionManager {
     this.#tickets = environment.ownTickets;
     const revocations = new Revocations(environment);
     this.#revocations = revocations;
-    const gate = new NodeGate({ ...environment, revocations });
+    const gate = new NodeGate({ ...environment, revocations, operators: environment });
     this.#gate = gate;
     gate.show(environment.local, this.#tickets);
     gate.onReview(() => this.#expelRefused());

@@ -17,7 +17,7 @@ test("a peer that does not answer for long is reported once, until it is connect
   const lines: string[] = [];
   const warn = (message: string, _: LogFacts = {}) => void lines.push(message);
   const log: Logger = { ...silentLogger, warn };
-  const diagnostics = new DiagnosticsRegistry({ clock, log, keys: {} });
+  const diagnostics = new DiagnosticsRegistry({ clock, log });
   const peers = new UnreachablePeers({ clock, log, diagnostics });
   const [one, other] = ["aa", "bb"].map((text) => text.repeat(32) as PeerId) as [PeerId, PeerId];
   const attempts = [{ address: "/ip4/10.0.0.2/tcp/4000", reason: "connection refused" }];

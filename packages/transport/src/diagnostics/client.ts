@@ -14,7 +14,7 @@ import {
 import { diagnosticsLimits } from "../config.ts";
 import type { CloseReason } from "../protocol.ts";
 import type { ServiceContext } from "../service.ts";
-import { type Credentials, type Grant, proofOf } from "./access.ts";
+import { proofOf } from "./access.ts";
 import { applyDelta, type Plain } from "./delta.ts";
 import type { Action, DiagnosticEvent, MissedEvents, Section } from "./diagnostics.ts";
 import type { DiagnosticsLink, DiagnosticsMessage, failures } from "./wire.ts";
@@ -43,7 +43,7 @@ type PendingRequests = Map<number, PendingRequest>;
 export function connectClient(
   link: DiagnosticsLink,
   { network, peer, random }: ServiceContext,
-  { grant, key }: Credentials,
+  key: Uint8Array | undefined,
 ): Promise<DiagnosticsClient> {
   const nonce = random.bytes(32);
   const pending: PendingRequests = new Map();
@@ -60,8 +60,8 @@ export function connectClient(
             diallerNonce: nonce,
             acceptorNonce: message.nonce,
           };
-          const proof = key === undefined ? {} : { proof: proofOf(key, grant, challenge) };
-          link.send({ kind: "enter", grant, ...proof });
+          const proof = key === undefined ? {} : { proof: proofOf(key, challenge) };
+          link.send({ kind: "enter", ...proof });
         } else if (!isOpen && message.kind === "welcome") {
           isOpen = true;
           resolve(new DiagnosticsClient(link, message, pending));
@@ -80,7 +80,8 @@ export function connectClient(
 
 /** A connection to the diagnostics of a node: reads its sections and events, and runs its actions. */
 export class DiagnosticsClient implements AsyncDisposable {
-  readonly grant: Grant;
+  /** True if this node had the grant `operate:node` when it connected. The other node checks it again for each action. */
+  readonly mayAct: boolean;
   /** Names and versions of the sections that the node has. */
   readonly sections: ReadonlyMap<string, number>;
   /** Names and versions of the actions that the node has. */
@@ -97,7 +98,7 @@ export class DiagnosticsClient implements AsyncDisposable {
   ) {
     this.#link = link;
     this.#pending = pending;
-    this.grant = welcome.grant;
+    this.mayAct = welcome.mayAct;
     this.sections = new Map(welcome.sections.map(({ name, version }) => [name, version]));
     this.actions = new Map(welcome.actions.map(({ name, version }) => [name, version]));
   }
@@ -115,7 +116,7 @@ export class DiagnosticsClient implements AsyncDisposable {
   /**
    * Reads a section.
    *
-   * @throws `UNSUPPORTED`, `HANDLER_FAILED`,
+   * @throws `NOT_ALLOWED` for content that this node has no grant for; `UNSUPPORTED`, `HANDLER_FAILED`,
    * `INVALID_VALUE`, `UNREADABLE_VALUE` or `UNAVAILABLE`; the reason of `signal`.
    */
   async read<Value, Query>(
@@ -132,7 +133,7 @@ export class DiagnosticsClient implements AsyncDisposable {
   /**
    * Runs an action of the node.
    *
-   * @throws as `read`; `NOT_ALLOWED` without the grant to write; `UNKNOWN_OUTCOME` if the connection
+   * @throws as `read`; `NOT_ALLOWED` without the grant `operate:node`; `UNKNOWN_OUTCOME` if the connection
    * ends after the request was sent.
    */
   async act<Input, Output>(
@@ -288,7 +289,7 @@ export class DiagnosticsClient implements AsyncDisposable {
 const errorKinds: Readonly<Record<(typeof failures)[number], readonly [ErrorCode, ErrorDetail?]>> =
   {
     unknown: ["UNSUPPORTED", "section"],
-    refused: ["NOT_ALLOWED", "diagnostics-key"],
+    refused: ["NOT_ALLOWED", "diagnostics-grant"],
     malformed: ["INVALID_VALUE"],
     failed: ["HANDLER_FAILED"],
     "too-large": ["TOO_LARGE"],

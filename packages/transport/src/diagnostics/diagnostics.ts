@@ -6,6 +6,7 @@ import {
   type Schema,
 } from "@mosaik/primitives";
 import * as v from "valibot";
+import type { Grant } from "../access/grants.ts";
 
 /** A fact of an event. */
 export type EventFact = string | number | boolean;
@@ -56,11 +57,14 @@ export interface Diagnostics {
    * than its cost allows. It may return a promise if it has to wait for a disk. Such a section can be read,
    * but not followed.
    *
+   * @param grantOf - For a section with `isContent`: the grant with which a peer could get the answer to a query from
+   * the service itself. Such a peer may read it here too. Default: none, the content is for operators.
    * @throws `RangeError` where a section of that name exists.
    */
   addSection<Value, Query>(
     section: Section<Value, Query>,
     describe: (query: Query) => Value | Promise<Value>,
+    grantOf?: (query: Query) => Grant | undefined,
   ): Disposable;
   /**
    * Adds an action. Errors that `act` throws are sent to the client.
@@ -91,12 +95,13 @@ export interface Section<Value, Query = undefined> {
   /** The schema of queries; a section without it takes none. */
   readonly query: Schema<Query>;
   /**
-   * True if it shows what users store or send. Then clients need a key also on the machine of the node. Default: `false`.
+   * True if it shows what users store or send. Then it is for clients with the grant `operate:node`, and on a
+   * node that checks no grants also for programs of the same user on its machine. Default: `false`.
    */
   readonly isContent?: boolean;
 }
 
-/** An operation of a node that clients with the grant to write can run. */
+/** An operation of a node that clients with the grant `operate:node` can run. */
 export interface Action<Input, Output> {
   readonly name: string;
   readonly version: number;

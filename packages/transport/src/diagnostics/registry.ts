@@ -12,8 +12,8 @@ import {
   validate,
   WatchSource,
 } from "@mosaik/primitives";
+import type { Grant } from "../access/grants.ts";
 import { diagnosticsLimits } from "../config.ts";
-import type { DiagnosticsKeys } from "./access.ts";
 import type { Plain } from "./delta.ts";
 import type {
   Action,
@@ -35,6 +35,7 @@ export type DiagnosticsResponse =
 type SectionResponse = DiagnosticsResponse | Promise<DiagnosticsResponse>;
 
 interface RegisteredSection {
+  readonly grantOf: ((query: unknown) => Grant | undefined) | undefined;
   readonly section: Section<unknown, unknown>;
   readonly describe: (query: unknown) => unknown;
   /** The limit for reads without a query, whose value is kept in `made`. */
@@ -51,8 +52,8 @@ interface RegisteredAction {
 
 /** The sections, actions and events of a node, as its parts registered them. */
 export class DiagnosticsRegistry implements Diagnostics {
-  /** Keys from invites, for connecting to the diagnostics of other nodes. */
-  readonly keys: DiagnosticsKeys;
+  /** The read key from an invite, for connecting to the diagnostics of other nodes. */
+  readonly invitedKey: string | undefined;
   /** The newest events. */
   readonly events = new EventRing(diagnosticsLimits.eventsMax);
   /** The problems that were added and not disposed of. */
@@ -66,9 +67,9 @@ export class DiagnosticsRegistry implements Diagnostics {
   constructor(init: {
     readonly clock: Clock;
     readonly log: Logger;
-    readonly keys?: DiagnosticsKeys;
+    readonly invitedKey?: string | undefined;
   }) {
-    this.keys = init.keys ?? {};
+    this.invitedKey = init.invitedKey;
     this.#clock = init.clock;
     this.#log = init.log;
   }
@@ -81,10 +82,12 @@ export class DiagnosticsRegistry implements Diagnostics {
   addSection<Value, Query>(
     section: Section<Value, Query>,
     describe: (query: Query) => Value | Promise<Value>,
+    grantOf?: (query: Query) => Grant | undefined,
   ): Disposable {
     return add(this.#sections, section.name, {
       section,
       describe: describe as (query: unknown) => unknown, // a query is checked before it is given
+      grantOf: grantOf as RegisteredSection["grantOf"], // likewise
       refresh: new RefreshLimit(diagnosticsLimits),
       queries: new RefreshLimit({ ...diagnosticsLimits, freshMs: 0 }),
       made: undefined,
@@ -129,6 +132,14 @@ export class DiagnosticsRegistry implements Diagnostics {
   /** True for a section that shows what users store or send. */
   isContent(name: string): boolean {
     return this.#sections.get(name)?.section.isContent === true;
+  }
+
+  /** The grant that lets a peer other than an operator ask a section of content this query, if there is such a grant. */
+  grantFor(name: string, query: unknown): Grant | undefined {
+    const registered = this.#sections.get(name);
+    if (registered?.grantOf === undefined) return undefined;
+    const asked = validate(registered.section.query, query);
+    return asked.ok ? registered.grantOf(asked.value) : undefined;
   }
 
   /** Calls `listener` after every event. */
@@ -206,8 +217,9 @@ export class DiagnosticsScope implements Diagnostics {
   addSection<Value, Query>(
     section: Section<Value, Query>,
     describe: (query: Query) => Value | Promise<Value>,
+    grantOf?: (query: Query) => Grant | undefined,
   ): Disposable {
-    return this.registry.addSection(section, describe);
+    return this.registry.addSection(section, describe, grantOf);
   }
 
   addAction<Input, Output>(

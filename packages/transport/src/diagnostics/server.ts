@@ -1,7 +1,7 @@
 import { type Clock, isMosaikError, type Timer, TokenBucket } from "@mosaik/primitives";
 import { diagnosticsLimits } from "../config.ts";
 import type { ServiceContext } from "../service.ts";
-import { type Access, type AccessRules, accessOf, type Grant, isLoopback } from "./access.ts";
+import { type AccessRules, type Entrance, entranceOf, isLoopback, operating } from "./access.ts";
 import { difference, type Plain } from "./delta.ts";
 import type { DiagnosticsRegistry, DiagnosticsResponse } from "./registry.ts";
 import type { DiagnosticsLink, DiagnosticsMessage } from "./wire.ts";
@@ -13,17 +13,20 @@ interface OpenRequest {
   listening: Disposable | undefined;
   /** Called when the link has room again. */
   resume: () => void;
+  /** The section that it follows, if it does. */
+  followed?: SectionRequest;
 }
+
+type SectionRequest = Pick<Request<"read">, "name" | "query">;
 
 function openRequest(): OpenRequest {
   return { timer: undefined, queued: undefined, listening: undefined, resume: () => {} };
 }
 
-const contentRefused: DiagnosticsResponse = {
-  ok: false,
-  why: "refused",
-  text: "reading application data takes a read key, even on the same machine",
-};
+function refusedWithout(grant: string, what: string): DiagnosticsResponse {
+  const text = `${what} through diagnostics needs the grant "${grant}"`;
+  return { ok: false, why: "refused", text: text.slice(0, 512) };
+}
 
 type Request<Kind extends DiagnosticsMessage["kind"]> = Extract<DiagnosticsMessage, { kind: Kind }>;
 
@@ -53,8 +56,10 @@ export class DiagnosticsServer {
   readonly #open = new Map<number, OpenRequest>();
   readonly #deadline: Timer | undefined;
   #clientNonce: Uint8Array | undefined;
-  #grant: Grant | undefined;
-  #access: Access = "none";
+  #hasEntered = false;
+  /** `undefined` for a client that was let in only because it is an operator. */
+  #entrance: Entrance | undefined;
+  #reviewing: Disposable | undefined;
   #isDeciding = false;
 
   constructor(link: DiagnosticsLink, resources: ServerResources, ended: () => void) {
@@ -78,6 +83,7 @@ export class DiagnosticsServer {
       drained: () => this.#resumeAll(),
       closed: () => {
         this.#deadline?.cancel();
+        this.#reviewing?.[Symbol.dispose]();
         for (const request of this.#open.values()) this.#end(request);
         this.#open.clear();
         ended();
@@ -86,12 +92,9 @@ export class DiagnosticsServer {
   }
 
   #receive(message: DiagnosticsMessage): void {
-    if (this.#grant === undefined) return this.#authorize(message);
+    if (!this.#hasEntered) return this.#authorize(message);
     if (message.kind === "stop") return this.#stop(message.id);
     if (!("id" in message)) return this.#link.close("protocol-violation");
-    if ("name" in message && this.#access !== "all" && this.#registry.isContent(message.name)) {
-      return this.#answer(message.id, contentRefused);
-    }
     if (!this.#requestLimit.take(this.#context.clock.monotonic())) {
       const answer = {
         ok: false,
@@ -130,10 +133,10 @@ export class DiagnosticsServer {
   }
 
   async #enter(
-    { grant, proof }: Extract<DiagnosticsMessage, { kind: "enter" }>,
+    { proof }: Extract<DiagnosticsMessage, { kind: "enter" }>,
     diallerNonce: Uint8Array,
   ): Promise<void> {
-    const { network, peer, connections } = this.#context;
+    const { network, peer, connections, gate } = this.#context;
     const challenge = {
       scope: [network],
       dialler: this.#link.peer,
@@ -144,22 +147,62 @@ export class DiagnosticsServer {
     const connection = connections.value.get(this.#link.peer);
     const isHere = connection?.isFromHere || isLoopback(connection?.address ?? "");
     const localKey = isHere && proof !== undefined ? await this.#localKey() : undefined;
+    // A client that has only just shown its ticket must not be refused while that is being verified.
+    await gate.decide({ peer: this.#link.peer }, operating);
     if (this.#link.closed) return;
-    this.#access = accessOf(this.#rules, { grant, proof, isHere, localKey }, challenge);
-    if (this.#access === "none") {
-      return this.#link.close("refused", `access denied: a valid ${grant} key is required`);
-    }
+    this.#entrance = entranceOf(this.#rules, { proof, isHere, localKey }, challenge);
+    const mayAct = this.#isOperator();
+    if (this.#entrance === undefined && !mayAct) return this.#refuse();
     this.#deadline?.cancel();
-    this.#grant = grant;
+    this.#hasEntered = true;
+    this.#reviewing = gate.onReview(() => this.#review());
     const { sections, actions } = this.#registry;
-    this.#link.send({ kind: "welcome", grant, sections, actions });
+    this.#link.send({ kind: "welcome", mayAct, sections, actions });
   }
 
-  #read({ id, name, version, query }: Request<"read">): void {
+  #refuse(): void {
+    const text = `access denied: a valid read key, or the grant "${operating.grant}", is required`;
+    this.#link.close("refused", text);
+  }
+
+  /** The program that runs this node holds all its data and services anyway, so it may operate it. */
+  #isOperator(): boolean {
+    const { peer, gate } = this.#context;
+    return this.#link.peer === peer || gate.allows({ peer: this.#link.peer }, operating);
+  }
+
+  /** Ends what the client may no longer read, because a ticket has expired or was revoked. */
+  #review(): void {
+    if (this.#entrance === undefined && !this.#isOperator()) return this.#refuse();
+    for (const [id, { followed }] of this.#open) {
+      const refusal = followed && this.#refusalOf(followed);
+      if (refusal !== undefined) this.#fail(id, refusal);
+    }
+  }
+
+  /** The answer to a client that may not read a section at this moment; `undefined` if it may. */
+  #refusalOf({ name, query }: SectionRequest): DiagnosticsResponse | undefined {
+    if (!this.#registry.isContent(name) || this.#isOperator()) return undefined;
+    const { gate } = this.#context;
+    const grant = this.#registry.grantFor(name, query);
+    const isGranted = grant !== undefined && gate.allows({ peer: this.#link.peer }, { grant });
+    // Every node that has the read key could use it on the others. So it opens only content that the service would
+    // give to the peer too, and never content behind a rule or a group key. If grants are checked, no key counts.
+    const isAllowed = gate.checksGrants
+      ? isGranted
+      : this.#entrance === "same-user" || (this.#entrance === "read-key" && isGranted);
+    if (isAllowed) return undefined;
+    const missing = gate.checksGrants ? (grant ?? operating.grant) : operating.grant;
+    return refusedWithout(missing, "reading this data");
+  }
+
+  #read(request: Request<"read">): void {
+    const { id, name, version, query } = request;
     const read = (): void => {
-      const answer = this.#registry.read(name, version, query);
-      if (answer instanceof Promise) void answer.then((value) => this.#answer(id, value));
-      else this.#answer(id, answer);
+      const answer = this.#refusalOf(request) ?? this.#registry.read(name, version, query);
+      if (!(answer instanceof Promise)) return this.#answer(id, answer);
+      // The right may have ended while the section waited for the disk.
+      void answer.then((value) => this.#answer(id, this.#refusalOf(request) ?? value));
     };
     const waitMs = query === undefined ? 0 : this.#registry.dueInMs(name, query);
     this.#later(id, waitMs, read);
@@ -182,13 +225,7 @@ export class DiagnosticsServer {
   }
 
   #act({ id, name, version, input }: Request<"act">): void {
-    if (this.#grant !== "write") {
-      return this.#answer(id, {
-        ok: false,
-        why: "refused",
-        text: "actions take a connection with the grant to write",
-      });
-    }
+    if (!this.#isOperator()) return this.#answer(id, refusedWithout(operating.grant, "acting"));
     void this.#registry.act(name, version, input).then((answer) => this.#answer(id, answer));
   }
 
@@ -199,7 +236,7 @@ export class DiagnosticsServer {
     let sent: { readonly value: Plain } | undefined;
     let late = false;
     const update = (): void => {
-      const answer = this.#registry.read(name, version, query);
+      const answer = this.#refusalOf({ name, query }) ?? this.#registry.read(name, version, query);
       if (answer instanceof Promise) {
         const text = `the section ${name} can be read, but not followed`;
         return this.#fail(id, { ok: false, why: "failed", text });
@@ -213,6 +250,7 @@ export class DiagnosticsServer {
       sent = { value: answer.value };
     };
     const request = openRequest();
+    request.followed = { name, query };
     const tick = (): void => {
       late = this.#link.full;
       if (!late) request.queued = this.#queue.add(update);

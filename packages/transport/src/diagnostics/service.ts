@@ -8,18 +8,24 @@ import {
 import { diagnosticsLimits } from "../config.ts";
 import type { Service, ServiceContext, ServiceFactory } from "../service.ts";
 import { version } from "../version.ts";
-import { type DiagnosticsKeys, type Grant, keyFor, proofKey } from "./access.ts";
+import { proofKey } from "./access.ts";
 import { connectClient, type DiagnosticsClient } from "./client.ts";
 import { DiagnosticsScope } from "./registry.ts";
 import { DiagnosticsServer, RequestQueue, type ServerResources } from "./server.ts";
 import { type DiagnosticsLink, DiagnosticsProtocol } from "./wire.ts";
 
-/** Options of the diagnostics service: who has access to the diagnostics of this node. */
+/**
+ * Options of the diagnostics service: who may read the diagnostics of this node.
+ *
+ * No key allows actions. They need the grant `operate:node`, which also allows reading everything. A peer gets it from
+ * a ticket of one of the node's `authorities` or of the issuer in `admit`, or from the node's `grants`.
+ */
 export interface DiagnosticsOptions {
-  /** The key to read with, generated with `mosaik keygen --network-secret`. Default: none, other machines have no access. */
+  /**
+   * The key to read with, generated with `mosaik keygen --network-secret`. It opens no application data that the
+   * client could not get directly. Default: none, so on other machines only operators have access.
+   */
   readonly readKey?: string;
-  /** The key to write with, generated as well. Default: none, no client can run actions. */
-  readonly writeKey?: string;
   /**
    * Allows clients on this machine to read everything except application data without a key.
    * Default: `true`. **Set it to `false`
@@ -28,31 +34,28 @@ export interface DiagnosticsOptions {
   readonly loopback?: boolean;
   /**
    * Finds a key that the programs of a user share on this machine. With it, they can read each other's
-   * application data. Default: none; `createNode` of `mosaik` has the file `~/.config/mosaik/local-key`.
+   * application data, unless the node checks grants. Default: none; `createNode` of `mosaik` has the file `~/.config/mosaik/local-key`.
    */
   readonly localKey?: () => Promise<string | undefined>;
 }
 
 const optionNames: OptionNames<DiagnosticsOptions> = {
   readKey: true,
-  writeKey: true,
   loopback: "boolean",
   localKey: true,
 };
 
 /** Options of {@link DiagnosticsService.inspect}. */
 export interface InspectPeerOptions {
-  /** Default: `read`. */
-  readonly grant?: Grant;
   /**
-   * The key that proves the grant. Default: that of an invite among the node's seeds, else the
+   * The read key of the peer. Operators need none. Default: that of an invite among the node's seeds, else the
    * node's own, else the local one.
    */
   readonly key?: string;
   readonly signal?: AbortSignal;
 }
 
-const inspectNames: OptionNames<InspectPeerOptions> = { grant: true, key: true, signal: true };
+const inspectNames: OptionNames<InspectPeerOptions> = { key: true, signal: true };
 
 /**
  * The diagnostics service: serves what the parts of this node say of themselves, and connects to the
@@ -78,23 +81,23 @@ const inspectNames: OptionNames<InspectPeerOptions> = { grant: true, key: true, 
  */
 export function diagnostics(options: DiagnosticsOptions = {}): ServiceFactory<DiagnosticsService> {
   checkOptions("diagnostics", options, optionNames);
-  const { readKey: read, writeKey: write, loopback = true } = options;
+  const { readKey, loopback = true } = options;
   const { localKey = async () => undefined } = options;
   const access = {
-    rules: { keys: { read: proofKey(read), write: proofKey(write) }, loopback },
+    rules: { readKey: proofKey(readKey), loopback },
     localKey: async () => proofKey(await localKey()),
   };
   return {
     package: { name: "@mosaik/transport", version },
     dependencies: [],
-    create: (context) => new DiagnosticsService(context, access, { read, write }),
+    create: (context) => new DiagnosticsService(context, access, readKey),
   };
 }
 
 /** The diagnostics of a running node: see {@link diagnostics}. */
 export class DiagnosticsService implements Service {
   readonly #resources: ServerResources;
-  readonly #ownKeys: DiagnosticsKeys;
+  readonly #ownKey: string | undefined;
   readonly #serving: Disposable;
   readonly #serverLinks = new Map<PeerId, Set<DiagnosticsLink>>();
   readonly #clients = new Set<DiagnosticsClient>();
@@ -105,7 +108,7 @@ export class DiagnosticsService implements Service {
   constructor(
     context: ServiceContext,
     access: Pick<ServerResources, "rules" | "localKey">,
-    ownKeys: DiagnosticsKeys,
+    ownKey: string | undefined,
   ) {
     const { diagnostics: scope, clock } = context;
     if (!(scope instanceof DiagnosticsScope)) {
@@ -115,27 +118,26 @@ export class DiagnosticsService implements Service {
       ...{ context, registry: scope.registry, queue: new RequestQueue(clock) },
       ...access,
     };
-    this.#ownKeys = ownKeys;
+    this.#ownKey = ownKey;
     this.#serving = context.serve(DiagnosticsProtocol, (link) => this.#accept(link));
   }
 
   /**
    * Connects to the diagnostics of a peer, or of this node itself.
    *
-   * @throws `NOT_ALLOWED` where the peer does not give the grant, and as
+   * @throws `NOT_ALLOWED` if this node has neither the peer's read key nor the grant `operate:node`, and as
    * `ServiceContext.open` does.
    */
   async inspect(peer: PeerId, options: InspectPeerOptions = {}): Promise<DiagnosticsClient> {
     checkOptions("inspect()", options, inspectNames);
-    const { grant = "read", signal } = options;
+    const { signal } = options;
     const { context, registry } = this.#resources;
-    const keys = keyFor(grant, registry.keys) ?? keyFor(grant, this.#ownKeys);
-    const given = proofKey(options.key ?? keys);
-    const key = given ?? (grant === "read" ? await this.#resources.localKey() : undefined);
+    const given = proofKey(options.key ?? registry.invitedKey ?? this.#ownKey);
+    const key = given ?? (await this.#resources.localKey());
     signal?.throwIfAborted();
     if (this.#closed) throw new MosaikError("CLOSED", "the node is closed");
     const link = await context.open(DiagnosticsProtocol, peer, signal ? { signal } : {});
-    const client = await abortable(connectClient(link, context, { grant, key }), signal, () =>
+    const client = await abortable(connectClient(link, context, key), signal, () =>
       link.close("cancelled"),
     );
     for (const other of this.#clients) if (other.closed) this.#clients.delete(other);

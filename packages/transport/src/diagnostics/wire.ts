@@ -9,7 +9,6 @@ const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const version = v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(0xffff));
 const name = v.pipe(v.string(), v.minLength(1), v.maxLength(160));
 const text = v.pipe(v.string(), v.maxLength(512));
-const grant = v.picklist(["read", "write"]);
 const plain = v.custom<Plain>(() => true); // what CBOR gives is plain; the section's schema checks it
 const listed = v.pipe(
   v.array(v.object({ name, version })),
@@ -36,7 +35,7 @@ const event = v.object({
 export const failures = [
   /** The section or action does not exist, or has another version. */
   "unknown",
-  /** The grant does not cover it. */
+  /** The client lacks a grant, which the text names. */
   "refused",
   /** The request does not match the schema. */
   "malformed",
@@ -53,8 +52,8 @@ const schema = v.variant("kind", [
   // The client begins, and the node answers with a nonce of its own.
   v.object({ kind: v.literal("hello"), nonce: bytes32 }),
   v.object({ kind: v.literal("challenge"), nonce: bytes32 }),
-  v.object({ kind: v.literal("enter"), grant, proof: v.optional(bytes32) }),
-  v.object({ kind: v.literal("welcome"), grant, sections: listed, actions: listed }),
+  v.object({ kind: v.literal("enter"), proof: v.optional(bytes32) }),
+  v.object({ kind: v.literal("welcome"), mayAct: v.boolean(), sections: listed, actions: listed }),
   // Requests.
   v.object({ kind: v.literal("read"), ...id, name, version, query: v.optional(plain) }),
   v.object({

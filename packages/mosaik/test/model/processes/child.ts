@@ -41,7 +41,7 @@ export async function runProcess(launch: Launch): Promise<void> {
 }
 
 async function runDataNode(launch: Launch & { kind: "data node" }): Promise<Running> {
-  const { network, secret, seeds, dir, founders, writeKey, port } = launch;
+  const { network, secret, seeds, dir, founders, port } = launch;
   const listen = [`127.0.0.1:${port}`];
   const node = await createNode({
     network,
@@ -50,7 +50,6 @@ async function runDataNode(launch: Launch & { kind: "data node" }): Promise<Runn
     listen,
     dir,
     founders,
-    diagnostics: { writeKey },
   });
   const { dataNode } = node;
   if (dataNode === undefined) throw new Error("a node with a folder is not a data node");
@@ -62,10 +61,7 @@ async function runDataNode(launch: Launch & { kind: "data node" }): Promise<Runn
     },
     obey: async ({ kind }) => {
       if (kind !== "recover") return;
-      await using inspection = await node.diagnostics.inspect(node.peer, {
-        grant: "write",
-        key: writeKey,
-      });
+      await using inspection = await node.diagnostics.inspect(node.peer);
       await inspection.act(RecoverAction, { group: dataNode.group.id });
     },
     close: () => node.close(),

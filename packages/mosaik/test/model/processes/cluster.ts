@@ -29,10 +29,7 @@ export class Cluster {
   readonly reaper: ProcessReaper;
   readonly journal: Journal = new Journal();
   /** What all processes have in common. */
-  readonly shared: Pick<
-    Launch,
-    "network" | "secret" | "writeKey" | "journal" | "originMs" | "planted"
-  >;
+  readonly shared: Pick<Launch, "network" | "secret" | "journal" | "originMs" | "planted">;
   /** The time of the wall clock at which the checker's time is zero. */
   readonly epochMs: number = Date.now();
   /** The machines that belong to the deployment, whether their processes run or not. */
@@ -51,11 +48,9 @@ export class Cluster {
     this.folder = folder;
     this.random = random;
     this.reaper = reaper;
-    const [secret = "", writeKey = ""] = [32, 16].map((bytes) =>
-      randomBytes(bytes).toString("hex"),
-    );
+    const secret = randomBytes(32).toString("hex");
     const journal = join(folder, "journal");
-    this.shared = { network: "soak", secret, writeKey, journal, originMs: machineMs(), planted };
+    this.shared = { network: "soak", secret, journal, originMs: machineMs(), planted };
     this.#journalFile = openSync(journal, "a+");
   }
 

@@ -5,7 +5,6 @@ import type { Role } from "../program.ts";
 export type Launch = {
   readonly network: string;
   readonly secret: string;
-  readonly writeKey: string;
   readonly seeds: readonly string[];
   /** The file to which all processes append their entries. */
   readonly journal: string;
