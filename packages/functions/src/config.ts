@@ -67,7 +67,10 @@ export const pendingCallsMax = 65_536;
 export const inputBytesMax = 256 * 1024 * 1024;
 
 /** Default of `maxConcurrent`: more calls than a process handles well, few enough for its memory. */
-export const maxConcurrentDefault = 4_096;
+export const maxConcurrentDefault = 16_384;
+
+/** Default of `maxConcurrentPerPeer`: enough to keep a fast link busy, and a quarter of what all callers may have. */
+export const maxConcurrentPerPeerDefault = 4_096;
 
 /** Functions that one link may use, so that a peer cannot fill the memory of another. */
 export const functionsPerLinkMax = 1_024;
@@ -141,9 +144,6 @@ export const searchedCallsPerMs = 1_000;
 
 /** Problems with calls that a function logs; others are only counted in the next one. */
 export const loggedCalls = { perSecond: 1, burst: 10 } as const;
-
-/** Interval at which handlers that have calls are checked by `peers`, ms: a call ends within a second after a ticket. */
-export const handlerReviewMs = 500;
 
 /**
  * How long a link waits for a silent peer if no deadline says how long, in milliseconds. Too short: a streaming call

@@ -1,10 +1,4 @@
-import {
-  allRules,
-  checkRule,
-  PeerDecisions,
-  type PeerPreference,
-  type PeerRule,
-} from "@mosaik/discovery";
+import { allRules, checkRule, type PeerPreference, type PeerRule } from "@mosaik/discovery";
 import {
   checkDefinition,
   checkOptions,
@@ -24,7 +18,6 @@ import {
 } from "@mosaik/primitives";
 import {
   type FunctionsEnvironment,
-  handlerReviewMs,
   idleLinkMs,
   inputBytesMax,
   pendingCallsMax,
@@ -115,13 +108,10 @@ export class Caller implements CallerContext {
   /** Calls that no handler has. */
   readonly #waiting = new Set<PendingCall>();
   readonly #catalogListener: Disposable;
-  /** The decisions of the rules that calls were given as `peers`. */
-  readonly #decisions = new WeakMap<PeerRule, PeerDecisions>();
+  readonly #reviews: Disposable;
   readonly #rules = new WeakMap<PeerRule, { readonly serve: PeerRule; readonly rule: PeerRule }>();
   readonly #nextReview: OncePerTurn;
   #sweep: Timer | undefined;
-  /** The next review of the handlers that have calls with a `peers`. */
-  #handlerReview: Timer | undefined;
   #isClosed = false;
 
   constructor(environment: FunctionsEnvironment) {
@@ -129,6 +119,7 @@ export class Caller implements CallerContext {
     this.#environment = environment;
     this.#deadlines = new Deadlines(environment.context.clock, this.#calls);
     this.#catalogListener = environment.discovery.catalog.subscribe(() => this.#scheduleReview());
+    this.#reviews = environment.context.gate.onReview(() => this.#reviewHandlers());
   }
 
   /** Makes a call. See `Functions.call`. */
@@ -161,7 +152,7 @@ export class Caller implements CallerContext {
     }
     const { handlers } = this.#calledOf(definition);
     let unwanted = handlers.refusals(request);
-    const deciding = handlers.all.flatMap(({ peer }) => request.from?.pending(peer) ?? []);
+    const deciding = handlers.pending(request);
     if (deciding.length > 0) {
       await Promise.all(deciding);
       unwanted = handlers.refusals(request);
@@ -224,7 +215,7 @@ export class Caller implements CallerContext {
     this.#isClosed = true;
     this.#catalogListener[Symbol.dispose]();
     this.#sweep?.cancel();
-    this.#handlerReview?.cancel();
+    this.#reviews[Symbol.dispose]();
     for (const call of [...this.#calls]) call.close();
     this.#deadlines.close();
     for (const link of this.#links.values()) link.close();
@@ -275,7 +266,7 @@ export class Caller implements CallerContext {
     const { value, items, valid } = encodeInput(definition, input);
     const key = definition.shardBy?.(valid);
     const content = { definition, value, items, timeoutMs, signal, trace };
-    return { ...content, from: from && this.#decisionsOf(from), prefer, key, only: undefined };
+    return { ...content, from: from && { rule: from, throws: true }, prefer, key, only: undefined };
   }
 
   /** The rule of a call together with that of its function: one object, whose decisions are kept. */
@@ -287,20 +278,6 @@ export class Caller implements CallerContext {
     const rule = allRules(serve, from) ?? from;
     this.#rules.set(from, { serve, rule });
     return rule;
-  }
-
-  #decisionsOf(rule: PeerRule): PeerDecisions {
-    const known = this.#decisions.get(rule);
-    if (known !== undefined) return known;
-    const { clock, log } = this.#environment.context;
-    const decisions = new PeerDecisions(rule, {
-      clock,
-      log,
-      review: () => this.#scheduleReview(),
-      isOfCall: true,
-    });
-    this.#decisions.set(rule, decisions);
-    return decisions;
   }
 
   #start(request: CallRequest): Promise<unknown> {
@@ -320,19 +297,15 @@ export class Caller implements CallerContext {
       this.#calls.add(call);
       this.#inputBytes += call.inputBytes;
       this.#deadlines.added(call);
-      if (request.from !== undefined) this.#scheduleHandlerReview();
       call.attempt();
     });
   }
 
-  /** Time passes without an event: what `peers` allowed may have expired. */
-  #scheduleHandlerReview(): void {
-    this.#handlerReview ??= this.#environment.context.clock.after(handlerReviewMs, () => {
-      this.#handlerReview = undefined;
-      const chosen = [...this.#calls].filter(({ request }) => request.from !== undefined);
-      for (const call of chosen) call.review();
-      if (chosen.length > 0) this.#scheduleHandlerReview();
-    });
+  /** Reconsiders the calls that choose their handlers by a rule, whose answers may have changed. */
+  #reviewHandlers(): void {
+    const chosen = [...this.#calls].filter(({ request }) => request.from !== undefined);
+    for (const call of chosen) call.review();
+    if (chosen.length > 0) this.#scheduleReview();
   }
 
   #calledOf(definition: AnyFunction): Called {

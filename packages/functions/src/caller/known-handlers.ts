@@ -1,12 +1,12 @@
 import {
   type Catalog,
-  type PeerDecisions,
   type PeerEntry,
   type PeerInfo,
   type PeerPreference,
   PreferredPeers,
 } from "@mosaik/discovery";
 import { type PeerId, sample } from "@mosaik/primitives";
+import type { Right } from "@mosaik/transport";
 import {
   dialsAtOnce,
   type FunctionsEnvironment,
@@ -35,7 +35,8 @@ export type HandlerRefusal =
 
 /** The handlers that may get a call. */
 export interface HandlerFilter {
-  readonly from: PeerDecisions | undefined;
+  /** What a handler needs: the consent of `peers` and of the definition. */
+  readonly from: Right<PeerInfo> | undefined;
   /** Which of the others get the call. */
   readonly prefer: PeerPreference | undefined;
   /** Calls with the same key go to the same handler. */
@@ -166,11 +167,18 @@ export class KnownHandlers {
     return reasons;
   }
 
-  /** True if `peers` allows a handler now. @throws what it throws. */
+  /** True if `peers` still allows the handler of a call that is running. @throws what it throws. */
   isWanted({ peer, entry, link }: KnownHandler, { from }: HandlerFilter): boolean {
     if (from === undefined) return true;
     const current = this.all.find((handler) => handler.peer === peer)?.entry ?? entry;
-    return from.allows(this.#info(current, link));
+    return this.#environment.context.gate.stillAllows(this.#info(current, link), from);
+  }
+
+  /** The decisions about handlers that `peers` has not made yet. */
+  pending({ from }: HandlerFilter): Promise<void>[] {
+    if (from === undefined) return [];
+    const { gate } = this.#environment.context;
+    return this.all.flatMap(({ entry, link }) => gate.pending(this.#info(entry, link), from) ?? []);
   }
 
   #refusalOf(
@@ -184,7 +192,9 @@ export class KnownHandlers {
     if (earlier !== undefined && (earlier.reason !== "not-found" || earlier.entry === entry)) {
       return earlier.reason;
     }
-    return from?.allows(this.#info(entry, link)) === false ? "not-wanted" : undefined;
+    if (from === undefined) return undefined;
+    const { gate } = this.#environment.context;
+    return gate.allows(this.#info(entry, link), from) ? undefined : "not-wanted";
   }
 
   /** The handlers that a call prefers among those that can be reached; all if it has no preference. */

@@ -1,5 +1,5 @@
 import type { Discovery, PeerEntry, PeerInfo } from "@mosaik/discovery";
-import { decodeId, invariant } from "@mosaik/primitives";
+import { decodeId, invariant, type PeerId } from "@mosaik/primitives";
 import type { LinkListener, ServiceContext } from "@mosaik/transport";
 import type { Caller } from "../caller/caller.ts";
 import { answersBytesMax, silenceMaxMs } from "../config.ts";
@@ -44,6 +44,10 @@ export class CallerLink implements LinkListener<FunctionMessage> {
     this.#node = node;
     this.#onClose = onClose;
     this.#writer = new FrameWriter(link, node.context.clock);
+  }
+
+  get peer(): PeerId {
+    return this.link.peer;
   }
 
   /** The catalog entry of the caller, the last one if it has left the catalog, and its round-trip time. */

@@ -3,6 +3,7 @@ import {
   type Clock,
   detached,
   MosaikError,
+  type PeerId,
   type Timer,
   type TraceContext,
 } from "@mosaik/primitives";
@@ -49,7 +50,7 @@ export class RunningCall implements CallContext {
   output: ItemSender | undefined;
   /** Called when the call is aborted, if its output is streamed. */
   onAbort: (() => void) | undefined;
-  readonly #link: { readonly caller: PeerInfo };
+  readonly #link: { readonly peer: PeerId; readonly caller: PeerInfo };
   readonly #clock: Clock;
   readonly #nested: Caller;
   /**
@@ -65,7 +66,7 @@ export class RunningCall implements CallContext {
 
   constructor(init: {
     /** The link that it came from. */
-    readonly link: { readonly caller: PeerInfo };
+    readonly link: { readonly peer: PeerId; readonly caller: PeerInfo };
     readonly trace: TraceContext | undefined;
     /** The time that was left when it was sent, and its deadline on this node's clock. */
     readonly timeoutMs: number;
@@ -81,6 +82,11 @@ export class RunningCall implements CallContext {
     this.startedAt = init.clock.monotonic();
     this.latestEnd = this.startedAt + init.timeoutMs;
     this.#earliestEnd = Math.min(init.deadline, this.latestEnd);
+  }
+
+  /** The id of the caller. */
+  get peer(): PeerId {
+    return this.#link.peer;
   }
 
   get caller(): PeerInfo {

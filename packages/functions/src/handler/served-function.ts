@@ -1,4 +1,4 @@
-import { allRules, PeerDecisions, type PeerRule } from "@mosaik/discovery";
+import { allRules, type PeerInfo, type PeerRule } from "@mosaik/discovery";
 import {
   checkInteger,
   detached,
@@ -9,9 +9,11 @@ import {
   type Logger,
   type Meter,
   type OptionNames,
+  type PeerId,
   TokenBucket,
   waitAtMost,
 } from "@mosaik/primitives";
+import type { Right } from "@mosaik/transport";
 import { handlerOffer } from "../caller/known-handlers.ts";
 import {
   abandonedMax,
@@ -21,6 +23,7 @@ import {
   itemsWindowBytes,
   loggedCalls,
   maxConcurrentDefault,
+  maxConcurrentPerPeerDefault,
 } from "../config.ts";
 import {
   type AnyFunction,
@@ -35,6 +38,7 @@ import { functionMetrics, type ServedFunctionInfo } from "../diagnostics.ts";
 import { isDeclaredError } from "../errors.ts";
 import type { CallFailure, CallRefusal, HandlerFrame } from "../frames.ts";
 import { discardItems, ItemReceiver, ItemSender, itemSchemaOf } from "../items.ts";
+import { Capacity } from "./capacity.ts";
 import type { CallContext, RunningCall } from "./running-call.ts";
 
 /** Options of a function that is served. */
@@ -43,12 +47,21 @@ export interface ServeOptions {
   readonly allow?: PeerRule;
   /**
    * Calls that may run at the same time. More are refused immediately, and go to another handler. So are calls
-   * beyond 256 MiB of running inputs. Default: 4,096.
+   * beyond 256 MiB of running inputs. Default: 16,384.
    */
   readonly maxConcurrent?: number;
+  /**
+   * Calls of one node that may run at the same time, with at most 128 MiB of inputs. Keep it below `maxConcurrent` if
+   * one caller must not be able to occupy the whole function. Default: 4,096.
+   */
+  readonly maxConcurrentPerPeer?: number;
 }
 
-export const serveOptions: OptionNames<ServeOptions> = { allow: true, maxConcurrent: true };
+export const serveOptions: OptionNames<ServeOptions> = {
+  allow: true,
+  maxConcurrent: true,
+  maxConcurrentPerPeer: true,
+};
 
 /** The code that runs the calls of a function. */
 export type Handler<Input, Output> = (
@@ -63,7 +76,7 @@ export interface ServedFunction extends AsyncDisposable {
   readonly running: number;
   /**
    * Generators that are still waiting although their streaming calls have ended. They do not count against
-   * `maxConcurrent`, but at 10,000 the function refuses calls. Pass `signal` to what a generator waits for.
+   * `maxConcurrent`, but at 10,000 the function refuses calls, and at 5,000 of one node it refuses that node. Pass `signal` to what a generator waits for.
    */
   readonly abandoned: number;
   /**
@@ -78,12 +91,10 @@ export class FunctionServer implements ServedFunction {
   readonly definition: AnyFunction;
   readonly #environment: FunctionsEnvironment;
   readonly #handler: Handler<unknown, unknown>;
-  readonly #allow: PeerDecisions | undefined;
-  /** Calls for which `allow` has not decided about the caller. */
-  #deciding = 0;
-  #abandoned = 0;
-  /** The size of the encoded inputs of the calls that run or wait for that decision. */
-  #inputBytes = 0;
+  /** What a caller needs. */
+  readonly #right: Right<PeerInfo>;
+  readonly #reviews: Disposable;
+  readonly #capacity: Capacity;
   readonly #maxConcurrent: number;
   readonly #log: Logger;
   readonly #logLimit: TokenBucket;
@@ -104,26 +115,42 @@ export class FunctionServer implements ServedFunction {
     environment: FunctionsEnvironment,
     definition: AnyFunction,
     handler: Handler<unknown, unknown>,
-    { allow: given, maxConcurrent = maxConcurrentDefault }: ServeOptions,
+    options: ServeOptions,
     onClose: (closing: Promise<void>) => void,
   ) {
+    const {
+      maxConcurrent = maxConcurrentDefault,
+      maxConcurrentPerPeer = maxConcurrentPerPeerDefault,
+    } = options;
     checkInteger("maxConcurrent", maxConcurrent, 1);
+    checkInteger("maxConcurrentPerPeer", maxConcurrentPerPeer, 1);
     this.definition = definition;
     this.#environment = environment;
     this.#handler = handler;
     this.#maxConcurrent = maxConcurrent;
+    this.#capacity = new Capacity(
+      {
+        running: maxConcurrent,
+        deciding: maxConcurrent,
+        abandoned: abandonedMax,
+        inputBytes: inputBytesMax,
+      },
+      {
+        running: maxConcurrentPerPeer,
+        deciding: maxConcurrentPerPeer,
+        abandoned: abandonedMax / 2,
+        inputBytes: inputBytesMax / 2,
+      },
+    );
     this.#onClose = onClose;
     this.#log = environment.context.log.child(definition.name);
     const nowMs = environment.context.clock.monotonic();
     this.#logLimit = new TokenBucket({ ...loggedCalls, nowMs });
-    const rule = allRules(definition.allow?.call, given);
-    this.#allow =
-      rule &&
-      new PeerDecisions(rule, {
-        clock: environment.context.clock,
-        review: () => this.#endRefused(),
-        log: { error: (message, facts = {}) => this.#report(message, facts) },
-      });
+    this.#right = {
+      rule: allRules(definition.allow?.call, options.allow),
+      log: { error: (message, facts = {}) => this.#report(message, facts) },
+    };
+    this.#reviews = environment.context.gate.onReview(() => this.#endRefused());
     this.#metrics = metersOf(environment.context.meter, definition.name);
     this.#offer = environment.discovery.offer(handlerOffer, definition.id);
   }
@@ -133,7 +160,7 @@ export class FunctionServer implements ServedFunction {
   }
 
   get abandoned(): number {
-    return this.#abandoned;
+    return this.#capacity.total.abandoned;
   }
 
   close(): Promise<void> {
@@ -157,22 +184,15 @@ export class FunctionServer implements ServedFunction {
     value: Uint8Array,
     send: (frame: HandlerFrame) => void,
   ): CallRefusal | Promise<void> | undefined {
-    const refusal = this.#refusalOf(call);
-    const bytes = value.byteLength;
-    const hasRoom = this.#inputBytes + bytes <= inputBytesMax;
-    const deciding = refusal === "not-allowed" && this.#allow?.pending(call.caller.peer);
-    if (deciding) {
-      if (this.#deciding >= this.#maxConcurrent || !hasRoom) return this.#refuse("no-capacity");
-      this.#deciding++;
-      this.#inputBytes += bytes;
-      return deciding.then(() => {
-        this.#deciding--;
-        this.#inputBytes -= bytes;
-      });
+    if (this.#closing !== undefined) return this.#refuse("not-found");
+    call.inputBytes = value.byteLength;
+    const { gate } = this.#environment.context;
+    if (!gate.allows(call.caller, this.#right)) {
+      const pending = gate.pending(call.caller, this.#right);
+      return pending === undefined ? this.#refuse("not-allowed") : this.#hold(call, pending);
     }
-    if (refusal !== undefined) return this.#refuse(refusal);
-    if (!hasRoom) return this.#refuse("no-capacity");
-    call.inputBytes = bytes;
+    if (call.remainingMs === 0) return this.#refuse("expired");
+    if (!this.#hasRoom(call, "running")) return this.#refuse("no-capacity");
     // Calls of many requests arrive together. Each one gets an empty context of its own.
     return detached(() => this.#start(call, value, send));
   }
@@ -192,7 +212,7 @@ export class FunctionServer implements ServedFunction {
       return this.#refuse("incompatible");
     }
     this.#running.set(call, send);
-    this.#inputBytes += call.inputBytes;
+    this.#capacity.take(call.peer, "running", call.inputBytes);
     this.#metrics.running.set(this.#running.size);
     const fail = (error: unknown): void => this.#end(call, send, this.#error(call, error));
     try {
@@ -224,7 +244,7 @@ export class FunctionServer implements ServedFunction {
   async #close(): Promise<void> {
     this.#offer[Symbol.dispose]();
     if (this.#running.size > 0) await this.#finish();
-    this.#allow?.close();
+    this.#reviews[Symbol.dispose]();
   }
 
   /** Waits for the calls that run, and aborts those that take too long. */
@@ -236,23 +256,34 @@ export class FunctionServer implements ServedFunction {
     for (const call of this.#running.keys()) call.abort("its handler closes");
   }
 
-  #refusalOf(call: RunningCall): CallRefusal | undefined {
-    if (this.#closing !== undefined) return "not-found";
-    if (this.#allow?.allows(call.caller) === false) return "not-allowed";
-    if (call.remainingMs === 0) return "expired";
-    if (this.#abandoned >= abandonedMax) {
-      const message =
-        "refused a call, because too many generators of ended calls are still waiting: pass `signal` to what they wait for";
-      this.#report(message, { abandoned: this.#abandoned });
-      return "no-capacity";
-    }
-    return this.#running.size >= this.#maxConcurrent ? "no-capacity" : undefined;
+  /** Lets a call wait until `allow` has decided about its caller, if there is room for it. */
+  #hold(call: RunningCall, pending: Promise<void>): CallRefusal | Promise<void> {
+    if (!this.#hasRoom(call, "deciding")) return this.#refuse("no-capacity");
+    const { peer, inputBytes } = call;
+    this.#capacity.take(peer, "deciding", inputBytes);
+    return pending.then(() => this.#capacity.release(peer, "deciding", inputBytes));
   }
 
-  /** Ends the calls of nodes that `allow` no longer allows. */
+  #hasRoom({ peer, inputBytes }: RunningCall, state: "running" | "deciding"): boolean {
+    const capacity = this.#capacity;
+    if (!capacity.hasRoom(peer, "abandoned", 1)) {
+      const message =
+        "refused a call, because too many generators of ended calls are still waiting: pass `signal` to what they wait for";
+      this.#report(message, { abandoned: this.abandoned });
+      return false;
+    }
+    return capacity.hasRoom(peer, state, 1) && capacity.hasRoom(peer, "inputBytes", inputBytes);
+  }
+
+  /** Ends the calls of nodes that are no longer allowed to make them. */
   #endRefused(): void {
+    const { gate } = this.#environment.context;
+    const allowed = new Set<PeerId>();
     for (const [call, send] of [...this.#running]) {
-      if (this.#allow?.allows(call.caller) !== false) continue;
+      if (allowed.has(call.peer) || gate.stillAllows(call.caller, this.#right)) {
+        allowed.add(call.peer);
+        continue;
+      }
       const message = "ended a call, because `allow` no longer allows its caller";
       this.#report(message, { caller: call.caller.peer }, "warn");
       // In this order: aborting a streaming call would end it as if the function had closed.
@@ -328,14 +359,14 @@ export class FunctionServer implements ServedFunction {
    */
   #abandon(call: RunningCall, send: (frame: HandlerFrame) => void, sender: ItemSender): void {
     this.#end(call, send, lastFrameOfAborted(call));
-    this.#abandoned++;
+    this.#capacity.take(call.peer, "abandoned");
     const timer = this.#environment.context.clock.after(abandonedReportMs, () => {
       const message =
         "the generator of a streaming call is still waiting after the call has ended: pass `signal` to what it waits for";
-      this.#report(message, { abandoned: this.#abandoned }, "warn");
+      this.#report(message, { abandoned: this.abandoned }, "warn");
     });
     void sender.stop().then(() => {
-      this.#abandoned--;
+      this.#capacity.release(call.peer, "abandoned");
       timer.cancel();
     });
   }
@@ -384,7 +415,7 @@ export class FunctionServer implements ServedFunction {
 
   #end(call: RunningCall, send: (frame: HandlerFrame) => void, last: HandlerFrame): void {
     if (!this.#running.delete(call)) return; // it was ended before its handler returned
-    this.#inputBytes -= call.inputBytes;
+    this.#capacity.release(call.peer, "running", call.inputBytes);
     call.end();
     const ms = this.#environment.context.clock.monotonic() - call.startedAt;
     this.#figures.calls++;

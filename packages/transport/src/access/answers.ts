@@ -67,8 +67,8 @@ export class Answers<Peer extends Question> {
     this.#reports = new TokenBucket({ ...ruleReports, nowMs: clock.monotonic() });
   }
 
-  /** The rule's latest answer about a peer. Faults of the rule go to `log`. */
-  about(peer: Peer, log: Log): Answer {
+  /** The rule's latest answer about a peer. Faults of the rule go to `log`, unless it `throws` them at once. */
+  about(peer: Peer, log: Log, throws = false): Answer {
     const last = this.#exchanges.get(peer.peer);
     // One question at a time: a peer that changes faster than the rule answers could otherwise put off a no for ever.
     if (last !== undefined && (last.pending !== undefined || !hasChanged(peer, last))) {
@@ -81,6 +81,7 @@ export class Answers<Peer extends Question> {
       return this.#read(peer, decision, log);
     } catch (error) {
       this.#exchanges.delete(peer.peer);
+      if (throws) throw error;
       return this.#failed(peer, error, log);
     }
   }

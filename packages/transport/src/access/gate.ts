@@ -30,6 +30,8 @@ export interface Right<Peer = Applicant> {
   readonly rule?: Rule<Peer> | undefined;
   /** Where faults of the rule are logged. Default: the node's log. */
   readonly log?: Pick<Logger, "error"> | undefined;
+  /** True to throw what the rule throws instead of logging it, if a caller waits who has passed the rule. */
+  readonly throws?: boolean;
 }
 
 /**
@@ -193,7 +195,11 @@ export class NodeGate implements Gate {
     if (grant !== undefined && !this.#isGranted(who, grant, now)) return false;
     if (rule === undefined) return true;
 
-    const answer = this.#answersOf(rule, log).about(this.#questionAbout(who, now), log);
+    const answer = this.#answersOf(rule, log).about(
+      this.#questionAbout(who, now),
+      log,
+      right.throws,
+    );
     if (now >= answer.until) return false;
     if (this.#withoutRevoked(answer.tickets, now) === answer.tickets) return true;
     // The yes may rest on the ticket that was revoked, and the rule has not yet answered without it.
