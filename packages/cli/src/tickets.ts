@@ -1,6 +1,7 @@
 import { issueTicket } from "@mosaik/discovery/tickets";
 import { decodeHex, isId, type PeerId } from "@mosaik/primitives";
-import { formatInvite, isInvite, parseInvite } from "@mosaik/transport";
+import { formatInvite, type Grant, isInvite, parseInvite } from "@mosaik/transport";
+import { checkGrants } from "@mosaik/transport/advanced";
 import {
   type CryptoKey,
   createRemoteJWKSet,
@@ -61,6 +62,8 @@ function base64url(bytes: Uint8Array): string {
 /** Options of `ticket issue`. */
 export type IssueOptions = PrintFlags & {
   readonly issuerKey?: string | undefined;
+  readonly network?: string | undefined;
+  readonly grant?: readonly string[] | undefined;
   readonly sub?: string | undefined;
   readonly any?: true | undefined;
   readonly class?: string | undefined;
@@ -68,7 +71,7 @@ export type IssueOptions = PrintFlags & {
   readonly claims?: string | undefined;
 };
 
-const reserved = ["iss", "sub", "iat", "exp", "jti", "class"];
+const reserved = ["iss", "sub", "iat", "exp", "jti", "network", "class", "grants"];
 
 /** Issues a ticket and prints it. */
 export async function printNewTicket(
@@ -82,7 +85,10 @@ export async function printNewTicket(
   if (sub !== undefined && !isId(sub)) throw new CliError("USAGE", `'${sub}' is not a peer id`);
   const permission = requireOption(options.class, "--class");
   const file = requireOption(options.issuerKey, "--issuer-key");
+  const network = requireOption(options.network, "--network");
   const issued = await issueTicket({
+    network: isInvite(network) ? parseInvite(network).network : network,
+    ...(options.grant !== undefined && { grants: grantsOf(options.grant) }),
     secretKey: await secretKeyOf(environment, file),
     peer: sub === undefined ? "any" : (sub as PeerId), // checked
     class: permission,
@@ -91,6 +97,15 @@ export async function printNewTicket(
   });
   const { ticket, id, issuer, expiresAt } = issued;
   new Printer(environment, options, "value").whole({ ticket, id, issuer, expiresAt }, ticket);
+}
+
+function grantsOf(texts: readonly string[]): readonly Grant[] {
+  try {
+    checkGrants("--grant", texts);
+    return texts;
+  } catch (cause) {
+    throw new CliError("USAGE", cause instanceof Error ? cause.message : String(cause), { cause });
+  }
 }
 
 function claimsOf(text: string | undefined): Readonly<Record<string, unknown>> {

@@ -16,7 +16,12 @@ const local = { network, listen: ["127.0.0.1:0"], mdns: false };
 async function ticketHolder() {
   const secretKey = systemRandom.bytes(32);
   const { peer } = ed25519.identity(secretKey);
-  const { ticket } = await issueTicket({ secretKey: issuerKey, peer, class: "join" });
+  const { ticket } = await issueTicket({
+    secretKey: issuerKey,
+    network: local.network,
+    peer,
+    class: "join",
+  });
   return { secretKey, tickets: [ticket] };
 }
 

@@ -54,7 +54,7 @@ describe("keys and ids", () => {
 });
 
 describe("tickets", () => {
-  const issue = ["ticket", "issue", "--issuer-key", "key", "--class", "inspect:read"];
+  const issue = ["ticket", "issue", "-n", "shop", "--issuer-key", "key", "--class", "inspect:read"];
 
   test("a ticket is valid for its peer and class until it expires", async () => {
     const ticket = (await output([...issue, "--sub", peer, "--claims", '{"room":"a"}'])).trim();

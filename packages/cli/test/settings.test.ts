@@ -66,7 +66,7 @@ describe("sources of settings", () => {
   test("a required option can come from the environment", async () => {
     writeFileSync(join(cwd, "key"), "1".repeat(64));
     const env = { MOSAIK_ISSUER_KEY: "key", MOSAIK_CLASS: "inspect:read" };
-    const issued = await invoke(["ticket", "issue", "--any"], { cwd, env });
+    const issued = await invoke(["ticket", "issue", "-n", "shop", "--any"], { cwd, env });
     expect(issued).toMatchObject({ exitCode: 0, err: "" });
     const missing = await invoke(["ticket", "issue", "--any", "--class", "a"], { cwd });
     expect(missing.err).toContain("error[USAGE]: missing required option --issuer-key");

@@ -42,8 +42,14 @@ describe("keys and ids", () => {
 });
 
 describe("ticket", () => {
-  const issue = ["ticket", "issue", "--issuer-key", "key", "--class", "inspect:read"];
-  test("issue", () => golden("ticket-issue", [...issue, "--any"], issue));
+  const issue = ["ticket", "issue", "-n", "shop", "--issuer-key", "key", "--class", "inspect:read"];
+  test("issue", () =>
+    golden("ticket-issue", [...issue, "--any"], issue, [
+      ...issue,
+      "--any",
+      "--grant",
+      "add:emails",
+    ]));
   test("verify", async () => {
     const [peer, ticket] = [await out("id", "peer", "key"), await out(...issue, "--any")];
     const verify = ["ticket", "verify", ticket, "--key", peer];

@@ -169,7 +169,8 @@ const secretKey = crypto.getRandomValues(new Uint8Array(32));
 const { ticket } = await issueTicket({
   secretKey: authorityKey,
   peer: ed25519.identity(secretKey).peer,
-  claims: { network, grants: ["operate:node"] },
+  network,
+  grants: ["operate:node"],
 });
 const invite = formatInvite({
   network,

@@ -1,5 +1,5 @@
 import { createCommand, Option } from "@commander-js/extra-typings";
-import { inspecting, parseDuration, printing, revoking } from "../config/options.ts";
+import { collect, inspecting, parseDuration, printing, revoking } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 
 /** The `keygen` command. */
@@ -51,9 +51,16 @@ function issue(environment: Environment) {
   return printing(createCommand("issue"))
     .description("issue a ticket to a peer")
     .option("--issuer-key <path>", "file with the issuer's key, from keygen; - for standard input")
+    .option("-n, --network <name>", "name of the network in which it is valid, or an invite to it")
+    .option("--context <name>", "context to take the network from")
     .option("--sub <peer>", "peer that may use the ticket")
     .option("--any", "any peer may use the ticket")
-    .option("--class <name>", "what the ticket permits")
+    .option("--class <name>", "class of the ticket, which rules ask for, such as join")
+    .option(
+      "--grant <grant>",
+      "right on shared data, such as add:queue:emails; repeatable",
+      collect,
+    )
     .option("--ttl <duration>", "lifetime (default: 1h)", parseDuration)
     .option("--claims <json>", "additional claims as a JSON object")
     .action(async (options) => {

@@ -75,7 +75,8 @@ export async function credentialsOf(
     secretKey: readSecretKey(environment, authorityKey),
     peer: ed25519.identity(secretKey).peer,
     class: "join",
-    claims: { network, grants: ["operate:node"] },
+    network,
+    grants: ["operate:node"],
     lifetimeMs: operatorTicketMs,
   });
   return { secretKey, tickets: [...tickets, ticket] };

@@ -1,8 +1,9 @@
-import { networkId, type PeerId } from "@mosaik/primitives";
+import { decodeUtf8, encodeUtf8, networkId, type PeerId } from "@mosaik/primitives";
 import { ed25519 } from "@mosaik/primitives/system";
+import { base64url } from "jose";
 import { expect, it } from "vitest";
 import type { PeerInfo } from "../discovery.ts";
-import { attestedPeers, softwareEvidence, softwareVerifier } from "./index.ts";
+import { attestedPeers, evidenceTicket, softwareEvidence, softwareVerifier } from "./index.ts";
 
 const [issuer, holder, other] = [1, 2, 3].map((seed) => {
   const secretKey = new Uint8Array(32).fill(seed);
@@ -62,4 +63,15 @@ it.each([
 
 it("a node warns of software evidence", () => {
   expect(rule.warning).toContain("development");
+});
+
+it("evidence cannot be written in a second way, which would have another id and evade its revocation", async () => {
+  const ticket = await softwareEvidence(content);
+  const token = decodeUtf8(base64url.decode(ticket.slice("software:".length)));
+  const rewrites = [`\uFEFF${token}`, `${token}==`, `${token}\n`].map((text) =>
+    evidenceTicket("software", encodeUtf8(text)),
+  );
+  for (const rewritten of [`${ticket}:`, `${ticket}:a.b.c`, `${ticket} `, ...rewrites]) {
+    await expect(rule(showing(rewritten), now), rewritten).rejects.toThrow();
+  }
 });

@@ -4,13 +4,14 @@ import {
   checkType,
   decodeUtf8,
   encodeUtf8,
+  equalBytes,
   MosaikError,
   type OptionNames,
   type PeerId,
 } from "@mosaik/primitives";
+import type { TicketRule } from "@mosaik/transport";
 import { base64url, createLocalJWKSet, jwtVerify } from "jose";
-import type { PeerRule } from "../peer-decisions.ts";
-import { issuerKeySet, issueTicket, type TicketContent } from "./issue-ticket.ts";
+import { issuerKeySet, signTicket, type TicketContent } from "./issue-ticket.ts";
 
 /** Checks evidence of one format about what a machine runs. */
 export interface EvidenceVerifier {
@@ -29,22 +30,25 @@ export interface EvidenceVerifier {
 }
 
 /**
- * A rule that allows the peers that prove what they run. For `accept`, `from`, `admit` and `serve`. Peers show their
+ * A rule that allows the peers that prove what they run. For any `allow`, and for `admit`. Peers show their
  * evidence as a ticket: `discovery.addTicket(evidenceTicket("tdx", quote))`.
  *
  * If a peer shows only evidence that is refused, the rule throws the reason, and the node logs it.
  */
-export function attestedPeers(...verifiers: readonly EvidenceVerifier[]): PeerRule {
+export function attestedPeers(...verifiers: readonly EvidenceVerifier[]): TicketRule {
   for (const verifier of verifiers) {
     const isVerifier = typeof verifier?.verify === "function";
     checkType("each argument of attestedPeers()", "a verifier", verifier, isVerifier);
   }
   const endOf = async (ticket: string, peer: PeerId, now: number): Promise<number> => {
-    const [format, evidence = ""] = ticket.split(":");
+    const [format, text = ""] = ticket.split(":");
     const verifier = verifiers.find((each) => each.format === format);
-    return verifier === undefined ? 0 : verifier.verify(base64url.decode(evidence), peer, now);
+    if (verifier === undefined) return 0;
+    const evidence = base64url.decode(text);
+    if (ticket !== evidenceTicket(verifier.format, evidence)) throw rewritten();
+    return verifier.verify(evidence, peer, now);
   };
-  const rule: PeerRule = async ({ peer, tickets }, now) => {
+  const rule: TicketRule = async ({ peer, tickets }, now) => {
     const results = await Promise.allSettled(tickets.map((ticket) => endOf(ticket, peer, now)));
     const ends = results.map((result) => (result.status === "fulfilled" ? result.value : 0));
     const until = Math.max(0, ...ends);
@@ -83,7 +87,7 @@ export async function softwareEvidence(
   };
   checkOptions("softwareEvidence()", content, names);
   const { measurement, ...rest } = content;
-  const { ticket } = await issueTicket({ ...rest, class: measurement, audience: software });
+  const { ticket } = await signTicket({ ...rest, class: measurement, audience: software });
   return evidenceTicket(software, encodeUtf8(ticket));
 }
 
@@ -108,13 +112,17 @@ export function softwareVerifier(options: {
       "software evidence is accepted: it proves nothing about a machine. Use it for development only",
     verify: async (evidence, peer, now) => {
       const rules = { issuer, audience: software, requiredClaims: ["exp", "sub"] };
-      const { payload } = await jwtVerify<{ readonly class?: unknown }>(decodeUtf8(evidence), key, {
+      const token = decodeUtf8(evidence);
+      const { payload } = await jwtVerify<{ readonly class?: unknown }>(token, key, {
         ...rules,
         currentDate: new Date(now),
       }).catch((cause: unknown) => {
         const message = "the software evidence is not a valid ticket of the issuer";
         throw new MosaikError("VERIFICATION_FAILED", message, { cause });
       });
+      const [header, claims, signature = ""] = token.split(".");
+      const asIssued = `${header}.${claims}.${base64url.encode(base64url.decode(signature))}`;
+      if (!equalBytes(evidence, encodeUtf8(asIssued))) throw rewritten();
       if (payload.sub !== peer) throw otherPeer(peer);
       const { class: measurement } = payload;
       if (!measurements.includes(String(measurement))) {
@@ -127,6 +135,12 @@ export function softwareVerifier(options: {
       return (payload.exp ?? 0) * 1_000;
     },
   };
+}
+
+/** Evidence is revoked by the digest of its ticket, so a second way to write the same evidence would evade that. */
+function rewritten(): MosaikError {
+  const message = "the evidence is not written as it was issued: show its ticket unchanged";
+  return new MosaikError("VERIFICATION_FAILED", message);
 }
 
 /** Creates the error for evidence of another peer. */

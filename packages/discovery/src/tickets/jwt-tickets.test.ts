@@ -28,7 +28,7 @@ function holder(...tickets: readonly string[]): PeerInfo {
 }
 
 describe("a rule for tickets", () => {
-  const content = { secretKey: issuer.secretKey, peer, class: "orders" } as const;
+  const content = { secretKey: issuer.secretKey, network: "test", peer, class: "orders" } as const;
   const rule = jwtTickets({ issuer: issuer.peer, class: "orders" });
 
   it("allows the peer of a valid ticket until the last one expires", async () => {
@@ -45,6 +45,7 @@ describe("a rule for tickets", () => {
     ["no ticket", undefined],
     ["a ticket of another issuer", { secretKey: identity(3).secretKey }],
     ["a ticket for another peer", { peer: digest("test", "other") as PeerId }], // any digest will do here
+    ["a ticket for another network", { network: "staging" }],
     ["a ticket for any peer, which it can have copied", { peer: "any" }],
     ["a ticket that permits something else", { class: "billing" }],
     ["a ticket for another audience", { audience: "billing" }],
@@ -52,6 +53,25 @@ describe("a rule for tickets", () => {
   ] as const)("refuses a peer with %s", async (_, change) => {
     const tickets = change && (await issueTicket({ ...content, ...change })).ticket;
     expect(await rule(holder(...(tickets ? [tickets] : [])), now)).toBe(false);
+  });
+
+  it("reports the grants of each valid ticket, with the expiry of that ticket", async () => {
+    const grants = ["add:queue:emails"] as const;
+    const short = await issueTicket({ ...content, grants, lifetimeMs: 3_000 });
+    const long = await issueTicket(content);
+    const foreign = await issueTicket({ ...content, network: "staging", grants: ["*"] });
+    expect(await rule(holder(short.ticket, long.ticket, foreign.ticket), now)).toEqual({
+      until: long.expiresAt,
+      grants: [{ ticket: short.ticket, until: short.expiresAt, grants }],
+    });
+  });
+
+  it("no ticket is issued without a network, or with an unknown grant", async () => {
+    await expect(issueTicket({ ...content, network: "" })).rejects.toThrow(TypeError);
+    const grants = JSON.parse('["read:map:prices"]');
+    await expect(issueTicket({ ...content, grants })).rejects.toThrow(
+      'grants has "read:map:prices", which is not a grant: expected one of read:collection:NAME',
+    );
   });
 
   it("refuses an altered ticket, and one without a signature", async () => {
@@ -82,7 +102,8 @@ describe("a rule for tickets", () => {
       .setExpirationTime("1h")
       .sign(privateKey);
     const keys = { keys: [await exportJWK(publicKey)] };
-    const init = { issuer: "https://login.example", keys };
+    const init = { issuer: "https://login.example", keys, anyNetwork: true };
+    expect(await jwtTickets({ ...init, anyNetwork: false })(holder(ticket), now)).toBe(false);
     expect(await jwtTickets(init)(holder(ticket), now)).toHaveProperty("until");
     expect(await jwtTickets({ ...init, issuer: "another" })(holder(ticket), now)).toBe(false);
   });
@@ -90,7 +111,7 @@ describe("a rule for tickets", () => {
   it("warns of a shared secret, and never takes a public key for one", async () => {
     const secret = new Uint8Array(32).fill(7);
     const sign = (key: Uint8Array) =>
-      new SignJWT({ class: "orders" })
+      new SignJWT({ network: "test", class: "orders" })
         .setProtectedHeader({ alg: "HS256" })
         .setIssuer(issuer.peer)
         .setSubject(peer)

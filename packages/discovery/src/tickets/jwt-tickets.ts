@@ -1,5 +1,12 @@
-import { checkOptions, checkType, isId, type OptionNames, type PeerId } from "@mosaik/primitives";
-import type { TicketRule } from "@mosaik/transport";
+import {
+  checkOptions,
+  checkType,
+  isId,
+  networkId,
+  type OptionNames,
+  type PeerId,
+} from "@mosaik/primitives";
+import type { TicketGrants, TicketHolder, TicketRule } from "@mosaik/transport";
 import {
   createLocalJWKSet,
   errors,
@@ -24,13 +31,18 @@ export interface JwtTicketsOptions {
   readonly keys?: JSONWebKeySet | JWTVerifyGetKey | Uint8Array;
   /** The audience that a ticket must name (`aud`). Default: none, and tickets that name one are refused. */
   readonly audience?: string;
-  /** Name of the permission that a ticket must give (`class`). Default: none, and tickets that name one are refused. */
+  /** The class that a ticket must have (`class`). Default: none, and tickets that name one are refused. */
   readonly class?: string;
   /**
    * True to accept tickets that name no peer (`sub`). **Every node of the network sees all tickets, and can use such a
    * one as its own.** Default: false.
    */
   readonly anyPeer?: boolean;
+  /**
+   * True to accept tickets that name no network (`network`), for an identity provider that cannot add this claim.
+   * **Such a ticket is valid in every network that trusts its issuer**, so ask for an `audience`. Default: false.
+   */
+  readonly anyNetwork?: boolean;
 }
 
 const optionNames: OptionNames<JwtTicketsOptions> = {
@@ -39,26 +51,25 @@ const optionNames: OptionNames<JwtTicketsOptions> = {
   audience: true,
   class: true,
   anyPeer: "boolean",
+  anyNetwork: "boolean",
 };
 
 /**
  * A rule that allows the peers with a valid ticket until it expires: a JWT signed by an issuer with EdDSA, ES256 or
- * RS256. For `accept`, `from`, `admit` and `serve`, and `createNode({ admit })`. Peers show their tickets with `discovery.addTicket()`.
+ * RS256, for this peer and this network. Use it for any `allow`, or as `createNode({ admit })`, which also makes the
+ * `grants` of the tickets count. Peers show their tickets with `createNode({ tickets })` or `discovery.addTicket()`.
  *
  * @throws `TypeError` if there are no keys, and the issuer is not a peer id. `RangeError` if a shared secret has fewer
  * than 32 bytes.
  * @example
  * ```ts
- * import { issueTicket, jwtTickets } from "@mosaik/discovery/tickets";
- * import { ed25519, systemRandom } from "@mosaik/primitives/system";
+ * import { defineStream } from "mosaik";
+ * import { jwtTickets } from "mosaik/tickets";
  *
- * const secretKey = systemRandom.bytes(32); // of the issuer; `mosaik keygen` writes one to a file
- * const { peer } = ed25519.identity(systemRandom.bytes(32));
- * const { ticket, issuer } = await issueTicket({ secretKey, peer, class: "orders" });
- * console.log(ticket.split(".").length); // 3
- *
- * const accept = jwtTickets({ issuer, class: "orders" }); // for streams.produce(Orders, { allow: accept })
- * console.log(typeof accept); // function
+ * const issuer = "d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a"; // from `mosaik id peer KEY`
+ * export const Invoices = defineStream<{ cents: number }>("invoices", {
+ *   allow: { consume: jwtTickets({ issuer, class: "billing" }) },
+ * });
  * ```
  */
 export function jwtTickets(options: JwtTicketsOptions): TicketRule {
@@ -74,21 +85,34 @@ export function jwtTickets(options: JwtTicketsOptions): TicketRule {
     ...(audience !== undefined && { audience }),
   };
 
-  /** The end of a ticket, ms since 1970; 0 if it is not valid for the peer. */
-  const endOf = async (ticket: string, peer: PeerId, now: number): Promise<number> => {
+  /** What a ticket gives to its holder; `undefined` if it is not valid. */
+  const read = async (
+    ticket: string,
+    holder: TicketHolder,
+    now: number,
+  ): Promise<TicketGrants | undefined> => {
     try {
-      const { payload } = await jwtVerify(ticket, key, { ...rules, currentDate: new Date(now) });
-      return isFor(payload, peer, options) ? (payload.exp ?? 0) * 1_000 : 0;
+      const { payload } = await jwtVerify<Claims>(ticket, key, {
+        ...rules,
+        currentDate: new Date(now),
+      });
+      if (!isFor(payload, holder, options)) return undefined;
+      const listed: readonly unknown[] = Array.isArray(payload.grants) ? payload.grants : [];
+      const grants = listed.filter((grant) => typeof grant === "string");
+      return { ticket, until: (payload.exp ?? 0) * 1_000, grants };
     } catch (error) {
       const isInvalid = error instanceof errors.JOSEError && !(error instanceof errors.JWKSTimeout);
-      if (isInvalid) return 0;
+      if (isInvalid) return undefined;
       throw error;
     }
   };
-  const rule: TicketRule = async ({ peer, tickets }, now) => {
-    const ends = await Promise.all(tickets.map((ticket) => endOf(ticket, peer, now)));
-    const until = Math.max(0, ...ends);
-    return until > 0 && { until };
+  const rule: TicketRule = async (holder, now) => {
+    const results = await Promise.all(holder.tickets.map((ticket) => read(ticket, holder, now)));
+    const valid = results.filter((result) => result !== undefined);
+    if (valid.length === 0) return false;
+    const until = Math.max(...valid.map((each) => each.until));
+    const grants = valid.filter((each) => each.grants.length > 0);
+    return grants.length === 0 ? { until } : { until, grants };
   };
   if (!(options.keys instanceof Uint8Array)) return rule;
   const warning =
@@ -116,13 +140,23 @@ function keysOf({ issuer, keys }: JwtTicketsOptions): {
   return { key: createLocalJWKSet(issuerKeySet(issuer as PeerId)), algorithms }; // checked
 }
 
-/** True if what a ticket is restricted to is what the rule asks for. */
+/** The claims of a ticket that are not part of the JWT standard. */
+interface Claims {
+  readonly network?: unknown;
+  readonly class?: unknown;
+  readonly grants?: unknown;
+}
+
+/** True if a ticket is meant for its holder, for this network and for this rule. */
 function isFor(
-  payload: JWTPayload & { readonly class?: unknown },
-  peer: PeerId,
+  claims: JWTPayload & Claims,
+  holder: TicketHolder,
   options: JwtTicketsOptions,
 ): boolean {
-  if (payload.sub !== undefined && payload.sub !== peer) return false;
-  if (payload.aud !== undefined && options.audience === undefined) return false;
-  return payload.class === options.class;
+  if (claims.sub !== undefined && claims.sub !== holder.peer) return false;
+  if (claims.aud !== undefined && options.audience === undefined) return false;
+  if (claims.class !== options.class) return false;
+  const { network } = claims;
+  if (network === undefined) return options.anyNetwork === true;
+  return typeof network === "string" && network !== "" && networkId(network) === holder.network;
 }

@@ -26,7 +26,7 @@ const mistakes: readonly (readonly [
     issueTicket,
     { secretKey, peer, lifetime: 1 },
   ],
-  ['peer must be a peer id or "any", got undefined', issueTicket, { secretKey }],
+  ['peer must be a peer id or "any", got undefined', issueTicket, { network: "shop", secretKey }],
   [
     'issueRevocation() has no option "lifted"',
     issueRevocation,
