@@ -16,13 +16,13 @@ import type {
   StreamWorker,
   StreamWorkOptions,
 } from "@mosaik/streams";
-import { encodeItem } from "@mosaik/streams/advanced";
+import { encodeItem, isRestricted, StreamRights } from "@mosaik/streams/advanced";
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import type { HistoryEnvironment } from "./config.ts";
 import { GroupPositions } from "./consumer-groups/group-positions.ts";
 import { RetainedStreamsSection } from "./diagnostics.ts";
 import type { BlockLog, BlockStorage } from "./history/block-storage.ts";
-import { HistoryServer } from "./history/history-server.ts";
+import { type EncodedInitialState, HistoryServer } from "./history/history-server.ts";
 import {
   parseLimits,
   RetainedHistory,
@@ -95,7 +95,8 @@ export class History implements Service {
 
   /**
    * Starts to retain the history of a stream and to serve it to other nodes. Copies what other nodes retain,
-   * within the limits.
+   * within the limits. Other nodes use the history only if this node holds the right to retain the stream, see
+   * `allow.retain` of `defineStream()`.
    *
    * @throws `ALREADY_EXISTS` if this node already retains the stream,
    * `CLOSED`, `STORAGE_LOCKED` or `STORAGE_FAILED`; `RangeError` if an option is out of
@@ -138,6 +139,7 @@ export class History implements Service {
         },
       );
       this.#histories.add(retained);
+      void this.#warnWithoutRight(stream);
       return retained;
     } catch (error) {
       this.#retained.delete(stream.id);
@@ -203,7 +205,8 @@ export class History implements Service {
   /**
    * Provides an initial state for consumers that start with `start: "initial-state"`, until the result is
    * disposed of. The state replaces all items that the producer has sent at the time of the call to
-   * `initialState`, so it must match this moment. Its items may be read later.
+   * `initialState`, so it must match this moment. Its items may be read later. Only peers that may consume from the
+   * producer get it.
    *
    * @throws `ALREADY_EXISTS` if this node already provides one for the stream,
    * or `CLOSED`.
@@ -218,11 +221,12 @@ export class History implements Service {
       const message = `this node already provides an initial state for "${definition.name}"; dispose of that one first`;
       throw new MosaikError("ALREADY_EXISTS", message);
     }
-    return this.#server.serveInitialState(definition, (consumer) => {
+    const encode: EncodedInitialState = (consumer) => {
       const items = initialState(consumer);
       const encoded = encodeAll(items, (item) => encodeItem(definition, item));
       return { place: producer.position, items: encoded };
-    });
+    };
+    return this.#server.serveInitialState(definition, encode, producer.allow);
   }
 
   /** Closes all workers, consumers and retained histories. Idempotent. */
@@ -239,6 +243,19 @@ export class History implements Service {
     await Promise.all([...this.#histories].map((retained) => retained.close()));
     await Promise.all(this.#opening);
     this.#server.close();
+  }
+
+  /** Only warns, because a history is of use to its own node too, and the ticket may still be on its way. */
+  async #warnWithoutRight(stream: StreamIdentity): Promise<void> {
+    const { context, discovery } = this.#environment;
+    const log = context.log.child(stream.name);
+    const { retain } = new StreamRights(stream, log);
+    if (!isRestricted(context.gate, retain)) return;
+    if (await context.gate.decide({ ...discovery.catalog.value.me, rttMs: 0 }, retain)) return;
+    const grant = context.gate.checksGrants ? `, and the grant "${retain.grant}"` : "";
+    log.warn(
+      `this node lacks the right to retain the stream, so other nodes do not use its history, and producers do not count its confirmations: it needs to match allow.retain of the stream, which defaults to allow.produce${grant}`,
+    );
   }
 
   /** Reads the positions of a stream's consumer groups. Closes the log if that fails. */

@@ -26,7 +26,12 @@ export type {
 export type { Gap, GapReason } from "./replay/producer-cursor.ts";
 export type { HistoryDelivery } from "./replay/replay-inbox.ts";
 export type { CheckpointStorage, StoredCheckpoint } from "./views/checkpoint-storage.ts";
-export { defineView, type FoldContext, type ViewDefinition } from "./views/define-view.ts";
+export {
+  defineView,
+  type FoldContext,
+  type ViewDefinition,
+  type ViewPolicy,
+} from "./views/define-view.ts";
 export type { FoldOptions } from "./views/folded-view.ts";
 export type { ViewReadOptions } from "./views/remote-view.ts";
 export type { View, ViewChange } from "./views/view.ts";

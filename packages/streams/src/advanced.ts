@@ -24,5 +24,13 @@ export type {
   KeptGroupsOptions,
 } from "./producer/kept-groups.ts";
 export type { GroupItemOrigin } from "./producer/work-queue.ts";
+export {
+  type Holds,
+  isRestricted,
+  judge,
+  type PeerRight,
+  StreamRights,
+  TrustedServers,
+} from "./rights.ts";
 export { SharedPlaces } from "./shared-places.ts";
 export { NamedKeepers } from "./wire.ts";

@@ -24,11 +24,32 @@ import {
 import { frame, frameHeaderBytes, frameKinds, frameLength } from "@mosaik/transport/advanced";
 import { itemBytesMax, versionsMax } from "./config.ts";
 
-/** The peers that may produce and consume a stream. Consumers check producers, and producers check consumers. */
+/**
+ * The rights on a stream, which its history, initial state, views, consumer groups and trees inherit. The node that has
+ * the items checks who gets them, and the node that gets them checks who sends them.
+ */
 export interface StreamPolicy {
+  /** The peers whose items and initial states are accepted. Default: all. */
   readonly produce?: PeerRule;
-  /** Also for the readers of its history. */
+  /** The peers that may read the stream, its history, its initial states and its views. Default: all. */
   readonly consume?: PeerRule;
+  /**
+   * The consumers that may also be members of consumer groups. With this rule, producers always wait for groups.
+   * Default: all consumers.
+   */
+  readonly work?: PeerRule;
+  /**
+   * The keepers: peers whose history is accepted, and whose confirmations count. They can alter the items that they
+   * serve. Those that this rule names get all items even if `consume` refuses them, but then without filters, a lag
+   * policy or a consumer group. In a network with `admit`, they also need the grant `retain:stream:NAME`. Default: the
+   * peers that may produce.
+   */
+  readonly retain?: PeerRule;
+  /**
+   * The consumers that may pass items on to others, with `fanout: "tree"`. They can alter these items. Default: the
+   * peers that may produce.
+   */
+  readonly relay?: PeerRule;
 }
 
 /** The part of a stream's definition that a producer and a consumer must agree on. */
@@ -94,13 +115,21 @@ export interface StreamOptions<Item, Input = Item> {
    */
   readonly partitionBy?: (item: Item) => string | number;
   /**
-   * Rules for the peers that may produce and consume the stream, such as `jwtTickets()`. Those of `produce({ allow })`
+   * Rules for the peers that may produce, consume and retain the stream, such as `jwtTickets()`. Those of `produce({ allow })`
    * and `consume({ peers })` apply as well. Default: all nodes of the network.
    */
   readonly allow?: StreamPolicy;
   /** Hides the content of items from diagnostics. Default: false. */
   readonly sensitive?: boolean;
 }
+
+const policyRoles: OptionNames<StreamPolicy> = {
+  produce: true,
+  consume: true,
+  work: true,
+  retain: true,
+  relay: true,
+};
 
 const streamOptions: OptionNames<StreamOptions<never>> = {
   schema: true,
@@ -133,7 +162,7 @@ export function defineStream<Item = unknown, Input = Item>(
   options: StreamOptions<Item, Input> = {},
 ): StreamDefinition<Item, Input> {
   checkDefineArguments("defineStream", name, options, streamOptions);
-  checkPolicy("allow", options.allow, { produce: true, consume: true });
+  checkPolicy("allow", options.allow, policyRoles);
   for (const [version, conversions] of Object.entries(options.previous ?? {})) {
     if (!/^\d+$/.test(version)) {
       throw new TypeError(

@@ -6,12 +6,9 @@ import {
   checkType,
   type Digest,
   digest,
-  isPromise,
   type OptionNames,
 } from "@mosaik/primitives";
 import type { StreamIdentity, StreamPolicy } from "@mosaik/streams";
-import type { PeerDecision } from "@mosaik/transport";
-import { endOf } from "@mosaik/transport/advanced";
 
 /** The rules of a zone. Where one is missing, all members may. */
 export interface ZoneRules {
@@ -26,7 +23,8 @@ export interface ZoneRules {
   /** Members that may call functions. */
   readonly call?: PeerRule;
   /**
-   * Nodes outside the zone that may get its streams encrypted, to keep their history. They have no keys. Default: none.
+   * Nodes that may keep the history of streams. They need not be members: then they get the encrypted items and nothing
+   * else. Default: the members that may produce.
    */
   readonly retain?: PeerRule;
 }
@@ -104,10 +102,18 @@ export function encryptedCodecId({ id }: Pick<Codec, "id">, zone: Digest): strin
 /** A stream in a zone: both ends apply the rules of the zone in addition to its own. */
 export function streamPolicy(rules: ZoneRules, own: StreamPolicy | undefined): StreamPolicy {
   const { join, produce, consume, retain } = rules;
-  const reads = anyRule(allRules(join, consume) ?? join, retain);
+  const producers = allRules(join, produce, own?.produce) ?? join;
+  const consumers = allRules(join, consume, own?.consume) ?? join;
+  // A `retain` rule gives the items to peers that may not consume. So where only the zone or only the stream has one,
+  // the other one's rule for consumers takes its place: neither can widen what the other allows.
+  const keepers =
+    (retain ?? own?.retain) &&
+    allRules(retain ?? allRules(join, consume), own?.retain ?? own?.consume);
   return {
-    produce: allRules(join, produce, own?.produce) ?? join,
-    consume: allRules(reads, own?.consume) ?? reads,
+    ...own,
+    produce: producers,
+    consume: consumers,
+    ...(keepers && { retain: keepers }),
   };
 }
 
@@ -117,16 +123,5 @@ export function functionPolicy(rules: ZoneRules, own: FunctionPolicy | undefined
   return {
     serve: allRules(join, serve, own?.serve) ?? join,
     call: allRules(join, call, own?.call) ?? join,
-  };
-}
-
-/** A rule that allows what one of these allows. The second is asked only if the first does not. */
-function anyRule(first: PeerRule, second: PeerRule | undefined): PeerRule {
-  if (second === undefined) return first;
-  return (peer, now) => {
-    const choose = (answer: PeerDecision): PeerDecision | PromiseLike<PeerDecision> =>
-      (endOf(answer) ?? 0) > now ? answer : second(peer, now);
-    const answer = first(peer, now);
-    return isPromise(answer) ? answer.then(choose) : choose(answer);
   };
 }

@@ -1,6 +1,6 @@
-import { type Discovery, PeerDecisions, type PeerEntry } from "@mosaik/discovery";
+import type { Discovery, PeerEntry, PeerInfo } from "@mosaik/discovery";
 import { backoffMs, encodeId, type PeerId, type Timer } from "@mosaik/primitives";
-import type { ServiceContext } from "@mosaik/transport";
+import type { Right, ServiceContext } from "@mosaik/transport";
 import { reconnectBackoff, switchMs, takeoverMs } from "./config.ts";
 import type { ZoneDefinition } from "./define-zone.ts";
 import { KeyRing } from "./key-ring.ts";
@@ -28,7 +28,7 @@ export class ZoneMembership {
   readonly #definition: ZoneDefinition;
   readonly #context: ServiceContext;
   readonly #discovery: Discovery;
-  readonly #members: PeerDecisions;
+  readonly #membership: Right<PeerInfo>;
   readonly #subscriptions: readonly Disposable[];
   /** The links of the members that this node gives keys to, as their coordinator. */
   readonly #followers = new Map<PeerId, ZoneLink>();
@@ -51,14 +51,14 @@ export class ZoneMembership {
     const { promise, resolve } = Promise.withResolvers<void>();
     this.joined = promise;
     this.#onJoined = resolve;
-    this.#members = new PeerDecisions(definition.rules.join, {
-      clock: context.clock,
-      review: () => this.#review(),
+    this.#membership = {
+      rule: definition.rules.join,
       log: {
         error: (message, facts) => context.log.error(message, { zone: definition.name, ...facts }),
       },
-    });
+    };
     this.#subscriptions = [
+      context.gate.onReview(() => this.#review()),
       discovery.offer(memberOffer, definition.id),
       discovery.catalog.subscribe(() => this.#review()),
       discovery.joined.subscribe(() => this.#review()),
@@ -73,9 +73,13 @@ export class ZoneMembership {
   ): Promise<void> {
     this.#discovery.addEntry(entry);
     this.#review(); // it may know an older member by now
-    if (!this.#isMember(link.peer)) await this.#members.pending(link.peer);
+    const { gate } = this.#context;
+    const info = this.#discovery.info(link.peer);
+    if (info !== undefined && !gate.allows(info, this.#membership))
+      await gate.decide(info, this.#membership);
     if (this.#isClosed || !this.#isCoordinator) return link.close("not-coordinator");
-    if (!this.#isMember(link.peer)) return link.close("not-allowed");
+    if (info === undefined || !gate.allows(info, this.#membership))
+      return link.close("not-allowed");
     if (link.closed) return;
     const former = this.#followers.get(link.peer);
     this.#followers.set(link.peer, link);
@@ -100,7 +104,6 @@ export class ZoneMembership {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#members.close();
     for (const subscription of this.#subscriptions) subscription[Symbol.dispose]();
     this.#switching?.cancel();
     this.#unfollow?.();
@@ -113,7 +116,7 @@ export class ZoneMembership {
 
   #isMember(peer: PeerId): boolean {
     const info = this.#discovery.info(peer);
-    return info !== undefined && this.#members.allows(info);
+    return info !== undefined && this.#context.gate.stillAllows(info, this.#membership);
   }
 
   /** Ends what the rule no longer allows, and follows another coordinator if there is one. */
@@ -121,6 +124,7 @@ export class ZoneMembership {
     if (this.#isClosed || !this.#discovery.joined.value) return;
     for (const [peer, link] of this.#followers)
       if (!this.#isMember(peer)) link.close("not-allowed");
+    this.#leaveRefusedCoordinator();
     const members = this.#visibleMembers();
     if (members === undefined) return;
     const [oldest] = members;
@@ -144,6 +148,15 @@ export class ZoneMembership {
     }
   }
 
+  /** Takes no more keys from a coordinator that is no member any more, even while its successor is unknown. */
+  #leaveRefusedCoordinator(): void {
+    if (this.#coordinator === undefined || this.#isCoordinator) return;
+    if (this.#isMember(this.#coordinator)) return;
+    this.#coordinator = undefined;
+    this.#unfollow?.();
+    this.#unfollow = undefined;
+  }
+
   /** Uses the first key, as the coordinator. */
   #begin(id: Uint8Array): void {
     this.#switching?.cancel();
@@ -163,9 +176,10 @@ export class ZoneMembership {
     const { value: catalog } = this.#discovery.catalog;
     const others = catalog.offering(memberOffer, this.#definition.id);
     const members = others.filter(({ peer }) => this.#isMember(peer));
-    if (this.#members.allows({ ...catalog.me, rttMs: 0 })) members.push(catalog.me);
+    const { gate } = this.#context;
+    if (gate.stillAllows({ ...catalog.me, rttMs: 0 }, this.#membership)) members.push(catalog.me);
     const isDecided = [catalog.me, ...others].every(
-      ({ peer }) => this.#members.pending(peer) === undefined,
+      (entry) => gate.pending({ ...entry, rttMs: undefined }, this.#membership) === undefined,
     );
     return isDecided ? members.sort(byAge) : undefined;
   }

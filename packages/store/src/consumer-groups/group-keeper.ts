@@ -1,6 +1,6 @@
 import type { PeerRule } from "@mosaik/discovery";
 import { OncePerTurn, type PeerId, type Timer, waitAtMost } from "@mosaik/primitives";
-import type { KeptGroup, KeptGroups } from "@mosaik/streams/advanced";
+import { type KeptGroup, type KeptGroups, TrustedServers } from "@mosaik/streams/advanced";
 import { groupLimits } from "../config.ts";
 import type { RetainedRun } from "../history/retained-blocks.ts";
 import { type GroupPosition, positionOf } from "./group-positions.ts";
@@ -21,7 +21,9 @@ export class GroupKeeper {
   readonly #followers = new Map<PeerId, PositionsFollower>();
   /** The keepers that are away: the timer that gives each up, and the problem that shows it while groups may wait. */
   readonly #absent = new Map<PeerId, { readonly timer: Timer; problem?: Disposable }>();
+  readonly #trusted: TrustedServers;
   readonly #catalogListener: Disposable;
+  readonly #rightsListener: Disposable | undefined;
   readonly #onChange: () => void;
   #isStopped = false;
 
@@ -37,8 +39,11 @@ export class GroupKeeper {
       hasRoomFor: (name, peer) => positions.hasRoomFor(name, peer),
       open: (group) => this.#open(group),
     });
+    const log = context.log.child(definition.name);
+    this.#trusted = TrustedServers.ofHistory(context.gate, definition, log);
     const nextReview = new OncePerTurn(context.clock, () => this.#review());
     this.#catalogListener = discovery.catalog.subscribe(() => nextReview.schedule());
+    this.#rightsListener = this.#trusted.onReview(() => nextReview.schedule());
     this.#review();
   }
 
@@ -80,6 +85,7 @@ export class GroupKeeper {
   async close(): Promise<void> {
     this.#isStopped = true;
     this.#catalogListener[Symbol.dispose]();
+    this.#rightsListener?.[Symbol.dispose]();
     for (const follower of this.#followers.values()) follower.close();
     for (const peer of [...this.#absent.keys()]) this.#stopWaitingFor(peer);
     await this.#groups.close();
@@ -119,7 +125,8 @@ export class GroupKeeper {
     const present = new Set<PeerId>();
     for (const { peer } of discovery.catalog.value.offering("stream.history", definition.id)) {
       const info = discovery.info(peer);
-      if (info !== undefined && (servers?.(info) ?? true)) present.add(peer);
+      if (info === undefined || servers?.(info) === false) continue;
+      if (this.#trusted.includes(info)) present.add(peer);
     }
     for (const keeper of present) {
       this.#stopWaitingFor(keeper);

@@ -1,4 +1,4 @@
-import { allRules, PeerDecisions, type PeerInfo, type PeerRule } from "@mosaik/discovery";
+import type { PeerInfo, PeerRule } from "@mosaik/discovery";
 import {
   decodeHex,
   decodeId,
@@ -12,9 +12,12 @@ import {
 import type { StreamIdentity } from "@mosaik/streams";
 import {
   agreedVersion,
+  type Holds,
   isDefinition,
+  judge,
   type NamedKeeper,
   SendCredit,
+  StreamRights,
   type Translation,
   translateFrames,
   translationOf,
@@ -53,10 +56,36 @@ interface ServedStream {
   positions: GroupPositions | undefined;
   /** Returns the keepers of which the history knows. */
   keepers: (() => NamedKeeper[]) | undefined;
-  accept: PeerDecisions | undefined;
   initialState: EncodedInitialState | undefined;
-  /** The readers, each with its last known catalog entry. */
-  readonly links: Map<HistoryLink, PeerInfo | undefined>;
+  /** The rights on each source, while it is served. */
+  historyRights: StreamRights | undefined;
+  initialStateRights: StreamRights | undefined;
+  readonly links: Map<HistoryLink, ReaderAccess>;
+}
+
+/** What a reader can ask for. Each needs other rights. */
+const sources = ["history", "positions", "initial-state"] as const;
+type Source = (typeof sources)[number];
+
+/** What is known of the reader at the other end of a link. */
+interface ReaderAccess {
+  /** Its last known catalog entry. `undefined` for a reader on this node, which may read everything. */
+  info: PeerInfo | undefined;
+  /** The sources that it has asked for. */
+  readonly used: Set<Source>;
+}
+
+/** True if a peer may read a source. `undefined` if the source is not served. */
+function mayRead(stream: ServedStream, source: Source, holds: Holds): boolean | undefined {
+  const { historyRights: rights, initialStateRights } = stream;
+  switch (source) {
+    case "history":
+      return rights?.mayCopy(holds);
+    case "positions":
+      return rights && rights.mayCopy(holds) && holds(rights.retain);
+    case "initial-state":
+      return initialStateRights?.mayConsume(holds);
+  }
 }
 
 /** Something that is announced and served until it is disposed of. */
@@ -70,7 +99,7 @@ export class HistoryServer {
   readonly #environment: HistoryEnvironment;
   readonly #streams = new Map<StreamId, ServedStream>();
   readonly #protocol: Disposable;
-  readonly #catalogListener: Disposable;
+  readonly #listeners: readonly Disposable[];
   /** One review for all catalog changes in a turn of the event loop. */
   readonly #nextReview: OncePerTurn;
 
@@ -82,9 +111,10 @@ export class HistoryServer {
       (link, message, opened) => this.#admit(link, message, opened),
     );
     this.#protocol = environment.context.serve(HistoryProtocol, (link) => acceptor.accept(link));
-    this.#catalogListener = environment.discovery.catalog.subscribe(() =>
-      this.#nextReview.schedule(),
-    );
+    this.#listeners = [
+      environment.discovery.catalog.subscribe(() => this.#nextReview.schedule()),
+      environment.context.gate.onReview(() => this.#review()),
+    ];
   }
 
   /** True if this node provides the initial state of a stream. */
@@ -100,51 +130,67 @@ export class HistoryServer {
     keepers: () => NamedKeeper[],
     given: PeerRule | undefined,
   ): Serving {
-    const accept = allRules(definition.allow?.consume, given);
     const stream = this.#stream(definition);
-    const { clock, log } = this.#environment.context;
     stream.history = history;
     stream.positions = positions;
     stream.keepers = keepers;
-    const review = (): void => this.#nextReview.schedule();
-    stream.accept = accept && new PeerDecisions(accept, { clock, log, review });
+    stream.historyRights = this.#rightsOn(definition, given);
     return this.#offer("stream.history", definition, () => {
       stream.history = undefined;
       stream.positions = undefined;
       stream.keepers = undefined;
-      stream.accept?.close();
-      stream.accept = undefined;
+      stream.historyRights = undefined;
     });
   }
 
   /** Announces and serves the initial state of a stream until the result is disposed of. */
-  serveInitialState(definition: StreamIdentity, initialState: EncodedInitialState): Disposable {
+  serveInitialState(
+    definition: StreamIdentity,
+    initialState: EncodedInitialState,
+    given: PeerRule | undefined,
+  ): Disposable {
     const stream = this.#stream(definition);
     stream.initialState = initialState;
+    stream.initialStateRights = this.#rightsOn(definition, given);
     return this.#offer("stream.initial-state", definition, () => {
       stream.initialState = undefined;
+      stream.initialStateRights = undefined;
     });
   }
 
   close(): void {
     this.#protocol[Symbol.dispose]();
-    this.#catalogListener[Symbol.dispose]();
+    for (const listener of this.#listeners) listener[Symbol.dispose]();
     for (const { links } of this.#streams.values()) {
       for (const link of [...links.keys()]) link.close("going-away");
     }
   }
 
-  /** Disconnects readers that `allow` no longer allows, by their last catalog entries. */
+  /** Disconnects the readers that may read nothing any more, or no longer a source that they use. */
   #review(): void {
-    for (const { accept, links } of this.#streams.values()) {
-      if (accept === undefined) continue;
-      for (const [link, last] of [...links]) {
-        const info = this.#environment.discovery.info(link.peer) ?? last;
-        if (info === undefined) continue; // a reader of this node
-        links.set(link, info);
-        if (!accept.allows(info)) link.close("not-allowed");
+    for (const stream of this.#streams.values()) {
+      for (const [link, access] of [...stream.links]) {
+        if (access.info === undefined) continue;
+        access.info = this.#environment.discovery.info(link.peer) ?? access.info;
+        const holds = this.#stillHolds(access.info);
+        const isAllowed =
+          sources.some((source) => mayRead(stream, source, holds)) &&
+          [...access.used].every((source) => mayRead(stream, source, holds) !== false);
+        if (!isAllowed) link.close("not-allowed");
       }
     }
+  }
+
+  #stillHolds(info: PeerInfo): Holds {
+    return (right) => this.#environment.context.gate.stillAllows(info, right);
+  }
+
+  #rightsOn(definition: StreamIdentity, given: PeerRule | undefined): StreamRights {
+    return new StreamRights(
+      definition,
+      this.#environment.context.log.child(definition.name),
+      given,
+    );
   }
 
   #stream(definition: StreamIdentity): ServedStream {
@@ -159,9 +205,10 @@ export class HistoryServer {
       history: undefined,
       positions: undefined,
       keepers: undefined,
-      accept: undefined,
       initialState: undefined,
-      links: new Map<HistoryLink, PeerInfo | undefined>(),
+      historyRights: undefined,
+      initialStateRights: undefined,
+      links: new Map<HistoryLink, ReaderAccess>(),
     };
     this.#streams.set(definition.id, stream);
     return stream;
@@ -190,45 +237,48 @@ export class HistoryServer {
     };
   }
 
-  /** Accepts or refuses a reader, once `allow` has decided about it. */
-  #admit(link: HistoryLink, message: OpenReplay, opened: (reader: ServedReader) => void): void {
+  /** Accepts or refuses a reader, once the rules have decided about it. */
+  #admit(link: HistoryLink, request: OpenReplay, opened: (reader: ServedReader) => void): void {
     if (link.closed) return;
-    const stream = this.#streams.get(decodeId<StreamId>(message.stream));
-    const refusal = stream === undefined ? "not-found" : this.#refusal(stream, link, message);
-    const deciding = refusal === "not-allowed" ? stream?.accept?.pending(link.peer) : undefined;
-    if (deciding !== undefined) {
-      void deciding.then(() => this.#admit(link, message, opened));
-      return;
+    const { discovery, context } = this.#environment;
+    const stream = this.#streams.get(decodeId<StreamId>(request.stream));
+    if (stream === undefined) return link.close("not-found");
+    const { definition, earlier } = stream;
+    const version = agreedVersion({ version: definition.version, writes: earlier }, request);
+    if (definition.codec.id !== request.codec || version === undefined)
+      return link.close("incompatible");
+
+    const access: ReaderAccess = { info: undefined, used: new Set() };
+    if (link.peer !== context.peer) {
+      discovery.addEntry(request.entry); // an outdated entry changes nothing
+      access.info = discovery.info(link.peer);
+      if (access.info === undefined) return link.close("not-allowed");
+      // All sources are judged now, so that no later request meets a rule that has not answered yet.
+      const readable = judge(context.gate, access.info, (holds) =>
+        sources.filter((source) => mayRead(stream, source, holds)),
+      );
+      if (readable instanceof Promise)
+        return void readable.then(() => this.#admit(link, request, opened));
+      if (readable.length === 0) return link.close("not-allowed");
     }
-    if (stream === undefined || refusal !== undefined) return link.close(refusal ?? "not-found");
-    const { clock, log } = this.#environment.context;
-    stream.links.set(link, this.#environment.discovery.info(link.peer));
+    stream.links.set(link, access);
+    const use = (source: Source): boolean => {
+      access.used.add(source);
+      const isRefused =
+        access.info && mayRead(stream, source, this.#stillHolds(access.info)) === false;
+      if (isRefused) link.close("not-allowed");
+      return !isRefused;
+    };
     const reader = new ServedReader({
       link,
       stream,
-      request: message,
-      now: () => clock.now(),
-      log,
+      request,
+      now: () => context.clock.now(),
+      log: context.log,
+      use,
       onClosed: () => stream.links.delete(link),
     });
     opened(reader);
-  }
-
-  #refusal(
-    { definition, earlier, accept }: ServedStream,
-    link: HistoryLink,
-    request: OpenReplay,
-  ): "incompatible" | "not-allowed" | undefined {
-    const { codec, entry } = request;
-    const known = { version: definition.version, writes: earlier };
-    const isReadable = agreedVersion(known, request) !== undefined;
-    if (definition.codec.id !== codec || !isReadable) return "incompatible";
-    const { discovery, context } = this.#environment;
-    if (link.peer === context.peer) return undefined;
-    discovery.addEntry(entry); // an outdated entry changes nothing
-    const info: PeerInfo | undefined = discovery.info(link.peer);
-    if (info === undefined) return "not-allowed";
-    return accept === undefined || accept.allows(info) ? undefined : "not-allowed";
   }
 }
 
@@ -245,6 +295,7 @@ class ServedReader implements LinkListener<HistoryMessage> {
   readonly #credit: SendCredit;
   readonly #now: () => number;
   readonly #log: Logger;
+  readonly #use: (source: Source) => boolean;
   readonly #onClosed: () => void;
   readonly #requests: FetchRequest[] = [];
   /** `list` requests by their times. They are answered before all others. */
@@ -261,6 +312,8 @@ class ServedReader implements LinkListener<HistoryMessage> {
     readonly request: OpenReplay;
     readonly now: () => number;
     readonly log: Logger;
+    /** Returns true if the reader may read a source. Otherwise it closes the link. */
+    readonly use: (source: Source) => boolean;
     readonly onClosed: () => void;
   }) {
     this.#link = init.link;
@@ -269,12 +322,14 @@ class ServedReader implements LinkListener<HistoryMessage> {
     this.#credit = new SendCredit(init.request.window);
     this.#now = init.now;
     this.#log = init.log;
+    this.#use = init.use;
     this.#onClosed = init.onClosed;
   }
 
   message(message: HistoryMessage): void {
     switch (message.kind) {
       case "list":
+        if (!this.#use("history")) return;
         if (this.#lists.push(message.since) > fetchesMax) {
           return this.#link.close("protocol-violation");
         }
@@ -285,6 +340,7 @@ class ServedReader implements LinkListener<HistoryMessage> {
         this.#requests.push(message);
         return this.#pump();
       case "follow-groups":
+        if (!this.#use("positions")) return;
         if (this.#positions !== undefined) return this.#link.close("protocol-violation");
         if (this.#stream.positions === undefined) return this.#link.close("not-found");
         this.#positions = new PositionsSender(this.#link, this.#stream.positions);
@@ -386,6 +442,8 @@ class ServedReader implements LinkListener<HistoryMessage> {
     const request = this.#requests.shift();
     if (request === undefined) return undefined;
     const { history, initialState } = this.#stream;
+    // Rights are checked now and not on arrival: the source may have been started, with its rules, in between.
+    if (!this.#use(request.kind === "fetch" ? "history" : "initial-state")) return undefined;
     if (request.kind === "fetch" && history !== undefined) {
       const convert = (batch: Frames): Frames | undefined =>
         convertFrames(this.#stream, this.#request, batch);

@@ -1,22 +1,27 @@
-import type { PeerPredicate } from "@mosaik/discovery";
+import type { PeerInfo, PeerPredicate } from "@mosaik/discovery";
 import {
   backoffMs,
   decodeHex,
   decodeId,
   encodeHex,
   encodeId,
+  type Logger,
   type PeerId,
   type Timer,
 } from "@mosaik/primitives";
 import type { StreamIdentity } from "@mosaik/streams";
 import {
   framesCost,
+  isRestricted,
   itemBytesMax,
   KnownKeepers,
   type NamedKeeper,
+  type PeerRight,
   ReceiveCredit,
+  StreamRights,
+  TrustedServers,
 } from "@mosaik/streams/advanced";
-import type { LinkListener } from "@mosaik/transport";
+import type { CloseReason, LinkListener } from "@mosaik/transport";
 import {
   fetchBackoff,
   fetchBytesPerMsMin,
@@ -86,14 +91,38 @@ export class HistoryClients {
   readonly #init: HistoryClientsInit;
   readonly #clients = new Map<PeerId, HistoryClient>();
   readonly #failures = new Map<PeerId, { count: number; retryAt: number }>();
+  readonly #log: Logger;
+  readonly #rights: StreamRights;
+  readonly #trusted: TrustedServers;
+  #wasRefused = false;
   #closed = false;
 
   constructor(init: HistoryClientsInit) {
+    const { environment, definition } = init;
     this.#init = init;
+    this.#log = environment.context.log.child(definition.name);
+    this.#rights = new StreamRights(definition, this.#log);
+    this.#trusted = TrustedServers.ofHistory(environment.context.gate, definition, this.#log);
     this.holdings.isAsking = true;
   }
 
-  /** Reads the catalog again. Returns true if it contains new nodes that retain the stream. */
+  /** Calls `review` whenever the rights of keepers or producers may have changed, until the result is disposed of. */
+  onReview(review: () => void): Disposable | undefined {
+    const { gate } = this.#init.environment.context;
+    const { retain, produce } = this.#rights;
+    const canChange = isRestricted(gate, retain) || isRestricted(gate, produce);
+    return canChange ? gate.onReview(review) : undefined;
+  }
+
+  /** True if the initial state of a peer is accepted. A promise while a rule has not decided: ask again then. */
+  acceptsInitialState(peer: PeerId): boolean | Promise<void> {
+    if (this.#mayAsk(peer, "fetch-initial-state")) return true;
+    const { context, discovery } = this.#init.environment;
+    const info = discovery.info(peer);
+    return (info && context.gate.pending(info, this.#rights.produce)) ?? false;
+  }
+
+  /** Reads the catalog and the rights again. Returns true if it contains new nodes that retain the stream. */
   review(): boolean {
     const { environment, definition, servers, own } = this.#init;
     const { discovery, context } = environment;
@@ -101,22 +130,29 @@ export class HistoryClients {
     const peers = new Set<PeerId>();
     // The first node that has an item is asked for it, and this one is the nearest.
     if (own && catalog.me.offers.get("stream.history")?.has(definition.id)) peers.add(context.peer);
+    let isUndecided = false;
     for (const { peer } of catalog.offering("stream.history", definition.id)) {
       const info = discovery.info(peer);
       if (info === undefined) continue;
-      if (servers?.(info) ?? true) peers.add(peer);
+      const isChosen = servers?.(info) ?? true;
+      if (isChosen && this.#trusted.includes(info)) peers.add(peer);
+      else if (isChosen && this.#trusted.isUndecided(info)) isUndecided = true;
       else this.holdings.keepers.forget(peer);
     }
     for (const peer of this.#init.expected) peers.add(peer);
-    this.holdings.isAsking &&= discovery.isAsking("stream.history", definition.id);
-    return this.holdings.setPeers(peers);
+    this.holdings.isAsking &&= isUndecided || discovery.isAsking("stream.history", definition.id);
+    const hasNewPeers = this.holdings.setPeers(peers);
+    for (const [peer, client] of [...this.#clients]) {
+      if (client.waiting.some(({ kind }) => !this.#mayAsk(peer, kind))) client.close();
+    }
+    return hasNewPeers;
   }
 
   /** Asks all nodes what they retain, unless they were asked in this moment already. */
   list(): void {
     const now = this.#now();
     for (const peer of this.holdings.peers) {
-      const client = this.#client(peer);
+      const client = this.#mayAsk(peer, "list") ? this.#client(peer) : undefined;
       if (client === undefined) continue;
       const lists = client.waiting.filter(({ kind }) => kind === "list");
       if (lists.length >= 2 || lists.some((each) => each.kind === "list" && each.askedAt === now)) {
@@ -144,16 +180,18 @@ export class HistoryClients {
     const { environment, servers, own } = this.#init;
     this.holdings.keepers.learn(named, this.#now(), (peer) => {
       if (peer === environment.context.peer) return own;
-      if (servers === undefined) return true;
-      // A keeper that is away has no entry to judge it by, so only a trusted history can vouch for it.
       const info = environment.discovery.info(peer);
-      return info === undefined ? from === "history" : servers(info) === true;
+      // A keeper that is away has no entry to judge it by. Producers and histories name only keepers with the right to
+      // retain the stream, but only a history that this reader has chosen can vouch for the choice of another one.
+      if (info === undefined) return servers === undefined || from === "history";
+      if (servers !== undefined && servers(info) !== true) return false;
+      return this.#trusted.includes(info) || this.#trusted.isUndecided(info);
     });
   }
 
-  /** Sends a request to a peer. Returns false if the peer failed and must not be asked yet. */
+  /** Sends a request to a peer. Returns false if the peer lacks the right to answer, or has failed a moment ago. */
   request(peer: PeerId, request: HistoryRequest): boolean {
-    const client = this.#client(peer);
+    const client = this.#mayAsk(peer, request.kind) ? this.#client(peer) : undefined;
     client?.request(request);
     return client !== undefined;
   }
@@ -163,12 +201,31 @@ export class HistoryClients {
     for (const client of [...this.#clients.values()]) client.close();
   }
 
+  /** True if a peer holds the right to answer a request. */
+  #mayAsk(peer: PeerId, kind: HistoryRequest["kind"]): boolean {
+    const { context, discovery } = this.#init.environment;
+    const right: PeerRight =
+      kind === "fetch-initial-state" ? this.#rights.produce : this.#rights.retain;
+    if (peer === context.peer || !isRestricted(context.gate, right)) return true;
+    const info = discovery.info(peer) ?? this.#clients.get(peer)?.info;
+    return info !== undefined && context.gate.stillAllows(info, right);
+  }
+
+  #warnOfRefusal(peer: PeerId): void {
+    if (this.#wasRefused) return;
+    this.#wasRefused = true;
+    const message =
+      "a node refuses to send its history or initial state of this stream: this node needs to match allow.consume of the stream, and the `allow` option of that node";
+    this.#log.warn(message, { peer });
+  }
+
   #client(peer: PeerId): HistoryClient | undefined {
     const known = this.#clients.get(peer);
     if (known !== undefined || this.#closed) return known;
     if (this.#now() < (this.#failures.get(peer)?.retryAt ?? 0)) return undefined;
     const client = new HistoryClient(this.#init, peer, (isFailure) => {
       if (this.#clients.get(peer) === client) this.#clients.delete(peer);
+      if (client.wasRefused) this.#warnOfRefusal(peer);
       if (client.hasDelivered) this.#failures.delete(peer);
       if (isFailure && !this.#closed) this.#failed(peer);
     });
@@ -197,6 +254,10 @@ export class HistoryClients {
  * received items wait for the application.
  */
 class HistoryClient implements LinkListener<HistoryMessage> {
+  /** The catalog entry of the node when the connection was made, for as long as it is not in the catalog. */
+  readonly info: PeerInfo | undefined;
+  /** True if the node has closed the link because this reader lacks a right. */
+  wasRefused = false;
   readonly #peer: PeerId;
   readonly #environment: HistoryEnvironment;
   readonly #init: HistoryClientsInit;
@@ -222,6 +283,7 @@ class HistoryClient implements LinkListener<HistoryMessage> {
     this.#init = init;
     this.#environment = environment;
     this.#peer = peer;
+    this.info = environment.discovery.info(peer);
     this.#onEnd = onEnd;
     this.#credit = new ReceiveCredit(windowBytes, itemBytesMax);
     this.#lastMessageAt = this.#now();
@@ -280,7 +342,8 @@ class HistoryClient implements LinkListener<HistoryMessage> {
     }
   }
 
-  closed(): void {
+  closed({ name }: CloseReason): void {
+    this.wasRefused = name === "not-allowed";
     this.#end(true);
   }
 

@@ -84,6 +84,7 @@ export class ReplayReader implements RawListener {
   readonly #cursors = new Map<PeerId, CursorState>();
   readonly #consumer: RawConsumer | undefined;
   readonly #catalogListener: Disposable;
+  readonly #rightsListener: Disposable | undefined;
   /** One review for all changes in a turn of the event loop. */
   readonly #nextReview: OncePerTurn;
   #pollTimer: Timer | undefined;
@@ -131,7 +132,8 @@ export class ReplayReader implements RawListener {
             !this.#closed,
         });
     this.#catalogListener = discovery.catalog.subscribe(() => this.#nextReview.schedule());
-    // `peers` was called for all producers in the catalog, so each one has a cursor now.
+    this.#rightsListener = this.#histories.onReview(() => this.#nextReview.schedule());
+    // `peers` was called for all producers in the catalog that may produce, so each one has a cursor now.
     context.clock.soon(() => this.#advanceAll());
     this.#pollLater(1);
   }
@@ -203,6 +205,7 @@ export class ReplayReader implements RawListener {
     this.#closed = true;
     this.#pollTimer?.cancel();
     this.#catalogListener[Symbol.dispose]();
+    this.#rightsListener?.[Symbol.dispose]();
     for (const { timer } of this.#cursors.values()) timer?.cancel();
     this.#histories.close();
     this.#consumer?.close();
@@ -416,7 +419,17 @@ export class ReplayReader implements RawListener {
   #fetchInitialState(state: CursorState): void {
     const { cursor } = state;
     const { producer } = cursor;
-    if (!this.#offersInitialState(producer)) return cursor.onInitialStateFailed(false);
+    const isAccepted =
+      this.#offersInitialState(producer) && this.#histories.acceptsInitialState(producer);
+    if (isAccepted instanceof Promise) {
+      void isAccepted.then(() => {
+        if (this.#closed) return;
+        this.#fetchInitialState(state);
+        this.#advance(state);
+      });
+      return;
+    }
+    if (!isAccepted) return cursor.onInitialStateFailed(false);
     const request = this.#initialStateRequest(producer, (place) => {
       if (place === undefined) cursor.onInitialStateFailed(true);
       else cursor.onInitialState(place);

@@ -1,3 +1,4 @@
+import { checkPolicy, type PeerRule } from "@mosaik/discovery";
 import {
   type Codec,
   checkDefineArguments,
@@ -17,6 +18,20 @@ export interface FoldContext {
   readonly sequence: number;
 }
 
+/** The rights on a view. A missing rule is inherited from the stream. */
+export interface ViewPolicy {
+  /**
+   * The peers that may read the view. A rule here replaces that of the stream, so a view can show more peers a summary
+   * of items that they may not see. Default: `allow.consume` of the stream.
+   */
+  readonly read?: PeerRule | undefined;
+  /**
+   * The peers whose state of the view is accepted. In a network with `admit`, they also need the grant
+   * `serve:view:NAME`. Default: `allow.produce` of the stream, because a server can make up any state.
+   */
+  readonly serve?: PeerRule | undefined;
+}
+
 /** A fold of a stream into entries by key. Created by {@link defineView}. */
 export interface ViewDefinition<Item, Value> {
   readonly name: string;
@@ -31,6 +46,8 @@ export interface ViewDefinition<Item, Value> {
   readonly initial: (key: string) => Value;
   readonly reduce: (value: Value, item: Item, context: FoldContext) => Value | undefined;
   readonly codec: Codec<Value>;
+  /** The rules of the view, including those that it inherits from its stream. */
+  readonly allow: ViewPolicy;
 }
 
 /** Options of {@link defineView}. */
@@ -55,6 +72,8 @@ export interface ViewOptions<Item, Value> {
   readonly version?: number;
   /** Codec for values that are sent to other nodes or saved. Default: superjson. */
   readonly codec?: Codec<Value>;
+  /** Who may read the view, and who may serve it. Default: those who may consume and produce the stream. */
+  readonly allow?: ViewPolicy;
 }
 
 const viewOptions: OptionNames<ViewOptions<never, never>> = {
@@ -64,6 +83,7 @@ const viewOptions: OptionNames<ViewOptions<never, never>> = {
   reduce: true,
   version: true,
   codec: true,
+  allow: true,
 };
 
 /**
@@ -97,6 +117,7 @@ export function defineView<Item, Value>(
   options: ViewOptions<Item, Value>,
 ): ViewDefinition<Item, Value> {
   checkDefineArguments("defineView", name, options, viewOptions);
+  checkPolicy("allow", options.allow, { read: true, serve: true });
   const { from, key = () => "", initial, reduce, version = 1 } = options;
   if (name.length === 0 || name.length > 128) {
     throw new RangeError(`the name of a view must have 1 to 128 characters, got ${name.length}`);
@@ -104,5 +125,10 @@ export function defineView<Item, Value>(
   checkInteger("the version of a view", version, 0, 0xffff);
   const codec = options.codec ?? (superjsonCodec as Codec<Value>); // the result of `reduce` must fit it
   const parts = [name, `${version}`, codec.id, from.id];
-  return { name, from, id: digest("mosaik/view", ...parts), version, key, initial, reduce, codec };
+  const id = digest("mosaik/view", ...parts);
+  const allow = {
+    read: options.allow?.read ?? from.allow?.consume,
+    serve: options.allow?.serve ?? from.allow?.produce,
+  };
+  return { name, from, id, version, key, initial, reduce, codec, allow };
 }

@@ -30,8 +30,8 @@ export interface FoldEnvironment extends NodeEnvironment {
 /** Options of `views.fold()`. */
 export interface FoldOptions {
   /**
-   * Decides which peers may read the view from this node, or start their own fold with its state. `false`: the view
-   * is not served at all. Default: all.
+   * Decides which peers may read the view from this node, or start their own fold with its state, in addition to
+   * `allow.read` of the definition. `false`: the view is not served at all. Default: all that the definition allows.
    */
   readonly allow?: PeerRule | false;
   /**
@@ -158,8 +158,7 @@ export class FoldedView<Item, Value> extends View<Value> {
     };
     const client = new ViewClient<Value>({
       environment: this.#environment,
-      id: this.#definition.id,
-      codec: this.#definition.codec,
+      definition: this.#definition,
       servers: this.#trustedServers,
       // Folding on from a state that lacks an entry would give that entry a wrong value.
       onState: (state) => start(state.omitted?.size ? undefined : state),
@@ -180,7 +179,7 @@ export class FoldedView<Item, Value> extends View<Value> {
 
   /** Folds the stream from the current version on. */
   #run(): void {
-    const { peers, allow = () => true } = this.#options;
+    const { peers, allow } = this.#options;
     const { version, left = [] } = this.#fold.snapshot();
     const replay = this.#environment.history.consume(this.#definition.from, {
       start: { position: new PositionWithRuns(version, left) },
@@ -191,7 +190,7 @@ export class FoldedView<Item, Value> extends View<Value> {
     void this.#read(replay);
     void this.#setReadyWhenLive(replay, () => {
       if (allow === false) return;
-      this.#offer = this.#server.serve(this.#definition.id, this.#served(), allow);
+      this.#offer = this.#server.serve(this.#definition, this.#served(), allow);
     });
   }
 
@@ -378,13 +377,11 @@ class ViewRepair<Item, Value> {
 
   #askServers(): void {
     const { environment, definition, servers, missed, onState } = this.#init;
-    const { id, codec } = definition;
     const { peer: self } = environment.context;
     this.#client?.close();
     const client = new ViewClient<Value>({
       environment,
-      id,
-      codec,
+      definition,
       servers: (info) => info.peer !== self && servers(info),
       onState: (state) => {
         if (state.missed < missed() && !state.omitted?.size) onState(state);

@@ -1,8 +1,6 @@
-import type { PeerPredicate } from "@mosaik/discovery";
+import type { PeerInfo, PeerPredicate } from "@mosaik/discovery";
 import {
   backoffMs,
-  type Codec,
-  type Digest,
   decodeId,
   encodeHex,
   encodeId,
@@ -10,8 +8,8 @@ import {
   type PeerId,
   type Timer,
 } from "@mosaik/primitives";
-import { framesCost, itemBytesMax, ReceiveCredit } from "@mosaik/streams/advanced";
-import type { LinkListener } from "@mosaik/transport";
+import { framesCost, itemBytesMax, ReceiveCredit, TrustedServers } from "@mosaik/streams/advanced";
+import type { CloseReason, LinkListener } from "@mosaik/transport";
 import {
   type NodeEnvironment,
   producerRunsMax,
@@ -32,7 +30,7 @@ import { decodeViewEntries, newEntries, type ViewState } from "./view-state.ts";
 
 /** Options of `views.read()`. */
 export interface ViewReadOptions {
-  /** Nodes whose state of the view is trusted. Default: all. */
+  /** Chooses among the nodes that `allow.serve` of the view trusts. Default: all of them. */
   readonly peers?: PeerPredicate;
 }
 
@@ -62,8 +60,7 @@ export class RemoteView<Item, Value> extends View<Value> {
     this.#log = environment.context.log.child(definition.name);
     this.#client = new ViewClient<Value>({
       environment,
-      id: definition.id,
-      codec: definition.codec,
+      definition,
       servers,
       onState: (state, changed) => this.#take(state, changed),
     });
@@ -114,9 +111,8 @@ export class RemoteView<Item, Value> extends View<Value> {
 /** Settings of a {@link ViewClient}. */
 export interface ViewClientInit<Value> {
   readonly environment: NodeEnvironment;
-  readonly id: Digest;
-  readonly codec: Codec<Value>;
-  /** Nodes whose state is trusted. */
+  readonly definition: Pick<ViewDefinition<never, Value>, "id" | "name" | "codec" | "allow">;
+  /** Chooses among the nodes that hold the right to serve the view. */
   readonly servers: PeerPredicate;
   /**
    * Called with each complete state. `changed`: the keys that differ from the previous state; `all` after a
@@ -128,9 +124,15 @@ export interface ViewClientInit<Value> {
 /** Receives a view from one of the nodes that serve it, and from another one if that fails. */
 export class ViewClient<Value> {
   readonly #init: ViewClientInit<Value>;
+  readonly #log: Logger;
+  readonly #trusted: TrustedServers;
   readonly #catalogListener: Disposable;
+  readonly #rightsListener: Disposable | undefined;
   readonly #stop = new AbortController();
   #connection: ServerConnection<Value> | undefined;
+  /** The last known catalog entry of the server at the other end of that connection. */
+  #server: PeerInfo | undefined;
+  #wasRefused = false;
   #retryTimer: Timer | undefined;
   #failures = 0;
   /** Factor for the time that a server has. Some links are slow, and all may be. */
@@ -141,24 +143,46 @@ export class ViewClient<Value> {
   constructor(init: ViewClientInit<Value>) {
     this.#init = init;
     const { discovery, context } = init.environment;
+    const { name, allow } = init.definition;
+    const log = context.log.child(name);
+    const right = { grant: `serve:view:${name}`, rule: allow.serve, log } as const;
+    const warning =
+      "a node serves this view without the right to, so its state is not used: it needs to match allow.serve of the view, which defaults to allow.produce of the stream";
+    this.#log = log;
+    this.#trusted = new TrustedServers(context.gate, right, log, warning);
     this.#catalogListener = discovery.catalog.subscribe(() => this.#connect());
+    this.#rightsListener = this.#trusted.onReview(() => this.#review());
     context.clock.soon(() => this.#connect());
   }
 
   close(): void {
     this.#catalogListener[Symbol.dispose]();
+    this.#rightsListener?.[Symbol.dispose]();
     this.#retryTimer?.cancel();
     this.#stop.abort();
     this.#connection?.close();
   }
 
+  /** Leaves a server that has lost its right, and connects to one that has gained it. */
+  #review(): void {
+    if (this.#connection !== undefined && this.#server !== undefined) {
+      this.#server = this.#init.environment.discovery.info(this.#server.peer) ?? this.#server;
+      if (this.#trusted.includes(this.#server)) return;
+      this.#connection.close();
+      this.#connection = undefined;
+    }
+    this.#connect();
+  }
+
   #servers(): PeerId[] {
-    const { environment, id, servers } = this.#init;
+    const { environment, definition, servers } = this.#init;
     const { discovery } = environment;
-    const found = discovery.catalog.value.offering("view.server", id).flatMap(({ peer }) => {
-      const info = discovery.info(peer);
-      return info !== undefined && servers(info) ? [peer] : [];
-    });
+    const found = discovery.catalog.value
+      .offering("view.server", definition.id)
+      .flatMap(({ peer }) => {
+        const info = discovery.info(peer);
+        return info !== undefined && servers(info) && this.#trusted.includes(info) ? [peer] : [];
+      });
     return found.sort((a, b) => Number(this.#failed.has(a)) - Number(this.#failed.has(b)));
   }
 
@@ -168,8 +192,10 @@ export class ViewClient<Value> {
     const [peer] = this.#servers();
     if (peer === undefined) return;
     const factor = this.#timeoutFactor;
+    this.#server = this.#init.environment.discovery.info(peer);
     this.#connection = new ServerConnection(this.#init, peer, factor, this.#stop.signal, (end) => {
       this.#connection = undefined;
+      if (end.wasRefused) this.#warnOfRefusal(peer);
       if (end.hasDelivered) this.#failures = 0;
       if (end.wasSlow) this.#timeoutFactor = Math.min(2 * factor, serverTimeoutFactorMax);
       else if (end.hasDelivered) this.#timeoutFactor = 1;
@@ -177,6 +203,14 @@ export class ViewClient<Value> {
       if (this.#failed.size > 64) this.#failed.clear();
       this.#scheduleRetry();
     });
+  }
+
+  #warnOfRefusal(peer: PeerId): void {
+    if (this.#wasRefused) return;
+    this.#wasRefused = true;
+    const message =
+      "a node refuses to send this view: this node needs to match allow.read of the view, which defaults to allow.consume of the stream, and the `allow` option of that node";
+    this.#log.warn(message, { peer });
   }
 
   #scheduleRetry(): void {
@@ -194,6 +228,8 @@ interface ConnectionEnd {
   readonly hasDelivered: boolean;
   /** True if the server sent data all the time, but took too long to complete a state. */
   readonly wasSlow: boolean;
+  /** True if the server has closed the link because this reader lacks a right. */
+  readonly wasRefused: boolean;
 }
 
 /** The connection to one server of a view. */
@@ -236,7 +272,11 @@ class ServerConnection<Value> implements LinkListener<ViewMessage> {
         this.#link = link;
         link.listen(this);
         this.#startTimer();
-        link.send({ kind: "open", view: encodeId(init.id), entry: discovery.signedEntry });
+        link.send({
+          kind: "open",
+          view: encodeId(init.definition.id),
+          entry: discovery.signedEntry,
+        });
       },
       () => this.closed(),
     );
@@ -251,7 +291,9 @@ class ServerConnection<Value> implements LinkListener<ViewMessage> {
   data(frames: Uint8Array, count: number): void {
     const cost = framesCost(frames, count);
     const isAllowed = this.#credit.receive(cost);
-    const entries = isAllowed ? decodeViewEntries(frames, count, this.#init.codec) : undefined;
+    const entries = isAllowed
+      ? decodeViewEntries(frames, count, this.#init.definition.codec)
+      : undefined;
     if (entries === undefined) return this.#link?.close("protocol-violation");
     for (const { key, value, isOmitted } of entries) {
       if (isOmitted) this.#omitted.add(key);
@@ -320,11 +362,12 @@ class ServerConnection<Value> implements LinkListener<ViewMessage> {
     });
   }
 
-  closed(): void {
+  closed(reason?: CloseReason): void {
     this.#timer?.cancel();
     if (this.#isOver) return;
     this.#isOver = true;
-    this.#onEnd({ hasDelivered: this.#hasDelivered, wasSlow: this.#wasSlow });
+    const wasRefused = reason?.name === "not-allowed";
+    this.#onEnd({ hasDelivered: this.#hasDelivered, wasSlow: this.#wasSlow, wasRefused });
   }
 }
 

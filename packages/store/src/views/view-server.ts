@@ -1,4 +1,4 @@
-import { PeerDecisions, type PeerInfo, type PeerRule } from "@mosaik/discovery";
+import type { PeerInfo, PeerRule } from "@mosaik/discovery";
 import {
   concatBytes,
   type Digest,
@@ -8,7 +8,7 @@ import {
   OncePerTurn,
   type PeerId,
 } from "@mosaik/primitives";
-import { framesCost, SendCredit } from "@mosaik/streams/advanced";
+import { framesCost, judge, type PeerRight, SendCredit } from "@mosaik/streams/advanced";
 import type { LinkListener } from "@mosaik/transport";
 import { type NodeEnvironment, viewChunkBytes, viewWindowBytes } from "../config.ts";
 import type { Position, RunOffset } from "../position.ts";
@@ -20,6 +20,7 @@ import {
   type ViewMessage,
   ViewProtocol,
 } from "../wire.ts";
+import type { ViewDefinition } from "./define-view.ts";
 
 /** A view as the server reads it. */
 export interface ServedView {
@@ -39,9 +40,10 @@ export interface ViewOffer extends Disposable {
 
 interface RegisteredView {
   readonly view: ServedView;
-  readonly accept: PeerDecisions;
+  /** A reader needs all of these. */
+  readonly needs: readonly PeerRight[];
   /** The readers, each with its last known catalog entry. */
-  readonly connections: Map<ViewConnection, PeerInfo | undefined>;
+  readonly connections: Map<ViewConnection, PeerInfo>;
 }
 
 /** The server for readers of the views that this node folds. */
@@ -49,7 +51,7 @@ export class ViewServer {
   readonly #environment: NodeEnvironment;
   readonly #views = new Map<Digest, RegisteredView>();
   readonly #protocol: Disposable;
-  readonly #catalogListener: Disposable;
+  readonly #listeners: readonly Disposable[];
   /** One review for all catalog changes in a turn of the event loop. */
   readonly #nextReview: OncePerTurn;
 
@@ -61,20 +63,21 @@ export class ViewServer {
       (link, message, opened) => this.#admit(link, message, opened),
     );
     this.#protocol = environment.context.serve(ViewProtocol, (link) => acceptor.accept(link));
-    this.#catalogListener = environment.discovery.catalog.subscribe(() =>
-      this.#nextReview.schedule(),
-    );
+    this.#listeners = [
+      environment.discovery.catalog.subscribe(() => this.#nextReview.schedule()),
+      environment.context.gate.onReview(() => this.#review()),
+    ];
   }
 
-  /** Announces and serves a view until the result is disposed of. */
-  serve(id: Digest, view: ServedView, rule: PeerRule): ViewOffer {
-    const { clock, log } = this.#environment.context;
-    const accept = new PeerDecisions(rule, {
-      clock,
-      log,
-      review: () => this.#nextReview.schedule(),
-    });
-    const registered: RegisteredView = { view, accept, connections: new Map() };
+  /** Announces and serves a view until the result is disposed of. `given`: the rule in the options of the fold. */
+  serve(
+    { id, name, allow }: Pick<ViewDefinition<never, never>, "id" | "name" | "allow">,
+    view: ServedView,
+    given: PeerRule | undefined,
+  ): ViewOffer {
+    const log = this.#environment.context.log.child(name);
+    const needs = [allow.read, given].map((rule) => ({ rule, log }));
+    const registered: RegisteredView = { view, needs, connections: new Map() };
     this.#views.set(id, registered);
     const offer = this.#environment.discovery.offer("view.server", id);
     return {
@@ -84,7 +87,6 @@ export class ViewServer {
       [Symbol.dispose]: () => {
         if (this.#views.get(id) !== registered) return;
         this.#views.delete(id);
-        accept.close();
         offer[Symbol.dispose]();
         for (const connection of [...registered.connections.keys()]) connection.close("going-away");
       },
@@ -93,44 +95,39 @@ export class ViewServer {
 
   close(): void {
     this.#protocol[Symbol.dispose]();
-    this.#catalogListener[Symbol.dispose]();
+    for (const listener of this.#listeners) listener[Symbol.dispose]();
   }
 
-  /** Disconnects readers that `allow` no longer allows, by their last catalog entries. */
+  /** Disconnects the readers that have lost their rights. */
   #review(): void {
-    for (const { accept, connections } of this.#views.values()) {
+    const { discovery, context } = this.#environment;
+    for (const { needs, connections } of this.#views.values()) {
       for (const [connection, last] of [...connections]) {
-        const info = this.#environment.discovery.info(connection.peer) ?? last;
+        const info = discovery.info(connection.peer) ?? last;
         connections.set(connection, info);
-        if (info !== undefined && !accept.allows(info)) connection.close("not-allowed");
+        if (!needs.every((right) => context.gate.stillAllows(info, right)))
+          connection.close("not-allowed");
       }
     }
   }
 
-  /** Accepts or refuses a reader, once `allow` has decided about it. */
+  /** Accepts or refuses a reader, once the rules have decided about it. */
   #admit(link: ViewLink, message: OpenView, opened: (connection: ViewConnection) => void): void {
     if (link.closed) return;
+    const { discovery, context } = this.#environment;
     const registered = this.#views.get(decodeId(message.view));
     if (registered === undefined) return link.close("not-found");
-    if (!this.#isAllowed(registered, link, message.entry)) {
-      const deciding = registered.accept.pending(link.peer);
-      if (deciding === undefined) return link.close("not-allowed");
-      void deciding.then(() => this.#admit(link, message, opened));
-      return;
-    }
-    const { connections } = registered;
-    const connection = new ViewConnection(link, registered.view, () =>
-      connections.delete(connection),
-    );
-    connections.set(connection, this.#environment.discovery.info(link.peer));
+    discovery.addEntry(message.entry); // an outdated entry changes nothing
+    const info = discovery.info(link.peer);
+    if (info === undefined) return link.close("not-allowed");
+    const { view, needs, connections } = registered;
+    const isAllowed = judge(context.gate, info, (holds) => needs.every(holds));
+    if (isAllowed instanceof Promise)
+      return void isAllowed.then(() => this.#admit(link, message, opened));
+    if (!isAllowed) return link.close("not-allowed");
+    const connection = new ViewConnection(link, view, () => connections.delete(connection));
+    connections.set(connection, info);
     opened(connection);
-  }
-
-  #isAllowed({ accept }: RegisteredView, { peer }: ViewLink, entry: Uint8Array): boolean {
-    const { discovery } = this.#environment;
-    discovery.addEntry(entry); // an outdated entry changes nothing
-    const info = discovery.info(peer);
-    return info !== undefined && accept.allows(info);
   }
 }
 

@@ -1,8 +1,7 @@
 import {
-  allRules,
   checkRule,
-  PeerDecisions,
   type PeerEntry,
+  type PeerInfo,
   type PeerPreference,
   type PeerRule,
 } from "@mosaik/discovery";
@@ -41,6 +40,7 @@ import type { StreamIdentity } from "../define-stream.ts";
 import { type ConsumedStream, streamsMetrics } from "../diagnostics.ts";
 import { encodeFilter, formatFilter, type StreamFilter } from "../filter.ts";
 import { encodeLagChoice, formatLagChoice, type LagChoice } from "../lag-choice.ts";
+import { isRestricted, type PeerRight, StreamRights, TrustedServers } from "../rights.ts";
 import { Sampler } from "../sampler.ts";
 import type {
   FollowRequest,
@@ -179,7 +179,11 @@ export class RawConsumer {
   readonly definition: StreamIdentity;
   readonly #consumer: SubscribingConsumer;
   readonly #connected: ConnectedPeers;
-  readonly #peers: PeerDecisions | undefined;
+  /** What a producer or keeper needs: first the right to send the items, then the consent of `peers`. */
+  readonly #needs: readonly PeerRight[];
+  /** Set if this consumer subscribes to keepers. */
+  readonly #keepers: TrustedServers | undefined;
+  readonly #reviews: Disposable | undefined;
   readonly #best: BestProducers | undefined;
   readonly #own: boolean;
   /** The name of the group, if this consumer is a member that subscribes to a keeper instead of the producers. */
@@ -213,8 +217,6 @@ export class RawConsumer {
     membership?: GroupSubscription,
   ) {
     this.#keptGroup = membership?.group.isKept ? membership.group.name : undefined;
-    const producers = this.#keptGroup === undefined ? definition.allow?.produce : undefined;
-    const rule = allRules(producers, options.peers);
     const { onlineWhen = { atLeast: 0 }, own = false, listener } = options;
     const { windowBytes = windowBytesDefault } = options.tuning ?? {};
     const { latestRun = () => undefined, alsoReads = [] } = options;
@@ -233,8 +235,12 @@ export class RawConsumer {
     this.#own = own;
     this.#onClose = onClose;
     this.#ownEntry = discovery.catalog.value.me;
-    const review = (): void => this.review();
-    this.#peers = rule && new PeerDecisions(rule, { clock: context.clock, log, review });
+    const { gate } = context;
+    const { produce, retain } = new StreamRights(definition, log);
+    const isKept = this.#keptGroup !== undefined;
+    const needs = [isKept ? retain : produce, { rule: options.peers, log }];
+    this.#needs = needs.filter((right) => isRestricted(gate, right));
+    this.#keepers = isKept ? TrustedServers.ofHistory(gate, definition, log) : undefined;
     this.#consumer = {
       environment,
       streamId: definition.id,
@@ -259,8 +265,8 @@ export class RawConsumer {
         ...(options.filter && { filter: encodeFilter(options.filter) }),
         ...(options.lag && { lag: encodeLagChoice(options.lag) }),
       },
-      matchesPeers: this.#peers?.allows ?? (() => true),
-      isUndecided: (producer) => this.#peers?.pending(producer) !== undefined,
+      matchesPeers: (producer) => this.#matches(producer),
+      isUndecided: (producer) => this.#needs.some((right) => gate.pending(producer, right)),
       startedAtMs: options.reportsMissedStart ? context.clock.monotonic() : Infinity,
       asksLoad: this.#best?.needsLoads === true,
       onLoad: (producer, consumers, isSubscribed) => {
@@ -283,6 +289,7 @@ export class RawConsumer {
       environment.consumerCounts.change(definition.id, own, 1);
       this.#offer = discovery.offer("stream.consumer", definition.id);
     }
+    this.#reviews = this.#needs.length > 0 ? gate.onReview(() => this.review()) : undefined;
     if (this.#best?.needsLoads === true) this.#measureLater(this.#best);
     this.review();
   }
@@ -391,7 +398,7 @@ export class RawConsumer {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#measuring?.cancel();
-    this.#peers?.close();
+    this.#reviews?.[Symbol.dispose]();
     this.#onClose();
     if (this.#offer !== undefined) {
       this.#consumer.environment.consumerCounts.change(this.definition.id, this.#own, -1);
@@ -404,6 +411,12 @@ export class RawConsumer {
     this.#updateConnected();
     this.#connected.close();
     this.#consumer.listener.onClose?.();
+  }
+
+  #matches(producer: PeerInfo): boolean {
+    if (this.#keepers?.includes(producer) === false) return false; // it warns of the keeper
+    const { gate } = this.#consumer.environment.context;
+    return this.#needs.every((right) => gate.stillAllows(producer, right));
   }
 
   /** Measures the load of the producers from time to time. */

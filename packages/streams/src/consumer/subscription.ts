@@ -16,8 +16,8 @@ import { SubscribeRetry } from "./subscribe-retry.ts";
 export interface SubscribingConsumer extends ConsumerContext {
   /** Filter for producers. */
   readonly matchesPeers: PeerPredicate;
-  /** True while an asynchronous `peers` rule has not decided about a producer. */
-  isUndecided(producer: PeerId): boolean;
+  /** True while an asynchronous rule has not decided about a producer. */
+  isUndecided(producer: PeerInfo): boolean;
   /** When the consumer started, in milliseconds of the monotonic clock. Infinite if it reports no missed start. */
   readonly startedAtMs: number;
   /** True if a producer that matches is among the best, or if there is no such choice. */
@@ -121,7 +121,7 @@ export class Subscription implements IncomingStreamEvents {
     const isPossible =
       matchesPeers(info) || (info.rttMs === undefined && matchesPeers(withRoundTrip(entry, 0)));
     this.#isWanted = isPossible && this.#consumer.isChosen(info, false);
-    if (!this.#isWanted && !this.#consumer.isUndecided(entry.peer)) this.#isTurnedDown = true;
+    if (!this.#isWanted && !this.#consumer.isUndecided(info)) this.#isTurnedDown = true;
     if (this.#isWanted) this.#subscribe(isChanged || !wasWanted);
     else this.#stream?.close("not-wanted");
   }

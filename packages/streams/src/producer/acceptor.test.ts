@@ -1,10 +1,14 @@
 import type { PeerInfo } from "@mosaik/discovery";
+import { type NetworkId, type PeerId, silentLogger } from "@mosaik/primitives";
 import { World } from "@mosaik/testing";
 import type { CloseReason, LinkListener } from "@mosaik/transport";
+import { NodeGate } from "@mosaik/transport/advanced";
 import { describe, expect, it } from "vitest";
 import { pendingLinksMax } from "../config.ts";
+import { defineStream } from "../define-stream.ts";
+import { StreamRights } from "../rights.ts";
 import type { StreamLink, StreamMessage, Subscribe } from "../wire.ts";
-import { agreedVersion, SubscribeAcceptor, subscribeRefusal } from "./acceptor.ts";
+import { agreedVersion, ConsumerAdmission, SubscribeAcceptor } from "./acceptor.ts";
 
 const subscribe: Subscribe = {
   kind: "subscribe",
@@ -72,41 +76,45 @@ describe("a subscribe acceptor", () => {
   });
 });
 
-const facts = {
-  offered: { codec: "raw/1", version: 1, writes: [] },
-  requested: { codec: "raw/1", version: 1 },
-  consumer: {} as PeerInfo, // its content is not used
-  accept: () => true,
-  consumers: 0,
-  consumersMax: 1,
-};
-
 describe("admission", () => {
+  const clock = new World({ seed: 1 }).clock();
+  const own = "own" as PeerId;
+  const consumer = { peer: "consumer" } as PeerInfo; // the rule does not use the rest
+
+  function decide(
+    request: Partial<Subscribe>,
+    { isAllowed = true, consumers = 0, info = [consumer] } = {},
+  ) {
+    const stream = defineStream("text", { allow: { consume: () => isAllowed } });
+    const admission = new ConsumerAdmission({
+      offered: { codec: "raw/1", version: 1, writes: [] },
+      own,
+      gate: new NodeGate({ network: "test" as NetworkId, local: own, clock, log: silentLogger }),
+      rights: new StreamRights(stream, silentLogger),
+      allowsWait: false,
+      consumersMax: 1,
+      review: () => {},
+    });
+    return admission.decide({ ...subscribe, ...request }, info[0], consumers);
+  }
+
   it("accepts a consumer that matches", () => {
-    expect(subscribeRefusal(facts)).toBeUndefined();
+    expect(decide({})).toEqual({ consumes: true, keeps: false });
   });
 
   it("refuses another codec or version as incompatible", () => {
-    expect(subscribeRefusal({ ...facts, requested: { codec: "json/1", version: 1 } })).toBe(
-      "incompatible",
-    );
-    expect(subscribeRefusal({ ...facts, requested: { codec: "raw/1", version: 2 } })).toBe(
-      "incompatible",
-    );
+    expect(decide({ codec: "json/1" })).toBe("incompatible");
+    expect(decide({ version: 2 })).toBe("incompatible");
   });
 
-  it("refuses a consumer that the predicate rejects", () => {
-    expect(subscribeRefusal({ ...facts, accept: () => false })).toBe("not-allowed");
-  });
-
-  it("does not evaluate the predicate for a consumer without a catalog entry", () => {
-    const accept = () => false;
-    expect(subscribeRefusal({ ...facts, consumer: undefined, accept })).toBeUndefined();
+  it("refuses a consumer that the rule rejects, or that has no catalog entry", () => {
+    expect(decide({}, { isAllowed: false })).toBe("not-allowed");
+    expect(decide({}, { info: [] })).toBe("not-allowed");
   });
 
   it("reports no capacity only to consumers that it would accept", () => {
-    expect(subscribeRefusal({ ...facts, consumers: 1 })).toBe("no-capacity");
-    expect(subscribeRefusal({ ...facts, consumers: 1, accept: () => false })).toBe("not-allowed");
+    expect(decide({}, { consumers: 1 })).toBe("no-capacity");
+    expect(decide({}, { consumers: 1, isAllowed: false })).toBe("not-allowed");
   });
 });
 

@@ -1,7 +1,8 @@
-import { PeerDecisions, type PeerInfo, type PeerRule } from "@mosaik/discovery";
-import type { Clock, Logger, PeerId } from "@mosaik/primitives";
-import type { CloseReason, LinkListener } from "@mosaik/transport";
+import type { PeerInfo } from "@mosaik/discovery";
+import type { Clock, PeerId } from "@mosaik/primitives";
+import type { CloseReason, Gate, LinkListener } from "@mosaik/transport";
 import { pendingLinksMax, subscribeTimeoutMs } from "../config.ts";
+import { type Holds, isRestricted, judge, type StreamRights } from "../rights.ts";
 import { SharedPlaces } from "../shared-places.ts";
 import type { FollowRequest, StreamLink, StreamMessage, StreamReason, Subscribe } from "../wire.ts";
 
@@ -92,90 +93,105 @@ export function agreedVersion(
   return common.length === 0 ? undefined : Math.max(...common);
 }
 
-/** Decisions of a producer about the consumers of its stream. */
+/** The rights on which a subscription rests. */
+export interface ConsumerRole {
+  /** False for a keeper that may only copy the items as they are encoded. */
+  readonly consumes: boolean;
+  /** True if the consumer says that it stores the items, and holds the right to. */
+  readonly keeps: boolean;
+}
+
+/** The parts of a request that need rights. */
+type Wishes = Pick<Subscribe, "keeps" | "filter" | "lag" | "group">;
+
+/** An accepted subscription, as far as its rights are concerned. */
+interface Admitted {
+  readonly info: PeerInfo;
+  close(reason: "not-allowed" | "going-away"): void;
+}
+
+/** Settings of a {@link ConsumerAdmission}. */
+export interface ConsumerAdmissionInit {
+  /** Codec and versions of the producer. */
+  readonly offered: OfferedVersions & { readonly codec: string };
+  /** The node of the producer, which may always read its own items. */
+  readonly own: PeerId;
+  readonly gate: Gate;
+  readonly rights: StreamRights;
+  /** True if consumers may choose that the producer waits for them. */
+  readonly allowsWait: boolean;
+  readonly consumersMax: number;
+  /** Called when rights may have changed. */
+  readonly review: () => void;
+}
+
+/** Decides whom a producer or a keeper accepts as a consumer, and in which role. */
 export class ConsumerAdmission {
   readonly offered: OfferedVersions & { readonly codec: string };
-  readonly #own: PeerId;
-  readonly #rule: PeerDecisions | undefined;
-  readonly #allowsWait: boolean;
-  readonly #consumersMax: number;
+  readonly #init: ConsumerAdmissionInit;
+  readonly #admitted = new WeakMap<Admitted, { wishes: Wishes; role: ConsumerRole }>();
+  readonly #reviews: Disposable | undefined;
 
-  constructor(init: {
-    /** Codec and versions of the producer. */
-    readonly offered: OfferedVersions & { readonly codec: string };
-    /** The node of the producer, which the rule does not concern. */
-    readonly own: PeerId;
-    readonly rule: PeerRule | undefined;
-    /** True if consumers may choose that the producer waits for them. */
-    readonly allowsWait: boolean;
-    readonly consumersMax: number;
-    readonly clock: Clock;
-    readonly log: Logger;
-    /** Called when decisions may have changed. */
-    readonly review: () => void;
-  }) {
+  constructor(init: ConsumerAdmissionInit) {
+    const { gate, rights } = init;
     this.offered = init.offered;
-    this.#own = init.own;
-    this.#rule = init.rule && new PeerDecisions(init.rule, init);
-    this.#allowsWait = init.allowsWait;
-    this.#consumersMax = init.consumersMax;
+    this.#init = init;
+    const all = [rights.consume, rights.work, rights.retain, rights.relay, rights.local];
+    const canChange = all.some((right) => isRestricted(gate, right));
+    this.#reviews = canChange ? gate.onReview(init.review) : undefined;
   }
 
   /**
-   * Why a consumer is refused, if it is. `consumers`: the number of present ones. A promise while the rule has not
-   * decided: ask again then.
+   * The role of a consumer, or why it is refused; permanent reasons come first. `consumers`: the number of present
+   * ones. A promise while a rule has not decided: ask again then.
    */
-  refusalOf(
-    consumer: PeerId,
-    {
-      request,
-      info,
-      consumers,
-    }: {
-      readonly request: Subscribe;
-      readonly info: PeerInfo | undefined;
-      readonly consumers: number;
-    },
-  ): StreamReason | Promise<void> | undefined {
-    const refusal = subscribeRefusal({
-      offered: this.offered,
-      requested: request,
-      consumer: info,
-      accept: (peer) =>
-        (consumer === this.#own || this.allows(peer)) &&
-        (request.lag?.policy !== "wait" || this.#allowsWait),
-      consumers,
-      consumersMax: this.#consumersMax,
-    });
-    return (refusal === "not-allowed" ? this.#rule?.pending(consumer) : undefined) ?? refusal;
+  decide(
+    request: Subscribe,
+    info: PeerInfo | undefined,
+    consumers: number,
+  ): ConsumerRole | StreamReason | Promise<void> {
+    const { gate, allowsWait, consumersMax } = this.#init;
+    const version = agreedVersion(this.offered, request);
+    if (this.offered.codec !== request.codec || version === undefined) return "incompatible";
+    if (info === undefined || (request.lag?.policy === "wait" && !allowsWait)) return "not-allowed";
+    const role = judge(gate, info, (holds) => this.#roleOf(info.peer, request, holds));
+    if (role instanceof Promise) return role;
+    if (role === undefined) return "not-allowed";
+    return consumers >= consumersMax ? "no-capacity" : role;
   }
 
-  /** True if the rule allows a peer. */
-  allows(peer: PeerInfo): boolean {
-    return this.#rule?.allows(peer) !== false;
+  /** Remembers on which rights a subscription rests, for {@link review}. */
+  admit(subscription: Admitted, { keeps, filter, lag, group }: Wishes, role: ConsumerRole): void {
+    this.#admitted.set(subscription, { wishes: { keeps, filter, lag, group }, role });
   }
 
-  /** Ends the reviews of the rule. */
+  /** Ends a subscription whose consumer has lost its rights. If it has only changed roles, it subscribes again. */
+  review(subscription: Admitted): void {
+    const admitted = this.#admitted.get(subscription);
+    if (admitted === undefined) return; // it is being accepted at this moment
+    const { info } = subscription;
+    const holds: Holds = (right) => this.#init.gate.stillAllows(info, right);
+    const role = this.#roleOf(info.peer, admitted.wishes, holds);
+    if (role === undefined) subscription.close("not-allowed");
+    else if (role.consumes !== admitted.role.consumes || role.keeps !== admitted.role.keeps)
+      subscription.close("going-away");
+  }
+
+  /** Ends the reviews. */
   close(): void {
-    this.#rule?.close();
+    this.#reviews?.[Symbol.dispose]();
   }
-}
 
-/** Returns why a producer refuses a consumer, if it does. Permanent reasons come first. */
-export function subscribeRefusal(facts: {
-  /** Codec and version of the producer. */
-  readonly offered: OfferedVersions & { readonly codec: string };
-  /** Codec and version of the consumer. */
-  readonly requested: RequestedVersions & { readonly codec: string };
-  /** The consumer's catalog entry. `allow` is not called if there is none. */
-  readonly consumer: PeerInfo | undefined;
-  readonly accept: (peer: PeerInfo) => boolean;
-  readonly consumers: number;
-  readonly consumersMax: number;
-}): StreamReason | undefined {
-  const { offered, requested, consumer } = facts;
-  const version = agreedVersion(offered, requested);
-  if (offered.codec !== requested.codec || version === undefined) return "incompatible";
-  if (consumer !== undefined && !facts.accept(consumer)) return "not-allowed";
-  return facts.consumers >= facts.consumersMax ? "no-capacity" : undefined;
+  #roleOf(peer: PeerId, wishes: Wishes, holds: Holds): ConsumerRole | undefined {
+    const { own, rights } = this.#init;
+    const consumes = peer === own || rights.mayConsume(holds);
+    if (!consumes) {
+      // The producer evaluates filters and keys on the plain items, so their results would tell a keeper without keys
+      // what the items contain. As a member of a group, it could acknowledge items that nobody has handled.
+      const wantsAll = !wishes.filter && !wishes.lag && !wishes.group;
+      if (!wantsAll || !rights.mayCopy(holds)) return undefined;
+    }
+    if (wishes.group && peer !== own && !holds(rights.work)) return undefined;
+    return { consumes, keeps: wishes.keeps === true && holds(rights.retain) };
+  }
 }

@@ -27,6 +27,8 @@ export interface TreeProducer {
   readonly clock: Clock;
   /** Sequence of the next item, as consumers count them. */
   sequence(): number;
+  /** True if a consumer holds the right to pass items on. */
+  mayRelay(stream: OutgoingStream): boolean;
   /** The consumer gets its items elsewhere. */
   stopSending(stream: OutgoingStream): void;
   /** The consumer gets items here again, from a sequence on. */
@@ -41,6 +43,7 @@ export interface TreeProducer {
  *    as it asks for them.
  * 2. The links to all consumers stay open: the producer decides about each of them, and ends its subscription.
  * 3. No consumer is above itself.
+ * 4. Only consumers that hold the right to pass items on have children.
  */
 export class ConsumerTree {
   readonly #producer: TreeProducer;
@@ -92,6 +95,17 @@ export class ConsumerTree {
     this.#detach(place);
     for (const child of place.children) this.#recall(child);
     return place.state === "relayed";
+  }
+
+  /** Takes the children from consumers that have lost the right to pass items on. */
+  dismissRefusedParents(): void {
+    for (const place of this.#places.values()) {
+      if (place.children.size === 0 || this.#producer.mayRelay(place.stream)) continue;
+      for (const child of [...place.children]) {
+        this.#detach(child);
+        this.#recall(child);
+      }
+    }
   }
 
   /** Keeps a batch for consumers that ask for it. `sequence`: that of its first item. */
@@ -203,6 +217,7 @@ export class ConsumerTree {
     const leaving = new Set(movers);
     const parents = places
       .filter((place) => isFit(place, nowMs) && !leaving.has(place))
+      .filter(({ stream }) => this.#producer.mayRelay(stream))
       .map((place) => ({ place, depth: depthOf(place) }))
       .sort((a, b) => a.depth - b.depth)
       .map(({ place }) => place);

@@ -156,6 +156,11 @@ export class FanOut {
     return this.#sampler;
   }
 
+  /** The rule in the options of the producer. */
+  get allow(): ProduceOptions["allow"] {
+    return this.#settings.allow;
+  }
+
   /** Outcome of sending an item now. */
   get outcome(): SendOutcome {
     return this.#outcome;

@@ -1,5 +1,5 @@
-import { allRules, type PeerInfo, type PeerRule } from "@mosaik/discovery";
-import { type PeerId, waitAtMost } from "@mosaik/primitives";
+import type { PeerInfo, PeerRule } from "@mosaik/discovery";
+import { invariant, type PeerId, waitAtMost } from "@mosaik/primitives";
 import {
   consumersMaxDefault,
   idleKeptGroupsMax,
@@ -16,6 +16,7 @@ import {
   translateFrames,
   translationOf,
 } from "../define-stream.ts";
+import { StreamRights } from "../rights.ts";
 import type { StreamLink, Subscribe } from "../wire.ts";
 import { agreedVersion, ConsumerAdmission } from "./acceptor.ts";
 import type { ConsumerGroup } from "./consumer-group.ts";
@@ -87,17 +88,16 @@ export class KeptGroups {
     this.#options = options;
     this.#onClose = onClose;
     this.#translation = isDefinition(definition) ? translationOf(definition, () => log) : undefined;
-    const { codec, version, allow } = definition;
+    const { codec, version } = definition;
     // A history can have items of all earlier versions, even of those that this node cannot write.
     const writes = isDefinition(definition) ? [...definition.previous.keys()] : [];
     this.#admission = new ConsumerAdmission({
       offered: { codec: codec.id, version, writes },
       own: context.peer,
-      rule: allRules(allow?.consume, options.allow),
+      gate: context.gate,
+      rights: new StreamRights(definition, log, options.allow),
       allowsWait: false,
       consumersMax: consumersMaxDefault,
-      clock: context.clock,
-      log,
       review: () => this.review(),
     });
     this.#groups = new ConsumerGroups({
@@ -126,13 +126,12 @@ export class KeptGroups {
     info: PeerInfo | undefined,
   ): Subscribed | Promise<Subscribed> {
     if (this.#closing !== undefined) return void link.close("not-found");
-    const consumers = this.#groups.members.length;
-    const refusal = this.#admission.refusalOf(link.peer, { request, info, consumers });
-    if (refusal instanceof Promise) {
-      return refusal.then(() => (link.closed ? undefined : this.subscribe(link, request, info)));
+    const role = this.#admission.decide(request, info, this.#groups.members.length);
+    if (role instanceof Promise) {
+      return role.then(() => (link.closed ? undefined : this.subscribe(link, request, info)));
     }
-    if (refusal !== undefined || info === undefined)
-      return void link.close(refusal ?? "not-allowed");
+    if (typeof role === "string") return void link.close(role);
+    invariant(info !== undefined, "a member without a catalog entry is refused");
     const { name, concurrency, isPartitioned } = request.group;
     // Without the keys, this node would break the order that the member relies on.
     if (isPartitioned && !this.#hasKeys) return void link.close("incompatible");
@@ -158,6 +157,7 @@ export class KeptGroups {
         return translateFrames(this.#translation, frames.subarray(from, to), version);
       },
     });
+    this.#admission.admit(member, request, role);
     // A keeper has no runs of its own: each `assign` message names the producer and its run.
     link.send({ kind: "accepted", incarnation: new Uint8Array(8), sequence: 0 });
     const group = this.#groups.get(name);
@@ -168,14 +168,14 @@ export class KeptGroups {
     return member;
   }
 
-  /** Evaluates `allow` again, because the catalog has changed or time has passed. */
+  /** Checks the rights of all members again, because the catalog or the answers of the gate may have changed. */
   review(): void {
     const { discovery, context } = this.#environment;
     for (const member of this.#groups.members) {
       if (member.info.peer === context.peer) continue;
       const info = discovery.info(member.info.peer); // not in the catalog at the moment: its last entry counts
       if (info !== undefined) member.info = withRoundTrip(info, info.rttMs ?? member.rttMs);
-      if (!this.#admission.allows(member.info)) member.close("not-allowed");
+      this.#admission.review(member);
     }
   }
 

@@ -1,3 +1,4 @@
+import type { PeerRule } from "@mosaik/discovery";
 import {
   checkOptions,
   checkTrace,
@@ -66,6 +67,11 @@ export class Producer<Item, Input = Item> {
    */
   get position(): { readonly incarnation: string; readonly sequence: number } {
     return this.#fanOut.position;
+  }
+
+  /** The `allow` rule in the options of this producer. It also applies to the producer's initial state. */
+  get allow(): PeerRule | undefined {
+    return this.#fanOut.allow;
   }
 
   /** The current subscriptions. */

@@ -1,10 +1,11 @@
-import { allRules, type PeerInfo } from "@mosaik/discovery";
-import type { PeerId } from "@mosaik/primitives";
+import type { PeerInfo } from "@mosaik/discovery";
+import { invariant, type PeerId } from "@mosaik/primitives";
 import type { LinkListener } from "@mosaik/transport";
 import type { StreamsEnvironment } from "../config.ts";
 import { withRoundTrip } from "../connected-peers.ts";
 import type { StreamIdentity, Translation } from "../define-stream.ts";
 import { KnownKeepers, type NamedKeeper } from "../known-keepers.ts";
+import { StreamRights } from "../rights.ts";
 import type { StreamLink, StreamMessage, StreamReason, Subscribe } from "../wire.ts";
 import { agreedVersion, ConsumerAdmission } from "./acceptor.ts";
 import { BulkWindow } from "./bulk-window.ts";
@@ -76,6 +77,7 @@ export class Subscribers {
   paused: PausedConsumers<OutgoingStream> | undefined;
   groups: LiveGroups | undefined;
   readonly #producer: SubscribedProducer;
+  readonly #rights: StreamRights;
   readonly #admission: ConsumerAdmission;
   /** The consumers that confirm items. */
   readonly #keepers = new Map<OutgoingStream, Keeper>();
@@ -89,18 +91,18 @@ export class Subscribers {
 
   constructor(producer: SubscribedProducer) {
     const { definition, environment, settings, translation } = producer;
-    const { clock, log, peer: own } = environment.context;
-    const { codec, version, allow } = definition;
+    const { clock, gate, log, peer: own } = environment.context;
+    const { codec, version } = definition;
     this.#producer = producer;
     this.#memory = environment.queueMemory.add(this, settings.lag);
     this.#lag = this.#memory.lag;
+    this.#rights = new StreamRights(definition, log.child(definition.name), settings.allow);
     this.#admission = new ConsumerAdmission({
       ...settings,
       offered: { codec: codec.id, version, writes: translation.versions },
-      rule: allRules(allow?.consume, settings.allow),
       own,
-      clock,
-      log: log.child(definition.name),
+      gate,
+      rights: this.#rights,
       review: () => this.review(),
     });
     this.selections = new Selections(clock, () => producer.changed());
@@ -144,14 +146,14 @@ export class Subscribers {
   ): Subscribed | Promise<Subscribed> {
     const { definition, environment, run, settings, startedAtMs, stats } = this.#producer;
     const { version } = definition;
-    const asking = { request: message, info, consumers: this.all.length };
-    const refusal = this.#admission.refusalOf(link.peer, asking);
-    if (refusal instanceof Promise) {
-      return refusal.then(() =>
+    const role = this.#admission.decide(message, info, this.all.length);
+    if (role instanceof Promise) {
+      return role.then(() =>
         link.closed ? undefined : this.#producer.subscribe(link, message, info),
       );
     }
-    if (refusal !== undefined || info === undefined) return this.#refuse(link, refusal);
+    if (typeof role === "string") return this.#refuse(link, role);
+    invariant(info !== undefined, "a consumer without a catalog entry is refused");
     const choice = message.group ? undefined : readSelectionRequest(message);
     if (!this.#hasRoomFor(link.peer, message, choice)) return this.#refuse(link, "no-capacity");
     if (message.after && !this.#ensureLatest(message.after))
@@ -160,14 +162,17 @@ export class Subscribers {
     const agreed = agreedVersion(this.#admission.offered, message) ?? version; // otherwise it was refused
     const { group, window: windowBytes } = message;
     const bulk = settings.isLow ? new BulkWindow(windowBytes) : undefined;
-    const traces = settings.traces && message.traces === true && agreed === version;
+    // Trace contexts travel outside the encoded item, so a zone does not encrypt them.
+    const traces =
+      settings.traces && message.traces === true && agreed === version && role.consumes;
     const isSame = agreed === version && traces === settings.traces;
     const translate = (batch: EncodedBatch) =>
       isSame ? batch : this.forms.translate(batch, agreed);
     const limits = settings.pace;
-    const unconfirmed = this.#isKeeper(message, info)
-      ? this.#producer.confirmations?.unconfirmed
-      : undefined;
+    const unconfirmed =
+      role.keeps && this.#isKeeper(message, info)
+        ? this.#producer.confirmations?.unconfirmed
+        : undefined;
     const first = unconfirmed?.sequence ?? this.#producer.sequence();
     // Earlier items of a known group went to its other members, or still wait for it.
     const isNewcomer = group === undefined || this.groups?.get(group.name) === undefined;
@@ -188,16 +193,22 @@ export class Subscribers {
       : this.#add(
           link,
           info,
-          { ...message, traces, keeps: unconfirmed !== undefined },
+          {
+            ...message,
+            traces,
+            keeps: unconfirmed !== undefined,
+            relays: message.relays && role.consumes,
+          },
           agreed,
           bulk,
           first,
           choice,
         );
+    this.#admission.admit(stream, message, role);
     stats.accept(link.peer);
     const keepers = group ? [] : this.#namedKeepers();
     const isTrusted = this.#producer.confirmations?.matches(info) ?? true;
-    if (message.keeps && isTrusted && stream instanceof OutgoingStream) this.#storing.add(stream);
+    if (role.keeps && isTrusted && stream instanceof OutgoingStream) this.#storing.add(stream);
     link.send({
       kind: "accepted",
       incarnation: run.incarnation,
@@ -220,7 +231,7 @@ export class Subscribers {
     return stream;
   }
 
-  /** Evaluates `allow` again, because the catalog has changed or time has passed. */
+  /** Checks the rights of all consumers again, because the catalog or the answers of the gate may have changed. */
   review(): void {
     const { all } = this;
     if (all.length === 0) return;
@@ -228,11 +239,13 @@ export class Subscribers {
     for (const stream of all) {
       const { discovery, context } = this.#producer.environment;
       const { peer } = stream.info;
-      if (peer === context.peer) continue;
-      const info = discovery.info(peer); // not in the catalog at the moment: its last entry counts
+      const info =
+        peer === context.peer ? withRoundTrip(discovery.catalog.value.me, 0) : discovery.info(peer);
+      // A peer that is not in the catalog keeps its last entry. The gate takes its tickets from the connection.
       if (info !== undefined) stream.info = withRoundTrip(info, info.rttMs ?? stream.rttMs);
-      if (!this.#admission.allows(stream.info)) stream.close("not-allowed");
+      this.#admission.review(stream);
     }
+    this.tree?.dismissRefusedParents();
     this.#producer.changed();
   }
 
@@ -294,7 +307,7 @@ export class Subscribers {
     return this.selections.makeRoom(choice, peer, used, budget);
   }
 
-  #refuse(link: StreamLink, reason: StreamReason = "not-allowed"): undefined {
+  #refuse(link: StreamLink, reason: StreamReason): undefined {
     link.close(reason);
     this.#producer.stats.refuse(link.peer, reason);
   }
@@ -306,9 +319,9 @@ export class Subscribers {
     return this.#knownKeepers.named(now);
   }
 
-  /** True if a consumer can confirm items: it stores them, gets all of them from this node, and is trusted to. */
-  #isKeeper({ keeps, group, filter, lag, relays }: Subscribe, info: PeerInfo): boolean {
-    if (!keeps || group || filter || lag || relays) return false;
+  /** True if a keeper can confirm items: it gets all of them from this node, and is trusted to. */
+  #isKeeper({ group, filter, lag, relays }: Subscribe, info: PeerInfo): boolean {
+    if (group || filter || lag || relays) return false;
     return this.#producer.confirmations?.matches(info) === true;
   }
 
@@ -406,6 +419,8 @@ export class Subscribers {
     const producer = {
       clock: environment.context.clock,
       sequence: () => sequence() - run.start,
+      mayRelay: ({ info }: OutgoingStream) =>
+        environment.context.gate.stillAllows(info, this.#rights.relay),
       stopSending: (stream: OutgoingStream) => {
         this.paused?.resume(stream);
         this.active.delete(stream);
@@ -434,7 +449,7 @@ export class Subscribers {
       run,
       stats,
       lag: this.#lag,
-      mayHoldUp: settings.allowsWait,
+      mayHoldUp: settings.allowsWait || definition.allow?.work !== undefined,
       onProgress: () => this.#producer.progressed(),
       onLeave: () => this.#producer.changed(),
     });

@@ -1,0 +1,116 @@
+// The rights on a stream, and on everything that derives from it. The gate of the node decides who holds them.
+import type { PeerInfo, PeerRule } from "@mosaik/discovery";
+import type { Logger } from "@mosaik/primitives";
+import type { Gate, Right } from "@mosaik/transport";
+import type { StreamIdentity } from "./define-stream.ts";
+
+/** A right whose rule sees the catalog entry of a peer. */
+export type PeerRight = Right<PeerInfo>;
+
+/** Tells whether one peer holds a right. */
+export type Holds = (right: PeerRight) => boolean;
+
+/** The rights on a stream, with the defaults that `StreamPolicy` describes. */
+export class StreamRights {
+  readonly produce: PeerRight;
+  readonly consume: PeerRight;
+  readonly work: PeerRight;
+  readonly retain: PeerRight;
+  readonly relay: PeerRight;
+  /** The rule in the options of a producer or a history, which applies to everyone who gets items from it. */
+  readonly local: PeerRight;
+  readonly #hasRetainRule: boolean;
+
+  constructor({ name, allow = {} }: StreamIdentity, log: Logger, local?: PeerRule) {
+    this.produce = { rule: allow.produce, log };
+    this.consume = { rule: allow.consume, log };
+    this.work = { rule: allow.work, log };
+    // Items are not signed, so whoever passes them on can forge them. That takes as much trust as producing them.
+    this.retain = { grant: `retain:stream:${name}`, rule: allow.retain ?? allow.produce, log };
+    this.relay = { rule: allow.relay ?? allow.produce, log };
+    this.local = { rule: local, log };
+    this.#hasRetainRule = allow.retain !== undefined;
+  }
+
+  /** True if a peer may consume the stream here, with filters and a lag policy of its own. */
+  mayConsume(holds: Holds): boolean {
+    return holds(this.consume) && holds(this.local);
+  }
+
+  /** True if a peer may get all items as they are encoded. A keeper may, if a `retain` rule names it. */
+  mayCopy(holds: Holds): boolean {
+    return (
+      (holds(this.consume) || (this.#hasRetainRule && holds(this.retain))) && holds(this.local)
+    );
+  }
+}
+
+/**
+ * Reaches a verdict on a peer that asks for something new. Returns a promise instead if the verdict rests on a refusal
+ * that a rule may still take back: ask again when it resolves.
+ */
+export function judge<Verdict>(
+  gate: Gate,
+  peer: PeerInfo,
+  verdict: (holds: Holds) => Verdict,
+): Verdict | Promise<void> {
+  let pending: Promise<void> | undefined;
+  const reached = verdict((right) => {
+    if (gate.allows(peer, right)) return true;
+    pending ??= gate.pending(peer, right);
+    return false;
+  });
+  return pending ?? reached;
+}
+
+/** True if some peers may lack a right. Otherwise nothing that rests on it needs to be reviewed. */
+export function isRestricted(gate: Gate, { grant, rule }: PeerRight): boolean {
+  return rule !== undefined || (grant !== undefined && gate.checksGrants);
+}
+
+/** The peers from which a reader accepts data that others have produced: the keepers of a stream, or servers of a view. */
+export class TrustedServers {
+  /** False if every peer is trusted. */
+  readonly isRestricted: boolean;
+  readonly #gate: Gate;
+  readonly #right: PeerRight;
+  readonly #log: Logger;
+  readonly #warning: string;
+  #hasWarned = false;
+
+  /** `warning`: what is logged for the first peer that is refused. */
+  constructor(gate: Gate, right: PeerRight, log: Logger, warning: string) {
+    this.isRestricted = isRestricted(gate, right);
+    this.#gate = gate;
+    this.#right = right;
+    this.#log = log;
+    this.#warning = gate.checksGrants ? `${warning}, and the grant "${right.grant}"` : warning;
+  }
+
+  /** The keepers that hold the right to retain a stream. */
+  static ofHistory(gate: Gate, stream: StreamIdentity, log: Logger): TrustedServers {
+    const warning =
+      "a node retains this stream without the right to, so its history is not used: it needs to match allow.retain of the stream, which defaults to allow.produce";
+    return new TrustedServers(gate, new StreamRights(stream, log).retain, log, warning);
+  }
+
+  /** True if a peer that offers the data is trusted. */
+  includes(peer: PeerInfo): boolean {
+    if (!this.isRestricted || this.#gate.stillAllows(peer, this.#right)) return true;
+    if (!this.#hasWarned && !this.isUndecided(peer)) {
+      this.#hasWarned = true;
+      this.#log.warn(this.#warning, { peer: peer.peer });
+    }
+    return false;
+  }
+
+  /** True while a rule has not decided about a peer that {@link includes} has refused. */
+  isUndecided(peer: PeerInfo): boolean {
+    return this.#gate.pending(peer, this.#right) !== undefined;
+  }
+
+  /** Calls `review` whenever the trusted peers may have changed, until the result is disposed of. */
+  onReview(review: () => void): Disposable | undefined {
+    return this.isRestricted ? this.#gate.onReview(review) : undefined;
+  }
+}
