@@ -227,6 +227,10 @@ export class GroupHandle<Command, Result, Query, Answer>
       signal?.throwIfAborted();
       this.#checkOpen();
       if (this.#member.isWitness) throw noState();
+      if (!this.#member.bonds.mayWrite) {
+        const message = `this node may not write the group of "${this.#init.definition.name}": it lacks what \`allow.write\` asks for, such as a ticket`;
+        throw new MosaikError("NOT_ALLOWED", message);
+      }
       if (commands.length === 0 || commands.length > batchCommandsMax) {
         throw new RangeError(`a batch must have 1 to ${batchCommandsMax} commands`);
       }

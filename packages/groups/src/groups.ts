@@ -267,7 +267,7 @@ export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
    * majority and applied here. Aborting `signal` ends the wait, not a command that was already
    * sent.
    *
-   * @throws `REJECTED`, `NO_QUORUM`, `UNKNOWN_OUTCOME`,
+   * @throws `REJECTED`, `NO_QUORUM`, `UNKNOWN_OUTCOME`, `NOT_ALLOWED`,
    * `INVALID_VALUE`, `TOO_LARGE`, `OVERLOADED`, `UNSUPPORTED`,
    * `STORAGE_FAILED`, `HALTED` or `CLOSED`; the reason of `signal`.
    */

@@ -173,8 +173,9 @@ class GroupsService implements Groups {
     const me = { ...this.#discovery.catalog.value.me, rttMs: 0 };
     for (const right of ["read", "write"] as const) {
       const rule = allow[right];
-      if (rule === undefined || (right === "write" && preference === "observer")) continue;
-      if (await this.#context.gate.decide(me, { rule })) continue;
+      if (rule === undefined || (await this.#context.gate.decide(me, { rule }))) continue;
+      // An observer need not write. It has asked all the same, so that its commands can be refused at once.
+      if (right === "write" && preference === "observer") continue;
       const remedy = right === "write" ? "; join as an observer to read only" : "";
       const message = `this node may not ${right} the group of "${name}": it lacks what \`allow.${right}\` asks for, such as a ticket${remedy}`;
       throw new MosaikError("NOT_ALLOWED", message);

@@ -1,12 +1,13 @@
+import type { PeerInfo } from "@mosaik/discovery";
 import { encodeId, type PeerId } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { describe, expect, it } from "vitest";
 import { bondLimits } from "../src/config.ts";
 import { groupIdentity } from "../src/group-key.ts";
 import { encodeFrame, type Frame } from "../src/peers/frames.ts";
-import { PeerHandshake } from "../src/peers/handshake.ts";
 import type { InstanceId } from "../src/raft/membership.ts";
 import { noInstance } from "../src/raft/membership.ts";
+import type { Message } from "../src/raft/messages.ts";
 import { type BondMessage, type GroupLink, GroupProtocol } from "../src/wire.ts";
 import {
   type Cluster,
@@ -16,27 +17,7 @@ import {
   leaderOf,
   testKey,
 } from "./cluster.ts";
-
-interface Talk {
-  readonly said: BondMessage[];
-  readonly data: number[];
-  closed: string | undefined;
-}
-
-function listen(link: GroupLink, answer: (message: BondMessage) => void = () => {}): Talk {
-  const talk: Talk = { said: [], data: [], closed: undefined };
-  link.listen({
-    message: (message) => {
-      talk.said.push(message);
-      answer(message);
-    },
-    data: (frames) => talk.data.push(frames.byteLength),
-    closed: ({ name }) => {
-      talk.closed = name;
-    },
-  });
-  return talk;
-}
+import { bondByHand, listen } from "./hand-made-bond.ts";
 
 const identity = groupIdentity({
   key: testKey(),
@@ -71,7 +52,8 @@ describe("a peer without the key", () => {
       for (let attempt = 0; attempt < bondLimits.failuresMax; attempt++) {
         const link = await context.open(GroupProtocol, peer);
         const talk = listen(link, (message) => {
-          if (message.kind === "challenge") link.send({ kind: "proof", proof: new Uint8Array(32) });
+          if (message?.kind === "challenge")
+            link.send({ kind: "proof", proof: new Uint8Array(32) });
         });
         link.send(hello);
         await cluster.until(() => talk.closed !== undefined);
@@ -120,33 +102,6 @@ describe("a peer without the key", () => {
       }
     }));
 });
-
-/** A bond that the test makes by itself with the group's key. */
-async function bondByHand(
-  cluster: Cluster,
-  context: ServiceContext,
-  peer: PeerId,
-): Promise<{ readonly link: GroupLink; readonly talk: Talk }> {
-  const link = await context.open(GroupProtocol, peer);
-  const session = new PeerHandshake({
-    role: "dialler",
-    network: context.network,
-    group: identity.id,
-    announced: identity.announced,
-    keys: identity.bondKeys,
-    local: context.peer,
-    remote: peer,
-    nonce: context.random.bytes(32),
-    incarnation: "bad",
-    memberKind: "data",
-  });
-  const talk = listen(link, (message) => {
-    for (const reply of session.receive(message).send ?? []) link.send(reply);
-  });
-  for (const message of session.start().send ?? []) link.send(message);
-  await cluster.until(() => session.established || talk.closed !== undefined);
-  return { link, talk };
-}
 
 describe("a malicious member", () => {
   const raft = (message: Extract<Frame, { kind: "raft" }>["message"]): Frame => ({
@@ -205,7 +160,7 @@ describe("a malicious member", () => {
         { kind: "snapshot-progress", index: 2 ** 40, term: 1, ok: false },
         { kind: "snapshot-gone", index: 2 ** 40, term: 1 },
       ];
-      const { link, talk } = await bondByHand(cluster, context, peer);
+      const { link, talk } = await bondByHand(context, peer, { identity, memberKind: "data" });
       for (const lie of lies) link.sendData(encodeFrame(lie));
       await cluster.sleep(2_000);
       expect(talk.closed).toBeUndefined();
@@ -246,7 +201,7 @@ describe("a malicious member", () => {
         return encodeFrame(raft(message));
       }
       for (const [, bytes] of breaches) {
-        const { link, talk } = await bondByHand(cluster, context, peer);
+        const { link, talk } = await bondByHand(context, peer, { identity, memberKind: "data" });
         link.sendData(bytes);
         await cluster.until(() => talk.closed !== undefined);
         expect(talk.closed).toBe("protocol-violation");
@@ -256,7 +211,108 @@ describe("a malicious member", () => {
       expect(victim.status.value.alarms).toEqual(
         reasons.map((reason) => ({ peer: context.peer, kind: "peer", reason, count: 1 })),
       );
-      const { talk } = await bondByHand(cluster, context, peer);
+      const { talk } = await bondByHand(context, peer, { identity, memberKind: "data" });
       expect(talk.closed).toBe("not-found");
+    }));
+});
+
+describe("a peer that may only read", () => {
+  const readOnly = async (cluster: Cluster) => {
+    const node = await cluster.node();
+    const machine = { ...Counter, allow: { write: ({ peer }: PeerInfo) => peer === node.peer } };
+    const group = await node.groups.join({ key: testKey(), machine });
+    await group.execute({ add: 3 });
+    const { context } = await cluster.manual();
+    await node.discovery.when.discovered({ atLeast: 1 });
+    await cluster.sleep(2_000); // until the leader has nothing of its own to append
+    const { instance, term, lastIndex } = group.status.value;
+    const envelope = { instance: instance as InstanceId, term: term + 1 };
+    const send = async (message: Message): Promise<string | undefined> => {
+      const bond = await bondByHand(context, node.peer, { identity, memberKind: "observer" });
+      bond.link.sendData(encodeFrame({ kind: "raft", message }));
+      await cluster.sleep(500);
+      return bond.talk.closed;
+    };
+    return { machine, group, envelope, term, lastIndex, send };
+  };
+
+  it("cannot append to the log, or start an election", () =>
+    inCluster(async (cluster) => {
+      const { group, envelope, term, lastIndex, send } = await readOnly(cluster);
+      const index = lastIndex + 1;
+      const entries = [
+        {
+          index,
+          term: term + 1,
+          kind: "command",
+          data: Uint8Array.of(1),
+          configuration: undefined,
+        },
+      ] as const;
+      const previous = { prevIndex: lastIndex, prevTerm: term };
+      const messages: Message[] = [
+        { kind: "append", ...envelope, ...previous, entries, commit: index, answered: true },
+        { kind: "vote-request", ...envelope, pre: false, forced: true, lastIndex, lastTerm: term },
+      ];
+      for (const message of messages) expect(await send(message)).toBe("not-allowed");
+      expect(group.status.value).toMatchObject({ role: "leader", term, lastIndex });
+    }));
+
+  it("is told at once that it may not write", () =>
+    inCluster(async (cluster) => {
+      const { machine } = await readOnly(cluster);
+      const { groups } = await cluster.node();
+      const copy = await groups.join({ key: testKey(), machine, preference: "observer" });
+      await expect(copy.execute({ add: 1 })).rejects.toMatchObject({ code: "NOT_ALLOWED" });
+      expect((await copy.query("total", { consistency: "strong" })).value).toBe(3);
+    }));
+
+  it("is not believed when it claims to know another instance of the group", () =>
+    inCluster(async (cluster) => {
+      const { group, envelope, send } = await readOnly(cluster);
+      const closed = await send({
+        kind: "hello",
+        instance: "another" as InstanceId,
+        term: 1,
+        memberKind: "data",
+        founded: true,
+        answer: false,
+        isVolatile: true,
+        founders: 1,
+        founderNames: "",
+        founder: 0,
+        mayBootstrap: false,
+        isLed: true,
+        voting: true,
+        isCopy: false,
+        isReplaced: false,
+        lastIndex: 99,
+        lastTerm: 1,
+      });
+      expect(closed).toBeUndefined();
+      expect(group.status.value).toMatchObject({ instance: envelope.instance, conflicts: [] });
+    }));
+});
+
+describe("a peer that announces a group without being a member", () => {
+  it("does not keep it from starting if the rule refuses the peer, even if the peer never answers", () =>
+    inCluster(async (cluster) => {
+      const { peer: stranger, discovery } = await cluster.manual();
+      discovery.offer("group.member", identity.announced);
+      const node = await cluster.node();
+      await node.discovery.when.discovered({ atLeast: 1 });
+      const allow = async ({ peer }: PeerInfo) => peer !== stranger;
+      const group = await node.groups.join({ key: testKey(), machine: Counter, allow });
+      await cluster.until(() => group.status.value.online, 10_000);
+    }));
+
+  it("does not keep it from starting once it has answered that it is not in the group", () =>
+    inCluster(async (cluster) => {
+      const stranger = await cluster.node();
+      stranger.discovery.offer("group.member", identity.announced);
+      const node = await cluster.node();
+      await node.discovery.when.discovered({ atLeast: 1 });
+      const group = await node.groups.join({ key: testKey(), machine: Counter });
+      await cluster.until(() => group.status.value.online, 10_000);
     }));
 });

@@ -189,6 +189,15 @@ export class PeerLinks {
     return `${first}${others} may be in the group already, and has not answered yet`;
   }
 
+  /** False if this node is an observer whose commands the members would refuse. */
+  get mayWrite(): boolean {
+    const { context, discovery, memberKind } = this.#init;
+    if (memberKind !== "observer" || this.#toWrite.rule === undefined) return true;
+    const me = { ...discovery.catalog.value.me, rttMs: 0 };
+    const { gate } = context;
+    return gate.allows(me, this.#toWrite) || gate.pending(me, this.#toWrite) !== undefined;
+  }
+
   /** True if there is a bond with this member and it is an observer. */
   isObserver(member: MemberId): boolean {
     return this.#byMember.get(member)?.memberKind === "observer";
@@ -302,6 +311,7 @@ export class PeerLinks {
       this.#forget(before);
       before.link.close("duplicate");
     }
+    bond.info = this.#init.discovery.info(peer);
     this.#bonds.set(peer, bond);
     this.#byMember.set(member, bond);
     if (bond.memberKind === "observer")
@@ -402,8 +412,11 @@ export class PeerLinks {
       this.#init.listener.alarm(peer, reason.text);
     }
     if (isViolation(reason)) this.#countViolation(peer, reason, bond.member !== undefined);
-    if (this.#forget(bond)) this.#plan.lost(peer, now);
-    else if (wasPending) this.#plan.failed(peer, now);
+    const wasBonded = this.#forget(bond);
+    if (wasBonded) this.#plan.lost(peer, now);
+    // After a refusal the next bond would end in the same way, so it is not made at once.
+    const hasFailed = wasBonded ? reason.name === "not-allowed" : wasPending;
+    if (hasFailed) this.#plan.failed(peer, now);
     const isDenial =
       reason.name === "not-proven" || (reason.name === "not-found" && reason.by === "remote");
     if (wasPending && isDenial && this.#plan.denied(peer)) this.#init.listener.candidatesChanged();

@@ -1,0 +1,431 @@
+import {
+  type Call,
+  call,
+  getEntry,
+  keyspaceGroupKey,
+  keyspaceMachine,
+  readPage,
+  setEntries,
+} from "@mosaik/keyspace";
+import { checkRun, idInIndex, reportRuns, tokenInAssignment } from "@mosaik/keyspace/queue";
+import { isMosaikError } from "@mosaik/primitives";
+import type { Grant } from "@mosaik/transport";
+import { describe, expect, test } from "vitest";
+import { z } from "zod";
+import { groupIdentity } from "../../../groups/src/group-key.ts";
+import { peerLimits } from "../../../keyspace/src/config.ts";
+import { createCollection } from "../../../keyspace/src/kinds/common.ts";
+import {
+  abandonLease,
+  leasesCollection,
+  releaseLease,
+  renewLease,
+} from "../../../keyspace/src/kinds/leases.ts";
+import { locksCollection } from "../../../keyspace/src/kinds/locks.ts";
+import {
+  scheduleKey,
+  schedulesCollection,
+  storeSchedule,
+} from "../../../keyspace/src/kinds/schedules.ts";
+import { checkReads } from "../../../keyspace/src/kinds/transactions.ts";
+import { readCounter } from "../../../keyspace/src/table.ts";
+import {
+  dataNodeOffer,
+  encodeWrite,
+  type KeyspaceMessage,
+  KeyspaceProtocol,
+} from "../../../keyspace/src/wire.ts";
+import { defineMap, defineQueue } from "../../src/index.ts";
+import { Scene, type SceneNode } from "./scene.ts";
+
+const Prices = defineMap("prices", { schema: z.number() });
+const Orders = defineMap("orders", { schema: z.number() });
+const Emails = defineQueue("emails", { schema: z.string(), result: z.string() });
+
+interface Stage {
+  readonly scene: Scene;
+  readonly db: SceneNode;
+  /** Starts a client with a ticket for these grants, and a second ticket that only admits it. */
+  client(...grants: Grant[]): Promise<SceneNode>;
+}
+
+function withDataNode(run: (stage: Stage) => Promise<void>): Promise<void> {
+  const scene = new Scene();
+  return scene.play(async () => {
+    const db = await scene.start({ data: "memory" });
+    await (await db.open(Prices)).set("nail", 3);
+    const client = (...grants: Grant[]) =>
+      scene.visit([{ class: "join", grants }, { class: "join" }]);
+    await run({ scene, db, client });
+  });
+}
+
+/** The grant that a request was refused for, or `allowed`. */
+function missing(request: PromiseLike<unknown>): PromiseLike<unknown> {
+  return request.then(
+    () => "allowed",
+    (error) => {
+      if (!isMosaikError(error, "NOT_ALLOWED", "grant")) throw error;
+      expect(error.message).toContain(`--grant '${error.data["grant"]}'`);
+      return error.data["grant"];
+    },
+  );
+}
+
+function revokeGrants(scene: Scene, { raw }: SceneNode): void {
+  scene.revoke({ ticket: raw.tickets[0] ?? "" });
+}
+
+describe("a node that may only read a map", () => {
+  test("reads it in every way, and is told which grant anything else needs", () =>
+    withDataNode(async ({ db, client }) => {
+      const node = await client("read:collection:prices");
+      const prices = await node.open(Prices);
+      using replica = await prices.replica();
+      expect([await prices.get("nail"), replica.get("nail")]).toEqual([3, 3]);
+      expect(await node.transaction((tx) => tx.open(Prices).get("nail"))).toBe(3);
+
+      const write = "write:collection:prices";
+      expect(await missing(prices.set("nail", 1))).toBe(write);
+      expect(await missing(prices.clear())).toBe(write);
+      expect(await missing(node.transaction((tx) => tx.open(Prices).increment("nail")))).toBe(
+        write,
+      );
+      expect(await missing(node.data.drop("prices"))).toBe("manage:collection:prices");
+      expect(await missing(node.data.list())).toBe("list:data");
+      expect(await missing(node.schedule.list())).toBe("list:data");
+      expect(await missing(node.open(Orders))).toBe("read:collection:orders");
+      expect(await missing(node.lock("invoice"))).toBe("hold:lock:invoice");
+      const orders = Orders.createHandle(node.data.client);
+      expect(await missing(orders.watch().next())).toBe("read:collection:orders");
+      expect(await missing(orders.replica())).toBe("read:collection:orders");
+      expect(await (await db.open(Prices)).get("nail")).toBe(3);
+    }));
+
+  test("opens it before it exists, and cannot give it a limit", () =>
+    withDataNode(async ({ db, client }) => {
+      const node = await client("read:collection:*");
+      expect(await (await node.open(Orders)).size()).toBe(0);
+      const Cache = defineMap("prices", { schema: z.number(), limit: { entries: 1 } });
+      await node.open(Cache);
+      const nothing = { version: 0, present: [], absent: [], ranges: [] };
+      const checking = node.data.client.run(call(Cache, checkReads, nothing));
+      expect(await missing(checking)).toBe("write:collection:prices");
+      expect((await db.data.list()).map(({ name, limit }) => [name, limit])).toEqual([
+        ["prices", undefined],
+      ]);
+    }));
+
+  test("may depend on it in a transaction that writes to another map", () =>
+    withDataNode(async ({ client }) => {
+      const node = await client("read:collection:prices", "write:collection:orders");
+      await node.transaction(async (tx) =>
+        tx.open(Orders).set("ann", (await tx.open(Prices).get("nail")) ?? 0),
+      );
+      expect(await (await node.open(Orders)).get("ann")).toBe(3);
+    }));
+});
+
+describe("a refused write", () => {
+  test("harms no other write of its frame, and cannot hide behind an allowed call", () =>
+    withDataNode(async ({ db, client }) => {
+      const { data } = await client("write:collection:orders");
+      const input = { entries: [["key", Uint8Array.of(1)]], lifetime: "forever" } as const;
+      const [allowed, refused] = [call(Orders, setEntries, input), call(Prices, setEntries, input)];
+      const writes: Call[][] = [[allowed], [allowed, refused], [refused], [allowed]];
+      const outcomes = await Promise.all(writes.map((calls) => missing(data.client.write(calls))));
+      const grant = "write:collection:prices";
+      expect(outcomes).toEqual(["allowed", grant, grant, "allowed"]);
+      expect(await (await db.open(Prices)).size()).toBe(1);
+    }));
+
+  test("is allowed as soon as the node has shown a ticket for it", () =>
+    withDataNode(async ({ scene, client }) => {
+      const node = await client("read:collection:prices");
+      const prices = await node.open(Prices);
+      const grants = ["write:collection:prices"] as const;
+      node.discovery.addTicket(scene.ticket(node.peer, { class: "join", grants }));
+      await scene.world.sleep(10);
+      expect(await missing(prices.set("nail", 4))).toBe("allowed");
+    }));
+});
+
+describe("a queue", () => {
+  test("is served by a node that may only add jobs and a node that may only work on them", () =>
+    withDataNode(async ({ db, client }) => {
+      const web = await (await client("add:queue:emails")).open(Emails);
+      const worker = await (await client("work:queue:emails")).open(Emails);
+      worker.work((to) => `sent to ${to}`);
+      await web.add("ann", { id: "welcome" });
+      expect(await (await db.open(Emails)).waitFor("welcome")).toBe("sent to ann");
+
+      for (const queue of [web, worker]) {
+        const reads = [
+          queue.get("welcome"),
+          queue.waitFor("welcome"),
+          queue.counts(),
+          queue.watch().next(),
+          queue.schedules(),
+        ];
+        expect(new Set(await Promise.all(reads.map(missing)))).toEqual(
+          new Set(["read:queue:emails"]),
+        );
+        const changes = [
+          queue.pause(),
+          queue.cancel("welcome"),
+          queue.remove("welcome"),
+          queue.unschedule("nightly"),
+          queue.add("eve", { id: "welcome", replace: true }),
+        ];
+        expect(new Set(await Promise.all(changes.map(missing)))).toEqual(
+          new Set(["manage:queue:emails"]),
+        );
+      }
+      expect(await missing(worker.add("eve"))).toBe("add:queue:emails");
+    }));
+
+  test("does not show a job to a node that may only add one with the same id", () =>
+    withDataNode(async ({ db, client }) => {
+      const emails = await db.open(Emails);
+      emails.work(() => "a secret result");
+      await emails.waitFor(await emails.add("a secret address", { id: "welcome" }));
+      const again = async (...grants: Grant[]) =>
+        (await (await client(...grants)).open(Emails)).add("eve", { id: "welcome" });
+      expect(await again("add:queue:emails")).toMatchObject({
+        isNew: false,
+        value: "eve",
+        result: undefined,
+      });
+      expect(await again("add:queue:emails", "read:queue:emails")).toMatchObject({
+        value: "a secret address",
+        result: "a secret result",
+      });
+    }));
+
+  test("lets a worker read the assignments, and no range that reaches beyond them", () =>
+    withDataNode(async ({ client }) => {
+      const { data } = await client("work:queue:emails");
+      const page = (range: object) => missing(data.client.run(call(Emails, readPage, range)));
+      expect(await page({ start: "a", end: "b" })).toBe("allowed");
+      for (const range of [{ start: "a" }, { start: "a", end: "w" }, { end: "b" }, {}]) {
+        expect(await page(range)).toBe("read:queue:emails");
+      }
+    }));
+
+  test("takes no report and no fence of a run from another worker", () =>
+    withDataNode(async ({ scene, db, client }) => {
+      const emails = await db.open(Emails);
+      emails.work(
+        (_, { signal }) =>
+          new Promise((resolve) => signal.addEventListener("abort", () => resolve(""))),
+      );
+      await emails.add("ann", { id: "welcome" });
+      await scene.world.sleep(500);
+      const { data } = await client("work:queue:emails");
+      const [[key] = [""]] = (
+        await data.client.run(call(Emails, readPage, { start: "a", end: "b" }))
+      ).entries;
+      const run = { id: idInIndex(key), token: tokenInAssignment(key) };
+      const state = { slots: 0, stuck: 0, startWithinMs: 0, turnJobs: 1 };
+      const reports = [{ kind: "completed", ...run, output: null }] as const;
+      const report = { worker: readCounter(key, 1), state, started: [], reports };
+      for (const stolen of [call(Emails, reportRuns, report), call(Emails, checkRun, run)]) {
+        await expect(data.client.write([stolen])).rejects.toThrow("belongs to another node");
+      }
+      expect((await emails.get("welcome"))?.state).toBe("running");
+      await emails.cancel("welcome");
+    }));
+});
+
+describe("a schedule", () => {
+  test("cannot make the data nodes write where its author may not", () =>
+    withDataNode(async ({ client }) => {
+      const { data } = await client("manage:queue:*", "hold:schedule:*");
+      const { name, kind, codec } = Prices;
+      const input = { key: "key", value: Uint8Array.of(1) };
+      const update = {
+        terms: { name: "sneak", cron: "* * * * *", timeZone: "UTC", missed: "once" },
+        action: { collection: { name, kind, codec }, operation: "put", input },
+        pending: null,
+        known: null,
+      } as const;
+      const storing = data.client.run(call(schedulesCollection, storeSchedule, update));
+      expect(await missing(storing)).toBe("write:collection:prices");
+    }));
+
+  test("is hidden from the nodes that may run other schedules", () =>
+    withDataNode(async ({ client }) => {
+      const node = await client("hold:schedule:tick");
+      const get = (key: string) =>
+        missing(node.data.client.run(call(schedulesCollection, getEntry, key)));
+      expect(await get(scheduleKey("", "tick"))).toBe("allowed");
+      expect(await get(scheduleKey("", "ticks"))).toBe("hold:schedule:ticks");
+      expect(await get(scheduleKey("emails", "tick"))).toBe("read:queue:emails");
+      expect(await missing(node.schedule.delete("other"))).toBe("hold:schedule:other");
+    }));
+});
+
+describe("a lease", () => {
+  test("cannot be renewed, ended or used as a fence by another node, whatever its grants are", () =>
+    withDataNode(async ({ db, client }) => {
+      const { lease } = await db.lock("invoice");
+      const { data } = await client("*");
+      const ref = { id: lease.id, collection: locksCollection, key: "invoice" };
+      const calls = [
+        call(leasesCollection, renewLease, ref),
+        call(leasesCollection, releaseLease, lease.id),
+        call(leasesCollection, abandonLease, lease.id),
+        lease.check,
+      ];
+      for (const stolen of calls) {
+        await expect(data.client.write([stolen])).rejects.toThrow("belongs to another node");
+      }
+      await db.data.client.write([lease.check]);
+    }));
+
+  test("cannot be renewed in the name of another lock", () =>
+    withDataNode(async ({ client }) => {
+      const node = await client("hold:lock:*");
+      const { lease } = await node.lock("invoice");
+      const ref = { id: lease.id, collection: locksCollection, key: "another" };
+      expect(await node.data.client.run(call(leasesCollection, renewLease, ref))).toBe(false);
+    }));
+
+  test("of a revoked holder is lost at its next renewal, and its lock passes on", () =>
+    withDataNode(async ({ scene, db, client }) => {
+      const holder = await client("hold:lock:invoice");
+      const lock = await holder.lock("invoice");
+      const waiting = db.lock("invoice", { waitMs: 5_000 });
+      revokeGrants(scene, holder);
+      expect((await waiting).token).toBeGreaterThan(lock.token);
+      expect(lock.signal.reason.message).toContain('"hold:lock:invoice"');
+    }));
+});
+
+test("a revocation ends watches and waits within a second, with the grant that they lack", () =>
+  withDataNode(async ({ scene, db, client }) => {
+    await db.lock("invoice");
+    await (await db.open(Emails)).add("ann", { id: "welcome" });
+    const grants = ["read:collection:prices", "hold:lock:invoice", "read:queue:emails"] as const;
+    const node = await client(...grants);
+    const watch = (await node.open(Prices)).watch();
+    const waits = [
+      (async () => {
+        for await (const _ of watch);
+      })(),
+      node.lock("invoice", { leaseMs: 600_000, waitMs: 600_000 }),
+      (await node.open(Emails)).waitFor("welcome"),
+    ].map(missing);
+    await scene.world.sleep(2_000);
+    revokeGrants(scene, node);
+    expect(await Promise.race([Promise.all(waits), scene.world.sleep(1_000)])).toEqual(grants);
+  }));
+
+test("no client can take the name of one of mosaik's own collections", () =>
+  withDataNode(async ({ client }) => {
+    const node = await client("*");
+    for (const other of [
+      { ...locksCollection, codec: "other" },
+      { ...leasesCollection, name: locksCollection.name },
+    ]) {
+      await expect(node.data.client.run(call(other, createCollection, null))).rejects.toThrow(
+        "reserved",
+      );
+    }
+    await node.lock("invoice");
+  }));
+
+describe("a node without keep:data", () => {
+  test("does not start as a data node", () => {
+    const scene = new Scene();
+    return scene.play(async () => {
+      const starting = scene.start({ data: "memory" }, [{ class: "join", grants: ["list:data"] }]);
+      await expect(starting).rejects.toThrow(/lacks the grant "keep:data".*`data: false`/);
+    });
+  });
+
+  test("is not used by clients, and does not keep the key space from starting", () => {
+    const scene = new Scene();
+    return scene.play(async () => {
+      const client = await scene.start();
+      // One runs a key space of its own, and one only announces the group.
+      const impostor = await scene.visit([{ class: "join" }], { data: "memory", founders: 1 });
+      await (await impostor.open(Prices)).set("nail", 1);
+      const { discovery, raw } = await scene.visit([{ class: "join" }]);
+      const key = keyspaceGroupKey(raw.network, false);
+      discovery.offer(
+        "group.member",
+        groupIdentity({ key, signature: keyspaceMachine().signature }).announced,
+      );
+      discovery.offer(dataNodeOffer.kind, dataNodeOffer.id);
+      await expect(client.open(Prices)).rejects.toThrow('has the grant "keep:data"');
+
+      const db = await scene.start({ data: "memory", founders: 1 });
+      expect(await (await client.open(Prices)).get("nail")).toBeUndefined();
+      expect(db.dataNode?.group.status.value.members).toHaveLength(1);
+    });
+  });
+});
+
+describe("one peer", () => {
+  async function openLink({ raw }: SceneNode, { peer }: SceneNode) {
+    const link = await raw.open(KeyspaceProtocol, peer);
+    const received: KeyspaceMessage[] = [];
+    link.listen({ message: (message) => void received.push(message), closed: () => {} });
+    return { link, received };
+  }
+
+  test("has a limit on its links, and one limit on its watches over all of them", () =>
+    withDataNode(async ({ scene, db, client }) => {
+      const greedy = await client("read:collection:prices");
+      await scene.comesTrue(() => greedy.discovery.joined.value);
+      const links = [];
+      for (let at = 0; at <= peerLimits.links; at++) links.push(await openLink(greedy, db));
+      await scene.world.sleep(100);
+      expect(links.filter(({ link }) => link.closed)).toHaveLength(1);
+
+      const { name, kind, codec } = Prices;
+      const watch = {
+        kind: "watch",
+        collection: { name, kind, codec },
+        prefix: "k".repeat(3_000),
+      } as const;
+      for (const { link } of links) for (let id = 0; id < 340; id++) link.send({ ...watch, id });
+      await scene.world.sleep(1_000);
+      const started = links
+        .flatMap(({ received }) => received)
+        .filter(({ kind }) => kind === "changes");
+      expect(started.length).toBe(
+        Math.ceil(peerLimits.watchBytes / (3_200 + (name + kind + codec).length)),
+      );
+      using replica = await (await (await client("read:collection:prices")).open(Prices)).replica();
+      expect(replica.get("nail")).toBe(3);
+    }));
+
+  test("that may change nothing cannot fill the log", () =>
+    withDataNode(async ({ scene, db, client }) => {
+      const idle = await client();
+      await scene.comesTrue(() => idle.discovery.joined.value);
+      const { link, received } = await openLink(idle, db);
+      const writes = [
+        encodeWrite([
+          call(Prices, setEntries, {
+            entries: [["key", new Uint8Array(400_000)]],
+            lifetime: "forever",
+          }),
+        ]),
+      ];
+      const terms = {
+        session: new Uint8Array(8),
+        settled: 0,
+        givenAt: db.data.client.epoch.value,
+        epoch: db.data.client.epoch.value,
+        writes,
+      };
+      for (let id = 1; id <= 20; id++) {
+        link.send({ kind: "write", id, frame: { ...terms, sequence: id } });
+        await scene.world.sleep(10);
+      }
+      expect(received.filter(({ kind }) => kind === "written")).toHaveLength(11);
+    }));
+});

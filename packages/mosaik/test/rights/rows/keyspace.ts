@@ -1,0 +1,161 @@
+import { keyspaceGroupKey, keyspaceMachine } from "@mosaik/keyspace";
+import type { Grant } from "@mosaik/transport";
+import { z } from "zod";
+import { dataNodeOffer, encodeSuccess, KeyspaceProtocol } from "../../../../keyspace/src/wire.ts";
+import { defineMap, defineQueue } from "../../../src/index.ts";
+import type { Scene, SceneNode } from "../scene.ts";
+import type { Attempt, Row } from "../table.ts";
+
+const Prices = defineMap("prices", { schema: z.number() });
+const Emails = defineQueue("emails", { schema: z.number() });
+
+/** A row in which a visitor uses the key space of one data node. Its client checks nothing. */
+function row(
+  way: string,
+  needs: readonly Grant[],
+  approach: (visitor: SceneNode, db: SceneNode, scene: Scene) => Attempt | Promise<Attempt>,
+): Row {
+  return {
+    way,
+    protocols: ["keyspace"],
+    needs,
+    async setUp(scene) {
+      const db = await scene.start({ data: "memory" });
+      await (await db.open(Prices)).set("nail", 0);
+      await db.open(Emails);
+      return (visitor) => approach(visitor, db, scene);
+    },
+  };
+}
+
+// These skip `node.open`, which would be refused before the request that a row is about.
+const pricesOf = ({ data }: SceneNode) => Prices.createHandle(data.client);
+const emailsOf = ({ data }: SceneNode) => Emails.createHandle(data.client);
+
+export const rows: readonly Row[] = [
+  row("reads a map", ["read:collection:prices"], (visitor) => async () => {
+    return (await pricesOf(visitor).get("nail")) === 0;
+  }),
+  row("writes a map", ["write:collection:prices"], (visitor, db) => async () => {
+    const before = await pricesOf(db).get("nail");
+    await pricesOf(visitor).increment("nail");
+    return (await pricesOf(db).get("nail")) !== before;
+  }),
+  row("commits a transaction", ["write:collection:prices"], (visitor) => async () => {
+    await visitor.transaction((tx) => tx.open(Prices).set("nail", 1));
+    return true;
+  }),
+  row("watches a map", ["read:collection:prices"], (visitor, db, scene) => {
+    // Watches and replicas are both built on such a subscription.
+    let changes = 0;
+    visitor.data.client.subscribe(
+      Prices,
+      {},
+      {
+        changes: ({ length }) => {
+          changes += length;
+        },
+        resync: () => {},
+        failed: () => {},
+      },
+    );
+    return async () => {
+      await scene.world.sleep(500);
+      const before = changes;
+      await pricesOf(db).increment("nail");
+      return scene.comesTrue(() => changes > before, 500);
+    };
+  }),
+  row("lists the collections", ["list:data"], (visitor) => async () => {
+    return (await visitor.data.list()).length > 0;
+  }),
+  row("drops a collection", ["manage:collection:prices"], (visitor, db) => async () => {
+    await pricesOf(db).set("nail", 0);
+    return visitor.data.drop("prices");
+  }),
+  row("keeps a lock, and writes under it", ["hold:lock:invoice"], async (visitor) => {
+    // The lease is so long that no renewal falls into the test: the fence itself has to be refused.
+    const lock = await visitor.lock("invoice", { leaseMs: 600_000, waitMs: 0 }).catch(() => {});
+    return async () => {
+      if (lock === undefined) return false;
+      await visitor.data.client.write([lock.lease.check]);
+      return true;
+    };
+  }),
+  row("leads an election", ["hold:election:leader"], (visitor, _db, scene) => {
+    let leadership: AbortSignal | undefined;
+    const lead = ({ signal }: { readonly signal: AbortSignal }) => {
+      leadership = signal;
+      return new Promise((resolve) => signal.addEventListener("abort", resolve));
+    };
+    void visitor.elect("leader", lead, { leaseMs: 1_000 });
+    return () => scene.comesTrue(() => leadership?.aborted === false, 2_000);
+  }),
+  row("runs a schedule", ["hold:schedule:tick"], (visitor, _db, scene) => {
+    let runs = 0;
+    void visitor.schedule("tick", "* * * * * *", () => runs++, { leaseMs: 1_000 });
+    return () => {
+      const before = runs;
+      return scene.comesTrue(() => runs > before);
+    };
+  }),
+  row("adds a job", ["add:queue:emails"], (visitor) => async () => {
+    return (await emailsOf(visitor).add(1)).isNew;
+  }),
+  row("works on jobs", ["work:queue:emails"], (visitor, db, scene) => {
+    let runs = 0;
+    emailsOf(visitor).work(() => void runs++, { leaseMs: 2_000 });
+    return async () => {
+      const before = runs;
+      await emailsOf(db).add(1);
+      return scene.comesTrue(() => runs > before);
+    };
+  }),
+  row("schedules jobs", ["manage:queue:emails"], (visitor) => async () => {
+    await emailsOf(visitor).schedule("nightly", "0 3 * * *", 1);
+    return true;
+  }),
+  {
+    ...row("replicates the key space", ["keep:data"], async (visitor, db, scene) => {
+      const key = keyspaceGroupKey(visitor.raw.network, false);
+      const copy = await visitor.groups.join({
+        key,
+        machine: keyspaceMachine(),
+        preference: "observer",
+      });
+      return async () => {
+        await pricesOf(db).increment("nail");
+        const { commit } = db.dataNode?.group.status.value ?? { commit: Number.NaN };
+        return scene.comesTrue(() => copy.status.value.applied >= commit);
+      };
+    }),
+    protocols: ["groups"],
+  },
+  {
+    way: "answers a client as a data node",
+    protocols: ["keyspace"],
+    needs: ["keep:data"],
+    async setUp(scene) {
+      const client = await scene.start();
+      return ({ raw, discovery }) => {
+        const times = { epoch: 1, version: 1, now: 0, wallMs: 0 };
+        const status = { ...times, origin: "made up", isDurable: false, areWatchesCurrent: true };
+        discovery.offer(dataNodeOffer.kind, dataNodeOffer.id);
+        raw.serve(KeyspaceProtocol, (link) =>
+          link.listen({
+            message: (message) => {
+              if (message.kind === "ping") link.send({ kind: "status", status });
+              if (message.kind !== "read") return;
+              const answers = message.reads.map(
+                ([id]) => [id, encodeSuccess([1], [true])] as const,
+              );
+              link.send({ kind: "answers", answers });
+            },
+            closed: () => {},
+          }),
+        );
+        return () => pricesOf(client).has("nail");
+      };
+    },
+  },
+];
