@@ -4,9 +4,10 @@ import { join } from "node:path";
 import { issueRevocation, issueTicket, jwtTickets } from "@mosaik/discovery/tickets";
 import { encodeHex } from "@mosaik/primitives";
 import { ed25519, systemRandom } from "@mosaik/primitives/system";
+import { parseInvite } from "@mosaik/transport";
 import { createNode, defineFunction } from "mosaik";
 import { expect, onTestFinished, test } from "vitest";
-import { invoke } from "./invoke.ts";
+import { emptyFolder, invoke } from "./invoke.ts";
 
 const network = "admission";
 const issuerKey = systemRandom.bytes(32);
@@ -77,6 +78,53 @@ test("a command admits whom its context admits, and remembers the bans that it h
   // The banned peer is the only seed now, so no node could tell the command of the ban.
   const misled = await invoke(["peers", "ls", "--seed", banned.addresses[0] ?? ""], where);
   expect(misled.err).toContain("NOT_ALLOWED");
+});
+
+test("a command that listens with a ticket for joining warns if it asks for none", async () => {
+  await using seed = await createNode(local);
+  const file = join(emptyFolder, "join.ticket");
+  writeFileSync(file, (await ticketHolder()).tickets.join("\n"));
+  const args = `peers ls --network ${network} --seed ${seed.addresses[0]} --listen 127.0.0.1:0`;
+  const { err } = await invoke([...args.split(" "), "--ticket-file", file]);
+  expect(err).toContain(`admits peers that have none: add --admit ${issuer}`);
+});
+
+test("the inspector's page gets a key and a ticket of its own, with which it joins and may act", async () => {
+  const authorities = [issuer];
+  const admit = jwtTickets({ issuer, class: "join" });
+  await using seed = await createNode({ ...local, ...(await ticketHolder()), admit, authorities });
+  const file = join(emptyFolder, "issuer");
+  writeFileSync(file, encodeHex(issuerKey));
+  const args = `inspect --network ${network} --seed ${seed.addresses[0]} --admit ${issuer} --port 0 --page . --json`;
+  expect((await invoke(args.split(" "))).err).toContain("the page has none");
+
+  const stop = new AbortController();
+  onTestFinished(() => stop.abort());
+  const started = Promise.withResolvers<string>();
+  const serving = invoke([...args.split(" "), "--authority-key", file], {
+    signal: stop.signal,
+    onOut: started.resolve,
+  });
+  const line = await Promise.race([
+    started.promise,
+    serving.then(({ err }) => Promise.reject(new Error(err))),
+  ]);
+  const { headers } = await fetch(JSON.parse(line).url, { redirect: "manual" });
+  const invite = decodeURIComponent(headers.get("location")?.split("#join=")[1] ?? "");
+  const { visitor } = parseInvite(invite);
+  expect(visitor?.secretKey).not.toEqual(issuerKey);
+
+  await using page = await createNode({
+    ...local,
+    ...visitor,
+    seeds: [invite],
+    joinWithinMs: 60_000,
+  });
+  await page.connect(seed.addresses[0] ?? "");
+  await using inspection = await page.diagnostics.inspect(seed.peer);
+  expect(inspection.mayAct).toBe(true);
+  stop.abort();
+  await serving;
 });
 
 test("every node that a command starts is built from `baseInit`", () => {

@@ -44,6 +44,31 @@ export async function admissionOf(
   };
 }
 
+/**
+ * Warns if a node that others can dial has a ticket for joining, but asks for none. The network then very likely asks
+ * for tickets, and `--admit` was forgotten. It is no error, because tickets are handed out before they are required.
+ */
+export async function warnIfAdmittingAll(
+  environment: Environment,
+  { admit, ticketFile }: JoinFlags,
+  { tickets = [] }: Admission,
+): Promise<void> {
+  if (admit !== undefined || ticketFile === undefined) return;
+  const { decodeJwt } = await import("jose");
+  for (const ticket of tickets) {
+    try {
+      const { class: purpose, iss } = decodeJwt(ticket);
+      if (purpose !== "join") continue;
+      environment.stderr.write(
+        `warning: this node has a ticket for joining, but admits peers that have none: add --admit ${iss} to the command or its context\n`,
+      );
+      return;
+    } catch {
+      // Tickets for other rules need not be JWTs.
+    }
+  }
+}
+
 /** The files that say who a node of a command is. */
 export interface CredentialFiles {
   readonly keyFile?: string | undefined;

@@ -24,6 +24,7 @@ import {
   type CredentialFiles,
   credentialsDigest,
   rememberRevocations,
+  warnIfAdmittingAll,
 } from "./admission.ts";
 
 /** Options of a node without its services. */
@@ -90,8 +91,10 @@ export async function baseInit(
     ...(mdns === undefined ? {} : { mdns }),
     ...(origins === undefined ? {} : { origins }),
   };
+  const admission = await admissionOf(environment, options, name);
+  if (isListening) await warnIfAdmittingAll(environment, options, admission);
   return {
-    ...(await admissionOf(environment, options, name)),
+    ...admission,
     network: name,
     seeds,
     tags: tag ?? ["cli"],

@@ -77,7 +77,11 @@ export class Reporter implements Disposable {
         (query) => describeJobs(node.machine, query),
         ({ queue }) => `read:queue:${queue}`,
       ),
-      diagnostics.addSection(LocksSection, () => describeLocks(node.machine)),
+      diagnostics.addSection(
+        LocksSection,
+        () => describeLocks(node.machine),
+        () => "list:data",
+      ),
       diagnostics.addSection(SchedulesSection, () => describeSchedules(node.machine)),
       diagnostics.addAction(EditEntriesAction, async (input) => {
         const { version, outputs } = await write(editCalls(node.machine, input));

@@ -1,0 +1,121 @@
+import { GroupLogSection, GroupSnapshotSection } from "@mosaik/groups";
+import { EditEntriesAction, EntriesSection, JobsSection, LocksSection } from "@mosaik/keyspace";
+import { StreamSampleSection } from "@mosaik/streams";
+import { type DiagnosticsClient, NodeSection } from "@mosaik/transport/advanced";
+import { defineMap, defineQueue, defineStream } from "../../../src/index.ts";
+import { insiders, type Scene, type SceneNode } from "../scene.ts";
+import type { Attempt, Row } from "../table.ts";
+
+const key = "acf34345b4d512bec12999285075b726";
+const Prices = defineMap<string, number>("prices");
+
+/** Every visitor knows the node's read key, and also the key of its user, so only grants can keep it out. */
+const diagnostics = { readKey: key, localKey: async () => key };
+
+async function startDataNode(scene: Scene) {
+  const node = await scene.start({ data: "memory", founders: 1, diagnostics });
+  const prices = await node.open(Prices);
+  await prices.set("nail", 3);
+  return { node, prices, group: node.dataNode?.group.id ?? "" };
+}
+
+/** A visitor that connects once, and keeps that connection for all its attempts. */
+function inspecting(node: SceneNode, open: (client: DiagnosticsClient) => Attempt) {
+  return (visitor: SceneNode): Attempt => {
+    let opening: Promise<Attempt> | undefined;
+    return async () => {
+      opening ??= visitor.diagnostics.inspect(node.peer, { key }).then(open);
+      return (await opening)();
+    };
+  };
+}
+
+/** Attempts that succeed if any of the requests is answered. */
+function asking(node: SceneNode, ask: (client: DiagnosticsClient) => Promise<unknown>[]) {
+  return inspecting(node, (client) => async () => {
+    const answers = await Promise.allSettled(ask(client));
+    return answers.some(({ status }) => status === "fulfilled");
+  });
+}
+
+const protocols = ["diagnostics"];
+
+export const rows: readonly Row[] = [
+  {
+    way: "reads the state of a node",
+    protocols,
+    needs: "admission",
+    async setUp(scene) {
+      return asking(await scene.start({ diagnostics }), (client) => [client.read(NodeSection)]);
+    },
+  },
+  {
+    way: "runs an action",
+    protocols,
+    needs: ["operate:node"],
+    async setUp(scene) {
+      const { node, prices } = await startDataNode(scene);
+      let price = 100;
+      return inspecting(node, (client) => async () => {
+        const entries = [{ key: "nail", value: `${++price}` }];
+        const edit = { collection: "prices", change: "set" as const, entries };
+        await Promise.allSettled([client.act(EditEntriesAction, edit)]);
+        return (await prices.get("nail")) === price;
+      });
+    },
+  },
+  {
+    way: "follows the entries of a collection",
+    protocols,
+    needs: ["read:collection:prices"],
+    async setUp(scene) {
+      const { node, prices } = await startDataNode(scene);
+      let price = 100;
+      return inspecting(node, (client) => {
+        const pages = client.follow(EntriesSection, { query: { collection: "prices" } });
+        return async () => {
+          await prices.set("nail", ++price);
+          for (let page = await pages.next(); !page.done; page = await pages.next()) {
+            if (page.value.entries[0]?.value === `${price}`) return true;
+          }
+          return false;
+        };
+      });
+    },
+  },
+  {
+    way: "reads the jobs of a queue",
+    protocols,
+    needs: ["read:queue:mails"],
+    async setUp(scene) {
+      const { node } = await startDataNode(scene);
+      await (await node.open(defineQueue<string>("mails"))).add("welcome");
+      const query = { queue: "mails", state: "waiting" } as const;
+      return asking(node, (client) => [client.read(JobsSection, { query })]);
+    },
+  },
+  {
+    way: "reads who holds locks",
+    protocols,
+    needs: ["list:data"],
+    async setUp(scene) {
+      const { node } = await startDataNode(scene);
+      return asking(node, (client) => [client.read(LocksSection)]);
+    },
+  },
+  {
+    way: "reads the log or a snapshot of a group, or samples a stream",
+    protocols,
+    needs: ["operate:node"],
+    async setUp(scene) {
+      const { node, group } = await startDataNode(scene);
+      const Invoices = defineStream<number>("invoices", { allow: { consume: insiders } });
+      node.streams.produce(Invoices);
+      return asking(node, (client) => [
+        client.read(GroupLogSection, { query: { group, from: 1 } }),
+        client.read(GroupSnapshotSection, { query: { group, chunk: 0 } }),
+        client.read(StreamSampleSection, { query: { stream: Invoices.id } }),
+      ]);
+    },
+  },
+];
