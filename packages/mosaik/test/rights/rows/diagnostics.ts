@@ -2,12 +2,13 @@ import { GroupLogSection, GroupSnapshotSection } from "@mosaik/groups";
 import { EditEntriesAction, EntriesSection, JobsSection, LocksSection } from "@mosaik/keyspace";
 import { StreamSampleSection } from "@mosaik/streams";
 import { type DiagnosticsClient, NodeSection } from "@mosaik/transport/advanced";
+import { z } from "zod";
 import { defineMap, defineQueue, defineStream } from "../../../src/index.ts";
 import { insiders, type Scene, type SceneNode } from "../scene.ts";
 import type { Attempt, Row } from "../table.ts";
 
 const key = "acf34345b4d512bec12999285075b726";
-const Prices = defineMap<string, number>("prices");
+const Prices = defineMap("prices", { schema: z.number() });
 
 /** Every visitor knows the node's read key, and also the key of its user, so only grants can keep it out. */
 const diagnostics = { readKey: key, localKey: async () => key };
@@ -89,7 +90,7 @@ export const rows: readonly Row[] = [
     needs: ["read:queue:mails"],
     async setUp(scene) {
       const { node } = await startDataNode(scene);
-      await (await node.open(defineQueue<string>("mails"))).add("welcome");
+      await (await node.open(defineQueue("mails", { schema: z.string() }))).add("welcome");
       const query = { queue: "mails", state: "waiting" } as const;
       return asking(node, (client) => [client.read(JobsSection, { query })]);
     },
