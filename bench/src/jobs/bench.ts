@@ -1,4 +1,5 @@
-import { execFile } from "node:child_process";
+import { execFile, execFileSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import { mkdir, mkdtemp } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -69,16 +70,19 @@ async function startTeam(
   };
   try {
     const sync = side === "bullmqAlways" ? "always" : "everysec";
+    const secret = randomBytes(32).toString("hex");
     const addresses = isOurs ? [] : [await startRedis(folder, sync, reaper)];
     for (const [index, child] of dataNodes.entries()) {
       const directory = join(folder, String(index));
-      addresses.push(await child.call("startDataNode", { addresses: [...addresses], directory }));
+      addresses.push(
+        await child.call("startDataNode", { secret, addresses: [...addresses], directory }),
+      );
     }
-    for (const child of children) await child.call("open", { side, addresses });
+    for (const child of children) await child.call("open", { side, secret, addresses });
     const [adder, ...workers] = children;
     if (adder === undefined) throw new Error("no process was started");
     await Promise.all(workers.map((worker) => worker.call("work", { concurrency: slots })));
-    return { place: { side, addresses }, adder, workers, close };
+    return { place: { side, secret, addresses }, adder, workers, close };
   } catch (error) {
     await close();
     throw error;
@@ -126,6 +130,7 @@ async function measureScript(options: BenchOptions, seats: Seats): Promise<Figur
   const sides = sidesOf(options, ["ours", "bullmqAlways"]);
   const backlog = options.quick ? 50_000 : 1_000_000;
   const teams: Team[] = [];
+  buildPackages();
   try {
     for (const side of sides) {
       const team = await startTeam(side, seats, 0, 0);
@@ -144,13 +149,19 @@ async function measureScript(options: BenchOptions, seats: Seats): Promise<Figur
   }
 }
 
+/** A script loads the built packages, as it does for users. Loading 700 source files would be most of its work. */
+function buildPackages(): void {
+  const root = fileURLToPath(new URL("../../..", import.meta.url));
+  const turbo = join(root, "node_modules", ".bin", "turbo");
+  execFileSync(turbo, ["run", "build", "--filter=mosaik"], { cwd: root, stdio: "ignore" });
+}
+
 async function addOnce({ place }: Team): Promise<{ cpuMs: number; megabytes: number }> {
   const script = fileURLToPath(new URL("./add-once.ts", import.meta.url));
-  const { stdout } = await promisify(execFile)(
-    process.execPath,
-    [...process.execArgv, script, JSON.stringify(place)],
-    { env: { ...process.env, NODE_COMPILE_CACHE: compileCache }, timeout: 60_000 },
-  );
+  const { stdout } = await promisify(execFile)(process.execPath, [script, JSON.stringify(place)], {
+    env: { ...process.env, NODE_COMPILE_CACHE: compileCache },
+    timeout: 60_000,
+  });
   return JSON.parse(stdout);
 }
 

@@ -24,6 +24,8 @@ export interface Calls {
 /** Where a process opens the queue. */
 export interface Place {
   readonly side: SideName;
+  /** The secret of our network. */
+  readonly secret: string;
   /** The addresses of our data nodes, or the socket of Redis. */
   readonly addresses: readonly string[];
 }
@@ -33,6 +35,7 @@ export const dataNodesCount = 3;
 
 /** Where one of our data nodes runs. */
 export interface DataNodePlace {
+  readonly secret: string;
   /** The addresses of the data nodes that have started before it. */
   readonly addresses: readonly string[];
   readonly directory: string;

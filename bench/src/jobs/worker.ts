@@ -22,7 +22,7 @@ async function run({ number }: Mail): Promise<void> {
 }
 
 const answers: Answers<Calls> = {
-  startDataNode: async (place) => (await import("./sides/our-data-node.ts")).startDataNode(place),
+  startDataNode: async (place) => (await import("./sides/ours.ts")).startDataNode(place),
   open: async (place) => {
     side = await openSide(place);
     return null;

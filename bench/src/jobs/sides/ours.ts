@@ -1,21 +1,22 @@
-import { discovery } from "@mosaik/discovery";
-import { defineQueue } from "@mosaik/jobs";
-import { keyspaceClient } from "@mosaik/keyspace";
-import { composeNode } from "@mosaik/transport";
-import { libp2pTransport } from "@mosaik/transport/libp2p";
+import { defineQueue } from "mosaik";
 import { z } from "zod";
-import type { JobSide, Place } from "../calls.ts";
+import { joinNetwork } from "../../data/network.ts";
+import type { DataNodePlace, JobSide, Place } from "../calls.ts";
 
 const Mails = defineQueue("mails", { schema: z.object({ to: z.string(), number: z.number() }) });
 
-/** Opens a queue of `@mosaik/jobs` on a client of the data nodes. */
-export async function openOurs({ addresses }: Place): Promise<JobSide> {
-  const node = await composeNode({
-    network: "bench",
-    seeds: addresses,
-    transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),
-    services: { discovery: discovery(), ...keyspaceClient() },
-  });
+/** Starts a data node that syncs what it confirms, and returns its invite. */
+export async function startDataNode({
+  secret,
+  addresses,
+  directory,
+}: DataNodePlace): Promise<string> {
+  return (await joinNetwork({ secret, seeds: addresses }, directory)).invite();
+}
+
+/** Opens a queue on a client of the data nodes. */
+export async function openOurs({ secret, addresses }: Place): Promise<JobSide> {
+  const node = await joinNetwork({ secret, seeds: addresses });
   const queue = await node.open(Mails);
   return {
     async add(mail) {
