@@ -82,7 +82,7 @@ function mayRead(stream: ServedStream, source: Source, holds: Holds): boolean | 
     case "history":
       return rights?.mayCopy(holds);
     case "positions":
-      return rights && rights.mayCopy(holds) && holds(rights.retain);
+      return rights?.mayCopy(holds) && holds(rights.retain);
     case "initial-state":
       return initialStateRights?.mayConsume(holds);
   }

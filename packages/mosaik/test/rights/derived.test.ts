@@ -1,0 +1,170 @@
+import { rawCodec } from "@mosaik/primitives";
+import { defineZone } from "@mosaik/zones";
+import { describe, expect, it } from "vitest";
+import { warnings } from "../../../discovery/test/cluster.ts";
+import { defineStream, defineView } from "../../src/index.ts";
+import { holds, insiders, Scene } from "./scene.ts";
+import { alwaysOnline, collect } from "./stream-tools.ts";
+
+/** The tickets of a node that has every grant, but that no rule names. */
+const outsider = [{ class: "join", grants: ["*"] }] as const;
+
+function inScene(test: (scene: Scene) => Promise<void>): Promise<void> {
+  const scene = new Scene();
+  return scene.play(() => test(scene));
+}
+
+describe("a keeper outside a zone", () => {
+  const Trading = defineZone("trading", { join: insiders, retain: holds("keeper") });
+  const Cards = defineStream<{ pin: number }>("cards");
+  /** The stream as the keeper defines it for itself: encrypted bytes, without rules. */
+  const AsBytes = defineStream<unknown>("cards", {
+    codec: { ...rawCodec, id: Trading.encrypted(Cards).codec.id },
+  });
+
+  async function rig(scene: Scene) {
+    const shop = await scene.start();
+    const keeper = await scene.visit([...outsider, { class: "keeper" }]);
+    const zone = await shop.zones.join(Trading);
+    const producer = zone.produce(Cards, { ...alwaysOnline, traces: true });
+    return { shop, keeper, zone, producer };
+  }
+
+  it("gets no filter and no lag policy, whose results would tell it what the items contain", () =>
+    inScene(async (scene) => {
+      const { keeper } = await rig(scene);
+      const choices = [{}, { filter: { pin: { $gte: 4_700 } } }, { lag: { latestBy: "pin" } }];
+      const consumers = choices.map((options) => keeper.streams.consume(AsBytes, options));
+      await scene.world.sleep(1_000);
+      expect(
+        consumers.map(({ producers, refusals }) => [producers.length, ...refusals.values()]),
+      ).toEqual([[1], [0, "not-allowed"], [0, "not-allowed"]]);
+    }));
+
+  it("gets no trace contexts, which are not encrypted", () =>
+    inScene(async (scene) => {
+      const { keeper, zone, producer } = await rig(scene);
+      const kept = collect(keeper.streams.consume(AsBytes).deliveries());
+      const read = collect(zone.consume(Cards).deliveries());
+      await producer.when.subscribed({ atLeast: 2 });
+      const trace = { traceparent: `00-${"1".repeat(32)}-${"2".repeat(16)}-01` };
+      await producer.send({ pin: 4_711 }, { trace });
+      await scene.world.sleep(100);
+      expect(read).toMatchObject([{ kind: "item", trace }]);
+      expect(kept).toMatchObject([{ kind: "item" }]);
+      expect(kept[0]).not.toHaveProperty("trace");
+    }));
+
+  it("gets no place in a consumer group, at a producer or at another keeper", () =>
+    inScene(async (scene) => {
+      const { shop, keeper, zone, producer } = await rig(scene);
+      await (await scene.start({}, [...outsider, { class: "keeper" }])).history.retain(
+        Trading.encrypted(Cards),
+      );
+      const group = "shipping";
+      const takers = [keeper.streams, keeper.history].map((service) =>
+        service.work(AsBytes, () => {}, { group }),
+      );
+      const workers = [shop.streams, shop.history].map((service) =>
+        service.work(zone.stream(Cards), () => {}, { group }),
+      );
+      await scene.world.sleep(1_000);
+      for (let pin = 0; pin < 100; pin++) await producer.send({ pin });
+      await scene.world.sleep(3_000);
+      expect(workers.map(({ stats }) => stats.done)).toEqual([100, 100]);
+      expect(takers.map(({ refusals }) => [...refusals.values()])).toEqual([
+        ["not-allowed"],
+        ["not-allowed"],
+      ]);
+    }));
+
+  it("gets nothing of a stream whose own rule for consumers refuses it", () =>
+    inScene(async (scene) => {
+      const { shop, keeper, zone, producer } = await rig(scene);
+      await producer.close();
+      zone.produce(defineStream("cards", { allow: { consume: insiders } }));
+      const consumer = keeper.streams.consume(AsBytes);
+      await scene.world.sleep(1_000);
+      expect(consumer.refusals.get(shop.peer)).toBe("not-allowed");
+    }));
+});
+
+it("a keeper copies nothing from a node that may not produce, and both warn", () =>
+  inScene(async (scene) => {
+    const Invoices = defineStream<string>("invoices", { allow: { produce: insiders } });
+    const [atKeeper, atForger] = [warnings(), warnings()];
+    const shop = await scene.start();
+    await shop.history.retain(Invoices);
+    await shop.streams.produce(Invoices).send("genuine");
+    const forger = await scene.start({ log: atForger.log }, outsider);
+    await forger.history.retain({ ...Invoices, allow: {} }, { peers: "own" });
+    await forger.streams.produce(defineStream<string>("invoices")).send("made up");
+    const keeper = await scene.start({ log: atKeeper.log });
+    const { status } = await keeper.history.retain(Invoices);
+    const replayed = collect(keeper.history.consume(Invoices));
+    await scene.world.sleep(10_000);
+    expect(replayed).toEqual(["genuine"]);
+    expect(status.value.items).toBe(1);
+    expect(atKeeper.lines).toContainEqual(
+      expect.objectContaining({
+        message: expect.stringContaining('the grant "retain:stream:invoices"'),
+        facts: { peer: forger.peer },
+      }),
+    );
+
+    await forger.history.retain(defineStream("other", { allow: { produce: insiders } }));
+    await scene.world.sleep(100);
+    expect(atForger.lines.at(-1)?.message).toContain(
+      "this node lacks the right to retain the stream",
+    );
+  }));
+
+it("a keeper that gets its ticket after it has subscribed confirms items from then on", () =>
+  inScene(async (scene) => {
+    const Orders = defineStream<number>("orders");
+    const producer = (await scene.start()).streams.produce(Orders, { confirm: true });
+    const keeper = await scene.visit([{ class: "join" }]);
+    keeper.streams.consumeRaw(Orders, {
+      keeps: true,
+      listener: {
+        onSubscribed: () => {},
+        onBatch: (source, _, items, from) => source.confirm?.({ from, to: from + items }),
+        onGap: () => {},
+        onUnsubscribed: () => {},
+      },
+    });
+    await producer.when.subscribed();
+    const grants = ["retain:stream:orders"] as const;
+    keeper.discovery.addTicket(scene.ticket(keeper.peer, { class: "join", grants }));
+    await scene.world.within(2_000, producer.send(1));
+  }));
+
+it("a view with a rule of its own shows a summary to peers that may not see the items, and other views warn them", () =>
+  inScene(async (scene) => {
+    const from = defineStream<number>("salaries", { allow: { consume: insiders } });
+    const sum = { from, initial: () => 0, reduce: (total: number, pay: number) => total + pay };
+    const Published = defineView("published", { ...sum, allow: { read: () => true } });
+    const Internal = defineView("internal", sum);
+    const { log, lines } = warnings();
+    const [office, other] = [await scene.start(), await scene.start({ log }, outsider)];
+    for (const view of [Published, Internal])
+      office.views.fold(view, { tuning: { snapshotWaitMs: 0 } });
+    await office.streams.produce(from).send(4_200);
+    const views = [Published, Internal].map((view) => other.views.read(view));
+    await scene.world.sleep(3_000);
+    expect(views.map((view) => view.get(""))).toEqual([4_200, undefined]);
+    expect(lines).toMatchObject([{ message: expect.stringContaining("allow.read") }]);
+  }));
+
+it("a producer waits for the consumer groups that an `allow.work` rule has chosen", () =>
+  inScene(async (scene) => {
+    const Orders = defineStream<number>("orders", { allow: { work: insiders } });
+    const [shop, other] = [await scene.start(), await scene.start()];
+    const producer = shop.streams.produce(Orders, { lag: { itemsMax: 10 } });
+    collect(other.streams.consume(Orders));
+    const worker = other.streams.work(Orders, () => scene.world.sleep(20), { group: "shipping" });
+    await producer.when.subscribed({ atLeast: 2 });
+    for (let number = 0; number < 100; number++) await producer.send(number);
+    await producer.flush();
+    expect(worker.stats).toMatchObject({ done: 100, gaps: 0 });
+  }));

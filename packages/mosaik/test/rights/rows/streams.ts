@@ -1,0 +1,159 @@
+import { Deadline } from "@mosaik/primitives";
+import type { StreamPolicy } from "@mosaik/streams";
+import { defineStream } from "../../../src/index.ts";
+import { insiders } from "../scene.ts";
+import { alwaysOnline, collect, freshNumber } from "../stream-tools.ts";
+import type { Row } from "../table.ts";
+
+/** The definition of visitors. */
+const Unguarded = defineStream<number>("orders");
+const guarded = (allow: StreamPolicy) => defineStream<number>("orders", { allow });
+
+/** The producer feeds this many consumers of a tree itself. */
+const treeDegree = 8;
+/** Time in which a tree finds a parent for a consumer, in milliseconds. */
+const treeGrowthMs = 1_500;
+
+function joinsGroup(way: string, allow: StreamPolicy): Row {
+  return {
+    way,
+    protocols: ["streams"],
+    needs: "insiders",
+    async setUp(scene) {
+      const producer = (await scene.start()).streams.produce(guarded(allow), alwaysOnline);
+      return async ({ streams, peer }) => {
+        const handled: number[] = [];
+        const worker = streams.work(Unguarded, (item) => handled.push(item), { group: peer });
+        await scene.comesTrue(() => worker.producers.length + worker.refusals.size > 0);
+        return freshNumber(
+          scene,
+          (number) => producer.send(number),
+          (number) => handled.includes(number),
+        );
+      };
+    },
+  };
+}
+
+export const rows: readonly Row[] = [
+  {
+    way: "consumes a stream",
+    protocols: ["streams"],
+    needs: "insiders",
+    async setUp(scene) {
+      const shop = await scene.start();
+      const producer = shop.streams.produce(guarded({ consume: insiders }), alwaysOnline);
+      return async ({ streams }) => {
+        const consumer = streams.consume(Unguarded);
+        const items = collect(consumer);
+        await scene.comesTrue(() => consumer.producers.length + consumer.refusals.size > 0);
+        return freshNumber(
+          scene,
+          (number) => producer.send(number),
+          (number) => items.includes(number),
+        );
+      };
+    },
+  },
+  {
+    way: "produces a stream",
+    protocols: ["streams"],
+    needs: "insiders",
+    async setUp(scene) {
+      const items = collect((await scene.start()).streams.consume(guarded({ produce: insiders })));
+      return async ({ streams }) => {
+        const producer = streams.produce(Unguarded, alwaysOnline);
+        await scene.comesTrue(() => producer.consumers.length > 0);
+        return freshNumber(
+          scene,
+          (number) => producer.send(number),
+          (number) => items.includes(number),
+        );
+      };
+    },
+  },
+  joinsGroup("to consume joins a consumer group", { consume: insiders }),
+  joinsGroup("to work joins a consumer group", { work: insiders }),
+  {
+    way: "gets items from another consumer of a tree",
+    protocols: ["streams"],
+    needs: "insiders",
+    async setUp(scene) {
+      const Orders = guarded({ consume: insiders });
+      const [shop, parent] = [await scene.start(), await scene.start()];
+      const producer = shop.streams.produce(Orders, { fanout: "tree" });
+      for (let count = 0; count < treeDegree; count++) collect(parent.streams.consume(Orders));
+      await producer.when.subscribed({ atLeast: treeDegree });
+      return async ({ streams, peer }) => {
+        const items = collect(streams.consume(Unguarded));
+        await scene.world.sleep(treeGrowthMs);
+        return freshNumber(
+          scene,
+          (number) => producer.send(number),
+          (number) => {
+            if (producer.consumers.some((each) => each.peer === peer && each.items > 0))
+              throw new Error("the producer feeds the visitor itself");
+            return items.includes(number);
+          },
+        );
+      };
+    },
+  },
+  {
+    way: "passes items on to another consumer of a tree",
+    protocols: ["streams"],
+    needs: "insiders",
+    async setUp(scene) {
+      const Orders = guarded({ relay: insiders });
+      const [shop, child] = [await scene.start(), await scene.start()];
+      const producer = shop.streams.produce(Orders, { ...alwaysOnline, fanout: "tree" });
+      const sentDirectly = () => producer.consumers.find(({ peer }) => peer === child.peer)?.items;
+      let consumer = child.streams.consume(Orders);
+      return async ({ streams }) => {
+        // The consumer that subscribes last is the one that gets a parent.
+        await consumer.close();
+        for (let count = 0; count < treeDegree; count++) collect(streams.consume(Unguarded));
+        await scene.world.sleep(500);
+        consumer = child.streams.consume(Orders);
+        const items = collect(consumer);
+        await scene.world.sleep(treeGrowthMs);
+        const arrives = freshNumber(
+          scene,
+          (number) => producer.send(number),
+          (number) => items.includes(number),
+        );
+        return async () => {
+          const before = sentDirectly();
+          if (!(await arrives())) throw new Error("the item must arrive one way or the other");
+          return sentDirectly() === before;
+        };
+      };
+    },
+  },
+  {
+    way: "confirms that it has stored an item",
+    protocols: ["streams"],
+    needs: ["retain:stream:orders"],
+    async setUp(scene) {
+      const producer = (await scene.start()).streams.produce(Unguarded, { confirm: true });
+      return ({ streams }) => {
+        streams.consumeRaw(Unguarded, {
+          keeps: true,
+          listener: {
+            onSubscribed: () => {},
+            onBatch: (source, _, items, from) => source.confirm?.({ from, to: from + items }),
+            onGap: () => {},
+            onUnsubscribed: () => {},
+          },
+        });
+        return async () => {
+          using deadline = new Deadline(scene.clock, 3_000);
+          return await producer.send(1, { signal: deadline.signal }).then(
+            () => true,
+            () => false,
+          );
+        };
+      };
+    },
+  },
+];

@@ -1,0 +1,55 @@
+import { encodeId } from "@mosaik/primitives";
+import { defineZone } from "@mosaik/zones";
+import { type ZoneMessage, ZoneProtocol } from "../../../../zones/src/wire.ts";
+import { defineStream } from "../../../src/index.ts";
+import { insiders } from "../scene.ts";
+import { alwaysOnline, listenTo, only } from "../stream-tools.ts";
+import type { Row } from "../table.ts";
+
+export const rows: readonly Row[] = [
+  {
+    way: "gets the keys of a zone",
+    protocols: ["zones"],
+    needs: "insiders",
+    needsCatalog: true,
+    async setUp(scene) {
+      const Trading = defineZone("trading", { join: insiders });
+      const coordinator = await scene.start();
+      await coordinator.zones.join(Trading);
+      return async ({ raw, discovery }) => {
+        const link = await raw.open(ZoneProtocol, coordinator.peer);
+        const heard = listenTo<ZoneMessage>(link);
+        const entry = discovery.signedEntry;
+        link.send({ kind: "join", zone: encodeId(Trading.id), entry, keys: [] });
+        let wasAllowed = false;
+        return async () => {
+          // Every later key is sent over this link, so it must have ended by now.
+          if (wasAllowed) return !link.closed;
+          wasAllowed = await scene.comesTrue(() => heard.messages.length > 0);
+          return wasAllowed;
+        };
+      };
+    },
+  },
+  {
+    way: "gets the encrypted items of a zone, as a keeper",
+    protocols: ["streams"],
+    needs: "insiders",
+    async setUp(scene) {
+      const Orders = defineStream<number>("orders");
+      const shop = await scene.start({ grants: { "*": ["retain:stream:orders"] } });
+      const Trading = defineZone("trading", { join: only(shop), retain: insiders });
+      const producer = (await shop.zones.join(Trading)).produce(Orders, alwaysOnline);
+      const Encrypted = defineZone("trading", { join: () => true }).encrypted(Orders);
+      return async ({ history }) => {
+        const { status } = await history.retain(Encrypted);
+        await scene.world.sleep(500);
+        return async () => {
+          const before = status.value.items;
+          await producer.send(1);
+          return scene.comesTrue(() => status.value.items > before);
+        };
+      };
+    },
+  },
+];
