@@ -15,7 +15,8 @@ export interface Example {
 /**
  * The examples of a file. A block that begins with a comment holding `not run` is left out: it shows
  * a shape, or needs a second process. So is a program of `examples/`, which has a test there: it begins with a
- * comment that says what to install. One that begins with `// runs until` is not run either.
+ * comment that says what to install. So is a file that begins with `// Save as`: the test of its page runs it.
+ * One that begins with `// runs until` is not run either.
  */
 export function examplesOf(root: string, path: string): Example[] {
   const lines = readFileSync(path, "utf8").split("\n");
@@ -32,7 +33,7 @@ export function examplesOf(root: string, path: string): Example[] {
     } else if (text.trim() === "```") {
       const code = block.join("\n");
       const first = block[0]?.trim() ?? "";
-      if (!first.startsWith("//") || !/not run|— npm install/.test(first)) {
+      if (!first.startsWith("//") || !/not run|— npm install|Save as/.test(first)) {
         const ends = !first.startsWith("// runs until");
         examples.push({ file: relative(root, path), line: start, code, ends });
       }
