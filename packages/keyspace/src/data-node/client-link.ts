@@ -24,7 +24,7 @@ import {
   type Request,
   type WriteFrame,
 } from "../wire.ts";
-import { ClientRights, encodeRefusal, refusalOf } from "./client-rights.ts";
+import { ClientRights, encodeRefusal, unmetError } from "./client-rights.ts";
 import type { KeyspaceMember } from "./member.ts";
 import type { PeerLoad } from "./peer-loads.ts";
 import type { ReadSlices } from "./read-slices.ts";
@@ -359,7 +359,7 @@ export class ClientLink {
 
   #refuse(watch: ServedWatch, requirement: Requirement): void {
     this.#unwatch(watch.id);
-    this.#notWatched(watch, refusalOf(requirement));
+    this.#notWatched(watch, unmetError(requirement));
   }
 
   #notWatched({ id, collection }: Pick<WatchRequest, "id" | "collection">, error: unknown): void {

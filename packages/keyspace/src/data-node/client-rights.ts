@@ -49,7 +49,7 @@ export class ClientRights {
   /** @throws `NOT_ALLOWED`, which names the grant, unless the peer meets all requirements. */
   check(needs: readonly Requirement[]): void {
     for (const requirement of needs) {
-      if (!requirement.isOnlyForOutput && !this.meets(requirement)) throw refusalOf(requirement);
+      if (!requirement.isOnlyForOutput && !this.meets(requirement)) throw unmetError(requirement);
     }
   }
 
@@ -107,7 +107,7 @@ export class ClientRights {
 }
 
 /** The error for a requirement that is not met. */
-export function refusalOf({ anyOf: [grant, ...others] }: Requirement): MosaikError {
+export function unmetError({ anyOf: [grant, ...others] }: Requirement): MosaikError {
   const error = missingGrant(grant);
   if (others.length === 0) return error;
   const { code, message, detail, data } = error;
