@@ -38,7 +38,7 @@ import { functionMetrics, type ServedFunctionInfo } from "../diagnostics.ts";
 import { isDeclaredError } from "../errors.ts";
 import type { CallFailure, CallRefusal, HandlerFrame } from "../frames.ts";
 import { discardItems, ItemReceiver, ItemSender, itemSchemaOf } from "../items.ts";
-import { Capacity } from "./capacity.ts";
+import { Occupancy } from "./occupancy.ts";
 import type { CallContext, RunningCall } from "./running-call.ts";
 
 /** Options of a function that is served. */
@@ -94,7 +94,7 @@ export class FunctionServer implements ServedFunction {
   /** What a caller needs. */
   readonly #right: Right<PeerInfo>;
   readonly #reviews: Disposable;
-  readonly #capacity: Capacity;
+  readonly #occupancy: Occupancy;
   readonly #maxConcurrent: number;
   readonly #log: Logger;
   readonly #logLimit: TokenBucket;
@@ -128,7 +128,7 @@ export class FunctionServer implements ServedFunction {
     this.#environment = environment;
     this.#handler = handler;
     this.#maxConcurrent = maxConcurrent;
-    this.#capacity = new Capacity(
+    this.#occupancy = new Occupancy(
       {
         running: maxConcurrent,
         deciding: maxConcurrent,
@@ -160,7 +160,7 @@ export class FunctionServer implements ServedFunction {
   }
 
   get abandoned(): number {
-    return this.#capacity.total.abandoned;
+    return this.#occupancy.total.abandoned;
   }
 
   close(): Promise<void> {
@@ -212,7 +212,7 @@ export class FunctionServer implements ServedFunction {
       return this.#refuse("incompatible");
     }
     this.#running.set(call, send);
-    this.#capacity.take(call.peer, "running", call.inputBytes);
+    this.#occupancy.take(call.peer, "running", call.inputBytes);
     this.#metrics.running.set(this.#running.size);
     const fail = (error: unknown): void => this.#end(call, send, this.#error(call, error));
     try {
@@ -260,19 +260,19 @@ export class FunctionServer implements ServedFunction {
   #hold(call: RunningCall, pending: Promise<void>): CallRefusal | Promise<void> {
     if (!this.#hasRoom(call, "deciding")) return this.#refuse("no-capacity");
     const { peer, inputBytes } = call;
-    this.#capacity.take(peer, "deciding", inputBytes);
-    return pending.then(() => this.#capacity.release(peer, "deciding", inputBytes));
+    this.#occupancy.take(peer, "deciding", inputBytes);
+    return pending.then(() => this.#occupancy.release(peer, "deciding", inputBytes));
   }
 
   #hasRoom({ peer, inputBytes }: RunningCall, state: "running" | "deciding"): boolean {
-    const capacity = this.#capacity;
-    if (!capacity.hasRoom(peer, "abandoned", 1)) {
+    const occupancy = this.#occupancy;
+    if (!occupancy.hasRoom(peer, "abandoned", 1)) {
       const message =
         "refused a call, because too many generators of ended calls are still waiting: pass `signal` to what they wait for";
       this.#report(message, { abandoned: this.abandoned });
       return false;
     }
-    return capacity.hasRoom(peer, state, 1) && capacity.hasRoom(peer, "inputBytes", inputBytes);
+    return occupancy.hasRoom(peer, state, 1) && occupancy.hasRoom(peer, "inputBytes", inputBytes);
   }
 
   /** Ends the calls of nodes that are no longer allowed to make them. */
@@ -359,14 +359,14 @@ export class FunctionServer implements ServedFunction {
    */
   #abandon(call: RunningCall, send: (frame: HandlerFrame) => void, sender: ItemSender): void {
     this.#end(call, send, lastFrameOfAborted(call));
-    this.#capacity.take(call.peer, "abandoned");
+    this.#occupancy.take(call.peer, "abandoned");
     const timer = this.#environment.context.clock.after(abandonedReportMs, () => {
       const message =
         "the generator of a streaming call is still waiting after the call has ended: pass `signal` to what it waits for";
       this.#report(message, { abandoned: this.abandoned }, "warn");
     });
     void sender.stop().then(() => {
-      this.#capacity.release(call.peer, "abandoned");
+      this.#occupancy.release(call.peer, "abandoned");
       timer.cancel();
     });
   }
@@ -415,7 +415,7 @@ export class FunctionServer implements ServedFunction {
 
   #end(call: RunningCall, send: (frame: HandlerFrame) => void, last: HandlerFrame): void {
     if (!this.#running.delete(call)) return; // it was ended before its handler returned
-    this.#capacity.release(call.peer, "running", call.inputBytes);
+    this.#occupancy.release(call.peer, "running", call.inputBytes);
     call.end();
     const ms = this.#environment.context.clock.monotonic() - call.startedAt;
     this.#figures.calls++;

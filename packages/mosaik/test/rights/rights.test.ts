@@ -28,7 +28,7 @@ describe.each(areas)("$area", ({ rows }) => {
   }
 });
 
-it.skip("every protocol that a node serves has a row", async () => {
+it("every protocol that a node serves has a row", async () => {
   const served = new Set<string>();
   const transport: TransportFactory = async (context) => {
     const real = await libp2pTransport({ listen: ["127.0.0.1:0"], mdns: false })(context);

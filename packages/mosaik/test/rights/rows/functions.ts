@@ -1,4 +1,5 @@
-import { defineFunction } from "../../../src/index.ts";
+import { z } from "zod";
+import { type CallContext, defineFunction, itemsOf } from "../../../src/index.ts";
 import { insiders } from "../scene.ts";
 import type { Row } from "../table.ts";
 
@@ -22,6 +23,30 @@ export const rows: readonly Row[] = [
           await Promise.allSettled([first, ...[1, 2, 3].map((at) => functions.call(Pay, at))]);
           return runs > before;
         };
+    },
+  },
+  {
+    way: "keeps reading the answer of a streaming call",
+    protocols: ["functions"],
+    needs: "insiders",
+    async setUp(scene) {
+      const bank = await scene.start();
+      const Ticks = defineFunction("ticks", { input: z.null(), output: itemsOf(z.number()) });
+      async function* tick(_: null, { signal }: CallContext) {
+        while (!signal.aborted) yield await scene.world.sleep(100).then(() => scene.clock.now());
+      }
+      bank.functions.serve(Ticks, tick, { allow: insiders });
+      return ({ functions }) => {
+        let sentAt = 0;
+        const read = async (): Promise<void> => {
+          for await (sentAt of await functions.call(Ticks, null));
+        };
+        read().catch(() => {}); // a refusal shows as silence
+        return () => {
+          const since = scene.clock.now();
+          return scene.comesTrue(() => sentAt > since);
+        };
+      };
     },
   },
 ];

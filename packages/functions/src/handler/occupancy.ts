@@ -15,7 +15,7 @@ export interface Load {
 const noLoad: Readonly<Load> = { running: 0, deciding: 0, abandoned: 0, inputBytes: 0 };
 
 /** Counts what calls occupy, in total and for each caller, so that one caller cannot take all of it. */
-export class Capacity {
+export class Occupancy {
   readonly #limits: Load;
   readonly #limitsPerPeer: Load;
   readonly #total = { ...noLoad };
@@ -49,7 +49,7 @@ export class Capacity {
     }
   }
 
-  /** Undoes a {@link Capacity.take} with the same arguments. */
+  /** Undoes a {@link Occupancy.take} with the same arguments. */
   release(peer: PeerId, state: Exclude<keyof Load, "inputBytes">, inputBytes = 0): void {
     const ofPeer = this.#byPeer.get(peer);
     invariant(ofPeer !== undefined, "only what was taken is released");

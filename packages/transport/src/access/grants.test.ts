@@ -1,0 +1,33 @@
+import { expect, it } from "vitest";
+import { checkGrants, GrantSet } from "./grants.ts";
+
+it.each([
+  ["read:collection:prices", "read:collection:prices", true],
+  ["read:collection:prices", "read:collection:prices.eu", false],
+  ["read:collection:prices", "write:collection:prices", false],
+  ["read:collection:prices", "read:queue:prices", false],
+  ["write:collection:cart.*", "read:collection:cart.ada", true],
+  ["write:collection:cart.*", "write:collection:carts", false],
+  ["add:queue:a:b", "add:queue:a:b", true],
+  ["add:queue:*", "work:queue:emails", false],
+  ["manage:queue:*", "work:queue:emails", true],
+  ["keep:data", "hold:lock:x", true],
+  ["keep:data", "retain:stream:x", false],
+  ["keep:data", "operate:node", false],
+  ["*", "operate:node", true],
+  ["read:*", "read:collection:prices", false],
+] as const)("%s gives %s: %s", (held, needed, isGiven) => {
+  expect(new GrantSet([held]).has(needed)).toBe(isGiven);
+});
+
+it.each([
+  "",
+  "read:*",
+  "read:collection:",
+  "read:map:x",
+  "work:collection:x",
+  "add:queue:*x",
+  "constructor",
+])("%j is refused as a grant", (text) => {
+  expect(() => checkGrants("grants", [text])).toThrow(RangeError);
+});
