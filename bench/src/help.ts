@@ -1,7 +1,7 @@
 /** The output of `pnpm bench help`. */
 export const help = `Side-by-side benchmarks: ours, the ceilings and the peers, in one run.
 
-  pnpm bench streams|sharing|confirmed|limits|functions|actors|jobs|groups|data|size|replay|journal|engines|diagnostics|discovery|browser|weight [--json] [--quick] [--case NAME]... [--side NAME]... [--profile FOLDER] [--page]
+  pnpm bench streams|sharing|confirmed|limits|functions|actors|jobs|groups|data|size|replay|journal|engines|diagnostics|rights|discovery|browser|weight [--json] [--quick] [--case NAME]... [--side NAME]... [--profile FOLDER] [--page]
   pnpm bench list
   pnpm bench help
 
@@ -75,6 +75,8 @@ diagnostics  What being looked into costs: an idle node with and without diagnos
           its fastest alone, with ten others connected, and with these looking as greedily (at low
           priority, so that it is the node's cost). ratio is of the last two, aloneRatio of the last
           and the first, pair by pair; cpuRatio compares the producer's processor time an item.
+rights    What access control costs: rates of a stream, of calls and of map writes with tickets beside those
+          without, and the p99 of a peer while another one uses all of its limits. Ours alone.
 discovery Networks of 10, 100, 1,000 and 5,000 simulated nodes with delays of up to 70 ms and 1 % loss:
           how fast a new node finds its peers, a changed tag spreads and a crash is noticed, what an
           idle node costs, and how that grows; nodes that all start at once; a partition. Ours alone.

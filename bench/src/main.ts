@@ -19,6 +19,7 @@ import { benchCases as limitCases } from "./limits/bench.ts";
 import type { BenchOptions } from "./options.ts";
 import { writePage } from "./page.ts";
 import { benchCases as replayCases } from "./replay/bench.ts";
+import { benchCases as rightsCases } from "./rights/bench.ts";
 import { runCases } from "./run-cases.ts";
 import { benchCases as sharingCases } from "./sharing/bench.ts";
 import { benchCases as sizeCases } from "./size/bench.ts";
@@ -87,6 +88,7 @@ async function run(
       for (const { name } of journalCases) console.log(`journal ${name}`);
       for (const { name } of engineCases) console.log(`engines ${name}`);
       for (const { name } of diagnosticsCases) console.log(`diagnostics ${name}`);
+      for (const { name } of rightsCases) console.log(`rights ${name}`);
       for (const { name } of discoveryCases) console.log(`discovery ${name}`);
       for (const { name } of browserCases) console.log(`browser ${name}`);
       for (const { name } of weightCases) console.log(`weight ${name}`);
@@ -121,6 +123,8 @@ async function run(
       return exitCode(
         await runCases(diagnosticsCases, options, print(figuresReport("diagnostics"))),
       );
+    case "rights":
+      return exitCode(await runCases(rightsCases, options, print(figuresReport("rights"))));
     case "discovery":
       return exitCode(await runCases(discoveryCases, options, print(figuresReport("discovery"))));
     case "browser":
