@@ -26,8 +26,6 @@ export {
   allRules,
   checkPolicy,
   checkRule,
-  isAllowed,
-  PeerDecisions,
   type PeerPredicate,
   type PeerRule,
   safePredicate,

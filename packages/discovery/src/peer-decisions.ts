@@ -1,6 +1,6 @@
 import { checkOptions, checkType, detached, isPromise, type Logger } from "@mosaik/primitives";
-import type { PeerDecision, ServiceContext, TicketRule } from "@mosaik/transport";
-import { Decisions, endOf } from "@mosaik/transport/advanced";
+import type { PeerDecision, TicketRule } from "@mosaik/transport";
+import { endOf } from "@mosaik/transport/advanced";
 import type { PeerInfo } from "./discovery.ts";
 
 /**
@@ -74,26 +74,6 @@ export function safePredicate(predicate: PeerPredicate, log: Pick<Logger, "error
     }
     return false;
   };
-}
-
-/** The decisions of a {@link PeerRule}. */
-export class PeerDecisions extends Decisions<PeerInfo> {}
-
-/** Asks a rule about a peer once. */
-export async function isAllowed(
-  rule: PeerRule,
-  peer: PeerInfo,
-  { clock, log }: Pick<ServiceContext, "clock" | "log">,
-): Promise<boolean> {
-  const decisions = new PeerDecisions(rule, {
-    clock,
-    log,
-    review: () => {},
-    isOfCall: true,
-  });
-  if (decisions.allows(peer)) return true;
-  await decisions.pending(peer.peer);
-  return decisions.allows(peer);
 }
 
 /** A rule that allows what all of the given ones allow, until the first of them ends; `undefined` without any. */

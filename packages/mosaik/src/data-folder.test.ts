@@ -62,6 +62,21 @@ test("a node with a folder still refuses a peer that was shut out before a resta
   await expect(joining).rejects.toMatchObject({ code: "NOT_ALLOWED", detail: "not-admitted" });
 });
 
+test("a node with a folder saves a ban that it learns while it joins", async () => {
+  const secretKey = new Uint8Array(32).fill(3);
+  const authorities = [ed25519.identity(secretKey).peer];
+  const options = { network: "data", listen: ["127.0.0.1:0"], authorities, data: false } as const;
+  const { peer } = ed25519.identity(new Uint8Array(32).fill(4));
+  const ban = issueRevocation({ secretKey, network: "data", peer });
+  await using seed = await createNode({ ...options, revocations: [ban] });
+  const folder = { ...options, dir: join(dir, "data") };
+  const before = await createNode({ ...folder, seeds: seed.addresses, joinWithinMs: 10_000 });
+  await expect.poll(() => before.revocations.value).toEqual([ban]);
+  await Promise.all([before.close(), seed.close()]);
+  await using after = await createNode(folder);
+  expect(after.revocations.value).toEqual([ban]);
+});
+
 test("a node with a folder is the same one after a restart, with its collections, history and views", async () => {
   const before = await start();
   await (await before.open(Prices)).set("nail", 3);

@@ -12,8 +12,6 @@ export {
 } from "./connections/coordinates.ts";
 export { dialFailure } from "./connections/joining.ts";
 export { replyOf } from "./connections/reply.ts";
-// For services that decide about peers.
-export { Decisions } from "./decisions.ts";
 // For services that report their state, and for tools that read it.
 export type { DiagnosticsClient, ReadSectionOptions } from "./diagnostics/client.ts";
 export { applyDelta, type Delta, difference, type Plain } from "./diagnostics/delta.ts";

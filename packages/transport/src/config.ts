@@ -182,8 +182,13 @@ export const coordinateBytesMax = 64;
 export const undecidedMessagesMax = 16;
 
 /**
- * Revocations that a node keeps, and in one message. Too few: the one that ends first is forgotten, and its peer or
- * ticket is valid again.
+ * Bans that a node keeps, and revoked tickets: each kind has this many places, so that revoked tickets never stand in
+ * the way of a ban. Further ones are refused with an error.
  */
 export const revocationsMax = 1_024;
+
+/** How often a peer may change its tickets. Each change makes all services review what they have allowed. */
+export const ticketChanges = { perSecond: 4, burst: 64 } as const;
+
+/** Revocations in one message. */
 export const revocationsAtOnce = 256;

@@ -192,7 +192,8 @@ export interface NodeHandle {
    * Shuts out a peer or revokes a ticket in the whole network: obeys a revocation of `issueRevocation()` and passes it
    * on. Resolves with the connected peers: `false` for those that do not obey it, since they have other `authorities`.
    *
-   * @throws `VERIFICATION_FAILED` if it is not of an authority of this node.
+   * @throws `VERIFICATION_FAILED` if it is not signed by an authority of this node. `QUOTA_EXCEEDED` if the node already
+   * keeps 1,024 bans, or as many revoked tickets: it forgets none to make room.
    */
   revoke(revocation: string): Promise<ReadonlyMap<PeerId, boolean>>;
   /**
@@ -347,6 +348,11 @@ async function startNode<const M extends ServiceFactories>(
   });
   try {
     for (const seed of seeds) transport.checkAddress(seed);
+    if (init.identity !== undefined) {
+      // Before the first connection, because a node learns of bans while it joins.
+      const { revocations } = connections.context;
+      watchIdentity(init.identity, revocations, diagnostics.scope(log), log.child("data"));
+    }
     const kept = init.identity?.revocations ?? [];
     connections.restoreRevocations([...kept, ...(init.revocations ?? [])]);
     await connections.start();
@@ -380,10 +386,6 @@ async function startNode<const M extends ServiceFactories>(
   } catch (error) {
     await cleanup.close();
     throw error;
-  }
-  if (init.identity !== undefined) {
-    const { revocations } = connections.context;
-    watchIdentity(init.identity, revocations, diagnostics.scope(log), log.child("data"));
   }
   const close = (): Promise<void> => detached(() => cleanup.close());
   const aborting = onAbort(init.signal, () => void close());

@@ -96,7 +96,11 @@ export function acting(command: Command) {
 export function revoking(command: Command) {
   return joining(command)
     .option("--authority-key <path>", "file with the key of an authority of the network")
-    .option("--ttl <duration>", "time after which it is forgotten (default: 365d)", parseDuration)
+    .option(
+      "--ttl <duration>",
+      "time after which it ends (default: as long as it is needed)",
+      parseDuration,
+    )
     .option("--lift", "take an earlier one back")
     .option("-y, --yes", "do not ask for confirmation");
 }

@@ -8,6 +8,7 @@ import {
 } from "@mosaik/primitives";
 import { ed25519, systemClock } from "@mosaik/primitives/system";
 import { signRevocation, ticketId } from "@mosaik/transport/advanced";
+import { decodeJwt } from "jose";
 
 /** The peer or ticket to revoke, and the key to sign it with. */
 export type RevocationContent = {
@@ -16,8 +17,8 @@ export type RevocationContent = {
   /** The network's name. */
   readonly network: string;
   /**
-   * The time after which the revocation is forgotten, milliseconds: longer than the tickets concerned are valid.
-   * Default: a year.
+   * The time after which the revocation ends, in milliseconds. Default: a ban never ends, and neither does the
+   * revocation of a ticket by its id. That of a JWT ends a day after the ticket expires, and a `lift` after a year.
    */
   readonly lifetimeMs?: number;
   /** True to take an earlier revocation back. Default: false. */
@@ -36,7 +37,7 @@ const contentNames: OptionNames<RevocationContent> = {
   ticket: true,
 };
 
-const lifetimeMsDefault = 365 * 86_400_000;
+const dayMs = 86_400_000;
 
 /**
  * Signs that a peer is shut out of a network, or a ticket no longer valid there: one line of text for `node.revoke()`.
@@ -66,8 +67,8 @@ export function issueRevocation(content: RevocationContent): string {
   if ("peer" in content === "ticket" in content) {
     throw new TypeError('issueRevocation() takes either "peer" or "ticket": revoke one at a time');
   }
-  const { secretKey, network, lifetimeMs = lifetimeMsDefault, lift = false } = content;
-  if (!(lifetimeMs >= 0 && Number.isFinite(lifetimeMs))) {
+  const { secretKey, network, lifetimeMs, lift = false } = content;
+  if (lifetimeMs !== undefined && !(lifetimeMs >= 0 && Number.isFinite(lifetimeMs))) {
     throw new RangeError(`lifetimeMs must be a finite number of at least 0, got ${lifetimeMs}`);
   }
   const at = systemClock.now();
@@ -75,9 +76,27 @@ export function issueRevocation(content: RevocationContent): string {
     "peer" in content
       ? ({ kind: "peer", id: content.peer } as const)
       : ({ kind: "ticket", id: idOf(content.ticket) } as const);
-  const until = Math.ceil(at + lifetimeMs);
+  const until = Math.ceil(lifetimeMs === undefined ? defaultEnd(content, at) : at + lifetimeMs);
   const revocation = { ...revoked, network: networkId(network), at, until, isLifted: lift };
   return signRevocation(revocation, ed25519.identity(secretKey));
+}
+
+function defaultEnd(content: RevocationContent, now: number): number {
+  // A lift has to outlast only the nodes that were away and still have the revocation.
+  if (content.lift) return now + 365 * dayMs;
+  const expiresAt = "ticket" in content ? expiryOf(content.ticket) : Number.POSITIVE_INFINITY;
+  // The extra day covers nodes whose clocks are behind.
+  return Math.min(Math.max(now, expiresAt) + dayMs, Number.MAX_SAFE_INTEGER);
+}
+
+/** When a ticket expires, in milliseconds since 1970; never, as far as is known, if it is not a JWT. */
+function expiryOf(ticket: string): number {
+  try {
+    const { exp } = decodeJwt(ticket);
+    return typeof exp === "number" ? exp * 1_000 : Number.POSITIVE_INFINITY;
+  } catch {
+    return Number.POSITIVE_INFINITY;
+  }
 }
 
 function idOf(ticket: string): Digest {

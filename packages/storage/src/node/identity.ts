@@ -24,7 +24,7 @@ const keyName = "node.key";
 /** The file with the revocations that the node obeys, one a line. */
 const revocationsName = "revocations";
 
-/** Bytes that are read of a file: a node keeps 1,024 revocations of some 300 bytes at most. */
+/** Bytes that are read of a file: a node keeps 2,048 revocations of some 300 bytes at most. */
 const fileBytesMax = 1024 * 1024;
 
 /**

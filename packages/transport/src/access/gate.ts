@@ -24,13 +24,13 @@ export interface Applicant {
 
 /** What a peer needs in order to do something: a grant, the consent of a rule, or both. */
 export interface Right<Peer = Applicant> {
-  /** The grant that the peer needs, if the node has `admit` or `grants`. Otherwise every peer has every grant except `operate:node`. */
+  /** The grant that the peer needs. Without `admit` and `grants`, every peer has every grant except `operate:node`. */
   readonly grant?: Grant | undefined;
   /** A rule, such as the `allow` of a definition. Pass the same function each time: its answers are cached by it. */
   readonly rule?: Rule<Peer> | undefined;
   /** Where faults of the rule are logged. Default: the node's log. */
   readonly log?: Pick<Logger, "error"> | undefined;
-  /** True to throw what the rule throws instead of logging it, if a caller waits who has passed the rule. */
+  /** True to throw what the rule throws instead of logging it: for a rule that was passed with a single call. */
   readonly throws?: boolean;
 }
 

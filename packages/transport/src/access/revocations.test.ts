@@ -1,4 +1,4 @@
-import { networkId, type PeerId } from "@mosaik/primitives";
+import { networkId } from "@mosaik/primitives";
 import { ed25519 } from "@mosaik/primitives/system";
 import fc from "fast-check";
 import { expect, inject, it } from "vitest";
@@ -36,10 +36,13 @@ it("shuts a peer out until it is over or lifted", () => {
 it.each([
   ["by another key", signed({}, member)],
   ["for another network", signed({ network: networkId("other") })],
-  ["that is over", signed({ until: 20 })],
   ["that was altered", Uint8Array.from(signed(), (byte, at) => (at === 120 ? byte ^ 1 : byte))],
 ])("refuses one %s", (_, bytes) => {
   expect(create().add(bytes, 20)).toBe("refused");
+});
+
+it("keeps none that has ended", () => {
+  expect(create().add(signed({ until: 20 }), 20)).toBe("ended");
 });
 
 it("verifies no signature of a key that is not an authority", () => {
@@ -75,14 +78,25 @@ it("the order in which revocations arrive does not matter", () => {
   );
 });
 
-it("forgets the one that ends first where there are too many", () => {
+it("forgets none to make room, and keeps places for bans however many tickets are revoked", () => {
   const revocations = create();
-  const peerOf = (at: number) => ticketId(`${at}`) as string as PeerId; // any digest will do here
-  for (let at = 0; at <= revocationsMax; at++) {
-    revocations.add(signed({ id: peerOf(at), until: 1_000 + at }), 20);
-  }
-  expect(revocations.all).toHaveLength(revocationsMax);
-  expect([0, 1].map((at) => revocations.isBanned(peerOf(at), 20))).toEqual([false, true]);
+  const revokeTicket = (at: number, change: Partial<Revocation> = {}, nowMs = 20) =>
+    revocations.add(signed({ kind: "ticket", id: ticketId(`${at}`), ...change }), nowMs);
+  for (let at = 0; at < revocationsMax; at++) revokeTicket(at);
+  expect(revokeTicket(revocationsMax, { until: 2_000 })).toBe("no-room");
+  expect(revocations.withoutRevoked(["0", `${revocationsMax}`], 20)).toEqual([`${revocationsMax}`]);
+  expect(revocations.add(signed(), 20)).toBe("added");
+  // A revocation that is lifted for a short time frees its place after that.
+  expect(revokeTicket(0, { at: 15, until: 30, isLifted: true })).toBe("added");
+  expect(revokeTicket(revocationsMax, {}, 30)).toBe("added");
+});
+
+it("a revoked ticket counts again when its revocation has ended", () => {
+  const revocations = create();
+  const tickets = ["a", "b"];
+  revocations.add(signed({ kind: "ticket", id: ticketId("a") }), 20);
+  expect(revocations.withoutRevoked(tickets, 999)).toEqual(["b"]);
+  expect(revocations.withoutRevoked(tickets, 1_000)).toBe(tickets);
 });
 
 it("the id of a ticket does not depend on how its signature is written", () => {

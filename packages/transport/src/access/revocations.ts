@@ -66,8 +66,12 @@ export function ticketId(ticket: string): Digest {
   return digest("mosaik/ticket", ticket.slice(0, end));
 }
 
+/** What became of a revocation. It is `refused` if it is not from an authority, or is meant for another network. */
+export type Outcome = "added" | "known" | "ended" | "refused" | "no-room";
+
 interface Held {
   readonly signed: Uint8Array;
+  readonly text: string;
   readonly revocation: Revocation;
 }
 
@@ -76,7 +80,7 @@ interface Held {
  *
  * Invariants:
  * 1. The order in which they arrive does not matter: of two about the same peer or ticket, the later one counts.
- * 2. There are at most `revocationsMax`: the one that ends first is forgotten.
+ * 2. None is forgotten before its end. If `revocationsMax` of its kind are held, a further one is refused.
  */
 export class Revocations {
   readonly #network: NetworkId;
@@ -104,8 +108,13 @@ export class Revocations {
     return [...this.#held.values()].map(({ signed }) => signed);
   }
 
-  /** Adds one. `refused`: it is not of an authority, for another network, or over. */
-  add(signed: Uint8Array, nowMs: number): "added" | "known" | "refused" {
+  /** All of them, each as one line of text. */
+  get texts(): readonly string[] {
+    return [...this.#held.values()].map(({ text }) => text);
+  }
+
+  /** Adds a signed revocation. */
+  add(signed: Uint8Array, nowMs: number): Outcome {
     if (this.#signatures.has(signatureOf(signed))) return "known";
     if (!this.#authorities.has(encodeHex(signed.subarray(0, 32)))) return "refused"; // a signature takes longer
     const opened = openSigned(RevocationMessage, signed, this.#ed25519);
@@ -116,26 +125,23 @@ export class Revocations {
       network: decodeId<NetworkId>(value.network),
       id: decodeId<Digest>(value.id),
     };
-    if (revocation.network !== this.#network || revocation.until <= nowMs) return "refused";
+    if (revocation.network !== this.#network) return "refused";
+    if (revocation.until <= nowMs) return "ended";
     const key = `${revocation.kind} ${revocation.id}`;
     const known = this.#held.get(key);
-    if (known !== undefined && !isLater({ signed, revocation }, known)) return "known";
+    const held = { signed: Uint8Array.from(signed), text: toBase64Url(signed), revocation };
+    if (known !== undefined && !isLater(held, known)) return "known";
+    if (known === undefined && !this.#makeRoom(revocation.kind, nowMs)) return "no-room";
     this.#delete(key);
-    this.#held.set(key, { signed: Uint8Array.from(signed), revocation });
+    this.#held.set(key, held);
     this.#signatures.add(signatureOf(signed));
     this.#filtered = new WeakMap();
-    this.#makeRoom(nowMs);
-    return this.#held.has(key) ? "added" : "refused";
+    return "added";
   }
 
-  /** True if a peer is shut out. */
+  /** True if a peer is banned. */
   isBanned(peer: PeerId, nowMs: number): boolean {
-    return this.#held.size > 0 && this.#isInForce(`peer ${peer}`, nowMs);
-  }
-
-  /** True if a ticket was revoked. */
-  isRevoked(ticket: string, nowMs: number): boolean {
-    return this.#held.size > 0 && this.#isInForce(`ticket ${ticketId(ticket)}`, nowMs);
+    return this.#held.size > 0 && this.#endOf(`peer ${peer}`, nowMs) !== undefined;
   }
 
   /** The tickets that are not revoked: the same list if none is. Remembered by list, as every request asks for it. */
@@ -152,22 +158,19 @@ export class Revocations {
 
   /** When the revocation of a peer or ticket ends; `undefined` if none is in force. */
   #endOf(key: string, nowMs: number): number | undefined {
-    return this.#isInForce(key, nowMs) ? this.#held.get(key)?.revocation.until : undefined;
-  }
-
-  #isInForce(key: string, nowMs: number): boolean {
     const revocation = this.#held.get(key)?.revocation;
-    return revocation !== undefined && !revocation.isLifted && nowMs < revocation.until;
+    const isInForce = revocation !== undefined && !revocation.isLifted && nowMs < revocation.until;
+    return isInForce ? revocation.until : undefined;
   }
 
-  #makeRoom(nowMs: number): void {
+  /** Drops the revocations that have ended, and returns whether there is room for another one of a kind. */
+  #makeRoom(kind: Revocation["kind"], nowMs: number): boolean {
+    let count = 0;
     for (const [key, { revocation }] of this.#held) {
       if (revocation.until <= nowMs) this.#delete(key);
+      else if (revocation.kind === kind) count++;
     }
-    if (this.#held.size <= revocationsMax) return;
-    const untilOf = ([, { revocation }]: readonly [string, Held]): number => revocation.until;
-    const [first] = [...this.#held].sort((one, other) => untilOf(one) - untilOf(other));
-    if (first !== undefined) this.#delete(first[0]);
+    return count < revocationsMax;
   }
 
   #delete(key: string): void {
@@ -182,9 +185,6 @@ export class Revocations {
 export function decodeRevocation(text: string): Uint8Array | undefined {
   return fromBase64Url(text.trim());
 }
-
-/** Encodes a signed revocation as text. */
-export const encodeRevocation: (signed: Uint8Array) => string = toBase64Url;
 
 function isLater(one: Held, other: Held): boolean {
   const order = one.revocation.at - other.revocation.at;

@@ -11,8 +11,14 @@ import {
   waitOptions,
 } from "@mosaik/primitives";
 import { type GateInit, NodeGate } from "../access/gate.ts";
-import { decodeRevocation, encodeRevocation, Revocations } from "../access/revocations.ts";
-import { reachabilityLimits, simultaneousDialMs, spareMs, upgradeBackoff } from "../config.ts";
+import { decodeRevocation, type Outcome, Revocations } from "../access/revocations.ts";
+import {
+  reachabilityLimits,
+  revocationsMax,
+  simultaneousDialMs,
+  spareMs,
+  upgradeBackoff,
+} from "../config.ts";
 import { LinkMigrations, migrationProtocol } from "../link-migration.ts";
 import { Loopbacks } from "../loopback.ts";
 import type { CloseReason, Link, Protocol, ReasonTable } from "../protocol.ts";
@@ -31,6 +37,10 @@ import { HalfOpen } from "./half-open.ts";
 import { ConnectionHistory } from "./history.ts";
 import { UnreachablePeers } from "./unreachable-peers.ts";
 
+const noRoomMessage =
+  `a ban or a revoked ticket does not count here, because this node already keeps ${revocationsMax.toLocaleString("en")} of its kind: ` +
+  "lift some that are no longer needed with `--lift --ttl 1m`, or ban the peer instead of revoking its ticket";
+
 type Accept = (managed: ManagedConnection, channel: Channel) => void;
 
 /** The connections of a node: one to each peer if possible, created when a link needs it. */
@@ -43,8 +53,8 @@ export class ConnectionManager {
   readonly #retired = new Set<ManagedConnection>();
   readonly #gate: NodeGate;
   readonly #revocations: Revocations;
-  /** How many open connections each peer has, counting those that are closing: their links still deliver. */
-  readonly #openCounts = new Map<PeerId, number>();
+  /** The connections of each peer until the transport has closed them: links deliver while a connection closes. */
+  readonly #unclosed = new Map<PeerId, Set<ManagedConnection>>();
   readonly #halfOpen = new HalfOpen<Connection>();
   readonly #dialling = new Map<string, Promise<ManagedConnection>>();
   readonly #addresses = new Map<PeerId, readonly string[]>();
@@ -125,7 +135,7 @@ export class ConnectionManager {
       gate,
       coordinates,
       tickets: () => this.#tickets,
-      revoked: (managed, revocations) => this.#revoke(revocations, managed).length,
+      revoked: (managed, revocations) => this.#obey(revocations, managed).filter(isInForce).length,
       makeRoom: () => this.#makeRoom(),
       admitted: (managed) => this.#addAdmitted(managed),
       direct: (peer) => this.#direct(peer),
@@ -161,7 +171,8 @@ export class ConnectionManager {
           managed.showTickets();
       },
       gate,
-      isRevoked: (ticket) => revocations.isRevoked(ticket, environment.clock.now()),
+      isRevoked: (ticket) =>
+        revocations.withoutRevoked([ticket], environment.clock.now()).length === 0,
       revocations: this.#revocationTexts,
       onDisconnect: (lost) => addListener(this.#lost, lost),
       onDiscovered: (found) => addListener(this.#discovered, found),
@@ -193,11 +204,13 @@ export class ConnectionManager {
   /**
    * Obeys a revocation, and passes it on. Resolves with the connected peers, and whether they obey it too.
    *
-   * @throws `VERIFICATION_FAILED`.
+   * @throws `VERIFICATION_FAILED` or `QUOTA_EXCEEDED`.
    */
   async revoke(text: string): Promise<ReadonlyMap<PeerId, boolean>> {
     const signed = decodeRevocation(text);
-    if (signed === undefined || this.#revoke([signed]).length === 0) {
+    const [outcome] = signed === undefined ? [] : this.#obey([signed]);
+    if (outcome === "no-room") throw new MosaikError("QUOTA_EXCEEDED", noRoomMessage);
+    if (signed === undefined || !isInForce(outcome)) {
       const message =
         "the revocation is not valid here: it must be for this network, and signed by one of the `authorities` of this node";
       throw new MosaikError("VERIFICATION_FAILED", message, { detail: "revocation" });
@@ -208,9 +221,14 @@ export class ConnectionManager {
     return new Map(await Promise.all(answers));
   }
 
-  /** Obeys revocations of an earlier run. Those that are over, or of former authorities, are left out. */
+  /** Obeys the revocations of an earlier run. */
   restoreRevocations(texts: readonly string[]): void {
-    this.#revoke(texts.flatMap((text) => decodeRevocation(text) ?? []));
+    const outcomes = this.#obey(texts.map((text) => decodeRevocation(text) ?? new Uint8Array()));
+    const count = outcomes.filter((outcome) => outcome === "refused").length;
+    if (count === 0) return;
+    const message =
+      "saved bans or revoked tickets no longer count, because they are damaged, for another network, or signed by a key that is not among the `authorities` of this node";
+    this.#environment.log.warn(message, { count });
   }
 
   /** Dials a target, without admission. @throws as `Transport.dial` does. */
@@ -339,28 +357,27 @@ export class ConnectionManager {
     return [...this.#admitted.values()].flatMap(([first]) => first ?? []);
   }
 
-  /** Adds revocations and passes new ones on. Returns those that are in force here. */
-  #revoke(signed: readonly Uint8Array[], from?: ManagedConnection): readonly Uint8Array[] {
-    const revocations = this.#revocations;
-    const outcomes = signed.map((each) => revocations.add(each, this.#environment.clock.now()));
+  /** Adds revocations, ends what they forbid, and passes on those that came from a peer and are new. */
+  #obey(signed: readonly Uint8Array[], from?: ManagedConnection): readonly Outcome[] {
+    const { clock, log } = this.#environment;
+    const outcomes = signed.map((each) => this.#revocations.add(each, clock.now()));
+    if (outcomes.includes("no-room")) log.error(noRoomMessage);
     const added = signed.filter((_, at) => outcomes[at] === "added");
-    if (added.length > 0) {
-      this.#environment.log.info("peers were shut out, or tickets revoked", {
-        count: added.length,
-      });
-      this.#revocationTexts.set(revocations.all.map(encodeRevocation));
-      if (from !== undefined) {
-        for (const managed of this.#all()) if (managed !== from) void managed.revoke(added);
-      }
-      this.#gate.review();
+    if (added.length === 0) return outcomes;
+
+    log.info("peers were shut out, or tickets revoked", { count: added.length });
+    this.#revocationTexts.set(this.#revocations.texts);
+    if (from !== undefined) {
+      for (const managed of this.#all()) if (managed !== from) void managed.revoke(added);
     }
-    return signed.filter((_, at) => outcomes[at] !== "refused");
+    this.#gate.review();
+    return outcomes;
   }
 
-  /** Closes connections to peers that are no longer allowed. */
+  /** Closes the connections to peers that are no longer admitted. */
   #expelRefused(): void {
-    for (const managed of [...this.#admitted.values(), ...this.#retired].flat()) {
-      if (!managed.isAllowed) managed.expel();
+    for (const ofPeer of [...this.#unclosed.values()]) {
+      for (const managed of [...ofPeer]) managed.review();
     }
   }
 
@@ -507,16 +524,16 @@ export class ConnectionManager {
     if (known !== undefined) return known;
     const managed = new ManagedConnection(connection, this.#environment);
     this.#connections.set(connection, managed);
-    this.#countOpen(connection.peer, 1);
-    connection.onClose(() => this.#countOpen(connection.peer, -1));
+    const { peer } = connection;
+    const ofPeer = this.#unclosed.get(peer) ?? new Set();
+    this.#unclosed.set(peer, ofPeer.add(managed));
+    connection.onClose(() => {
+      ofPeer.delete(managed);
+      if (ofPeer.size > 0) return;
+      this.#unclosed.delete(peer);
+      this.#gate.forget(peer);
+    });
     return managed;
-  }
-
-  #countOpen(peer: PeerId, change: 1 | -1): void {
-    const count = (this.#openCounts.get(peer) ?? 0) + change;
-    if (count > 0) return void this.#openCounts.set(peer, count);
-    this.#openCounts.delete(peer);
-    this.#gate.forget(peer);
   }
 
   #addAdmitted(managed: ManagedConnection): void {
@@ -617,6 +634,10 @@ function scheduleUpgrades(
   };
   let timer = arm();
   managed.connection.onClose(() => timer.cancel());
+}
+
+function isInForce(outcome: Outcome | undefined): boolean {
+  return outcome === "added" || outcome === "known";
 }
 
 function addListener<Listener>(listeners: Set<Listener>, listener: Listener): Disposable {

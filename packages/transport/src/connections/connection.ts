@@ -10,12 +10,14 @@ import {
   type PeerId,
   type Random,
   type Timer,
+  TokenBucket,
 } from "@mosaik/primitives";
 import type { NodeGate } from "../access/gate.ts";
 import {
   type ConnectionTuning,
   linkCloseTimeoutMs,
   revocationsAtOnce,
+  ticketChanges,
   undecidedMessagesMax,
   waitingChannelsMax,
 } from "../config.ts";
@@ -82,6 +84,7 @@ export class ManagedConnection implements LinkOwner {
   #emptySince: number;
   #state: "handshaking" | "admitted" | "retired" | "over" = "handshaking";
   #waiting: Channel[] = [];
+  readonly #ticketChanges: TokenBucket;
   /** The tickets of this node as the peer knows them. */
   #shownTickets: readonly string[] | undefined;
   /** Messages that came while a rule decides about the peer. */
@@ -98,6 +101,7 @@ export class ManagedConnection implements LinkOwner {
     this.#sentAt = clock.monotonic();
     this.#emptySince = this.#sentAt;
     this.#since = clock.now();
+    this.#ticketChanges = new TokenBucket({ ...ticketChanges, nowMs: this.#sentAt });
     this.#peerClock = new PeerClock(clock);
     this.#handshake = new Handshake({
       role: connection.direction === "outbound" ? "dialler" : "acceptor",
@@ -126,12 +130,6 @@ export class ManagedConnection implements LinkOwner {
   /** True while links can be opened on it. */
   get isAdmitted(): boolean {
     return this.#state === "admitted";
-  }
-
-  /** True if the peer may stay connected. */
-  get isAllowed(): boolean {
-    const { gate } = this.#environment;
-    return gate.stillAllows({ peer: this.connection.peer }, gate.admission);
   }
 
   /** True for a connection through a relay. */
@@ -286,9 +284,15 @@ export class ManagedConnection implements LinkOwner {
     this.#end("lost");
   }
 
-  /** Closes the connection to a peer that is no longer allowed. */
-  expel(): void {
+  /** Closes the connection if its peer is no longer admitted. */
+  review(): void {
+    const isUnused = this.#state === "over" && this.#links.size === 0;
+    if (this.#state === "handshaking" || isUnused) return;
+    const { gate } = this.#environment;
+    if (gate.stillAllows({ peer: this.connection.peer }, gate.admission)) return;
     this.#end("not-admitted");
+    // A peer can delay the end of its connection by not reading, and its links must not deliver in the meantime.
+    for (const link of [...this.#links]) link.close("not-admitted");
   }
 
   #link<Value, Reasons extends ReasonTable>(
@@ -356,8 +360,10 @@ export class ManagedConnection implements LinkOwner {
       this.#environment.measured(this, roundTripMs);
       this.#locate(roundTripMs, message.coordinate);
     } else if (message.kind === "tickets") {
+      if (!this.#ticketChanges.take(now))
+        return this.#end("overloaded", "too many changes of tickets");
       this.#environment.gate.show(this.connection.peer, message.tickets);
-      if (!this.isAllowed) this.expel();
+      this.review();
     } else if (message.kind === "revocations") {
       const count = this.#environment.revoked(this, message.revocations);
       this.#control?.send({ kind: "revoked", count });

@@ -1,61 +1,56 @@
 import { digest, networkId, type PeerId } from "@mosaik/primitives";
 import { World } from "@mosaik/testing";
 import { describe, expect, it } from "vitest";
-import type { PeerInfo } from "./discovery.ts";
-import { PeerDecisions, type PeerRule } from "./peer-decisions.ts";
+import { NodeGate } from "./gate.ts";
+import type { Rule } from "./rules.ts";
 
-function peer(sequence = 0): PeerInfo {
-  return {
-    peer: digest("test", "peer") as PeerId, // any digest will do here
-    network: networkId("test"),
-    version: { epoch: 1, sequence },
-    at: 0,
-    addresses: [],
-    tags: new Set(),
-    offers: new Map(),
-    tickets: [],
-    rttMs: undefined,
-  };
+/** A version of a peer's catalog entry. */
+function peer(sequence = 0) {
+  const id = digest("test", "peer") as PeerId; // any digest will do here
+  return { peer: id, version: { epoch: 1, sequence } };
 }
 
-function decide(rule: PeerRule) {
+type Entry = ReturnType<typeof peer>;
+
+function decide(rule: Rule<Entry>) {
   const world = new World({ seed: 1 });
   const reports: string[] = [];
-  const decisions = new PeerDecisions(rule, {
+  const gate = new NodeGate({
+    network: networkId("test"),
+    local: digest("test", "local") as PeerId,
     clock: world.clock(),
-    review: () => {},
     log: { error: (message) => reports.push(message) },
   });
-  return { world, decisions, reports };
+  return { world, allows: (entry: Entry) => gate.allows(entry, { rule }), reports };
 }
 
 describe("the decision about a peer", () => {
   it("is made at once by a synchronous rule, and only true allows", () => {
     for (const answer of [true, false, undefined, "true", 1, {}]) {
-      const { decisions, reports } = decide(() => answer as boolean); // callers in JavaScript return anything
-      expect(decisions.allows(peer())).toBe(answer === true);
+      const { allows, reports } = decide(() => answer as boolean); // callers in JavaScript return anything
+      expect(allows(peer())).toBe(answer === true);
       expect(reports).toHaveLength(typeof answer === "boolean" ? 0 : 1);
     }
   });
 
   it("refuses while an asynchronous rule has not answered, and for good if it never does", async () => {
-    const { world, decisions, reports } = decide(() => new Promise(() => {}));
-    expect(decisions.allows(peer())).toBe(false);
+    const { world, allows, reports } = decide(() => new Promise(() => {}));
+    expect(allows(peer())).toBe(false);
     await world.run(20_000);
-    expect(decisions.allows(peer())).toBe(false);
+    expect(allows(peer())).toBe(false);
     expect(reports).toHaveLength(1);
   });
 
   it("ends at its time, unless a renewed ticket has extended it", async () => {
     for (const isAsync of [false, true]) {
-      const until = ({ version }: PeerInfo) => ({ until: (version.sequence + 1) * 10_000 });
-      const { world, decisions } = decide((info) =>
+      const until = ({ version }: Entry) => ({ until: (version.sequence + 1) * 10_000 });
+      const { world, allows } = decide((info) =>
         isAsync ? Promise.resolve(until(info)) : until(info),
       );
       const started = world.clock().now();
       const allowed: boolean[] = [];
       const info = (sequence: number) => peer(started / 10_000 + sequence);
-      decisions.allows(info(0));
+      allows(info(0));
       for (const [ms, sequence] of [
         [9_999, 0],
         [0, 1],
@@ -64,7 +59,7 @@ describe("the decision about a peer", () => {
         [1, 1],
       ] as const) {
         await world.run(ms);
-        allowed.push(decisions.allows(info(sequence)));
+        allowed.push(allows(info(sequence)));
       }
       expect(allowed).toEqual([true, true, true, true, false]);
     }
@@ -73,7 +68,7 @@ describe("the decision about a peer", () => {
   it("is the last answer although the entry changes faster than the rule answers", async () => {
     let isBanned = false;
     let asked = 0;
-    const { world, decisions } = decide(async () => {
+    const { world, allows } = decide(async () => {
       asked++;
       const answer = !isBanned;
       await new Promise<void>((resolve) => void world.clock().after(1_000, resolve));
@@ -82,7 +77,7 @@ describe("the decision about a peer", () => {
     const changeFor = async (seconds: number, from: number): Promise<boolean[]> => {
       const allowed: boolean[] = [];
       for (let step = 0; step < seconds * 10; step++) {
-        allowed.push(decisions.allows(peer(from + step)));
+        allowed.push(allows(peer(from + step)));
         await world.run(100);
       }
       return allowed;
@@ -94,12 +89,12 @@ describe("the decision about a peer", () => {
   });
 
   it("is made again for a new version of its entry, and stays until then", async () => {
-    const { world, decisions } = decide(async ({ version }) => version.sequence < 2);
-    expect(decisions.allows(peer(0))).toBe(false);
+    const { world, allows } = decide(async ({ version }) => version.sequence < 2);
+    expect(allows(peer(0))).toBe(false);
     await world.run(1);
-    expect(decisions.allows(peer(0))).toBe(true);
-    expect(decisions.allows(peer(2))).toBe(true);
+    expect(allows(peer(0))).toBe(true);
+    expect(allows(peer(2))).toBe(true);
     await world.run(1);
-    expect(decisions.allows(peer(2))).toBe(false);
+    expect(allows(peer(2))).toBe(false);
   });
 });
