@@ -63,6 +63,8 @@ export const peerLimits = {
   watches: watchesMax as number,
   /** The bytes of the names and prefixes of those watches, with their bookkeeping. */
   watchBytes: (32 * MiB) as number,
+  /** The watches of the same keys that get a change at once. Further ones catch up, in turns with other peers. */
+  sameWatches: 64,
   /** Twice a client's window, because the reads of a link that has just closed may still wait for a majority. */
   reads: (2 * readsInFlightMax) as number,
   /**

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { peerLimits } from "../src/config.ts";
 import { type Change, call, type SubscribeOptions } from "../src/index.ts";
 import { putEntry } from "../src/kinds/plain.ts";
 import { type Client, inCluster } from "./cluster.ts";
@@ -39,6 +40,18 @@ describe("a subscription to changes", () => {
       const seen = [version, 1, version + 1_000].map((after) => follow(node, { after }));
       await cluster.until(() => seen.every((one) => one.length > 0));
       expect(seen).toEqual([[["b"]], ["resync"], ["resync"]]);
+    }));
+
+  test("beyond a peer's share of the same keys catches up by itself, and gets every change once", () =>
+    inCluster(async (cluster) => {
+      await cluster.dataNodes(1);
+      const node = await cluster.client();
+      const all = Array.from({ length: peerLimits.sameWatches + 10 }, () => follow(node));
+      await node.data.list();
+      await node.data.client.write([put("a")]);
+      await node.data.client.write([put("b")]);
+      await cluster.until(() => all.every((seen) => seen.flat().length >= 2));
+      expect(new Set(all.map((seen) => seen.flat().join()))).toEqual(new Set(["a,b"]));
     }));
 
   test("that does not read holds up no writer, and is told that it has missed changes", () =>

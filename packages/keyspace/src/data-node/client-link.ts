@@ -1,4 +1,4 @@
-import { isMosaikError, MosaikError } from "@mosaik/primitives";
+import { isMosaikError, MosaikError, OncePerTurn } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import {
   bookkeepingBytes,
@@ -59,7 +59,17 @@ export class ClientLink {
   /** Watches that wait for a barrier or for the gate before they start. */
   readonly #starting = new Set<ServedWatch>();
   #readyReads: ReadyRead[] = [];
-  readonly #resumeReads = (): void => this.#answerReads();
+  /** Watches that have started, but are in no feed. */
+  readonly #behind = new Set<ServedWatch>();
+  readonly #nextCatchUp: OncePerTurn;
+  readonly #fellBehind = (watch: ServedWatch): void => {
+    this.#behind.add(watch);
+    this.#nextCatchUp.schedule();
+  };
+  readonly #work = (): void => {
+    this.#answerReads();
+    this.#catchUp();
+  };
   /** The refusals that were sent since the link was last seen to have room. */
   #unreadRefusals = 0;
   /** Whether the peer has asked for the status, and so wants to hear when it changes. */
@@ -69,7 +79,8 @@ export class ClientLink {
     this.#link = link;
     this.#server = server;
     this.#load = load;
-    const { gate } = server.context;
+    const { gate, clock } = server.context;
+    this.#nextCatchUp = new OncePerTurn(clock, () => this.#catchUp());
     const rights = new ClientRights(gate, server.registry, link.peer);
     this.#rights = rights;
     const check = gate.checksGrants ? rights.check.bind(rights) : undefined;
@@ -100,8 +111,7 @@ export class ClientLink {
     // A full link carries enough to show that this node is alive, and gets the status when it has drained.
     if (!this.#wantsStatus || this.#link.full) return;
     this.#server.watches.flush();
-    let areWatchesCurrent = true;
-    for (const { feed } of this.#watches.values()) areWatchesCurrent &&= feed !== undefined;
+    const areWatchesCurrent = this.#starting.size + this.#behind.size === 0;
     this.#link.send({ kind: "status", status: { ...this.#server.status(), areWatchesCurrent } });
   }
 
@@ -150,11 +160,23 @@ export class ClientLink {
 
   #resume(): void {
     this.sendStatus();
-    this.#answerReads();
-    for (const watch of this.#watches.values()) {
-      if (this.#link.full) return;
-      if (watch.feed === undefined && !this.#starting.has(watch))
-        this.#server.watches.catchUp(watch);
+    this.#work();
+  }
+
+  /** Whether this peer may have time now. If not, its work continues in a later slice. */
+  #admit(): boolean {
+    if (this.#server.readSlices.admit(this.#load.resume)) return true;
+    this.#load.waiting.add(this.#work);
+    return false;
+  }
+
+  /** Lets the watches that are behind catch up, while the link takes their changes. */
+  #catchUp(): void {
+    const { readSlices, watches } = this.#server;
+    for (const watch of this.#behind) {
+      if (this.#link.full || !this.#admit()) return;
+      readSlices.run(() => watches.catchUp(watch));
+      if (watch.feed !== undefined) this.#behind.delete(watch);
     }
   }
 
@@ -267,7 +289,7 @@ export class ClientLink {
     };
     for (
       let next = waiting[at];
-      next !== undefined && !link.full && !link.closed && readSlices.admit(this.#resumeReads);
+      next !== undefined && !link.full && !link.closed && this.#admit();
       next = waiting[++at]
     ) {
       const {
@@ -334,6 +356,7 @@ export class ClientLink {
       requirement,
       cursor,
       feed: undefined,
+      fellBehind: this.#fellBehind,
     };
     this.#watches.set(id, watch);
     load.watches++;
@@ -354,7 +377,12 @@ export class ClientLink {
     } finally {
       this.#starting.delete(watch);
     }
-    if (this.#watches.get(id) === watch) this.#server.watches.catchUp(watch);
+    if (this.#watches.get(id) !== watch) return;
+    // A watch from the present version has nothing to search the change log for, so it need not wait for its turn.
+    if (cursor === this.#server.member.machine.head.version) this.#server.watches.catchUp(watch);
+    if (watch.feed !== undefined) return;
+    this.#behind.add(watch);
+    this.#catchUp();
   }
 
   #refuse(watch: ServedWatch, requirement: Requirement): void {
@@ -370,6 +398,7 @@ export class ClientLink {
     const watch = this.#watches.get(id);
     if (watch === undefined) return;
     this.#watches.delete(id);
+    this.#behind.delete(watch);
     this.#load.watches--;
     this.#load.watchBytes -= sizeOf(watch) + bookkeepingBytes;
     this.#server.watches.remove(watch);

@@ -12,6 +12,9 @@ export interface PeerLoad {
   frameBytes: number;
   /** The bytes of the log that it may still use for frames that rest on no grant to change anything. */
   readonly idleBytes: TokenBucket;
+  /** The work of its links that waits for a slice of time. `resume` runs it all, so the peer gets one turn, not one per link. */
+  readonly waiting: Set<() => void>;
+  readonly resume: () => void;
 }
 
 /** The loads of a data node's clients. A peer gains nothing by opening more links, or by opening them anew. */
@@ -29,7 +32,22 @@ export class PeerLoads {
     const nowMs = this.#clock.monotonic();
     this.#forgetIdle(nowMs);
     const idleBytes = new TokenBucket({ ...peerLimits.idleBytes, nowMs });
-    const load = { links: 0, watches: 0, watchBytes: 0, reads: 0, frameBytes: 0, idleBytes };
+    const waiting = new Set<() => void>();
+    const resume = (): void => {
+      const all = [...waiting];
+      waiting.clear();
+      for (const work of all) work();
+    };
+    const load = {
+      waiting,
+      resume,
+      links: 0,
+      watches: 0,
+      watchBytes: 0,
+      reads: 0,
+      frameBytes: 0,
+      idleBytes,
+    };
     this.#loads.set(peer, load);
     return load;
   }

@@ -2,7 +2,7 @@ import type { Clock } from "@mosaik/primitives";
 import { readSliceMs } from "../config.ts";
 
 /**
- * Limits how long a data node answers reads without letting its event loop turn. All links share it, because the reads
+ * Limits how long a data node answers reads and lets watches catch up without letting its event loop turn. All links share it, because the reads
  * of a hundred clients become ready together, when their barrier has passed.
  */
 export class ReadSlices {

@@ -1,4 +1,5 @@
-import { messageBytesTarget } from "../config.ts";
+import type { PeerId } from "@mosaik/primitives";
+import { messageBytesTarget, peerLimits } from "../config.ts";
 import type { CollectionRef } from "../operation.ts";
 import type { Requirement } from "../rights.ts";
 import { changeBytes, type LoggedChange } from "../state/change-log.ts";
@@ -18,6 +19,8 @@ export interface ServedWatch {
   cursor: number;
   /** The feed that it is in while it is up to date. */
   feed: Feed | undefined;
+  /** Called when it has left its feed, and has to catch up. */
+  readonly fellBehind: (watch: ServedWatch) => void;
 }
 
 /** The up-to-date watches of the same keys. Their changes are collected and encoded once for all of them. */
@@ -78,10 +81,16 @@ export class Watches {
     for (const feed of touched) {
       const parts = [...inMessages(feed.pending, from, head.version)];
       feed.pending = [];
+      // One peer with thousands of watches of the same keys must not delay every write to those keys.
+      const served =
+        feed.watches.size > peerLimits.sameWatches ? new Map<PeerId, number>() : undefined;
       for (const watch of [...feed.watches]) {
-        if (watch.link.full) {
+        const count = (served?.get(watch.link.peer) ?? 0) + 1;
+        served?.set(watch.link.peer, count);
+        if (watch.link.full || count > peerLimits.sameWatches) {
           this.remove(watch);
           watch.cursor = from;
+          watch.fellBehind(watch);
         } else
           for (const { version, changes } of parts)
             watch.link.send({ kind: "changes", id: watch.id, version, changes });
@@ -149,7 +158,7 @@ export class Watches {
 function* feedsOf(byLength: Map<number, Map<Key, Feed>>, change: Change): Generator<Feed> {
   for (const [length, byPrefix] of byLength) {
     if (change.kind === "cleared") yield* byPrefix.values();
-    else {
+    else if (length <= change.key.length) {
       const feed = byPrefix.get(change.key.slice(0, length));
       if (feed !== undefined) yield feed;
     }
