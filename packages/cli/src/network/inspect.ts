@@ -97,11 +97,11 @@ export async function inspectToWrite(
   const client = await inspectToRead(environment, options, session, peer);
   if (client.mayAct) return client;
   client.close();
-  const message = `acting on the node ${peerLabel(peer)} needs the grant "operate:node"`;
-  throw new CliError("NOT_ALLOWED", message, {
-    detail: "diagnostics-grant",
-    ...(options.authorityKey !== undefined && {
-      hint: "the node does not obey this key: start it with --authority ID, or `authorities`",
-    }),
+  if (options.authorityKey === undefined) {
+    const message = 'acting on a node needs the grant "operate:node"';
+    throw new CliError("NOT_ALLOWED", message, { detail: "diagnostics-grant" });
+  }
+  throw new CliError("NOT_ALLOWED", `the node ${peerLabel(peer)} does not obey this authority`, {
+    hint: "start it with the id of that key as --authority, or in `authorities`",
   });
 }
