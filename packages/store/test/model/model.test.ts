@@ -1,6 +1,6 @@
 import { globSync, readFileSync } from "node:fs";
 import { describe, expect, inject, it } from "vitest";
-import { mutants, plantable } from "./mutants.ts";
+import { mutants, plantable, scenarioSeeds } from "./mutants.ts";
 import { simulate } from "./simulation.ts";
 
 /**
@@ -36,6 +36,10 @@ describe("streams, consumer groups, keepers and views keep their promises", () =
     "in the story of seed %i, which found that %s",
     async (seed) => expect((await simulate(seed)).violations).toEqual([]),
     60_000,
+  );
+
+  it.each(Object.entries(scenarioSeeds))("in the directed scenario %s", async (_, seed) =>
+    expect((await simulate(seed)).violations).toEqual([]),
   );
 
   it("the same way whenever a seed is run", async () => {

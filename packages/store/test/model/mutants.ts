@@ -18,6 +18,9 @@ export const plantable: readonly string[] = ["store", "streams", "transport"].ma
   join(import.meta.dirname, "..", "..", "..", name, "src", "/"),
 );
 
+/** The seeds that stand for the directed scenarios in scenarios.ts, which must not be loaded before a bug is planted. */
+export const scenarioSeeds = { earlierRunHeldBack: 900_000_001, runOfUnknownKeeper: 900_000_002 };
+
 function mutant(
   name: string,
   bug: string,
@@ -249,13 +252,13 @@ export const mutants: readonly Mutant[] = [
     "first-run-passed",
     "a new group starts after a run that a keeper is about to store",
     ["holdings.isAnyBefore(this.producer, found)", "false"],
-    { ...where.twoHistories, seed: 717 },
+    { seed: scenarioSeeds.earlierRunHeldBack },
   ),
   mutant(
     "run-passed-in-silence",
     "a group passes over a run that its keeper did not know, without a gap",
     ["this.#firstRun = start.earlier.firstRun;", ""],
-    { seed: 803 },
+    { seed: scenarioSeeds.runOfUnknownKeeper },
   ),
   // Views
   mutant(
