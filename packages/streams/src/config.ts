@@ -97,6 +97,8 @@ export const treeLimits = {
   backoff: { firstMs: 2_000, longestMs: 60_000 },
   /** Time for which a consumer that passed nothing on gets no children, ms. */
   unfitMs: 60_000,
+  /** Reviews in which no consumer may pass items on before the producer warns. A rule has answered by then. */
+  reviewsBeforeWarning: 12,
 } as const;
 
 /**

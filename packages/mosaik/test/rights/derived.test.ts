@@ -1,3 +1,4 @@
+import type { PeerRule } from "@mosaik/discovery";
 import { rawCodec } from "@mosaik/primitives";
 import { defineZone } from "@mosaik/zones";
 import { describe, expect, it } from "vitest";
@@ -167,4 +168,42 @@ it("a producer waits for the consumer groups that an `allow.work` rule has chose
     for (let number = 0; number < 100; number++) await producer.send(number);
     await producer.flush();
     expect(worker.stats).toMatchObject({ done: 100, gaps: 0 });
+  }));
+
+it("a producer feeds a tree itself if no consumer may produce or relay, and warns", () =>
+  inScene(async (scene) => {
+    const Prices = defineStream<number>("prices", { allow: { produce: insiders } });
+    const { log, lines } = warnings();
+    const producer = (await scene.start({ log })).streams.produce(Prices, { fanout: "tree" });
+    for (const count of [8, 1]) {
+      const { streams } = await scene.start({}, outsider);
+      for (let made = 0; made < count; made++) streams.consume(Prices);
+    }
+    await scene.world.sleep(15_000);
+    await producer.send(1);
+    await producer.flush();
+    expect(producer.consumers.map(({ items }) => items)).toEqual(Array(9).fill(1));
+    expect(lines).toMatchObject([{ message: expect.stringContaining("allow.relay") }]);
+  }));
+
+it("a member leaves a revoked coordinator of a zone even while the rule is undecided about another peer", () =>
+  inScene(async (scene) => {
+    await scene.start(); // it is told of the revocation
+    const coordinator = await scene.visit([{ class: "insider" }, { class: "join" }]);
+    await scene.world.sleep(1_000); // the member that has run for longest is the coordinator
+    const [member, undecided] = [await scene.start(), await scene.visit(outsider)];
+    const join: PeerRule = (peer, now) =>
+      peer.peer === undecided.peer ? new Promise(() => {}) : insiders(peer, now);
+    const Lax = defineZone("trading", { join: ({ peer }) => peer !== undecided.peer });
+    const revoked = await coordinator.zones.join(Lax);
+    const zone = await member.zones.join(defineZone("trading", { join }));
+    using _ = undecided.discovery.offer("zone.member", Lax.id);
+    await scene.world.sleep(500);
+    const bytes = Uint8Array.of(1);
+    const decrypt = () => zone.decrypt(revoked.encrypt(bytes, "test"), "test");
+    expect(decrypt()).toEqual(bytes);
+    scene.revoke({ ticket: coordinator.raw.tickets[0] ?? "" });
+    // The coordinator makes a new key when the member leaves, and uses it after waiting five seconds for the member.
+    await scene.world.sleep(7_000);
+    expect(decrypt).toThrow("does not have the key");
   }));

@@ -29,6 +29,8 @@ export interface TreeProducer {
   sequence(): number;
   /** True if a consumer holds the right to pass items on. */
   mayRelay(stream: OutgoingStream): boolean;
+  /** Called when consumers have needed parents for a while and none of them may pass items on. */
+  onNoRelay(): void;
   /** The consumer gets its items elsewhere. */
   stopSending(stream: OutgoingStream): void;
   /** The consumer gets items here again, from a sequence on. */
@@ -53,6 +55,8 @@ export class ConsumerTree {
   readonly #stopTicking: () => void;
   #announced = 0;
   #wasNews = false;
+  /** The number of reviews in a row in which consumers needed parents and none had the right. */
+  #reviewsWithoutRelay = 0;
   #isClosing = false;
 
   constructor(
@@ -221,6 +225,9 @@ export class ConsumerTree {
       .map((place) => ({ place, depth: depthOf(place) }))
       .sort((a, b) => a.depth - b.depth)
       .map(({ place }) => place);
+    if (places.some(({ stream }) => this.#producer.mayRelay(stream))) this.#reviewsWithoutRelay = 0;
+    else if (++this.#reviewsWithoutRelay === treeLimits.reviewsBeforeWarning)
+      this.#producer.onNoRelay();
     for (const child of movers) {
       const parent = parents.find((each) => mayFeed(each, child));
       if (parent === undefined) continue;

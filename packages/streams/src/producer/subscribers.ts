@@ -421,6 +421,7 @@ export class Subscribers {
       sequence: () => sequence() - run.start,
       mayRelay: ({ info }: OutgoingStream) =>
         environment.context.gate.stillAllows(info, this.#rights.relay),
+      onNoRelay: () => stats.warnOfNoRelay(),
       stopSending: (stream: OutgoingStream) => {
         this.paused?.resume(stream);
         this.active.delete(stream);
