@@ -215,7 +215,8 @@ export interface GroupStatus {
   readonly catchUp: CatchUpProgress | undefined;
   /**
    * True if another member may be stopped now: this one is online and has all committed entries,
-   * every voter answers, and no spare waits for a free vote.
+   * every voter answers, and no spare waits for a free vote. A voter that has been away for longer than
+   * `demoteAfterMs` is not waited for, so **two remaining members of three are settled, although both are needed**.
    */
   readonly settled: boolean;
   /**

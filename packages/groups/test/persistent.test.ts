@@ -11,6 +11,7 @@ import {
   defineMachine,
   downloadSnapshot,
   GroupsSection,
+  lanTimings,
   noMachine,
   uploadSnapshot,
 } from "../src/index.ts";
@@ -214,6 +215,27 @@ describe("a failure of a persistent machine's files", () => {
       expect(await member.notes()).toEqual(numbered(12));
     }),
   );
+
+  test("is repaired once a third member is back that was away for long", () =>
+    inCluster(async (cluster) => {
+      const members = await startNotes(cluster, 3, { tuning: compacting });
+      const [leader, away] = [leaderOf(members), followerOf(members)];
+      away.kill();
+      await write(leader, numbered(12));
+      expect(leader.group.status.value.settled).toBe(false);
+      await cluster.sleep(2 * lanTimings.demoteAfterMs);
+      // Readiness probes must not take the two others out of service for as long as the third is away.
+      const others = members.filter((member) => member !== away);
+      expect(others.map(({ group }) => group.status.value.settled)).toEqual([true, true]);
+      await write(leader, ["on two disks"]);
+      leader.nextFault = new MosaikError("STORAGE_FAILED", "bad page", { detail: "corrupt" });
+      await expect(leader.notes("weak")).rejects.toMatchObject({ code: "STORAGE_FAILED" });
+      await cluster.until(() => leader.wasRepaired);
+      await away.start();
+      await whenSettled(cluster, members);
+      for (const each of members)
+        expect(await each.notes()).toEqual([...numbered(12), "on two disks"]);
+    }));
 
   test("that nothing reads is found by the daily verification", () =>
     inCluster(async (cluster) => {

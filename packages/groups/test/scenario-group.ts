@@ -198,7 +198,8 @@ export class ScenarioGroup {
       if (!(key in raftLimits)) throw new RangeError(`a group has no option '${key}'`);
     }
     const limits = Object.fromEntries(overrides.map(([key, value]) => [key, Number(value)]));
-    this.#limits = { ...raftLimits, founders: 64, votersMax: 7, peerFetchEntries: 0, ...limits };
+    const defaults = { founders: 64, votersMax: 7, peerFetchEntries: 0, demoteThirdAfterMs: 0 };
+    this.#limits = { ...raftLimits, ...defaults, ...limits };
     if (options.has("founders")) return;
     for (const name of this.#founders) prepareLog(this.#actor(name).disk, this.#genesis(), [], 1);
   }

@@ -19,7 +19,7 @@ import {
   type MemberId,
   peerOf,
 } from "../raft/membership.ts";
-import { staysAlone } from "../raft/membership-changes.ts";
+import { closingVotersMin, staysAlone } from "../raft/membership-changes.ts";
 import type { RaftStatus } from "../raft/node.ts";
 import { CatchUp, type SnapshotProgress } from "./catch-up.ts";
 import type { GroupProblems } from "./group-problems.ts";
@@ -120,6 +120,8 @@ export class GroupStatusSource {
   #currentAtMs = Number.NEGATIVE_INFINITY;
   /** The position from which on it has all entries that were committed when it joined or started. */
   #startIndex: number | undefined;
+  /** Since when each voter without a bond has had none, in monotonic milliseconds. */
+  readonly #absentSinceMs = new Map<MemberId, number>();
   /** Inputs of the shown status, except those that change with every command. */
   #shown: readonly unknown[] = [];
 
@@ -204,6 +206,7 @@ export class GroupStatusSource {
       this.#positions,
       this.#alarms,
       this.#conflicts.size,
+      this.#absentSinceMs.size > 0 && this.#isVoterExpected(raft),
     ];
     const isSame = shown.every((one, at) => one === this.#shown[at]);
     this.#shown = shown;
@@ -216,6 +219,7 @@ export class GroupStatusSource {
     const before = this.watch.value;
     const bonds = same(links.peers, before.bonds);
     const members = this.#membersOf(raft, links, bonds);
+    this.#noteAbsentVoters(members);
     const { role, term, leader, instance, lastIndex, commit, observers, source } = raft;
     const online =
       leader !== undefined && this.#takesPart(raft, applied) && !this.#catchUp.isBehind;
@@ -259,10 +263,22 @@ export class GroupStatusSource {
     return hasStart && findMember(configuration, this.#init.me) !== undefined;
   }
 
-  /** True if all voters answer, and no spare waits for a free vote. */
+  #noteAbsentVoters(members: readonly GroupMember[]): void {
+    const absent = members.filter(({ voting, bonded }) => voting && !bonded).map(({ id }) => id);
+    const since = this.#absentSinceMs;
+    for (const id of since.keys()) if (!absent.includes(id)) since.delete(id);
+    for (const id of absent) if (!since.has(id)) since.set(id, this.#init.clock.monotonic());
+  }
+
+  /** True if a voter is absent, and has not been for `demoteAfterMs` yet. */
+  #isVoterExpected({ limits }: RaftStatus): boolean {
+    const nowMs = this.#init.clock.monotonic();
+    return [...this.#absentSinceMs.values()].some((ms) => nowMs - ms < limits.demoteAfterMs);
+  }
+
+  /** True if all voters answer or have been away for long, and no spare waits for a free vote. */
   #isSettled(raft: RaftStatus, members: readonly GroupMember[]): boolean {
     if (raft.source !== undefined) return true; // an observer has bonds with a few members only
-    const { me } = this.#init;
     const voters = members.filter(({ voting }) => voting);
     const isSpare = ({ kind, voting, bonded, durable }: GroupMember): boolean =>
       kind === "data" && !voting && bonded && (durable || isMemoryInstance(raft.instance));
@@ -270,7 +286,11 @@ export class GroupStatusSource {
     const spares = members.filter(isSpare).length;
     const isWaiting =
       voters.length < votersMax && spares > 0 && !staysAlone(voters.length, spares, minVoters);
-    return !isWaiting && !raft.isChanging && voters.every(({ id, bonded }) => id === me || bonded);
+    if (isWaiting || raft.isChanging) return false;
+    // The third durable voter keeps its vote while it is away, and must not keep the two others from being ready.
+    const keepsVote =
+      voters.length === closingVotersMin && spares === 0 && !isMemoryInstance(raft.instance);
+    return keepsVote ? !this.#isVoterExpected(raft) : this.#absentSinceMs.size === 0;
   }
 
   #membersOf(

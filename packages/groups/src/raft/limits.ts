@@ -33,6 +33,8 @@ export interface RaftLimits {
   readonly membersMax: number;
   /** Silence after which a voter is demoted, and an in-memory member then removed, ms. */
   readonly demoteAfterMs: number;
+  /** Silence after which one of three durable voters is demoted although no spare replaces it, ms. */
+  readonly demoteThirdAfterMs: number;
   /** Silence after which a durable learner is removed, ms. */
   readonly removeAfterMs: number;
   /** Time that a learner must have answered before it is promoted, ms: damps flapping. */
@@ -208,6 +210,7 @@ export const raftLimits: RaftLimits = {
   votersMax: 3,
   membersMax: 256,
   demoteAfterMs: 10_000,
+  demoteThirdAfterMs: 86_400_000,
   removeAfterMs: 86_400_000,
   promoteAfterMs: 1_000,
   electionTimeoutFactor: 1,

@@ -26,7 +26,8 @@ import type { Core, Leader } from "./state.ts";
  *    runs twice has one vote. With `minVoters: 1`, a lone voter waits for two spares.
  * 3. A member that asks to leave is removed or demoted.
  * 4. A silent voter becomes a learner, as long as `minVoters` remain; one in memory that cannot be
- *    reached does so at once if another member wants to leave.
+ *    reached does so at once if another member wants to leave. The third of three durable voters
+ *    keeps its vote until a spare replaces it.
  * 5. Newcomers become learners.
  * 6. Learners that are gone are removed.
  * 7. A voter too many becomes a learner, in the zone with the most voters: the group was given a lower
@@ -224,9 +225,23 @@ const demoted: Plan = function* (core, leader, current) {
     const progress = leader.progress.get(member.id);
     if (!progress || !member.voting) continue;
     if (!isSilent(core, progress) && !isInTheWay(core, member)) continue;
+    if (keepsThirdVote(core, current, progress)) continue;
     yield [withMember(current, { ...member, voting: false }), core.limits.minVoters];
   }
 };
+
+/**
+ * True if a silent member stays one of three durable voters. Its demotion would gain nothing, because two of
+ * two voters are needed just as two of three are. And if one of the other two then lost its disk, the
+ * member could not help to elect the survivor when it returns, so the group would need an operator.
+ */
+function keepsThirdVote(core: Core, current: Configuration, progress: Progress): boolean {
+  const voters = votersOf(current);
+  if (voters.length !== closingVotersMin || isMemoryInstance(core.instance)) return false;
+  // An operator is making the group smaller. The voter that stays and the silent one could decide nothing.
+  if (voters.some((id) => core.leaving.get(id) === "removed")) return false;
+  return core.now - progress.lastContactMs < core.limits.demoteThirdAfterMs;
+}
 
 /**
  * True for a voter in memory that cannot be reached while another member wants to leave: without its

@@ -14,6 +14,7 @@ const limits = {
   electionMinMs: electionTimeoutMs,
   electionMaxMs: 3 * electionTimeoutMs,
   demoteAfterMs: Number.POSITIVE_INFINITY,
+  demoteThirdAfterMs: 0,
   promoteAfterMs: 0,
   timeoutFactorMax: 1,
   snapshotTimeoutMs: Number.POSITIVE_INFINITY,
