@@ -9,6 +9,7 @@ export const goalsExpected: readonly string[] = [
   "three leaders",
   "storage failed",
   "disk lost",
+  "disk lost while another member was away",
   "disk restored",
   "damage found",
   "persistent machine",

@@ -166,6 +166,8 @@ export class Nemesis {
         return this.#wipe(node, false);
       case "corrupt":
         return this.#wipe(node, true);
+      case "wipe-while-away":
+        return this.#wipeWhileAway(node);
       case "restore":
         return this.#restore(node);
       case "clone":
@@ -364,6 +366,35 @@ export class Nemesis {
     }
     goals.add(isDamage ? "disk damaged" : "disk lost");
     this.#later(this.#duration(), () => node.start());
+  }
+
+  /** Takes the disk of one of three members while another has been away for long. Its return must heal the group. */
+  #wipeWhileAway(away: SimNode): void {
+    const { checker, goals, nodes, swarm } = this.#sim;
+    const keepers = nodes.filter(({ plan }) => plan.durable);
+    const isPlain = ({ plan, hasTwin }: SimNode): boolean =>
+      plan.preference === "normal" && !hasTwin;
+    if (keepers.length !== 3 || swarm.founders !== 3 || !keepers.every(isPlain)) return;
+    // All three must be voters with their data, so that the group could lose any of them.
+    if (!keepers.includes(away) || !keepers.every((node) => checker.canLose(node))) return;
+    const members = keepers.map(({ group }) => group?.me);
+    away.crash("killed");
+    this.#later(swarm.timings.demoteAfterMs + 2 * swarm.timings.electionMaxMs, () => {
+      const others = keepers.filter((node) => node !== away);
+      const isIntact = (node: SimNode): boolean =>
+        isPlain(node) &&
+        node.group?.status.value.online === true &&
+        members.includes(node.group.me);
+      const [harmed] = sample(this.#random, others, 1);
+      if (harmed && !away.isUp && others.every(isIntact) && checker.canLose()) {
+        harmed.crash("dropped");
+        checker.wiped(harmed);
+        harmed.wipe();
+        goals.add("disk lost while another member was away");
+        this.#later(this.#duration(), () => harmed.start());
+      }
+      this.#later(this.#duration(), () => away.start());
+    });
   }
 
   /** Restores the disk of a node to its present state, some time later. */

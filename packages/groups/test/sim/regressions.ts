@@ -61,6 +61,9 @@ const inMemory: readonly SimPlan[] = [
 /** Runs that once had a violation. */
 export const regressions: readonly SimPlan[] = [
   ...inMemory.map(
-    (plan): SimPlan => ({ ...plan, without: [...(plan.without ?? []), "persistent"] }),
+    (plan): SimPlan => ({
+      ...plan,
+      without: [...(plan.without ?? []), "persistent", "wipe-while-away"],
+    }),
   ),
 ];

@@ -44,6 +44,7 @@ export const laterFaultKinds = [
   "configure",
   "busy-clients", // operations of one application overlap
   "persistent", // members with a disk keep their state in files
+  "wipe-while-away", // one of three members loses its disk while another has been away for long
 ] as const;
 
 /** A kind of fault. */
@@ -149,7 +150,7 @@ export function drawSwarm(random: Random): Swarm {
     ballastBytes: pick(random, [0, 0, 1_000, 50_000]),
   } satisfies Swarm;
   const later = laterFaultKinds.filter(
-    (kind) => random.next() < (kind === "persistent" ? 0.5 : 0.2),
+    (kind) => kind !== "wipe-while-away" && random.next() < (kind === "persistent" ? 0.5 : 0.2),
   );
   // Limits in bytes that the small commands of a run reach: the log is evicted from memory and served
   // from disk, snapshots are due by size, and the state machine pushes back.
@@ -157,8 +158,10 @@ export function drawSwarm(random: Random): Swarm {
     logMemoryBytes: pick(random, [0, 500, 2_000]),
     heldLogBytes: pick(random, [0, 1_000_000]),
     applyBacklogBytes: pick(random, [200, 1_000_000]),
+    throttledBytesPerSecondMin: 2_000,
     ...(durable && { snapshotLogBytes: pick(random, [4_000, 1_000_000]) }),
   };
   const limits = { ...swarm.limits, ...(random.next() < 0.4 && byteLimits) };
+  if (random.next() < 0.4 && durable && count === 3) later.push("wipe-while-away");
   return { ...swarm, limits, faults: new Set([...swarm.faults, ...later]) };
 }

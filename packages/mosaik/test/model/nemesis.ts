@@ -1,4 +1,4 @@
-import { downloadSnapshot, RecoverAction, uploadSnapshot } from "@mosaik/groups";
+import { downloadSnapshot, groupTimings, RecoverAction, uploadSnapshot } from "@mosaik/groups";
 import type { MemoryDisk } from "@mosaik/groups/memory";
 import { type Digest, isMosaikError, type Random, randomInteger, sample } from "@mosaik/primitives";
 import type { CrashMode, Deployment, Machine } from "./deployment.ts";
@@ -143,6 +143,9 @@ export class Nemesis {
       case "old-disk":
         if (!plan.isDurable) return;
         return this.#delicately(() => this.#harmDisk(keeper, fault));
+      case "corrupt-while-away":
+        if (!plan.isDurable) return;
+        return this.#delicately(() => this.#harmDiskWhileAway(keeper));
       case "clone":
       case "shared-disk":
         if (!plan.isDurable) return;
@@ -243,6 +246,26 @@ export class Nemesis {
     // Damage in the state is noticed only when it is read, so this copy may fail at any time from now on. No other
     // copy may be given up meanwhile.
     if (harmsState) await this.#deployment.until(() => this.#isOver, 60_000);
+  }
+
+  /** Keeps a data node away for longer than a silent voter is waited for, and removes the state of another one meanwhile. */
+  async #harmDiskWhileAway(away: Machine): Promise<void> {
+    const deployment = this.#deployment;
+    const harmed = this.#pick(deployment.dataNodes.filter((machine) => machine !== away));
+    // Another fault could keep the third data node from getting what the harmed one has confirmed.
+    if (this.#running.size > 0) return;
+    away.crash("killed");
+    await deployment.world.sleep(groupTimings.demoteAfterMs + 3_000);
+    const { disk, group } = harmed;
+    const state = group && disk.files(group.id).find(({ name }) => /^state-\d+$/.test(name));
+    if (group !== undefined && state !== undefined) {
+      harmed.crash("dropped");
+      disk.remove(group.id, state.name);
+      deployment.count("statesDamagedWhileAway");
+      await harmed.start();
+    }
+    await this.#while();
+    await away.start();
   }
 
   #damageState(disk: MemoryDisk, group: Digest, file: { name: string; bytes: number }): void {

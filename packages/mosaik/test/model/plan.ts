@@ -26,6 +26,7 @@ const faults = [
   "leave",
   "wipe",
   "corrupt",
+  "corrupt-while-away",
   "old-disk",
   "clone",
   "shared-disk",
