@@ -39,6 +39,9 @@ export interface InstanceMove {
 
 /** The label of the archive of a damaged log. */
 const damagedLabel = "damaged";
+/** The label of the archive of a log that was given up. It is always the same, so that archives do not pile up. */
+const formerLabel = "former";
+const replacedArchive = "to keep it, move it elsewhere, because the next such archive replaces it";
 
 /** The log of a member, and the files of its machine if that is a persistent one. */
 interface OpenedStorage {
@@ -273,8 +276,7 @@ export class JoinedGroup {
     const { storage, context, group } = this.#init;
     if (!isDamage(cause) || storage.archive === undefined || storage.repairs === false) throw cause;
     const archive = await storage.archive(group, damagedLabel);
-    const remedy =
-      "the member gets the data from others; delete the archive once the group is healthy";
+    const remedy = `the member gets the data from others; delete the archive once the group is healthy; ${replacedArchive}`;
     context.log.warn("the log of a group is damaged", { error: cause, archive, remedy });
     context.diagnostics.emit("group.log-damaged", { group });
   }
@@ -416,10 +418,18 @@ export class JoinedGroup {
     const predecessor = await this.#stop(member, false);
     let archive: string | undefined;
     try {
-      archive = await this.storage.archive?.(this.#init.group, instance);
+      archive = await this.storage.archive?.(this.#init.group, formerLabel);
     } catch (error) {
       await this.#restart(predecessor); // with the log that it had
       throw error;
+    }
+    if (archive !== undefined) {
+      const remedy = `delete the archive once the group is healthy; ${replacedArchive}`;
+      this.#init.context.log.warn("the former data of a group was set aside", {
+        instance,
+        archive,
+        remedy,
+      });
     }
     if (joins === noInstance)
       await this.#restart(predecessor, true); // it does not know which one

@@ -27,8 +27,8 @@ export interface LogStorage {
   destroy(group: GroupId): Promise<void>;
   /**
    * Sets the log of a group aside under a name that has `label` in it, and answers where it is. The next
-   * opening begins anew, under a new incarnation. Nothing is deleted. Absent where a storage cannot do
-   * this: then its members cannot give their instance of a group up for another (split brain).
+   * opening begins anew, under a new incarnation. **An earlier archive with this label is deleted.** Absent
+   * if a storage cannot do this: then its members cannot give their instance of a group up for another (split brain).
    *
    * @throws `STORAGE_LOCKED` if it is open, or `STORAGE_FAILED`.
    */

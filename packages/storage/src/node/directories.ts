@@ -1,4 +1,3 @@
-import { existsSync } from "node:fs";
 import { mkdir, open, rename, rm, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { checkOptions, isMosaikError, MosaikError, type OptionNames } from "@mosaik/primitives";
@@ -125,29 +124,28 @@ export async function deleteDirectory(path: string): Promise<void> {
     throw cause;
   }
   const gone = `${at}.gone`;
-  await rm(gone, { recursive: true, force: true });
   await renameClosed(at, gone);
   await rm(gone, { recursive: true, force: true });
 }
 
 /**
- * Renames a directory to its name with `.label` at the end, and a number if that name is taken.
- * Resolves with the new path.
+ * Renames a directory to its name with `.label` at the end, and resolves with the new path.
+ * **An earlier archive with that name is deleted**, so that archives cannot fill the disk.
  *
  * @throws `STORAGE_LOCKED` if it is open.
  */
 export async function archiveDirectory(path: string, label: string): Promise<string> {
   const at = resolve(path);
-  let archive = `${at}.${label}`;
-  for (let count = 2; existsSync(archive); count++) archive = `${at}.${label}.${count}`;
+  const archive = `${at}.${label}`;
   await renameClosed(at, archive);
   return archive;
 }
 
-/** Renames a directory that is not open. @throws `STORAGE_LOCKED` */
+/** Renames a directory that is not open, and deletes what had the new name. @throws `STORAGE_LOCKED` */
 async function renameClosed(path: string, newPath: string): Promise<void> {
   const release = await takeLock(path);
   try {
+    await rm(newPath, { recursive: true, force: true });
     if (process.platform === "win32") release(); // it renames no directory that has an open file
     await rename(path, newPath);
     await syncNames(dirname(path));

@@ -1,4 +1,4 @@
-import { cp, mkdtemp, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { cp, mkdtemp, readdir, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { systemSha256 } from "@mosaik/primitives/system";
@@ -37,7 +37,7 @@ describe("a log in files", () => {
     await log.close();
   }
 
-  it("is archived completely, also if there is an archive with the same label", async () => {
+  it("is archived completely, in place of an earlier archive with the same label", async () => {
     const storage = fileStorage(join(directory, "one"));
     const archives: string[] = [];
     for (const index of [1, 1]) {
@@ -45,12 +45,13 @@ describe("a log in files", () => {
       archives.push((await storage.archive?.(group, "split")) ?? "");
     }
     const path = join(directory, "one", group);
-    expect(archives).toEqual([`${path}.split`, `${path}.split.2`]);
+    expect(archives).toEqual([`${path}.split`, `${path}.split`]);
+    expect(await readdir(join(directory, "one"))).toEqual([`${group}.split`]);
     expect(await storage.hasArchive?.(group, "split")).toBe(true);
     expect(await storage.hasArchive?.(group, "damaged")).toBe(false);
     await rename(`${path}.split`, path);
     const log = await open("one");
-    expect(log.stored?.entries).toEqual(entriesOf(1, 1, 1));
+    expect(log.stored?.entries).toEqual(entriesOf(1, 1, 2));
     await log.close();
   });
 

@@ -82,7 +82,6 @@ export function fileStorage(directory: string, options: FileStorageOptions = {})
       }),
     destroy: (group) => orFail(() => deleteDirectory(pathOf(group))),
     archive: (group, label) => orFail(() => archiveDirectory(pathOf(group), label)),
-    // An archive gets a number only while this name is taken.
     hasArchive: async (group, label) => existsSync(`${pathOf(group)}.${label}`),
   };
 }
