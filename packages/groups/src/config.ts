@@ -27,6 +27,7 @@ export type GroupTuning = Partial<
     | "snapshotLogBytes"
     | "logMemoryBytes"
     | "heldLogBytes"
+    | "throttledBytesPerSecondMin"
     | "applyBacklogBytes"
     | "snapshotTimeoutMs"
     | "peerFetchEntries"

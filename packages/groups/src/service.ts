@@ -291,6 +291,7 @@ const tuningNames: OptionNames<GroupTuning> = {
   snapshotLogBytes: true,
   logMemoryBytes: true,
   heldLogBytes: true,
+  throttledBytesPerSecondMin: true,
   applyBacklogBytes: true,
   snapshotTimeoutMs: true,
   peerFetchEntries: true,

@@ -1,5 +1,6 @@
 import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
+import { checkpointBytes } from "../src/config.ts";
 import {
   defineMachine,
   type GroupStatus,
@@ -8,7 +9,8 @@ import {
   type Preference,
 } from "../src/index.ts";
 import { MemoryDisk, memoryStorage } from "../src/storage/memory/index.ts";
-import { type Cluster, inCluster, testKey } from "./cluster.ts";
+import { at, type Cluster, inCluster, testKey } from "./cluster.ts";
+import { NotesMember, startNotes } from "./persistent-members.ts";
 
 const kibibyte = 1_024;
 
@@ -122,4 +124,75 @@ describe("a new member, while the writes take 40 % of the network", () => {
         if (isDurable) expect(first.logBytesOnDisk()).toBeLessThan(1_200 * kibibyte);
       }, network),
   );
+});
+
+describe("a new member that applies more slowly than the group writes", () => {
+  const throttled = "writes are slowed down, because a member cannot catch up at their rate";
+  const released = "writes are no longer slowed down";
+
+  /** A group whose writers would write 40 notes a second, and a new member that needs `applyMs` for each note. */
+  async function start(cluster: Cluster, applyMs: number) {
+    const limits = {
+      ...tuning,
+      snapshotEntries: 20,
+      snapshotTrailing: 0,
+      logMemoryBytes: 2 * kibibyte,
+      applyBacklogBytes: 8 * kibibyte,
+      inflightMessagesMax: 2,
+      appendEntriesMax: 4,
+      throttledBytesPerSecondMin: 1,
+      heldLogBytes: 1_000 * kibibyte,
+    };
+    const first = at(await startNotes(cluster, 1, { tuning: limits }), 0);
+    const writes = { count: 0, isOver: false };
+    const writers = Array.from({ length: 4 }, async (_, writer) => {
+      await cluster.sleep(25 * writer);
+      for (; !writes.isOver; writes.count++)
+        await Promise.all([first.group.execute("note"), cluster.sleep(100)]);
+    });
+    await cluster.sleep(2_000);
+    const slow = new NotesMember(cluster, 2, {
+      tuning: limits,
+      bytesPerChange: checkpointBytes / 4,
+    });
+    const restored = cluster.sleep(4_000);
+    slow.onCall = ({ kind, file }) =>
+      kind === "sync" && file?.startsWith("state-")
+        ? Promise.all([restored, cluster.sleep(4 * applyMs)]).then(() => "done")
+        : "done";
+    await slow.start();
+    return {
+      first,
+      slow,
+      writesPerSecond: async (): Promise<number> => {
+        const before = writes.count;
+        await cluster.sleep(4_000);
+        return (writes.count - before) / 4;
+      },
+      stop: (): Promise<unknown> => {
+        writes.isOver = true;
+        return Promise.all(writers);
+      },
+    };
+  }
+
+  it("catches up, because the leader slows the writes down until then", () =>
+    inCluster(async (cluster) => {
+      const { first, slow, stop } = await start(cluster, 35);
+      await cluster.until(() => slow.group.status.value.online, 60_000);
+      expect(first.lines).toContain(throttled);
+      await cluster.until(() => first.lines.includes(released), 10_000);
+      await stop();
+    }));
+
+  it("leaves the writers a quarter of their rate, and all of it once the member has stopped", () =>
+    inCluster(async (cluster) => {
+      const { first, slow, writesPerSecond, stop } = await start(cluster, 200);
+      await cluster.until(() => first.lines.includes(throttled), 60_000);
+      expect(await writesPerSecond()).toBeCloseTo(10, 0);
+      slow.kill();
+      await cluster.until(() => first.lines.includes(released), 2_000);
+      expect(await writesPerSecond()).toBeCloseTo(40, 0);
+      await stop();
+    }));
 });

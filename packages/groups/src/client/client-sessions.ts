@@ -90,6 +90,8 @@ export class ClientSession<Result> {
   #key: string;
   /** Number of times that all was sent again: answers to earlier requests do not count. */
   #route = 0;
+  /** The route on which the leader has refused commands that are yet to be sent again. */
+  #refusedRoute: number | undefined;
   /** Sends the commands of one turn of the event loop together, with one append and one sync. */
   readonly #nextFlush: OncePerTurn;
   /** Number of times that all was sent again while the oldest command got no result. */
@@ -227,7 +229,9 @@ export class ClientSession<Result> {
   #flush(): void {
     const { isOpen, submit } = this.#init;
     this.#shared = undefined;
-    while (!this.#closed && isOpen() && this.#inflight.hasUnsent) {
+    // After a refusal, later commands wait for the next attempt. They would leave a gap, and only take room in the log.
+    const isWaiting = (): boolean => this.#refusedRoute === this.#route;
+    while (!this.#closed && isOpen() && this.#inflight.hasUnsent && !isWaiting()) {
       const { settled } = this.#inflight;
       const pending = this.#inflight.take(submitBytesMax);
       const session = this.#key;
@@ -243,7 +247,10 @@ export class ClientSession<Result> {
       const route = this.#route;
       submit(entries, (index) => {
         if (route !== this.#route) return;
-        if (index === undefined) return this.#scheduleResend();
+        if (index === undefined) {
+          this.#refusedRoute = route;
+          return this.#scheduleResend();
+        }
         for (const [at, { callbacks }] of pending.entries()) callbacks.accepted(index + at);
       });
     }
@@ -283,6 +290,7 @@ export class ClientSession<Result> {
 
   #resend(): void {
     this.#resendTimer = undefined;
+    this.#refusedRoute = undefined;
     if (!this.#closed && this.#inflight.size > 0) this.routeChanged();
   }
 

@@ -510,6 +510,13 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       const { instance } = this.#driver.status;
       return this.bonds.send(event.member, { kind: "left", instance });
     }
+    if (event.kind === "throttled") {
+      const { member } = event;
+      if (member === undefined) return this.#log.info("writes are no longer slowed down");
+      const message = "writes are slowed down, because a member cannot catch up at their rate";
+      const remedy = "if this recurs, give that member a faster disk, processor or network";
+      return this.#log.warn(message, { member, remedy });
+    }
     if (event.kind === "useless-source") return this.bonds.replaceBond(event.member);
     if (event.kind !== "configuration-changed") return this.#log.debug("raft", event);
     this.#init.context.clock.soon(() => this.#membersChanged());

@@ -47,6 +47,11 @@ export function onSnapshotSaved(core: Core, meta: SnapshotMeta, bytes: number): 
   core.durability.compacted(to);
 }
 
+/** The bytes of log that are held for a member that is catching up. */
+export function heldBytesMax({ limits, snapshotPolicy }: Core): number {
+  return limits.heldLogBytes + 3 * snapshotPolicy.stateBytes;
+}
+
 /** The position up to which the log can be removed without harm to members that lag; `wanted` at most. */
 function heldAfter(core: Core, wanted: number): number {
   const { role, log, limits, now } = core;
@@ -61,7 +66,7 @@ function heldAfter(core: Core, wanted: number): number {
     // send than a snapshot. A member that has confirmed nothing may be new, and needs everything.
     const otherwise = progress.match > 0 ? stateBytes / 2 : 0;
     const isCatchingUp = progress.isCatchingUp && isAnswering;
-    const bytesMax = isCatchingUp ? limits.heldLogBytes + 3 * stateBytes : otherwise;
+    const bytesMax = isCatchingUp ? heldBytesMax(core) : otherwise;
     // A part of the entries would be useless: with a gap, the member needs a snapshot anyway.
     if (log.reachBack(needed, wanted, bytesMax) === needed) after = needed;
   };

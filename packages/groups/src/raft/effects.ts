@@ -213,6 +213,8 @@ export type RaftEvent =
   | { readonly kind: "left"; readonly member: MemberId }
   /** At an observer: a member could not serve as its source for long. */
   | { readonly kind: "useless-source"; readonly member: MemberId }
+  /** At the leader: writes are slowed down for a member that is catching up, or without `member` no longer. */
+  | { readonly kind: "throttled"; readonly member: MemberId | undefined }
   /** The stored state is older than what this member has confirmed: it must join as a new one. */
   | { readonly kind: "outdated" }
   /** The stored state was a copy, and is known to be current now. */

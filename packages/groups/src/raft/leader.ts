@@ -1,11 +1,12 @@
 import type { LeaveRequest, ReadFollower } from "./effects.ts";
 import { diskTimeoutElections, type GroupSettings, settingsProblem } from "./limits.ts";
-import { entryBytes, noData, type RaftEntry } from "./log.ts";
+import { entryBytes, entryBytesMin, noData, type RaftEntry } from "./log.ts";
 import { type Configuration, hasMajority, type MemberId, reachedBy } from "./membership.ts";
 import { mayChange, planChange, planRollback } from "./membership-changes.ts";
 import type { AppendReply, HeartbeatReply } from "./messages.ts";
 import { askForEnd, committedIndex, Progress, sendHeartbeat } from "./replication.ts";
 import type { Core, Leader } from "./state.ts";
+import { WriteThrottle } from "./throttle.ts";
 
 /*
  * The leader's role: Raft §5.3, §5.4.2; quorum check (thesis §6.2), transfer of leadership (§3.10).
@@ -35,6 +36,7 @@ export function becomeLeader(core: Core): void {
     transfer: undefined,
     isLeaving: false,
     joins: new Map(),
+    throttle: new WriteThrottle(core),
     wanted: {},
   };
   core.acceptCopy();
@@ -89,6 +91,9 @@ export function onPropose(core: Core, id: number, commands: readonly Uint8Array[
   const pending = core.log.lastIndex - core.commit;
   const full = pending + commands.length > limits.proposalsMax;
   if (pending > 0 && (full || core.uncommittedBytes + bytes > limits.uncommittedBytesMax)) {
+    return core.refuse(id, "overloaded");
+  }
+  if (!role.throttle.admits(core.now, bytes + commands.length * entryBytesMin)) {
     return core.refuse(id, "overloaded");
   }
   for (const command of commands) appendOwn(core, "command", command, undefined);
@@ -258,6 +263,7 @@ export function onLeaderTick(core: Core, leader: Leader): void {
     if (late) progress.probeFrom(progress.match + 1);
     sendHeartbeat(core, leader, id, progress);
   }
+  leader.throttle.review(core, leader);
   rollBackMembers(core, leader);
   advanceCommit(core);
   if (core.role === leader && isHeldUp(core, leader)) stepDown(core, leader);

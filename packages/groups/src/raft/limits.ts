@@ -97,6 +97,11 @@ export interface RaftLimits {
    * the state. Local.
    */
   readonly heldLogBytes: number;
+  /**
+   * The rate at which a leader always admits writes, in bytes per second, however slow a member is that is catching up.
+   * With `Infinity` it never slows them down. Local.
+   */
+  readonly throttledBytesPerSecondMin: number;
   /** Lag in entries from which on a member also fetches the log from others; 0: never. Local. */
   readonly peerFetchEntries: number;
   /** Entries up to one checkpoint. */
@@ -232,6 +237,7 @@ export const raftLimits: RaftLimits = {
   logMemoryBytes: 16 * 1_024 * 1_024,
   applyBacklogBytes: 32 * 1_024 * 1_024,
   heldLogBytes: 64 * 1_024 * 1_024,
+  throttledBytesPerSecondMin: 256 * 1_024,
   peerFetchEntries: 4_096,
   checkpointEntriesMax: 16_384,
   fetchEntriesMax: 2_048,

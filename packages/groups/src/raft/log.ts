@@ -122,6 +122,16 @@ export class Log {
     return index;
   }
 
+  /** The size of the entries after a position, as far as the log has them. Those of evicted entries are estimates. */
+  bytesAfter(index: number): number {
+    let bytes = rangeBytes(this.#entries.slice(Math.max(0, index - this.#evictedIndex)));
+    for (const span of this.#spans) {
+      const count = span.lastIndex - Math.max(index, this.#baseIndex, span.firstIndex - 1);
+      if (count > 0) bytes += count * averageBytes(span);
+    }
+    return bytes;
+  }
+
   /** Evicts the oldest entries, up to `indexMax` at most, until `bytesMax` bytes are left in memory. */
   evict(indexMax: number, bytesMax: number): void {
     let count = 0;

@@ -52,6 +52,8 @@ export class Progress {
   matchSeen = 0;
   /** True once it needed a snapshot or evicted entries. The log is then held for it while it answers. */
   isCatchingUp = false;
+  /** How many snapshots it has installed from this leader. */
+  installedSnapshots = 0;
   /** Evicted entries that were read from disk for it and are not sent yet. */
   loaded: readonly RaftEntry[] = [];
   isLoading = false;
@@ -94,6 +96,7 @@ export class Progress {
   /** Records that the log matches up to `index`, and is durable there. */
   matched(index: number): void {
     if (this.snapshot !== undefined) this.sentCommit = 0; // a member forgets it when it installs a snapshot
+    if (this.snapshot !== undefined && index >= this.snapshot.index) this.installedSnapshots++;
     this.snapshot = undefined;
     if (index > this.match) this.nextCheckpoint = undefined;
     this.match = Math.max(this.match, index);

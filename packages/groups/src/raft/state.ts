@@ -39,6 +39,7 @@ import {
 import type { Hello, Message } from "./messages.ts";
 import type { ObserverRole } from "./observer.ts";
 import type { ObserverFeed, Progress } from "./replication.ts";
+import type { WriteThrottle } from "./throttle.ts";
 
 const follower: Role = { state: "follower" };
 
@@ -500,6 +501,7 @@ export interface Leader {
   /** True if a committed change has removed its vote. */
   isLeaving: boolean;
   readonly joins: Map<MemberId, Member>;
+  readonly throttle: WriteThrottle;
   /** Settings that were asked for in its term. */
   wanted: Partial<GroupSettings>;
 }
