@@ -114,6 +114,16 @@ export const answersDeadlineMs = 1_000;
  * item more, however large. Enough for 1 GB/s at a round-trip time of 1 ms.
  */
 export const itemsWindowBytes = 1024 * 1024;
+/**
+ * The window of a streamed input once a quarter of `inputBytesMax` is in use, in bytes. The windows of 4,096 calls then fit
+ * into the rest.
+ */
+export const smallItemsWindowBytes = 32 * 1024;
+/**
+ * Bytes by which the inputs of a served function may exceed their limits. Each call may send one item beyond its window,
+ * and a call whose item does not fit even here is ended.
+ */
+export const inputExcessBytesMax = 64 * 1024 * 1024;
 /** Part of the window that an item uses in addition to its bytes. */
 export const streamedItemOverheadBytes = 32;
 

@@ -34,6 +34,8 @@ export const callFailures = [
   "invalid",
   /** The handler's `allow` rule no longer allows the caller. */
   "not-allowed",
+  /** An item of its input arrived while the handler had no room for more unread input. */
+  "overloaded",
   /** The function or its node closed, and the call did not finish in time. */
   "closed",
 ] as const;

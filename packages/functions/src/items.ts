@@ -141,11 +141,19 @@ interface Reader {
   reject(error: unknown): void;
 }
 
+/** The window of a receiver that shares its memory with others. */
+interface SharedWindow {
+  readonly bytes: number;
+  /** Called with the size of the unread items whenever it may have changed. */
+  readonly onUnread?: (bytes: number) => void;
+}
+
 /** The items of one call, for the application to read once. Returns credit as they are read. */
 export class ItemReceiver implements AsyncIterableIterator<unknown> {
   readonly #decode: (bytes: Uint8Array) => unknown;
   readonly #returnCredit: (bytes: number) => void;
   readonly #stop: () => void;
+  readonly #window: SharedWindow;
   readonly #waiting = new BoundedQueue<Uint8Array>(
     itemsWindowBytes / streamedItemOverheadBytes + 1,
   );
@@ -161,7 +169,9 @@ export class ItemReceiver implements AsyncIterableIterator<unknown> {
     decode: (bytes: Uint8Array) => unknown,
     returnCredit: (bytes: number) => void,
     stop: () => void,
+    window: SharedWindow = { bytes: itemsWindowBytes },
   ) {
+    this.#window = window;
     this.#decode = decode;
     this.#returnCredit = returnCredit;
     this.#stop = stop;
@@ -171,7 +181,7 @@ export class ItemReceiver implements AsyncIterableIterator<unknown> {
   push(bytes: Uint8Array): boolean {
     if (this.#end !== undefined) return true;
     this.#held += bytes.byteLength + streamedItemOverheadBytes;
-    if (this.#held > itemsWindowBytes + valueBytesMax + streamedItemOverheadBytes) return false;
+    if (this.#held > this.#window.bytes + valueBytesMax + streamedItemOverheadBytes) return false;
     if (!this.#waiting.push(bytes)) return false;
     this.#serve();
     return true;
@@ -183,6 +193,12 @@ export class ItemReceiver implements AsyncIterableIterator<unknown> {
     this.#serve();
   }
 
+  /** Frees the items that wait. */
+  discard(): void {
+    this.#waiting.clear();
+    this.#taken = this.#held;
+  }
+
   next(): Promise<IteratorResult<unknown>> {
     return new Promise((resolve, reject) => {
       this.#readers.push({ resolve, reject });
@@ -192,7 +208,7 @@ export class ItemReceiver implements AsyncIterableIterator<unknown> {
 
   return(): Promise<IteratorResult<unknown>> {
     const wasOpen = this.#end === undefined;
-    this.#waiting.clear();
+    this.discard();
     this.#end = {};
     this.#serve();
     if (wasOpen) this.#stop();
@@ -206,7 +222,7 @@ export class ItemReceiver implements AsyncIterableIterator<unknown> {
   #serve(): void {
     while (this.#readers.length > 0) {
       const bytes = this.#waiting.shift();
-      if (bytes === undefined && this.#end === undefined) return;
+      if (bytes === undefined && this.#end === undefined) break;
       const reader = this.#readers.shift();
       if (bytes !== undefined) this.#deliver(bytes, reader);
       else if (this.#end !== undefined && "error" in this.#end) {
@@ -214,11 +230,12 @@ export class ItemReceiver implements AsyncIterableIterator<unknown> {
         this.#end = {}; // an iterator throws once
       } else reader?.resolve({ done: true, value: undefined });
     }
+    this.#window.onUnread?.(this.#held - this.#taken);
   }
 
   #deliver(bytes: Uint8Array, reader: Reader | undefined): void {
     this.#taken += bytes.byteLength + streamedItemOverheadBytes;
-    if (this.#taken >= itemsWindowBytes / 4 && this.#end === undefined) {
+    if (this.#taken >= this.#window.bytes / 4 && this.#end === undefined) {
       this.#returnCredit(this.#taken);
       this.#held -= this.#taken;
       this.#taken = 0;

@@ -2,7 +2,7 @@ import { type Codec, rawCodec } from "@mosaik/primitives";
 import { expect, it } from "vitest";
 import { z } from "zod";
 import { defineFunction, itemsOf } from "../src/index.ts";
-import { inCluster } from "./cluster.ts";
+import { type Cluster, inCluster } from "./cluster.ts";
 
 const File = z.object({ data: z.instanceof(Buffer) });
 const Echo = defineFunction("echo", { input: File, output: File });
@@ -116,4 +116,61 @@ it("the inputs of pending calls and of running calls are bounded in bytes", () =
     await Promise.all(calls);
     for (const { functions } of [shop, other])
       expect(await functions.call(Store, small)).toEqual(small);
+  }));
+
+const Upload = defineFunction("upload", { input: itemsOf(File), output: z.number() });
+
+/** Serves a function that reads its items only after `resume()`, and returns a way to call it. */
+async function serveUploads(cluster: Cluster) {
+  const { functions } = await cluster.node();
+  const { promise, resolve: resume } = Promise.withResolvers<void>();
+  const served = functions.serve(Upload, async (items) => {
+    await promise;
+    let count = 0;
+    for await (const _ of items) count++;
+    return count;
+  });
+  const upload = (
+    data: Buffer<ArrayBuffer>,
+    count: number,
+    onTaken = () => {},
+  ): Promise<number> => {
+    async function* files() {
+      for (let taken = 0; taken < count; taken++) {
+        onTaken();
+        yield { data };
+      }
+    }
+    return functions.call(Upload, files());
+  };
+  return { served, upload, resume };
+}
+
+it("streamed inputs get a small window once many calls are running", () =>
+  inCluster(async (cluster) => {
+    const { served, upload, resume } = await serveUploads(cluster);
+    const { data } = fileOf(1);
+    const calls = Array.from({ length: 63 }, () => upload(data, 0));
+    const taken = { early: 0, late: 0 };
+    for (const name of ["early", "late"] as const)
+      calls.push(upload(data, 20, () => taken[name]++));
+    await cluster.until(() => served.running === 65);
+    await cluster.sleep(100);
+    expect(taken).toEqual({ early: 16, late: 1 });
+    resume();
+    expect((await Promise.all(calls)).slice(-2)).toEqual([20, 20]);
+  }));
+
+it("large items that nobody reads end the calls that do not fit, and only those", () =>
+  inCluster(async (cluster) => {
+    const { served, upload, resume } = await serveUploads(cluster);
+    const data = Buffer.alloc(4 * 1024 * 1024 - 1_024);
+    const calls = Promise.allSettled(Array.from({ length: 50 }, () => upload(data, 1)));
+    await cluster.sleep(1_000);
+    expect(served.running).toBe(48);
+    resume();
+    expect((await calls).filter(({ status }) => status === "rejected")).toMatchObject(
+      Array(2).fill({ reason: { code: "HANDLER_FAILED", data: { reason: "overloaded" } } }),
+    );
+    expect(await upload(data, 2)).toBe(2);
   }));

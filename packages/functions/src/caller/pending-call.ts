@@ -459,6 +459,8 @@ export class PendingCall implements OutgoingCall {
 const failureTexts: Readonly<Record<Exclude<CallFailure, "closed">, string>> = {
   threw: "threw an error",
   "too-large": `returned a value above the limit of ${valueBytesMax} bytes (stream it in parts with itemsOf())`,
+  overloaded:
+    "was stopped, because too much streamed input was waiting to be read (send smaller items, or fewer calls at once)",
   invalid: "returned a value that does not fit its schema or codec",
   "not-allowed": "was stopped, because its `allow` no longer allows this node",
 };

@@ -49,7 +49,14 @@ export class Occupancy {
     }
   }
 
-  /** Undoes a {@link Occupancy.take} with the same arguments. */
+  /** Counts that the input of a running call has grown by some bytes, or has shrunk if they are negative. */
+  resize(peer: PeerId, bytes: number): void {
+    const ofPeer = this.#byPeer.get(peer);
+    invariant(ofPeer !== undefined, "only the input of a running call is resized");
+    for (const load of [this.#total, ofPeer]) load.inputBytes += bytes;
+  }
+
+  /** Undoes a {@link Occupancy.take}, with the present size of the input. */
   release(peer: PeerId, state: Exclude<keyof Load, "inputBytes">, inputBytes = 0): void {
     const ofPeer = this.#byPeer.get(peer);
     invariant(ofPeer !== undefined, "only what was taken is released");

@@ -43,7 +43,7 @@ export interface CallContext {
 export class RunningCall implements CallContext {
   readonly trace: TraceContext | undefined;
   readonly startedAt: number;
-  /** The size of its encoded input, once it runs. */
+  /** The size of its encoded input, once it runs. For a streamed input it is the window, or the unread items if they are larger. */
   inputBytes = 0;
   /** The items of a streamed input and output. */
   input: ItemReceiver | undefined;

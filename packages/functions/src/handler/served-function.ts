@@ -20,10 +20,12 @@ import {
   abandonedReportMs,
   type FunctionsEnvironment,
   inputBytesMax,
+  inputExcessBytesMax,
   itemsWindowBytes,
   loggedCalls,
   maxConcurrentDefault,
   maxConcurrentPerPeerDefault,
+  smallItemsWindowBytes,
 } from "../config.ts";
 import {
   type AnyFunction,
@@ -192,6 +194,7 @@ export class FunctionServer implements ServedFunction {
       return pending === undefined ? this.#refuse("not-allowed") : this.#hold(call, pending);
     }
     if (call.remainingMs === 0) return this.#refuse("expired");
+    call.inputBytes = this.#windowBytes ?? call.inputBytes;
     if (!this.#hasRoom(call, "running")) return this.#refuse("no-capacity");
     // Calls of many requests arrive together. Each one gets an empty context of its own.
     return detached(() => this.#start(call, value, send));
@@ -306,9 +309,30 @@ export class FunctionServer implements ServedFunction {
     if (items === undefined) return decodeCallValue(definition, definition.input, value, code);
     const returnCredit = (bytes: number) => send({ kind: "credit", bytes });
     const decode = (bytes: Uint8Array) => decodeCallValue(definition, items.item, bytes, code);
-    call.input = new ItemReceiver(decode, returnCredit, () => {});
-    returnCredit(itemsWindowBytes);
+    const bytes = call.inputBytes;
+    const onUnread = (unread: number) => this.#countInput(call, Math.max(bytes, unread), send);
+    call.input = new ItemReceiver(decode, returnCredit, () => {}, { bytes, onUnread });
+    returnCredit(bytes);
     return call.input;
+  }
+
+  /** The window that the next call gets, or `undefined` if the input is not streamed. */
+  get #windowBytes(): number | undefined {
+    if (itemSchemaOf(this.definition.input) === undefined) return undefined;
+    return this.#occupancy.total.inputBytes < inputBytesMax / 4 ? itemsWindowBytes : smallItemsWindowBytes;
+  }
+
+  /** Counts the present size of a streamed input, and ends its call if there is no room for it. */
+  #countInput(call: RunningCall, bytes: number, send: (frame: HandlerFrame) => void): void {
+    if (bytes === call.inputBytes || !this.#running.has(call)) return;
+    this.#occupancy.resize(call.peer, bytes - call.inputBytes);
+    call.inputBytes = bytes;
+    if (this.#occupancy.hasRoom(call.peer, "inputBytes", -inputExcessBytesMax)) return;
+    const message = "ended a call, because too much streamed input is waiting to be read";
+    this.#report(message, { caller: call.peer }, "warn");
+    this.#end(call, send, { kind: "failed", reason: "overloaded" });
+    call.input?.discard();
+    call.abort("too much streamed input is waiting to be read");
   }
 
   #answer(call: RunningCall, output: unknown, send: (frame: HandlerFrame) => void): void {
