@@ -19,8 +19,8 @@ let client: Node;
 let dataNodes: Node[];
 
 /** Only the first data node obeys the authority, as the others must follow a restore without being asked. */
-async function startDataNodes(names: readonly string[]): Promise<Node[]> {
-  const nodes = await Promise.all(
+function createDataNodes(names: readonly string[]): Promise<Node[]> {
+  return Promise.all(
     names.map((name, at) =>
       createNode({
         ...common,
@@ -31,7 +31,15 @@ async function startDataNodes(names: readonly string[]): Promise<Node[]> {
       }),
     ),
   );
+}
+
+async function whenSettled(nodes: readonly Node[]): Promise<void> {
   await vi.waitUntil(() => nodes.every(({ dataNode }) => dataNode?.settled), patience);
+}
+
+async function startDataNodes(names: readonly string[]): Promise<Node[]> {
+  const nodes = await createDataNodes(names);
+  await whenSettled(nodes);
   return nodes;
 }
 
@@ -175,4 +183,59 @@ test("a backup is restored into new data nodes, and a client that kept running c
   expect(await accounts.get("nail")).toBe(9);
   await using next = await client.lock("report");
   expect(next.token).toBeGreaterThan(before.token);
+});
+
+/** Stops all data nodes, lets `harm` change the database files of some, and starts them again. */
+async function restartAfter(
+  harmed: readonly string[],
+  harm: (file: string) => void,
+): Promise<void> {
+  const group = dataNodes[0]?.dataNode?.group.id ?? "";
+  await Promise.all(dataNodes.map((node) => node.close()));
+  for (const name of harmed) {
+    const files = join(folder, name, "groups", group);
+    harm(join(files, readdirSync(files).find((file) => /^state-\d+$/.test(file)) ?? ""));
+  }
+  dataNodes = await createDataNodes(["four", "five", "six"]);
+}
+
+test("a backup that meets damage on the leader is taken from another data node", async () => {
+  const pages = await client.open(defineMap("pages", { schema: z.string() }));
+  // The damage is in the middle of a large collection, where nothing but a backup reads.
+  for (const key of ["a", "b", "c"]) await pages.set(key, key.repeat(100_000));
+  await restartAfter(["five"], (file) => {
+    const bytes = readFileSync(file);
+    const text = "b".repeat(1_000);
+    for (let at = bytes.indexOf(text); at >= 0; at = bytes.indexOf(text, at)) bytes[at + 500] = 0;
+    writeFileSync(file, bytes);
+  });
+  await whenSettled(dataNodes);
+  const group = dataNodes[1]?.dataNode?.group;
+  await vi.waitUntil(() => {
+    group?.transferLeadership(group.me);
+    return group?.status.value.role === "leader";
+  }, patience);
+  await whenSettled(dataNodes);
+
+  const { exitCode, out, err } = await mosaik("data", "backup", "despite-damage.backup");
+  expect(exitCode, err).toBe(0);
+  expect(err).toContain("could not deliver the state");
+  expect(JSON.parse(out).peer).not.toBe(dataNodes[1]?.peer);
+  expect(JSON.parse(out).bytes).toBeGreaterThan(300_000);
+  await whenSettled(dataNodes);
+});
+
+test("the key space is recovered from one data node while the two with damaged states keep running", async () => {
+  const accounts = await client.open(Accounts);
+  await accounts.set("nail", 29);
+  await restartAfter(["five", "six"], (file) => writeFileSync(file, "no database"));
+  // They are connected under new member ids, which must not be taken for the voters that they were.
+  const status = dataNodes[0]?.dataNode?.group.status;
+  await vi.waitUntil(() => status?.value.bonds.length === 2, patience);
+
+  const { peer, lost } = JSON.parse(await succeeds("data", "recover", ...writing));
+  const [survivor, ...damaged] = dataNodes.map((node) => node.peer);
+  expect({ peer, lost: lost.sort() }).toEqual({ peer: survivor, lost: damaged.sort() });
+  await whenSettled(dataNodes);
+  expect(await accounts.get("nail")).toBe(29);
 });

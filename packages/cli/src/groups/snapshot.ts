@@ -2,7 +2,13 @@ import { existsSync } from "node:fs";
 import { open, rename, rm } from "node:fs/promises";
 import { resolve } from "node:path";
 import { downloadSnapshot, type SnapshotHead } from "@mosaik/groups";
-import { abortable, formatBytes, type GroupId, type PeerId } from "@mosaik/primitives";
+import {
+  abortable,
+  formatBytes,
+  type GroupId,
+  isMosaikError,
+  type PeerId,
+} from "@mosaik/primitives";
 import type { InspectFlags } from "../config/options.ts";
 import { requireOption } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
@@ -10,7 +16,7 @@ import { CliError } from "../errors.ts";
 import { inspectToRead } from "../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../network/join.ts";
 import { peerLabel } from "../output/peer-label.ts";
-import { Printer, shortenId } from "../output/printer.ts";
+import { notice, Printer, shortenId } from "../output/printer.ts";
 import { findGroup, type GroupInstance, type GroupView, readGroupViews } from "./views.ts";
 
 /**
@@ -43,7 +49,8 @@ export async function writeSnapshot(
 
 /**
  * Writes the current state of a group to a new file, and returns its header, its size in bytes, and the
- * member that it came from. No file is left after an error.
+ * member that it came from. If one member fails, as when it finds its files damaged, it tries the others. No
+ * file is left after an error.
  */
 export async function saveSnapshot(
   environment: Environment,
@@ -52,11 +59,34 @@ export async function saveSnapshot(
   group: GroupView,
   file: string,
 ): Promise<{ readonly head: SnapshotHead; readonly size: number; readonly peer: PeerId }> {
-  const peer = keeperOf(group);
-  await using inspection = await inspectToRead(environment, options, session, peer);
-  const download = downloadSnapshot(inspection, group.id as GroupId, { signal: session.signal });
-  const { result: head, size } = await saveFile(file, download, session);
-  return { head, size, peer };
+  const saveFrom = async (peer: PeerId) => {
+    await using inspection = await inspectToRead(environment, options, session, peer);
+    const download = downloadSnapshot(inspection, group.id as GroupId, { signal: session.signal });
+    const { result: head, size } = await saveFile(file, download, session);
+    return { head, size, peer };
+  };
+  let peer = keeperOf(group);
+  for (const next of substitutesFor(peer, group)) {
+    try {
+      return await saveFrom(peer);
+    } catch (error) {
+      // Another member cannot help with a file that cannot be written, or with a refused key.
+      if (!isMosaikError(error) || error instanceof CliError || session.signal.aborted) throw error;
+      const text = `${peerLabel(peer)} could not deliver the state (${error.message}); trying ${peerLabel(next)}`;
+      notice(environment, options, text);
+      peer = next;
+    }
+  }
+  return saveFrom(peer);
+}
+
+/** The other members that have the state of the same instance and are up to date. */
+function substitutesFor(first: PeerId, { views }: GroupView): PeerId[] {
+  const instance = views.get(first)?.instance;
+  return [...views]
+    .filter(([peer, view]) => peer !== first && view.instance === instance && view.online)
+    .filter(([, { preference }]) => preference !== "witness")
+    .map(([peer]) => peer);
 }
 
 /** The most up-to-date member that has the state. Witnesses do not have it. */
