@@ -179,8 +179,8 @@ describe("a new member that applies more slowly than the group writes", () => {
   it("catches up, because the leader slows the writes down until then", () =>
     inCluster(async (cluster) => {
       const { first, slow, stop } = await start(cluster, 35);
-      await cluster.until(() => slow.group.status.value.online, 60_000);
-      expect(first.lines).toContain(throttled);
+      await cluster.until(() => slow.group.status.value.online, 30_000);
+      expect(first.lines.filter((line) => line === throttled)).toHaveLength(1);
       await cluster.until(() => first.lines.includes(released), 10_000);
       await stop();
     }));
@@ -189,10 +189,11 @@ describe("a new member that applies more slowly than the group writes", () => {
     inCluster(async (cluster) => {
       const { first, slow, writesPerSecond, stop } = await start(cluster, 200);
       await cluster.until(() => first.lines.includes(throttled), 60_000);
-      expect(await writesPerSecond()).toBeCloseTo(10, 0);
+      expect(await writesPerSecond()).toBeOneOf([10, 11]); // the four writers are admitted together
       slow.kill();
       await cluster.until(() => first.lines.includes(released), 2_000);
-      expect(await writesPerSecond()).toBeCloseTo(40, 0);
+      await cluster.sleep(200);
+      expect(await writesPerSecond()).toBe(40);
       await stop();
     }));
 });

@@ -53,7 +53,8 @@ it("leaves writers a quarter of their rate, and gives a hopeless member up after
 });
 
 it("does not slow down for a member that gains, stands still, or can never vote", () => {
-  expect(slowed(admittedWith((progress) => void (progress.match += 12)).slice(0, 10))).toEqual([]);
+  const gain = (progress: Progress, step: number): void => progress.matched(12 * step);
+  expect(slowed(admittedWith(gain).slice(0, 10))).toEqual([]);
   expect(slowed(admittedWith(() => {}))).toEqual([]);
   expect(slowed(admittedWith((progress) => progress.match++, true))).toEqual([]);
 });

@@ -154,7 +154,8 @@ class SlowMember {
     if (progress.match < period.commit) {
       const isSlow = hasAdvanced && confirmedBytes < gainFactor * writtenBytes;
       this.#slowPeriods = isSlow ? this.#slowPeriods + 1 : 0;
-      this.#speed = confirmedBytes / seconds;
+      // Confirmations come in bursts, so one period alone would mislead.
+      this.#speed = (this.#speed + confirmedBytes / seconds) / 2;
       this.#unappliedBytes = lagBytes + limits.applyBacklogBytes;
       // The held log has run out while it downloaded and restored a snapshot, and that would happen again.
       const needsAnotherSnapshot =

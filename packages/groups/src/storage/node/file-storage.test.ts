@@ -1,4 +1,4 @@
-import { cp, mkdtemp, readdir, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { cp, mkdtemp, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { systemSha256 } from "@mosaik/primitives/system";
