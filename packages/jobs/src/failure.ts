@@ -27,8 +27,7 @@ export class PermanentError extends Error {
 export function isPermanent(thrown: unknown): boolean {
   try {
     return (
-      thrown instanceof PermanentError ||
-      (thrown instanceof Error && thrown.name === "PermanentError")
+      thrown instanceof PermanentError || (isError(thrown) && thrown.name === "PermanentError")
     );
   } catch {
     return false; // a proxy or a getter that throws
@@ -89,8 +88,7 @@ export class RetryLaterError extends Error {
 export function requestedDelayMs(thrown: unknown, wallMs: number): number | undefined {
   try {
     const isRetryLater =
-      thrown instanceof RetryLaterError ||
-      (thrown instanceof Error && thrown.name === "RetryLaterError");
+      thrown instanceof RetryLaterError || (isError(thrown) && thrown.name === "RetryLaterError");
     if (!isRetryLater) return undefined;
     const { delayMs, at } = thrown as RetryLaterError; // only its name says so, and so the result is checked
     const ms = Math.ceil(delayMs ?? Number(at) - wallMs);
@@ -110,7 +108,7 @@ export function describeFailure(thrown: unknown): string {
   for (const { label, value } of pending) {
     if (parts.length >= errorsMax) break;
     try {
-      if (!(value instanceof Error)) {
+      if (!isError(value)) {
         const text = typeof value === "string" ? value : undefined;
         parts.push(label + (text || summarizeValue(value, queueLimits.errorLength)));
         continue;
@@ -129,7 +127,20 @@ export function describeFailure(thrown: unknown): string {
   // Each error gets its share, so that a long stack does not push out the cause.
   const share = Math.floor(queueLimits.errorLength / parts.length) - 1;
   return parts
-    .map((part) => part.slice(0, share))
+    .map((part) => shorten(part, share))
     .join("\n")
     .toWellFormed();
+}
+
+/** Also true for an error from another realm, such as a context of `node:vm` or a test of jest. */
+function isError(value: unknown): value is Error {
+  return value instanceof Error || Object.prototype.toString.call(value) === "[object Error]";
+}
+
+/** Cuts a description to a length. A long message leaves up to half of it to the first frames of the stack. */
+function shorten(text: string, length: number): string {
+  const framesAt = text.search(/\n +at /);
+  if (text.length <= length || framesAt <= length / 2) return text.slice(0, length);
+  const frames = text.slice(framesAt, framesAt + Math.floor(length / 2));
+  return `${text.slice(0, length - frames.length - 1)}…${frames}`;
 }

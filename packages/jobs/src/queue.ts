@@ -125,7 +125,8 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   /**
    * Adds many jobs in order, and returns the number of those whose ids were new. If one of them is invalid, none is
    * added. More than 256 jobs or 64 KiB are sent as several writes: **each write is atomic, but the whole call is not.**
-   * Give the jobs ids, so that you can repeat the call after an error.
+   * Each is sent when the one before it has been stored, so other calls may come between them. Give the jobs ids, so
+   * that you can repeat the call after an error.
    *
    * @throws as {@link add}.
    */

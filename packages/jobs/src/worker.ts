@@ -160,7 +160,12 @@ export class Worker<Value> implements JobWorker {
     }
     const { least, most } = closeReportsMs;
     const reportsMs = Math.min(Math.max(endMs - clock.monotonic(), least), most);
-    if (!(await until(reportsMs, () => this.#reports.size === 0))) {
+    // An assignment that is still on its way counts against the rate limit, unless the worker stays to decline it.
+    const hasHeardAll = (): boolean =>
+      this.#init.rules.rateJobs === 0 ||
+      (!this.#isBusy && (this.#registration === undefined || !this.#hasNews()));
+    await until(reportsMs, () => this.#reports.size + this.#held.size === 0 && hasHeardAll());
+    if (this.#reports.size > 0) {
       const jobs = this.#reports.size;
       log.warn(
         "a worker has closed before its last outcomes were stored, so those jobs may run again",
@@ -359,6 +364,8 @@ export class Worker<Value> implements JobWorker {
     const held = this.#held.get(report.token);
     if (held === undefined) return;
     if (report.kind !== "progress") this.#held.delete(report.token);
+    // A new report goes to the end of the line. Frequent progress would otherwise keep every result from being sent.
+    this.#reports.delete(report.token);
     this.#reports.set(report.token, { worker: held.registration.number, report });
     this.#changed();
   }

@@ -1,6 +1,7 @@
 import { discovery } from "@mosaik/discovery";
 import { groups } from "@mosaik/groups";
 import {
+  ChangeQueueAction,
   DataNodeSection,
   dataNode,
   JobsSection,
@@ -70,4 +71,15 @@ it("a data node reports dead letters, stuck handlers and jobs without a worker",
     await worker.close();
     await cluster.sleep(240_000);
     expect(await troubles()).toEqual([{ name: "jobs", deadLetters: 1, stuck: 0, unserved: 1 }]);
+  }));
+
+it("a retry of dead letters takes the oldest, and no more than its limit", () =>
+  inCluster(async (cluster) => {
+    const { queue, tool } = await start(cluster);
+    const worker = queue.work(() => Promise.reject(new Error("no")));
+    for (const id of ["b", "c", "a"]) await queue.waitFor(await queue.add(1, { id })).catch(String);
+    await worker.close();
+    const input = { queue: "jobs", change: "retry", limit: 2 } as const;
+    expect(await tool.act(ChangeQueueAction, input)).toEqual({ changed: 2 });
+    expect(await queue.get("a")).toMatchObject({ state: "failed" });
   }));

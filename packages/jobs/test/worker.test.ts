@@ -1,9 +1,17 @@
+import { runInNewContext } from "node:vm";
 import { type ChangeListener, queueMetrics } from "@mosaik/keyspace";
 import { InMemoryMeter, type Metric } from "@mosaik/primitives";
 import { expect, it, vi } from "vitest";
 import { z } from "zod";
 import { inCluster, leaderOf } from "../../keyspace/test/cluster.ts";
-import { defineQueue, type JobRun, PermanentError, RetryLaterError } from "../src/index.ts";
+import { describeFailure } from "../src/failure.ts";
+import {
+  defineQueue,
+  type JobHandler,
+  type JobRun,
+  PermanentError,
+  RetryLaterError,
+} from "../src/index.ts";
 import { collect, hang, numbers, recordingLogger, untilWorkers, withQueue } from "./setup.ts";
 
 const Outbox = defineQueue("outbox", { schema: z.string() });
@@ -484,3 +492,56 @@ it("a worker aborts its runs when its queue is dropped, and goes on with the new
       counts: { running: 0, completed: 1 },
     });
   }));
+
+it("a job that kills its process takes no job of another queue with it", () =>
+  withQueue({}, async (queue, cluster) => {
+    const Others = defineQueue("others", { schema: z.number() });
+    const others = await (await cluster.client()).open(Others);
+    const [poison, innocent] = [await queue.add(1), await others.add(2)];
+    while ((await queue.get(poison.id))?.state !== "failed") {
+      const node = await cluster.client();
+      const hasStarted = Promise.withResolvers<void>();
+      (await node.open(Others)).work(() => cluster.sleep(2_000).then(() => "done"));
+      (await node.open(numbers())).work(() => {
+        hasStarted.resolve();
+        return hang();
+      });
+      await hasStarted.promise;
+      cluster.kill(node);
+      await untilWorkers(queue, cluster, 0);
+    }
+    others.work(() => "done");
+    expect(await others.waitFor(innocent)).toBe("done");
+  }));
+
+it("a job that reports large progress all the time does not hold back the result of another", () =>
+  withQueue({}, async (queue, cluster) => {
+    const handler: JobHandler<number, unknown> = async (value, run) => {
+      while (value === 1 && !run.signal.aborted) {
+        run.progress("x".repeat(70_000));
+        await cluster.sleep(1);
+      }
+      return "done";
+    };
+    queue.work(handler, { concurrency: 2 });
+    const chatty = await queue.add(1);
+    expect(await cluster.within(200, queue.waitFor(await queue.add(2)))).toBe("done");
+    await queue.cancel(chatty.id);
+  }));
+
+it("a run that a closing worker never starts does not count against the rate limit", () =>
+  withQueue({ rate: { jobs: 1, perMs: 3_600_000 } }, async (queue, cluster) => {
+    const first = queue.work(() => "first");
+    await untilWorkers(queue, cluster, 1);
+    const [job] = await Promise.all([queue.add(1), first.close()]);
+    queue.work(() => "second");
+    expect(await cluster.within(1_000, queue.waitFor(job))).toBe("second");
+  }));
+
+it("an error from another realm, and one with a long message, are stored with their stacks", () => {
+  const foreign: unknown = runInNewContext('new RangeError("from afar")');
+  expect(describeFailure(foreign)).toMatch(/^RangeError: from afar\n +at /);
+  const long = describeFailure(new Error("x".repeat(5_000)));
+  expect(long).toMatch(/^Error: x+…\n +at .*worker\.test\.ts/s);
+  expect(long).toHaveLength(4_095);
+});

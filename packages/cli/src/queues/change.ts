@@ -40,8 +40,8 @@ export async function changeQueue(
   await withNode(environment, options, async (session) => {
     await using dataNode = await openToWrite(environment, options, session);
     const { counts } = await getQueue(session, dataNode, queue);
-    const act = async (some?: string[]): Promise<number> => {
-      const input = { queue, change, ...(some && { ids: some }) };
+    const act = async (which?: { ids: string[] } | { limit: number }): Promise<number> => {
+      const input = { queue, change, ...which };
       return (
         await paced(session.deadline, (signal) =>
           dataNode.act(ChangeQueueAction, input, { signal }),
@@ -56,10 +56,13 @@ export async function changeQueue(
     if (change === "remove")
       await confirm(environment, options, `remove ${countOf(ids.length)} from '${queue}'?`);
     let count = 0;
-    // The number of batches is fixed in advance, so jobs that fail again at once cannot keep this running.
+    // Dead letters are taken oldest first, and their number is fixed in advance. So one that fails again at once is not
+    // retried twice.
     const wanted = ids.length > 0 ? ids.length : counts.failed;
     for (let at = 0; at < wanted; at += batchJobs) {
-      count += await act(ids.length > 0 ? ids.slice(at, at + batchJobs) : undefined);
+      count += await act(
+        ids.length > 0 ? { ids: ids.slice(at, at + batchJobs) } : { limit: wanted - at },
+      );
     }
     const { done, jobs } = jobChanges[change];
     const text = `${countOf(count)} ${done}`;

@@ -82,8 +82,8 @@ export const mutants: readonly Mutant<Plan>[] = [
     ["if (losses < queueLimits.losses) {", "if (losses < 8) {"],
   ),
   mutant("suspects-together", "jobs that have died together run together again", does("kills"), [
-    "return free.find((number) => this.#worker(number)?.suspectToken === 0);",
-    "return free[0];",
+    "first(({ suspectToken }) => suspectToken === 0)",
+    "free[0]",
   ]),
   mutant("no-timeout", "a run that hangs is not aborted", does("deaf", "hangs"), [
     "clock.after(timeoutMs, () => this.#timedOut(timeoutMs))",

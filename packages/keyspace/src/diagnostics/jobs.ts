@@ -142,7 +142,7 @@ const jobChanges = {
 /** The call that carries out a change of a queue. @throws `RangeError` if there is no such queue. */
 export function queueCall(
   machine: KeyspaceMachine,
-  { queue: name, change, ids }: Infer<typeof ChangeQueueAction.input>,
+  { queue: name, change, ids, limit = browseLimits.rows }: Infer<typeof ChangeQueueAction.input>,
 ): Call {
   const queue = getQueue(machine, name);
   if (change === "pause" || change === "drain" || change === "resume")
@@ -154,7 +154,8 @@ export function queueCall(
       ids.map((id) => encodeKey(id)),
     );
   if (change !== "retry") throw new RangeError(`the ids of the jobs to ${change} are missing`);
-  const failed = take(machine.view(queue), prefixRange(indexPrefixes.failed), browseLimits.rows);
+  const range = prefixRange(indexPrefixes.failed);
+  const failed = take(machine.view(queue), range, Math.min(limit, browseLimits.rows));
   return call(
     queue,
     retryJobs,

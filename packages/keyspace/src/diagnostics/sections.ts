@@ -259,6 +259,8 @@ export const ChangeQueueAction = defineAction("keyspace.change-queue", {
     queue: text,
     change: v.picklist(["retry", "promote", "cancel", "remove", "pause", "drain", "resume"]),
     ids: v.optional(v.pipe(v.array(text), v.maxLength(browseLimits.rows))),
+    /** For `retry` without ids: how many of the oldest dead letters are meant at most. */
+    limit: v.optional(count),
   }),
   output: v.object({ changed: count }),
 });

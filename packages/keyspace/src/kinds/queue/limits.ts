@@ -30,6 +30,8 @@ export const queueLimits: {
   readonly suspectLosses: number;
   /** How long a job waits for an idle worker before its last run, in milliseconds. A supervisor restarts one by then. */
   readonly idleWorkerWaitMs: number;
+  /** How often a suspect that waits for the workers of other queues looks again, in milliseconds. */
+  readonly suspectRetryMs: number;
   /** The longest `timeoutMs`, which is the longest time that a timer of JavaScript can wait: almost 25 days. */
   readonly timeoutMs: number;
 } = {
@@ -47,6 +49,7 @@ export const queueLimits: {
   losses: 5,
   suspectLosses: 2,
   idleWorkerWaitMs: 60_000,
+  suspectRetryMs: 1_000,
   timeoutMs: 2 ** 31 - 1,
 };
 

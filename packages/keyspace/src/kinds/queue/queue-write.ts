@@ -1,4 +1,4 @@
-import { invariant, MosaikError } from "@mosaik/primitives";
+import { decodeUtf8, invariant, MosaikError } from "@mosaik/primitives";
 import { reserveRetryMs } from "../../config.ts";
 import type { WriteContext } from "../../operation.ts";
 import {
@@ -12,9 +12,11 @@ import {
   take,
 } from "../../table.ts";
 import { decodeData, encodeData } from "../../wire.ts";
+import { leasesCollection, readLease } from "../leases.ts";
 import {
   assignmentKey,
   assignmentPrefix,
+  decodeAssignment,
   decodeJob,
   decodeMode,
   decodeWorker,
@@ -267,6 +269,7 @@ export class QueueWrite {
   /** Applies a report. Repeating it has no further effect. */
   report(number: number, report: Report): void {
     const { id, token } = report;
+    if (report.kind === "declined") this.#forgetDeclined(number, token, id);
     if (report.kind !== "progress") this.#freeSlot(number, token, id);
     const job = this.#job(id);
     if (job === undefined || job.token !== token || job.worker !== number) return;
@@ -451,10 +454,7 @@ export class QueueWrite {
   }
 
   #worker(number: number): WorkerRecord | undefined {
-    const known = this.#workers.get(number);
-    if (known !== undefined) return known;
-    const entry = this.#table.get(queueKeys.worker + counterKey(number));
-    return entry && decodeWorker(entry.value);
+    return this.#workers.get(number) ?? readWorker(this.#table, number);
   }
 
   #changeWorker(number: number, before: WorkerRecord, changes: Partial<WorkerRecord>): void {
@@ -591,20 +591,57 @@ export class QueueWrite {
   }
 
   /**
-   * The worker for a job that may be killing its workers. Suspects run apart from each other. Before a loss would make
-   * it a dead letter, a job gets a worker to itself, so that it is not blamed for a neighbour that nobody suspects yet.
+   * The worker for a job that may be killing its workers. Suspects run on different nodes. Before a loss would make it a
+   * dead letter, a job gets an idle node, so that it is not blamed for a neighbour that nobody suspects yet.
    */
   #workerForSuspect(job: JobRecord): number | undefined {
+    const { now } = this.#context;
     const keys = take(this.#table, prefixRange(queueKeys.freeWorker), queueLimits.batchJobs);
     const free = keys.map(([key]) => readCounter(key, 1));
-    if (rankOf(job) === ranks.lastRun) {
-      const idle = free.find((number) => this.#worker(number)?.assigned === 0);
-      if (idle !== undefined) return idle;
-      // The workers of a busy queue are never idle, and the job must still end.
-      const waitsUntil = job.atMs + queueLimits.idleWorkerWaitMs;
-      if (this.#context.now < waitsUntil) return void this.#wakeBy(waitsUntil);
+    // The workers of a busy queue are never idle, and the job must still end.
+    const isPatient =
+      rankOf(job) === ranks.lastRun && now < job.atMs + queueLimits.idleWorkerWaitMs;
+    const first = (suits: (worker: WorkerRecord) => boolean) =>
+      free.find((number) => this.#workersOnNodeOf(number).every(suits));
+    const idle =
+      rankOf(job) === ranks.lastRun ? first(({ assigned }) => assigned === 0) : undefined;
+    const found = idle ?? (isPatient ? undefined : first(({ suspectToken }) => suspectToken === 0));
+    // This queue is not told when a job of another queue ends.
+    if (found === undefined) this.#wakeBy(now + queueLimits.suspectRetryMs);
+    return found;
+  }
+
+  /** A free worker, and all others in its process, which die together with it. They are found by their leases. */
+  #workersOnNodeOf(number: number): WorkerRecord[] {
+    const context = this.#context;
+    const own = this.#freeWorker(number);
+    const workers = [own];
+    const range = prefixRange(decodeUtf8(own.holder));
+    for (const [lease, entry] of take(
+      context.table(leasesCollection),
+      range,
+      queueLimits.batchJobs,
+    )) {
+      const { collection } = readLease(entry);
+      if (collection.kind !== "queue" || !context.has(collection)) continue;
+      const table = context.table(collection);
+      const registered = table.get(queueKeys.lease + lease);
+      if (registered === undefined) continue;
+      // Numbers are unique among all queues, and this write may have changed a record that it has not stored yet.
+      const other = decodeData<number>(registered.value);
+      const worker = this.#workers.get(other) ?? readWorker(table, other);
+      if (worker !== undefined) workers.push(worker);
     }
-    return free.find((number) => this.#worker(number)?.suspectToken === 0);
+    return workers;
+  }
+
+  /** A run that never started does not count against the rate limit. A revoked run may have started, and so still counts. */
+  #forgetDeclined(number: number, token: number, id: Key): void {
+    const entry = this.#table.get(assignmentKey(number, token, id));
+    const assignment = entry && decodeAssignment(entry.value);
+    if (assignment?.isRateLimited && this.#table.delete(startKey(assignment.startBy, token))) {
+      this.#head.recentStarts--;
+    }
   }
 
   /** Removes the starts that no longer count. The window slides, so the limit holds for every period of its length. */
@@ -684,6 +721,11 @@ export class QueueWrite {
     for (const [key] of this.#table.scan(range)) return key;
     return undefined;
   }
+}
+
+function readWorker(table: Table, number: number): WorkerRecord | undefined {
+  const entry = table.get(queueKeys.worker + counterKey(number));
+  return entry && decodeWorker(entry.value);
 }
 
 function hasFreeSlot({ assigned, slots, isReserved }: WorkerRecord): boolean {
