@@ -25,8 +25,8 @@ const issuerKey = new Uint8Array(32).fill(7);
 const issuer = ed25519.identity(issuerKey).peer;
 const members = jwtTickets({ issuer, class: "join" });
 
-/** What one peer may have by default. */
-const limits = { calls: 4_096, consumers: 32, filterValues: 14, watches: 65_536, reads: 1_024 };
+/** What one peer may have by default, except for the watches: it may have 65,536, which take too long to open. */
+const limits = { calls: 4_096, consumers: 32, filterValues: 14, watches: 2_048, reads: 1_024 };
 
 const Prices = defineMap("prices", { schema: z.number() });
 const Others = defineMap("others", { schema: z.number() });
