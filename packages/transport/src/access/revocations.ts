@@ -67,7 +67,7 @@ export function ticketId(ticket: string): Digest {
 }
 
 /** What became of a revocation. It is `refused` if it is not from an authority, or is meant for another network. */
-export type Outcome = "added" | "known" | "ended" | "refused" | "no-room";
+export type RevocationOutcome = "added" | "known" | "ended" | "refused" | "no-room";
 
 interface Held {
   readonly signed: Uint8Array;
@@ -114,7 +114,7 @@ export class Revocations {
   }
 
   /** Adds a signed revocation. */
-  add(signed: Uint8Array, nowMs: number): Outcome {
+  add(signed: Uint8Array, nowMs: number): RevocationOutcome {
     if (this.#signatures.has(signatureOf(signed))) return "known";
     if (!this.#authorities.has(encodeHex(signed.subarray(0, 32)))) return "refused"; // a signature takes longer
     const opened = openSigned(RevocationMessage, signed, this.#ed25519);

@@ -11,7 +11,7 @@ import {
   waitOptions,
 } from "@mosaik/primitives";
 import { type GateInit, NodeGate } from "../access/gate.ts";
-import { decodeRevocation, type Outcome, Revocations } from "../access/revocations.ts";
+import { decodeRevocation, type RevocationOutcome, Revocations } from "../access/revocations.ts";
 import {
   reachabilityLimits,
   revocationsMax,
@@ -358,7 +358,7 @@ export class ConnectionManager {
   }
 
   /** Adds revocations, ends what they forbid, and passes on those that came from a peer and are new. */
-  #obey(signed: readonly Uint8Array[], from?: ManagedConnection): readonly Outcome[] {
+  #obey(signed: readonly Uint8Array[], from?: ManagedConnection): readonly RevocationOutcome[] {
     const { clock, log } = this.#environment;
     const outcomes = signed.map((each) => this.#revocations.add(each, clock.now()));
     if (outcomes.includes("no-room")) log.error(noRoomMessage);
@@ -636,7 +636,7 @@ function scheduleUpgrades(
   managed.connection.onClose(() => timer.cancel());
 }
 
-function isInForce(outcome: Outcome | undefined): boolean {
+function isInForce(outcome: RevocationOutcome | undefined): boolean {
   return outcome === "added" || outcome === "known";
 }
 
