@@ -1,5 +1,5 @@
 import type { PeerInfo } from "@mosaik/discovery";
-import { encodeId, type PeerId } from "@mosaik/primitives";
+import { encodeId } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { describe, expect, it } from "vitest";
 import { bondLimits } from "../src/config.ts";

@@ -147,7 +147,6 @@ test.each([1, 2, 3, 4, 5].slice(0, inject("casesMax")))(
       expect(await tell(2, 1)).toMatchObject({ outcome: "advanced" });
       expect(other.status.value.instance).not.toBe(instance);
 
-      const lost = other.status.value.instance;
       expect(await tell(3, 1_000)).toMatchObject({ outcome: "moved", archive: `${group}.former` });
       expect(await tell(2, 1_000)).toMatchObject({ outcome: "moved", archive: `${group}.former` });
       await Promise.all(members.map(({ when }) => world.within(60_000, when.settled())));

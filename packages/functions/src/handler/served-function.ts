@@ -319,7 +319,9 @@ export class FunctionServer implements ServedFunction {
   /** The window that the next call gets, or `undefined` if the input is not streamed. */
   get #windowBytes(): number | undefined {
     if (itemSchemaOf(this.definition.input) === undefined) return undefined;
-    return this.#occupancy.total.inputBytes < inputBytesMax / 4 ? itemsWindowBytes : smallItemsWindowBytes;
+    return this.#occupancy.total.inputBytes < inputBytesMax / 4
+      ? itemsWindowBytes
+      : smallItemsWindowBytes;
   }
 
   /** Counts the present size of a streamed input, and ends its call if there is no room for it. */
