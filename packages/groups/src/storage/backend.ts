@@ -70,6 +70,11 @@ export interface LogBackend extends LogBackendTraits, ChunkStore {
 /** Space for a chunk in a snapshot file: its bytes, their hash, their length. */
 const chunkFileBytes = snapshotChunkBytesMax + 64;
 /**
+ * A snapshot is synced, and removed, in steps of this many chunks: 8 MiB. A disk that is given a gigabyte to sync or to
+ * discard at once lets everything else wait for up to a second, including the log and the reads of a persistent machine.
+ */
+const snapshotStepChunks = 32;
+/**
  * Space for a commit mark. Two marks alternate, each in its own sector, so that one is always
  * intact.
  */
@@ -225,6 +230,7 @@ export class FileLogBackend implements LogBackend {
     const file = await this.#file(snapshotName(snapshot));
     await file.write(chunk * chunkFileBytes, buffer.bytes.subarray(0, 4 + bytes.byteLength));
     buffer.release();
+    if ((chunk + 1) % snapshotStepChunks === 0) await file.sync();
   }
 
   async syncSnapshot(snapshot: number): Promise<void> {
@@ -239,6 +245,11 @@ export class FileLogBackend implements LogBackend {
   }
 
   async dropSnapshot(snapshot: number): Promise<void> {
+    const file = await this.#file(snapshotName(snapshot));
+    const stepBytes = snapshotStepChunks * chunkFileBytes;
+    for (let size = (await file.size()) - stepBytes; size > 0; size -= stepBytes) {
+      await file.truncate(size);
+    }
     await this.#remove(snapshotName(snapshot));
   }
 

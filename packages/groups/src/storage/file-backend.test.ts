@@ -49,3 +49,23 @@ test("zeros follow the last record, also where it is written from the memory of 
   await backend.append(2, Uint8Array.of(2), how);
   expect(await backend.recordsOf(2)).toEqual([{ sequence: 2, bytes: Uint8Array.of(2) }]);
 });
+
+test("a large snapshot is synced and removed in steps of 8 MiB, so that the disk is never busy with it for long", async () => {
+  const MiB = 1_024 * 1_024;
+  const steps: string[] = [];
+  const { directory } = noted();
+  let size = 0;
+  const file: OpenFile = {
+    ...(await directory.open("snapshot-1", "buffered")),
+    size: async () => size,
+    write: async (offset, bytes) => {
+      size = offset + bytes.byteLength;
+    },
+    sync: async () => void steps.push(`sync at ${Math.round(size / MiB)}`),
+    truncate: async (bytes) => void steps.push(`cut to ${Math.round(bytes / MiB)}`),
+  };
+  const backend = new FileLogBackend({ ...directory, open: async () => file }, 0);
+  for (let chunk = 0; chunk < 80; chunk++) await backend.writeChunk(1, chunk, new Uint8Array(8));
+  await backend.dropSnapshot(1);
+  expect(steps).toEqual(["sync at 8", "sync at 16", "cut to 12", "cut to 4"]);
+});
