@@ -30,8 +30,12 @@ export interface OpenFile {
    * Absent where the system does not know.
    */
   createdAt(): Promise<string | undefined>;
-  /** The bytes from an offset on; fewer if the file ends. */
-  read(offset: number, bytes: number): Promise<Uint8Array>;
+  /**
+   * The bytes from an offset on; fewer if the file ends.
+   *
+   * @param into - a buffer of at least `bytes` bytes. The result is then a view of it, and nothing is allocated.
+   */
+  read(offset: number, bytes: number, into?: Uint8Array): Promise<Uint8Array>;
   /**
    * Writes bytes at an offset, possibly past the end; the caller may change them when that is done.
    * `inBackground`: without blocking the process.

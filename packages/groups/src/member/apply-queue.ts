@@ -11,7 +11,8 @@ import { UnknownVersion } from "../machine-versions.ts";
 import { raftLimits } from "../raft/limits.ts";
 import type { RaftEntry, SnapshotMeta } from "../raft/log.ts";
 import { entryBytes, rangeBytes, writesPerLogByte } from "../raft/log.ts";
-import type { GroupLog } from "../storage/port.ts";
+import { type GroupLog, snapshotBufferBytes } from "../storage/port.ts";
+import { writeBuffers } from "../write-buffers.ts";
 import type { SnapshotProgress } from "./catch-up.ts";
 import type { Checkpoints, SnapshotLoader } from "./checkpoints.ts";
 import type { Applied, Replica, StateHashRecord } from "./replica.ts";
@@ -239,6 +240,7 @@ export class ApplyQueue<Result> {
     const source = await this.#init.storage.openSnapshot();
     if (source === undefined) throw new Error("the snapshot is missing");
     let restoring: SnapshotLoader | undefined;
+    const buffer = writeBuffers.take(snapshotBufferBytes);
     try {
       if (this.#closed) return 0;
       restoring =
@@ -246,7 +248,7 @@ export class ApplyQueue<Result> {
         replica.startRestore(source.meta.index);
       let bytes = 0;
       for (let at = 0; at < source.chunks && !this.#closed; at++) {
-        const chunk = await source.read(at);
+        const chunk = await source.read(at, buffer.bytes);
         if (this.#closed) return bytes;
         bytes += chunk.byteLength;
         this.#restored = { done: bytes, total: source.bytes };
@@ -261,6 +263,7 @@ export class ApplyQueue<Result> {
       if (!this.#closed && !(await restoring.finish())) throw notOurs();
       return bytes;
     } finally {
+      buffer.release();
       await restoring?.close?.();
       await source.close();
     }

@@ -6,7 +6,7 @@ import {
   verifyPauseFactor,
 } from "../config.ts";
 import type { RaftEntry, SnapshotMeta } from "../raft/log.ts";
-import type { GroupLog, SnapshotSource } from "../storage/port.ts";
+import { type GroupLog, type SnapshotSource, snapshotBufferBytes } from "../storage/port.ts";
 import type { Hash } from "../storage/records.ts";
 import { TimeSlicer } from "./apply-queue.ts";
 import { type AnyPersistentMachine, type OpenState, stateClosed } from "./machine-folder.ts";
@@ -306,8 +306,16 @@ export class Checkpoints {
       using view = detached(() => state.machine.snapshot());
       const slices = new TimeSlicer(clock);
       const chunks: Uint8Array[] = [];
-      const write = () => Promise.all(chunks.splice(0).map((chunk) => stage.write(chunk)));
-      for (const chunk of replica.snapshot(view)) {
+      const unused: Uint8Array[] = [];
+      const takeBuffer = () => unused.pop() ?? new Uint8Array(snapshotBufferBytes);
+      const write = () =>
+        Promise.all(
+          chunks.splice(0).map(async (chunk) => {
+            await stage.write(chunk);
+            unused.push(new Uint8Array(chunk.buffer));
+          }),
+        );
+      for (const chunk of replica.snapshot(view, takeBuffer)) {
         if (chunk !== undefined) chunks.push(chunk);
         if (chunks.length < snapshotDiskChunks && !slices.isOver) continue;
         await slices.turnDuring(write());

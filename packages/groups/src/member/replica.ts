@@ -158,13 +158,15 @@ export class Replica<Command, Result, Query, Answer> {
    * are applied. It yields `undefined` where a pause is possible.
    *
    * @param chunks - the machine's snapshot, if the caller has just taken it.
+   * @param takeBuffer - gives the buffer for the next chunk, if the caller wants to use its buffers again.
    * @throws errors of the machine.
    */
   snapshot(
     chunks: Iterable<Uint8Array> = unchanging(this.#machine),
+    takeBuffer?: () => Uint8Array,
   ): Iterable<Uint8Array | undefined> {
     const records = inTurn(ownRecords(this.state), chunks);
-    return cutRecords(records, snapshotChunkBytesMax);
+    return cutRecords(records, snapshotChunkBytesMax, takeBuffer);
   }
 
   /**

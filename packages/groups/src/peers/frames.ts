@@ -144,7 +144,7 @@ export function encodeFrame(frame: Frame, room: Uint8Array | number = sizeOf(fra
   return bytes;
 }
 
-/** Larger frames, such as chunks of snapshots, are sent in pieces, and no link releases them. */
+/** Larger frames are sent in pieces, and no link releases them. */
 const releasedFrameBytesMax = 256 * 1_024;
 
 /** Like {@link encodeFrame}, into a buffer that is used again when the caller and all links have released it. */

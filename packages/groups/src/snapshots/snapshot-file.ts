@@ -103,13 +103,15 @@ export class RecordSplitter {
  * length. Yields `undefined` after each record, so that the caller can pause. A record is read only
  * once the chunks before it were taken, and may be reused once the next one is requested.
  *
+ * @param takeBuffer - gives the buffer for the next chunk, which has at least `chunkBytes`.
  * @throws RangeError at a record of more than {@link stateChunkBytesMax}.
  */
 export function* cutRecords(
   records: Iterable<Uint8Array>,
   chunkBytes: number,
+  takeBuffer: () => Uint8Array = () => new Uint8Array(chunkBytes),
 ): Generator<Uint8Array | undefined> {
-  let chunk = new Uint8Array(chunkBytes);
+  let chunk = takeBuffer();
   let at = 0;
   for (const record of records) {
     if (record.byteLength > stateChunkBytesMax) {
@@ -124,8 +126,8 @@ export function* cutRecords(
         from += taken;
         at += taken;
         if (at < chunkBytes) continue;
-        yield chunk;
-        chunk = new Uint8Array(chunkBytes);
+        yield chunk.subarray(0, at);
+        chunk = takeBuffer();
         at = 0;
       }
     }

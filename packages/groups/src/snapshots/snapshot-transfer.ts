@@ -5,6 +5,7 @@ import {
   isMosaikError,
   type Logger,
   type MosaikError,
+  type SharedBuffer,
   type Timer,
 } from "@mosaik/primitives";
 import {
@@ -25,9 +26,11 @@ import {
   type GroupLog,
   type SnapshotSource,
   type SnapshotStage,
+  snapshotBufferBytes,
   snapshotChunkBytesMax,
 } from "../storage/port.ts";
 import type { Hash } from "../storage/records.ts";
+import { writeBuffers } from "../write-buffers.ts";
 import { ChunkScheduler } from "./chunk-scheduler.ts";
 
 /** A message about snapshots. */
@@ -137,10 +140,13 @@ interface Request extends SnapshotName {
   readonly chunk: number;
   /** The read of the chunk, once it has begun. It gives `undefined` if the chunk is not available. */
   reading?: Promise<Uint8Array | undefined>;
+  /** The buffer that the chunk is read into. */
+  buffer?: SharedBuffer;
 }
 
 export interface SnapshotSenderInit extends SnapshotCacheInit {
   readonly log: Logger;
+  /** Encodes and sends a frame. Its bytes may be used again after the call. */
   readonly send: (to: MemberId, frame: Frame) => void;
   /** True if a member's send queue is full. */
   readonly isFull: (to: MemberId) => boolean;
@@ -276,24 +282,31 @@ export class SnapshotSender {
   #readAhead(member: MemberId): void {
     const requests = this.#requests.filter(({ to }) => to === member);
     for (const request of requests.slice(0, snapshotDiskChunks)) {
-      request.reading ??= this.#read({ index: request.index, term: request.term }, request.chunk);
+      const { index, term, chunk } = request;
+      request.buffer ??= writeBuffers.take(snapshotBufferBytes);
+      request.reading ??= this.#read({ index, term }, chunk, request.buffer.bytes);
     }
   }
 
-  async #sendChunk({ to, index, term, chunk, reading }: Request): Promise<void> {
+  async #sendChunk({ to, index, term, chunk, reading, buffer }: Request): Promise<void> {
     const name = { index, term };
     const bytes = await reading;
     if (this.#isClosed) return;
     this.#readAhead(to);
     if (bytes === undefined) this.#init.send(to, { kind: "snapshot-gone", ...name });
     else this.#init.send(to, { kind: "snapshot-chunk", ...name, chunk, bytes });
+    buffer?.release();
   }
 
-  async #read(name: SnapshotName, chunk: number): Promise<Uint8Array | undefined> {
+  async #read(
+    name: SnapshotName,
+    chunk: number,
+    into: Uint8Array,
+  ): Promise<Uint8Array | undefined> {
     try {
       const held = await this.#cache.find(name);
       if (held === undefined || chunk >= held.source.chunks) return undefined;
-      return await held.source.read(chunk);
+      return await held.source.read(chunk, into);
     } catch (error) {
       this.#init.log.warn("cannot read a chunk of a snapshot", { ...name, chunk, error });
       return undefined;

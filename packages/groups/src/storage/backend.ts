@@ -1,7 +1,7 @@
 import { decodeUtf8, encodeUtf8, isMosaikError, MosaikError } from "@mosaik/primitives";
 import type { Directory, OpenFile } from "@mosaik/storage";
 import { writeBuffers } from "../write-buffers.ts";
-import { snapshotChunkBytesMax } from "./port.ts";
+import { snapshotBufferBytes } from "./port.ts";
 import { markBytes } from "./records.ts";
 import type { LogBackendTraits } from "./recovery.ts";
 
@@ -18,8 +18,8 @@ export interface ChunkStore {
   /** Writes a chunk, which is durable after `syncSnapshot`. Its buffer is used again afterwards. */
   writeChunk(snapshot: number, chunk: number, bytes: Uint8Array): Promise<void>;
   syncSnapshot(snapshot: number): Promise<void>;
-  /** The bytes of a chunk, or `undefined`. */
-  readChunk(snapshot: number, chunk: number): Promise<Uint8Array | undefined>;
+  /** The bytes of a chunk, or `undefined`. They may be a view of `into`. */
+  readChunk(snapshot: number, chunk: number, into?: Uint8Array): Promise<Uint8Array | undefined>;
   dropSnapshot(snapshot: number): Promise<void>;
 }
 
@@ -68,7 +68,7 @@ export interface LogBackend extends LogBackendTraits, ChunkStore {
 }
 
 /** Space for a chunk in a snapshot file: its bytes, their hash, their length. */
-const chunkFileBytes = snapshotChunkBytesMax + 64;
+const chunkFileBytes = snapshotBufferBytes;
 /**
  * A snapshot is synced, and removed, in steps of this many chunks: 8 MiB. A disk that is given a gigabyte to sync or to
  * discard at once lets everything else wait for up to a second, including the log and the reads of a persistent machine.
@@ -239,9 +239,13 @@ export class FileLogBackend implements LogBackend {
     await this.#directory.sync();
   }
 
-  async readChunk(snapshot: number, chunk: number): Promise<Uint8Array | undefined> {
+  async readChunk(
+    snapshot: number,
+    chunk: number,
+    into?: Uint8Array,
+  ): Promise<Uint8Array | undefined> {
     const file = await this.#file(snapshotName(snapshot));
-    return recordAt(await file.read(chunk * chunkFileBytes, chunkFileBytes), 0);
+    return recordAt(await file.read(chunk * chunkFileBytes, chunkFileBytes, into), 0);
   }
 
   async dropSnapshot(snapshot: number): Promise<void> {

@@ -184,20 +184,24 @@ export interface SnapshotSource {
   /**
    * A chunk by its index, as it was written. The caller must not change it.
    *
+   * @param into - a buffer of {@link snapshotBufferBytes}, of which the result may be a view.
    * @throws `STORAGE_FAILED` with the detail `corrupt` if it was changed; RangeError if there is no such chunk.
    */
-  read(chunk: number): Promise<Uint8Array>;
+  read(chunk: number, into?: Uint8Array): Promise<Uint8Array>;
   /** The SHA-256 of a chunk, if it is known without reading the chunk. */
   digestOf?(chunk: number): Uint8Array | undefined;
   /** Releases it. Idempotent. */
   close(): Promise<void>;
 }
 
+/** The size of a buffer that has room for any chunk of a snapshot, with what a file or a frame adds to it. */
+export const snapshotBufferBytes: number = 256 * 1_024;
+
 /**
  * Upper limit for a chunk of a snapshot, bytes: this much is in memory at a time. Larger ones are
  * refused with RangeError.
  */
-export const snapshotChunkBytesMax: number = 256 * 1_024;
+export const snapshotChunkBytesMax: number = snapshotBufferBytes - 64;
 
 /** Snapshots staged at once: one taken here, one received, one in reserve. */
 export const snapshotStagesMax = 3;

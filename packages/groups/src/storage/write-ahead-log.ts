@@ -558,7 +558,7 @@ export class SnapshotStore {
       meta: record.meta,
       chunks: record.chunks,
       bytes: record.bytes,
-      read: (chunk) => this.#read(record, chunk),
+      read: (chunk, into) => this.#read(record, chunk, into),
       digestOf: (chunk) => this.#digests.get(record.id)?.[chunk],
       close: async () => {
         if (isOpen) await this.#leave(record);
@@ -611,11 +611,15 @@ export class SnapshotStore {
     return bytes;
   }
 
-  async #read({ id, chunks }: SnapshotRecord, chunk: number): Promise<Uint8Array> {
+  async #read(
+    { id, chunks }: SnapshotRecord,
+    chunk: number,
+    into?: Uint8Array,
+  ): Promise<Uint8Array> {
     if (!(Number.isSafeInteger(chunk) && chunk >= 0 && chunk < chunks)) {
       throw new RangeError(`no chunk ${chunk}: the snapshot has ${chunks}`);
     }
-    const sealed = await this.#chunks.readChunk(id, chunk).catch((cause: unknown) => {
+    const sealed = await this.#chunks.readChunk(id, chunk, into).catch((cause: unknown) => {
       throw storageFailure(cause);
     });
     const bytes = sealed && this.#unsealed(id, chunk, sealed);

@@ -162,9 +162,9 @@ export class EntryBlock {
     };
   }
 
-  /** A copy of the value of a record that has no {@link pointer}. */
+  /** The value of a record that has no {@link pointer}. It is a view, which is valid until the block changes or is released. */
   value(at: number): Uint8Array {
-    return this.#bytes.slice(this.#payloadOffset(at), this.next(at));
+    return this.#bytes.subarray(this.#payloadOffset(at), this.next(at));
   }
 
   /** Writes a record in place of the bytes from `at` to `to`, which are one record or none. */

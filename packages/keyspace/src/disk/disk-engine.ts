@@ -282,7 +282,7 @@ export class DiskEngine implements Engine {
       for (const at of block.offsets()) {
         const pointer = block.pointer(at);
         const value = pointer && (values.get(pointer.id) ?? this.#readValue(view, pointer));
-        yield [block.key(at), entryOf(block, at, value)];
+        yield [block.key(at), entryOf(block, at, value ?? block.value(at))];
       }
       from = block.end;
       block.release();
@@ -296,7 +296,7 @@ export class DiskEngine implements Engine {
       (this.#newValues.get(pointer.id) ??
         this.#savingValues.get(pointer.id) ??
         this.#readValue(this.#rows, pointer));
-    return entryOf(block, at, value);
+    return entryOf(block, at, value ?? block.value(at).slice());
   }
 
   /** The block that covers a key, or with `orEqual` false, the one that covers the keys just below it. */
@@ -547,8 +547,7 @@ function covers({ start, end }: EntryBlock, bound: Key, orEqual: boolean): boole
   return orEqual ? start <= bound && bound < end : start < bound && bound <= end;
 }
 
-function entryOf(block: EntryBlock, at: number, largeValue: Uint8Array | undefined): Entry {
-  const value = largeValue ?? block.value(at);
+function entryOf(block: EntryBlock, at: number, value: Uint8Array): Entry {
   return { value, version: block.version(at), expiresAt: block.expiresAt(at) };
 }
 

@@ -17,7 +17,10 @@ export interface Engine {
   snapshot(): EngineSnapshot;
 }
 
-/** The entries of an engine at one moment. It can be read once, and must be disposed whether it was read or not. */
+/**
+ * The entries of an engine at one moment. It can be read once, and must be disposed whether it was read or not. A value
+ * is valid until the next entry is requested.
+ */
 export type EngineSnapshot = Iterable<readonly [Key, Entry]> & Disposable;
 
 /**

@@ -116,6 +116,10 @@ class Subject {
     return entries.filter(([, { value }]) => value.byteLength > 1_024).length;
   }
 
+  backup(): Uint8Array[] {
+    return Array.from(this.machine.snapshot(), (chunk) => chunk.slice());
+  }
+
   /** Replaces the machine by one that is loaded from a snapshot. */
   load(chunks: Iterable<Uint8Array> = this.machine.snapshot()): void {
     this.machine = this.#create();
@@ -358,17 +362,17 @@ describe("the state machine of the key space", () => {
   test("takes a snapshot of the state at the call, which gives the same chunks when it is loaded", () => {
     const subject = new Subject();
     subject.write(put("nail", 1), put("trial", 2, 100), put("a", 1, undefined, stock));
-    const atCall = [...subject.machine.snapshot()];
+    const atCall = subject.backup();
     const chunks = subject.machine.snapshot();
     subject.write(put("nail", 9), call(stock, dropCollection, null));
     subject.load(chunks);
-    expect([...subject.machine.snapshot()]).toEqual(atCall);
+    expect(subject.backup()).toEqual(atCall);
     expect(subject.machine.store.nextExpiry).toBe(1_100);
   });
 
   test("gives a restored backup versions above all earlier ones, and refuses frames of the former epoch", () => {
     const subject = new Subject();
-    const backup = [...subject.machine.snapshot()];
+    const backup = subject.backup();
     subject.write(put("nail", 1));
     const [late, { version, origin }] = [subject.frame([put("nail", 2)]), subject.machine.head];
     subject.load(backup);
@@ -381,7 +385,7 @@ describe("the state machine of the key space", () => {
 
 test("versions rise when a backup that was restored twice is restored into new data nodes", () => {
   const subject = new Subject();
-  const backup = [...subject.machine.snapshot()];
+  const backup = subject.backup();
   const restore = (instance: string, predecessorVersion: number): number => {
     subject.now += 10_000;
     subject.load(backup);

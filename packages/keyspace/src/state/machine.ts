@@ -295,12 +295,7 @@ export class KeyspaceMachine
           invariant(this.#sessions.add(record), "a snapshot holds well-formed sessions");
         break;
       case "entries":
-        this.store.load({
-          entries: chunk.entries.map(([key, value, version, expiresAt]) => [
-            key,
-            { value, version, expiresAt },
-          ]),
-        });
+        this.store.load({ entries: chunk.entries });
     }
   }
 

@@ -1,11 +1,16 @@
 import type { SessionsCapture } from "@mosaik/groups";
+import { invariant } from "@mosaik/primitives";
 import { pageEntriesMax, snapshotChunkBytes } from "../config.ts";
-import type { Entry, Key } from "../table.ts";
+import { type Entry, type Key, readKey, writeKey } from "../table.ts";
 import { decodeData, encodeData } from "../wire.ts";
 import type { Head } from "./machine.ts";
 import type { CollectionCatalog, Store, StoredCollection } from "./store.ts";
 
-type SavedEntry = readonly [key: Key, value: Uint8Array, version: number, expiresAt: number];
+// Entries are nearly all of a large snapshot, so their chunks are written without CBOR, which leaves much garbage.
+// A chunk of entries: 0 u8 | entries. The other chunks are CBOR maps, which never begin with 0.
+// An entry:           length of the key u16 | length of the value u32 | version f64 | expiry f64 | key | value
+const entriesMark = 0;
+const entryHeaderBytes = 22;
 
 /** A chunk of a snapshot. The head comes first. The format does not depend on the engine. */
 export type Chunk =
@@ -17,7 +22,7 @@ export type Chunk =
     }
   | { readonly kind: "collections"; readonly collections: readonly StoredCollection[] }
   | { readonly kind: "sessions"; readonly records: readonly Uint8Array[] }
-  | { readonly kind: "entries"; readonly entries: readonly SavedEntry[] };
+  | { readonly kind: "entries"; readonly entries: readonly (readonly [Key, Entry])[] };
 
 /** Cuts all of a captured state except its entries into chunks. */
 export function* writeLeadingChunks(
@@ -37,21 +42,35 @@ export function* writeLeadingChunks(
   }
 }
 
-/** All chunks of a snapshot. */
+/** All chunks of a snapshot. A chunk is valid until the next one is requested. */
 export function* writeChunks(
   leading: Iterable<Uint8Array>,
   entries: Iterable<readonly [Key, Entry]>,
 ): Generator<Uint8Array> {
   yield* leading;
-  for (const part of inChunks(
-    entries,
-    ([key, { value }]) => 32 + 2 * key.length + value.byteLength,
-  )) {
-    const saved = part.map(
-      ([key, { value, version, expiresAt }]): SavedEntry => [key, value, version, expiresAt],
-    );
-    yield encodeChunk({ kind: "entries", entries: saved });
+  let chunk = Uint8Array.of(entriesMark);
+  let view = new DataView(chunk.buffer);
+  let at = 1;
+  for (const [key, { value, version, expiresAt }] of entries) {
+    const end = at + entryHeaderBytes + key.length + value.byteLength;
+    if (end > chunk.byteLength) {
+      const larger = new Uint8Array(2 * end);
+      larger.set(chunk);
+      chunk = larger;
+      view = new DataView(chunk.buffer);
+    }
+    view.setUint16(at, key.length);
+    view.setUint32(at + 2, value.byteLength);
+    view.setFloat64(at + 6, version);
+    view.setFloat64(at + 14, expiresAt);
+    writeKey(key, chunk, at + entryHeaderBytes);
+    chunk.set(value, end - value.byteLength);
+    at = end;
+    if (at < snapshotChunkBytes) continue;
+    yield chunk.subarray(0, at);
+    at = 1;
   }
+  if (at > 1) yield chunk.subarray(0, at);
 }
 
 /** Collects items until they fill a chunk. It reads no further ahead than that. */
@@ -72,11 +91,24 @@ function* inChunks<Item>(
   if (part.length > 0) yield part;
 }
 
-/** Decodes a chunk of {@link writeChunks}. */
+/** Decodes a chunk of {@link writeChunks}. The values of its entries are views of the bytes. */
 export function readChunk(bytes: Uint8Array): Chunk {
-  return decodeData<Chunk>(bytes);
+  if (bytes[0] !== entriesMark) return decodeData<Chunk>(bytes);
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const entries: (readonly [Key, Entry])[] = [];
+  for (let at = 1; at < bytes.byteLength; ) {
+    const keyBytes = view.getUint16(at);
+    const valueAt = at + entryHeaderBytes + keyBytes;
+    const end = valueAt + view.getUint32(at + 2);
+    invariant(end <= bytes.byteLength, "a snapshot holds well-formed entries");
+    const value = bytes.subarray(valueAt, end);
+    const entry = { value, version: view.getFloat64(at + 6), expiresAt: view.getFloat64(at + 14) };
+    entries.push([readKey(bytes, at + entryHeaderBytes, keyBytes), entry]);
+    at = end;
+  }
+  return { kind: "entries", entries };
 }
 
-function encodeChunk(chunk: Chunk): Uint8Array {
+function encodeChunk(chunk: Exclude<Chunk, { kind: "entries" }>): Uint8Array {
   return encodeData(chunk);
 }

@@ -319,9 +319,11 @@ function openFile(
       await enter("read", name);
       return file.createdAt;
     },
-    read: async (offset, bytes) => {
+    read: async (offset, bytes, into) => {
       await enter("read", name);
-      return file.content.slice(offset, offset + bytes);
+      const found = file.content.slice(offset, offset + bytes);
+      into?.set(found);
+      return into?.subarray(0, found.byteLength) ?? found;
     },
     write: async (offset, bytes) => {
       check();

@@ -94,8 +94,10 @@ class NodeFile implements OpenFile {
     return birthtimeNs > 0n ? String(birthtimeNs) : undefined;
   }
 
-  async read(offset: number, bytes: number): Promise<Uint8Array> {
-    const buffer = new Uint8Array(Math.min(bytes, Math.max(0, (await this.size()) - offset)));
+  async read(offset: number, bytes: number, into?: Uint8Array): Promise<Uint8Array> {
+    const buffer =
+      into?.subarray(0, bytes) ??
+      new Uint8Array(Math.min(bytes, Math.max(0, (await this.size()) - offset)));
     let at = 0;
     while (at < buffer.byteLength) {
       const left = buffer.byteLength - at;
