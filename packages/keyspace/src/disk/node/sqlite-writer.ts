@@ -50,8 +50,9 @@ function write({ buffer, length, commits }) {
   if (!commits) return;
   database.exec("COMMIT");
   // Moves the transaction from SQLite's log into the main file, unless a view is open, and cuts a log that has grown.
+  // A checkpoint of scattered writes has about 4,100 pages. Its room is kept, or the file would grow anew for each.
   const { log } = database.prepare("PRAGMA wal_checkpoint(PASSIVE)").get();
-  if (log > 4096 || log < 16) database.exec("PRAGMA wal_checkpoint(TRUNCATE)");
+  if (log > 8192 || log < 16) database.exec("PRAGMA wal_checkpoint(TRUNCATE)");
 }
 
 parentPort.on("message", (batch) => {
