@@ -376,12 +376,14 @@ function isNumbered(item: unknown): item is Numbered {
   return Array.isArray(item) && isCounter(item[0]) && item[1] instanceof Uint8Array;
 }
 
-/** The protocol between a client and a data node. */
+const message = defineMessage("keyspace", { bytesMax: messageBytesMax, schema: messageSchema });
+
+/** The protocol between a client and a data node. The writes, reads and outcomes in a message may be views of it. */
 export const KeyspaceProtocol: Protocol<KeyspaceMessage, Record<never, number>> = defineProtocol(
   "keyspace",
   {
     version: 1,
-    message: defineMessage("keyspace", { bytesMax: messageBytesMax, schema: messageSchema }),
+    message: { ...message, decode: (bytes) => message.decode(lent(bytes)) },
   },
 );
 

@@ -88,6 +88,25 @@ describe("the disk engine", () => {
     Array.from(reopened.verify());
   });
 
+  it("keeps the large values that it has handed out, although later checkpoints use their space again", async () => {
+    const engine = await open(await modelRows(new MemoryDisk()));
+    const put = (version: number) =>
+      engine.set("large", { value: new Uint8Array(70).fill(version), version, expiresAt: 0 });
+    const overwrite = async (): Promise<void> => {
+      for (const version of [8, 9]) {
+        put(version);
+        await engine.checkpoint([]);
+      }
+    };
+    put(1);
+    const read = engine.get("large");
+    await overwrite();
+    put(2);
+    using snapshot = engine.snapshot();
+    await overwrite();
+    expect([read?.value[0], ...Array.from(snapshot, ([, { value }]) => value[0])]).toEqual([1, 2]);
+  });
+
   it("never gives a wrong answer, whichever byte of its file is changed", async () => {
     const disk = new MemoryDisk();
     await writeVersion(await open(await modelRows(disk)), 1);

@@ -1,11 +1,12 @@
 import { invariant, isMosaikError, MosaikError } from "@mosaik/primitives";
 import { SortedTree } from "@mosaik/primitives/sorted-tree";
 import { bookkeepingBytes, type DiskLimits } from "../config.ts";
-import { type Engine, type EngineSnapshot, ownBytes } from "../state/engine.ts";
+import type { Engine, EngineSnapshot } from "../state/engine.ts";
 import { afterAllKeys, compareKeys, type Entry, type Key, keyAfter, type Range } from "../table.ts";
 import { decodeData, encodeData } from "../wire.ts";
 import { type BlockBuffers, EntryBlock, type Pointer } from "./block.ts";
 import { damaged, type RowChange, type RowReader, type RowStore } from "./row-store.ts";
+import { UnsavedValues } from "./unsaved-values.ts";
 
 /** The row with the id 0, which every checkpoint writes last. */
 interface Root {
@@ -70,11 +71,12 @@ export class DiskEngine implements Engine {
   #misses = 0;
   /** The block of the last lookup. A write looks up the key that was just read. */
   #recent: EntryBlock | undefined;
-  /** Large values by the id of their row: those for the next checkpoint, and those of the present one. */
-  #newValues = new Map<number, Uint8Array>();
-  #savingValues = new Map<number, Uint8Array>();
-  /** What the added and removed large values count towards `unsavedBytes`. */
-  #valueBytes = 0;
+  readonly #unusedSlabs: Uint8Array[] = [];
+  /** Large values: those for the next checkpoint, and those of the present one. */
+  #newValues = new UnsavedValues(this.#unusedSlabs);
+  #savingValues = new UnsavedValues(this.#unusedSlabs);
+  /** What the removed large values count towards `unsavedBytes`. */
+  #removedValueBytes = 0;
   #removedRows: number[] = [];
   /** Rows with this id or a higher one are in no checkpoint yet. */
   #firstNewId: number;
@@ -124,10 +126,9 @@ export class DiskEngine implements Engine {
 
   /** The size of the changes that no checkpoint has begun to write, in bytes. */
   get unsavedBytes(): number {
-    const rows = this.#newValues.size + this.#removedRows.length;
-    return (
-      this.#changed.size * this.#limits.blockBytes + this.#valueBytes + rows * bookkeepingBytes
-    );
+    const rows = this.#newValues.byId.size + this.#removedRows.length;
+    const valueBytes = this.#newValues.bytes + this.#removedValueBytes;
+    return this.#changed.size * this.#limits.blockBytes + valueBytes + rows * bookkeepingBytes;
   }
 
   get(key: Key): Entry | undefined {
@@ -171,7 +172,7 @@ export class DiskEngine implements Engine {
     for (const [start, block] of this.#blocks.scan({})) {
       if (!this.#clean.has(block)) unsaved.set(start, block.clone(buffers));
     }
-    const values = new Map([...this.#savingValues, ...this.#newValues]);
+    const values = new Map([...this.#savingValues.share(), ...this.#newValues.share()]);
     const view = this.#guarded(() => this.#rows.view());
     const entries = this.#entriesOf(view, unsaved, values, buffers);
     return { [Symbol.iterator]: () => entries, [Symbol.dispose]: () => view[Symbol.dispose]() };
@@ -293,8 +294,8 @@ export class DiskEngine implements Engine {
     const pointer = block.pointer(at);
     const value =
       pointer &&
-      (this.#newValues.get(pointer.id) ??
-        this.#savingValues.get(pointer.id) ??
+      (this.#newValues.byId.get(pointer.id)?.slice() ??
+        this.#savingValues.byId.get(pointer.id)?.slice() ??
         this.#readValue(this.#rows, pointer));
     return entryOf(block, at, value ?? block.value(at).slice());
   }
@@ -411,18 +412,17 @@ export class DiskEngine implements Engine {
       return value;
     }
     const id = former?.id ?? this.#nextId++;
-    this.#valueBytes += bytes - (this.#newValues.get(id)?.byteLength ?? 0);
-    this.#newValues.set(id, ownBytes(value));
+    this.#newValues.set(id, value);
     return { id, checksum: this.#checksum(value), bytes };
   }
 
   #removeValue(pointer: Pointer | undefined): void {
     if (pointer === undefined) return;
-    if (this.#newValues.delete(pointer.id)) this.#valueBytes -= pointer.bytes;
+    this.#newValues.delete(pointer.id);
     if (pointer.id >= this.#firstNewId) return;
     this.#removedRows.push(pointer.id);
     // This takes no memory, but the database moves as many bytes to close the gap, and does so in one transaction.
-    this.#valueBytes += Math.ceil(pointer.bytes / 8);
+    this.#removedValueBytes += Math.ceil(pointer.bytes / 8);
   }
 
   async #save(attachments: Iterable<Uint8Array>): Promise<void> {
@@ -430,8 +430,8 @@ export class DiskEngine implements Engine {
     this.#saving = saving;
     const removed = [...this.#removedRows, ...this.#attachments.map(({ id }) => id)];
     this.#savingValues = this.#newValues;
-    this.#newValues = new Map();
-    this.#valueBytes = 0;
+    this.#newValues = new UnsavedValues(this.#unusedSlabs);
+    this.#removedValueBytes = 0;
     this.#removedRows = [];
     this.#changed = new Set();
     this.#firstNewId = this.#nextId;
@@ -440,7 +440,7 @@ export class DiskEngine implements Engine {
     } catch (error) {
       throw this.#fail(error);
     }
-    this.#savingValues = new Map();
+    this.#savingValues.release();
     this.#saving = undefined;
     for (const [block, row] of saving.rows) {
       block.unseal(row);
@@ -473,7 +473,7 @@ export class DiskEngine implements Engine {
       const bytes = saving.rows.get(block) ?? this.#seal(block, saving);
       yield { id: block.id, start: block.start, bytes };
     }
-    for (const [id, bytes] of this.#savingValues) yield { id, bytes };
+    for (const [id, bytes] of this.#savingValues.byId) yield { id, bytes };
     const attachments: Pointer[] = [];
     for (const bytes of attached) {
       const id = this.#nextId++;

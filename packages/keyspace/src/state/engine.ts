@@ -8,7 +8,7 @@ import { compareKeys, type Entry, type Key, type Range } from "../table.ts";
  */
 export interface Engine {
   get(key: Key): Entry | undefined;
-  /** The value may be a view of a larger buffer. An engine that holds on to it takes {@link ownBytes}. */
+  /** The value may be a view of a larger buffer. An engine that holds on to it must copy it. */
   set(key: Key, entry: Entry): void;
   delete(key: Key): void;
   /** Iterates over a range in the order of the keys' bytes. The engine is not changed during the iteration. */
@@ -45,7 +45,7 @@ export function unlessEngineFails<Result>(read: () => Result): Result | undefine
 }
 
 /** Copies a view. It would keep its whole buffer alive, which may be a command of 500 KB, and no limit would count that. */
-export function ownBytes(value: Uint8Array): Uint8Array {
+function ownBytes(value: Uint8Array): Uint8Array {
   return value.byteLength === value.buffer.byteLength ? value : new Uint8Array(value);
 }
 
