@@ -62,3 +62,6 @@ export const systemRandom: Random = pooledRandom((bytes) => {
     crypto.getRandomValues(bytes.subarray(at, at + fillBytesMax));
   }
 });
+
+/** Does nothing: a browser does not let a page start a garbage collection. */
+export function countRead(_bytes: number): void {}

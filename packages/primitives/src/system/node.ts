@@ -17,6 +17,8 @@ import type { Random } from "../random.ts";
 import { createDetach } from "./empty-context.ts";
 import { pooledRandom, startTimer } from "./portable.ts";
 
+export { countRead } from "./young-buffers.ts";
+
 // The DER envelopes of RFC 8410 around the 32 bytes of a key.
 const secretEnvelope = decodeHex("302e020100300506032b657004220420");
 const publicEnvelope = decodeHex("302a300506032b6570032100");

@@ -13,6 +13,7 @@ import {
 import { open as openHandle, readdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { countRead } from "@mosaik/primitives/system";
 import type { Directory, OpenFile } from "../directory.ts";
 import type { BlockingWrites } from "./blocking-writes.ts";
 
@@ -105,6 +106,7 @@ class NodeFile implements OpenFile {
       if (bytesRead === 0) break;
       at += bytesRead;
     }
+    countRead(at);
     return buffer.subarray(0, at);
   }
 

@@ -2,6 +2,7 @@ import { accessSync, constants, existsSync } from "node:fs";
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { crc32 } from "node:zlib";
 import { MosaikError } from "@mosaik/primitives";
+import { countRead } from "@mosaik/primitives/system";
 import { loadSqlite } from "@mosaik/storage/node";
 import { afterAllKeys, type Key, writeKey } from "../../table.ts";
 import { damaged, type RowChange, type RowReader, type RowStore } from "../row-store.ts";
@@ -134,7 +135,9 @@ class SqliteReader implements RowReader, Disposable {
     try {
       const bytes = statement?.get(parameter)?.["bytes"];
       // Damage can change the type of a column. The caller then finds that the row is missing.
-      return ArrayBuffer.isView(bytes) ? bytes : undefined;
+      if (!ArrayBuffer.isView(bytes)) return undefined;
+      countRead(bytes.byteLength);
+      return bytes;
     } catch (cause) {
       throw failureOf(this.#path, cause);
     }

@@ -7,10 +7,10 @@ import {
 } from "@libp2p/interface";
 import { AbstractStreamMuxer } from "@libp2p/utils";
 import { yamux } from "@libp2p/yamux";
-import { systemClock } from "@mosaik/primitives/system";
+import { countRead, systemClock } from "@mosaik/primitives/system";
 import type { Uint8ArrayList } from "uint8arraylist";
 import type { MuxerLimits } from "../node.ts";
-import { countRead, freeRead } from "../read-buffers.ts";
+import { freeRead } from "../read-buffers.ts";
 import { tlsSocketOf } from "../tls.ts";
 import {
   BacklogLimit,

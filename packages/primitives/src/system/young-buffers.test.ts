@@ -1,6 +1,6 @@
 import { memoryUsage } from "node:process";
 import { expect, it } from "vitest";
-import { countRead } from "./read-buffers.ts";
+import { countRead } from "./young-buffers.ts";
 
 it("frees buffers that were read and dropped, without a full collection", async () => {
   const before = memoryUsage().arrayBuffers;

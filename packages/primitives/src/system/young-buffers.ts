@@ -1,0 +1,46 @@
+/**
+ * How much buffers may grow between two collections, in bytes. V8 begins a full collection when they have grown by 8 MB,
+ * if the process was quiet before.
+ */
+const growthBytesMax = 5 * 1024 * 1024;
+/** The bytes that are read between two looks at the size of all buffers. */
+const lookEveryBytes = 256 * 1024;
+
+let unseenBytes = 0;
+/** The smallest size of all buffers since the last collection. V8 frees them a little after it, in another thread. */
+let lowestBytes = Number.POSITIVE_INFINITY;
+let collect: (() => void) | undefined;
+
+/**
+ * Counts bytes that were read from a socket or a disk, and frees dropped buffers from time to time: whenever buffers
+ * have grown by 5 MiB, it has V8 collect its young generation. It does nothing in browsers.
+ *
+ * Such a collection takes about a millisecond. But buffers never start one, whatever their size: they start full
+ * collections, of 5 to 20 ms each. At 300 MB/s these stopped a process for a fifth of the time.
+ */
+export function countRead(bytes: number): void {
+  unseenBytes += bytes;
+  if (unseenBytes < lookEveryBytes) return;
+  unseenBytes = 0;
+  // What was read says little about the garbage, since a data node copies a write several times.
+  const bufferBytes = process.getBuiltinModule("node:v8").getHeapStatistics().external_memory;
+  lowestBytes = Math.min(lowestBytes, bufferBytes);
+  if (bufferBytes - lowestBytes < growthBytesMax) return;
+  lowestBytes = bufferBytes;
+  collect ??= findCollect();
+  collect();
+}
+
+/** Finds V8's own function, which only contexts have that are created while a flag is set. */
+function findCollect(): () => void {
+  try {
+    const { setFlagsFromString } = process.getBuiltinModule("node:v8");
+    setFlagsFromString("--expose-gc");
+    const gc: unknown = process.getBuiltinModule("node:vm").runInNewContext("globalThis.gc");
+    setFlagsFromString("--no-expose-gc");
+    if (typeof gc !== "function") return () => {};
+    return () => void gc({ type: "minor" });
+  } catch {
+    return () => {}; // another runtime, whose own collections must do
+  }
+}
