@@ -195,6 +195,15 @@ describe("the disk engine on SQLite", () => {
     await engine.close();
   });
 
+  it("empties SQLite's log when no further checkpoint follows a large one", async () => {
+    const { path } = newFile();
+    const engine = await open(new SqliteRows(path), diskLimits);
+    engine.set("large", { value: new Uint8Array(200_000), version: 1, expiresAt: 0 });
+    await engine.checkpoint([]);
+    await expect.poll(() => statSync(`${path}-wal`).size, { timeout: 10_000 }).toBe(0);
+    await engine.close();
+  });
+
   it("reports a changed value, a file that was cut short and a file that is no database as damage", async () => {
     const { path } = newFile();
     const engine = await open(new SqliteRows(path), diskLimits);

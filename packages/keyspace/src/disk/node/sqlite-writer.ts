@@ -15,7 +15,7 @@ const program = `
 const { parentPort, workerData: path } = process.getBuiltinModule("node:worker_threads");
 process.emitWarning = () => {}; // Node.js 22 calls SQLite experimental
 const { DatabaseSync } = process.getBuiltinModule("node:sqlite");
-let database, put, remove;
+let database, put, remove, idle;
 let isInTransaction = false;
 
 function open() {
@@ -52,10 +52,25 @@ function write({ buffer, length, commits }) {
   // Moves the transaction from SQLite's log into the main file, unless a view is open, and cuts a log that has grown.
   // A checkpoint of scattered writes has about 4,100 pages. Its room is kept, or the file would grow anew for each.
   const { log } = database.prepare("PRAGMA wal_checkpoint(PASSIVE)").get();
-  if (log > 8192 || log < 16) database.exec("PRAGMA wal_checkpoint(TRUNCATE)");
+  if (log > 8192 || log < 16) cutLog();
+  else idle = setTimeout(cutIdleLog, 1000);
+}
+
+function cutLog() {
+  database.exec("PRAGMA wal_checkpoint(TRUNCATE)");
+}
+
+// The last checkpoint of a burst would otherwise leave its room behind for good.
+function cutIdleLog() {
+  try {
+    cutLog();
+  } catch {
+    // The log stays as it is, and the next commit reports a failure that lasts.
+  }
 }
 
 parentPort.on("message", (batch) => {
+  clearTimeout(idle);
   try {
     if (batch === null) database?.close();
     else write(batch);
