@@ -196,7 +196,10 @@ describe("a streaming call that its caller abandons", () => {
       await woken.promise;
       yield "second";
     }
-    const served = node.functions.serve(Texts, search, { maxConcurrent });
+    const served = node.functions.serve(Texts, search, {
+      maxConcurrent,
+      maxConcurrentPerPeer: maxConcurrent,
+    });
     const readFirst = async (): Promise<void> => {
       for await (const _ of await node.functions.call(Texts)) break;
     };
@@ -217,8 +220,8 @@ describe("a streaming call that its caller abandons", () => {
 
   it("counts against a limit for as long as its generator waits", () =>
     inCluster(async (cluster) => {
-      const { served, logged, readFirst, wake } = await serveWaiting(cluster, abandonedMax);
-      await Promise.all(Array.from({ length: abandonedMax }, readFirst));
+      const { served, logged, readFirst, wake } = await serveWaiting(cluster, abandonedMax / 2);
+      await Promise.all(Array.from({ length: abandonedMax / 2 }, readFirst));
       await expect(readFirst()).rejects.toThrow("no-capacity");
       expect(logged).toEqual(["error"]);
       wake();
