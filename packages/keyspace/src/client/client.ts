@@ -118,6 +118,7 @@ export class KeyspaceClient implements Executor {
         for (const part of [this.#leaseWrites, this.#writes, this.#reads, this.#subscriptions])
           part.detached();
       },
+      refused: (error) => this.#subscriptions.fail(error, () => true),
       status: (status) => this.#learn(status),
       message: (message) => this.#receive(message),
     });

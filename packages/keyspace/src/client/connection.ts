@@ -1,5 +1,12 @@
 import type { Discovery, PeerEntry } from "@mosaik/discovery";
-import { backoffMs, Deadline, MosaikError, type PeerId, sample } from "@mosaik/primitives";
+import {
+  backoffMs,
+  Deadline,
+  isMosaikError,
+  MosaikError,
+  type PeerId,
+  sample,
+} from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { candidatesMax, dataNodeDialTimeoutMs, dialBackoff, missedPingsMax } from "../config.ts";
 import { keepData } from "../rights.ts";
@@ -28,6 +35,8 @@ export interface ConnectionListener {
   metOther(status: DataNodeStatus): void;
   /** The link in use has ended or was given up. No further answers arrive over it. */
   detached(): void;
+  /** The data nodes no longer admit this node, so waiting for them is of no use until it has a new ticket. */
+  refused(error: MosaikError): void;
   /** The data node at the other end of the link in use has sent its status, or the link is new. */
   status(status: DataNodeStatus): void;
   message(message: KeyspaceMessage): void;
@@ -52,11 +61,17 @@ export class DataNodeConnection {
   #pingsWithoutLink = 0;
   #lastDialError: unknown;
   #hasBeenServed = false;
+  /** Whether a data node has refused to admit this node since one last served it. */
+  #isRefused = false;
+  readonly #disconnects: Disposable;
 
   constructor(context: ServiceContext, discovery: Discovery, listener: ConnectionListener) {
     this.#context = context;
     this.#discovery = discovery;
     this.#listener = listener;
+    this.#disconnects = context.onDisconnect((peer, { name, by }) => {
+      if (name === "not-admitted" && by === "remote") this.#refusedBy(peer);
+    });
   }
 
   /** The link to send requests over, while its data node is ready. */
@@ -136,6 +151,7 @@ export class DataNodeConnection {
         "the data nodes did not answer in time; check their load and their warnings with `mosaik status`";
       return new MosaikError("NO_QUORUM", message);
     }
+    if (this.#isRefused) return notAdmitted();
     const known = this.#dataNodes().length;
     if (known > 0) {
       const message = `none of the ${known} data nodes answers; check that they run, and that this node can reach them`;
@@ -161,7 +177,15 @@ export class DataNodeConnection {
 
   close(): void {
     this.#closing.abort();
+    this.#disconnects[Symbol.dispose]();
     for (const candidate of [...this.#candidates.values()]) this.#drop(candidate);
+  }
+
+  #refusedBy(peer: PeerId): void {
+    const isServedByAnother = this.#current?.peer !== peer && this.#isUsable(this.#current);
+    if (isServedByAnother || !this.#dataNodes().includes(peer)) return;
+    this.#isRefused = true;
+    this.#listener.refused(notAdmitted());
   }
 
   #isReady({ status }: Candidate): boolean {
@@ -178,6 +202,7 @@ export class DataNodeConnection {
     if (this.#current !== undefined) this.#drop(this.#current);
     this.#current = candidate;
     this.#hasBeenServed = true;
+    this.#isRefused = false;
     this.#failed.delete(candidate.peer);
     if (candidate.status !== undefined) this.#listener.status(candidate.status);
   }
@@ -258,6 +283,7 @@ export class DataNodeConnection {
       });
     } catch (error) {
       this.#lastDialError = error;
+      if (isMosaikError(error, "NOT_ALLOWED", "not-admitted")) this.#refusedBy(candidate.peer);
       return this.#lost(candidate);
     } finally {
       deadline[Symbol.dispose]();
@@ -303,4 +329,10 @@ export class DataNodeConnection {
     });
     this.#drop(candidate);
   }
+}
+
+function notAdmitted(): MosaikError {
+  const message =
+    "the data nodes do not admit this node: its ticket has expired or was revoked, or it was banned; give it a new ticket";
+  return new MosaikError("NOT_ALLOWED", message, { detail: "not-admitted" });
 }

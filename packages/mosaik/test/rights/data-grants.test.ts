@@ -321,6 +321,25 @@ test("a revocation ends watches and waits within a second, with the grant that t
     expect(await Promise.race([Promise.all(waits), scene.world.sleep(1_000)])).toEqual(grants);
   }));
 
+test("a node whose only ticket expires is told so by its watches, waits and requests", () =>
+  withDataNode(async ({ scene, db }) => {
+    await db.lock("invoice");
+    const expiresAt = scene.clock.now() + 5_000;
+    const node = await scene.visit([{ class: "join", grants: ["*"], expiresAt }]);
+    const prices = await node.open(Prices);
+    const outcome = (request: PromiseLike<unknown>) => request.then(String, ({ detail }) => detail);
+    const waits = [
+      (async () => {
+        for await (const _ of prices.watch());
+      })(),
+      node.lock("invoice", { leaseMs: 600_000, waitMs: 600_000 }),
+    ].map(outcome);
+    await scene.world.sleep(expiresAt - scene.clock.now());
+    const ended = await Promise.race([Promise.all(waits), scene.world.sleep(1_000)]);
+    expect(ended).toEqual(["not-admitted", "not-admitted"]);
+    expect(await outcome(prices.get("nail"))).toBe("not-admitted");
+  }));
+
 test("no client can take the name of one of mosaik's own collections", () =>
   withDataNode(async ({ client }) => {
     const node = await client("*");
