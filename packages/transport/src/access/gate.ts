@@ -13,7 +13,7 @@ import { type Authorities, operatorUntil } from "./operators.ts";
 import type { Revocations } from "./revocations.ts";
 import type { Rule, TicketRule } from "./rules.ts";
 
-/** A peer that asks for something: a link to it, or its catalog entry. A rule gets the same object. */
+/** A peer that asks for something: its id, or its catalog entry. A rule gets the same object. */
 export interface Applicant {
   readonly peer: PeerId;
   /** The tickets in its catalog entry, which count only while the peer is not connected. */
@@ -47,9 +47,9 @@ export interface Right<Peer = Applicant> {
  * const readPrices = { grant: "read:collection:prices" } as const;
  *
  * export function guard({ gate }: ServiceContext, link: Link<unknown>): Disposable {
- *   if (!gate.allows(link, readPrices)) link.close("not-allowed");
+ *   if (!gate.allows({ peer: link.peer }, readPrices)) link.close("not-allowed");
  *   return gate.onReview(() => {
- *     if (!gate.stillAllows(link, readPrices)) link.close("not-allowed");
+ *     if (!gate.stillAllows({ peer: link.peer }, readPrices)) link.close("not-allowed");
  *   });
  * }
  * ```
