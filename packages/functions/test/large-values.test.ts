@@ -99,22 +99,33 @@ it.each([
 
 it("the inputs of pending calls and of running calls are bounded in bytes", () =>
   inCluster(async (cluster) => {
-    const Store = defineFunction<Uint8Array, Uint8Array>("store", { codec: rawCodec as Codec });
-    const [shop, other] = [await cluster.node(), await cluster.node()];
+    const options = { codec: rawCodec as Codec };
+    const Store = defineFunction<Uint8Array, Uint8Array>("store", options);
+    const Archive = defineFunction<Uint8Array, Uint8Array>("archive", options);
+    const [shop, other, third] = [await cluster.node(), await cluster.node(), await cluster.node()];
     const done = Promise.withResolvers<Uint8Array>();
     const served = shop.functions.serve(Store, () => done.promise);
-    await other.functions.when.available(Store);
+    shop.functions.serve(Archive, () => done.promise);
+    for (const { functions } of [other, third]) await functions.when.available(Store);
     const large = new Uint8Array(4 * 1024 * 1024);
-    const calls = Array.from({ length: 64 }, () => shop.functions.call(Store, large));
-    await cluster.until(() => served.running === 64);
     const small = Uint8Array.of(1);
+    const send128MiB = ({ functions }: typeof shop, definition: typeof Store) =>
+      Array.from({ length: 32 }, () => functions.call(definition, large));
+    const isFull = { data: { refusals: { [shop.peer]: "no-capacity" } } };
+
+    // One caller may have half of what a function takes, and twice that pending.
+    const calls = send128MiB(shop, Store);
+    await cluster.until(() => served.running === 32);
+    await expect(shop.functions.call(Store, small)).rejects.toMatchObject(isFull);
+    calls.push(...send128MiB(shop, Archive));
     await expect(shop.functions.call(Store, small)).rejects.toMatchObject({ code: "OVERLOADED" });
-    await expect(other.functions.call(Store, small)).rejects.toMatchObject({
-      data: { refusals: { [shop.peer]: "no-capacity" } },
-    });
+
+    calls.push(...send128MiB(other, Store));
+    await cluster.until(() => served.running === 64);
+    await expect(third.functions.call(Store, small)).rejects.toMatchObject(isFull);
     done.resolve(small);
     await Promise.all(calls);
-    for (const { functions } of [shop, other])
+    for (const { functions } of [shop, other, third])
       expect(await functions.call(Store, small)).toEqual(small);
   }));
 
