@@ -9,7 +9,7 @@ let faults: readonly string[];
 let cdp: CDPSession;
 
 beforeEach(async () => {
-  ({ page, faults } = await network.join("?s=overview"));
+  ({ page, faults } = await network.join("?s=overview", "onlooker"));
   cdp = await page.context().newCDPSession(page);
   await shows(page, "9 nodes");
   return async () => {

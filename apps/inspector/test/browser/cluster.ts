@@ -1,15 +1,13 @@
 // A network in a process of its own, for pages to look into: a seed, sensors, aggregators that agree
-// on a ledger and keep the shared data, a recorder, a reader that is too slow. It writes a line with an invite
+// on a ledger and keep the shared data, a recorder, a reader that is too slow. It writes a line with its seeds
 // once all is well; then it obeys lines: `close <name>`, `start <name>`, `start all` who are not there.
 
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import { issueTicket } from "@mosaik/discovery/tickets";
 import type { CollectionDefinition } from "@mosaik/keyspace";
 import { decodeUtf8, encodeUtf8, isMosaikError } from "@mosaik/primitives";
 import { ed25519 } from "@mosaik/primitives/system";
-import { formatInvite } from "@mosaik/transport";
 import {
   createGroupKey,
   createNode,
@@ -165,19 +163,8 @@ await Promise.all(cast.map(start));
 const all = [...nodes.values()];
 await Promise.all(all.map((node) => node.discovery.when.discovered({ atLeast: all.length - 1 })));
 const names = Object.fromEntries([...nodes].map(([name, { peer }]) => [name, peer]));
-const secretKey = crypto.getRandomValues(new Uint8Array(32));
-const { ticket } = await issueTicket({
-  secretKey: authorityKey,
-  peer: ed25519.identity(secretKey).peer,
-  network,
-  grants: ["operate:node"],
-});
-const invite = formatInvite({
-  network,
-  seeds: nodes.get("seed")?.addresses ?? [],
-  visitor: { secretKey, tickets: [ticket] },
-});
-process.stdout.write(`${JSON.stringify({ invite, names })}\n`);
+const seeds = nodes.get("seed")?.addresses ?? [];
+process.stdout.write(`${JSON.stringify({ seeds, authorityKey: [...authorityKey], names })}\n`);
 
 function numbered(role: string, count: number): string[] {
   return Array.from({ length: count }, (_, at) => `${role}-${at + 1}`);

@@ -3,14 +3,20 @@ import { once } from "node:events";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface, type Interface } from "node:readline";
+import { issueTicket } from "@mosaik/discovery/tickets";
+import { ed25519 } from "@mosaik/primitives/system";
+import { formatInvite } from "@mosaik/transport";
 import { chromium, type Page } from "playwright";
 import { beforeAll, onTestFailed } from "vitest";
 import { chromiumFlags, findChromium } from "../../../../scripts/browser/chromium.ts";
 import { servePage } from "../../server/page.ts";
 
+type Role = "operator" | "onlooker";
+
 /** A network in a process of its own, and how to have it do something. */
 interface Cluster {
-  readonly invite: string;
+  /** Makes an invite. That of an operator contains a key, so each page needs one of its own. */
+  invite(role: Role): Promise<string>;
   /** Peer ids by name. */
   readonly names: Readonly<Record<string, string>>;
   /** Says a line to it, and waits until it is done. */
@@ -23,9 +29,19 @@ async function startCluster(network: string): Promise<Cluster> {
   const args = ["--conditions=mosaik-source", program, network];
   const child = spawn(process.execPath, args, { stdio: ["pipe", "pipe", "inherit"] });
   const lines = createInterface(child.stdout);
-  const { invite, names } = JSON.parse(await nextLine(lines, child));
+  const { seeds, authorityKey, names } = JSON.parse(await nextLine(lines, child));
   return {
-    invite,
+    async invite(role) {
+      if (role === "onlooker") return formatInvite({ network, seeds });
+      const secretKey = crypto.getRandomValues(new Uint8Array(32));
+      const { ticket } = await issueTicket({
+        secretKey: Uint8Array.from(authorityKey),
+        peer: ed25519.identity(secretKey).peer,
+        network,
+        grants: ["operate:node"],
+      });
+      return formatInvite({ network, seeds, visitor: { secretKey, tickets: [ticket] } });
+    },
     names,
     async tell(line) {
       const done = nextLine(lines, child);
@@ -105,8 +121,8 @@ export function useNetwork(): UsedNetwork {
   return {
     tell,
     open,
-    async join(query = "") {
-      const { invite } = await theCluster();
+    async join(query = "", role = "operator") {
+      const invite = await (await theCluster()).invite(role);
       const opened = await open(`${query}#join=${encodeURIComponent(invite)}`);
       onTestFailed(() => opened.page.context().close()); // later tests would see it in the network
       return opened;
@@ -117,7 +133,7 @@ export function useNetwork(): UsedNetwork {
 /** A network for all tests of a file, and pages. */
 export interface UsedNetwork extends Pick<Cluster, "tell">, Rig {
   /** Opens the page at a query, with an invite to the network. */
-  join(query?: string): Promise<OpenPage>;
+  join(query?: string, role?: Role): Promise<OpenPage>;
 }
 
 /** Makes something when it is first asked for. */
