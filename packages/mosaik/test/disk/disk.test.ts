@@ -1,6 +1,6 @@
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { globSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { globSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -106,13 +106,18 @@ describe("a data node with a damaged database", { timeout }, () => {
       node.dataNode?.settled && (statusOf(node)?.applied ?? 0) >= written;
     const settled = () =>
       expect.poll(() => [first, second, third].every(isSettled), { timeout }).toBe(true);
-    for (const [index, [how, damage]] of Object.entries(damages).entries()) {
+    // Each damaged folder takes the place of the one before it, so the inode tells them apart.
+    const setAside = () =>
+      globSync("third/groups/*.damaged", { cwd: folder })
+        .map((path) => statSync(join(folder, path), { throwIfNoEntry: false })?.ino)
+        .at(0);
+    for (const [how, damage] of Object.entries(damages)) {
       await settled();
+      const former = setAside();
       await harm(third, "third", damage);
       const { log, lines } = recordingLogger();
       third = await start("third", first, log);
       await settled();
-      const setAside = () => globSync("third/groups/*.*", { cwd: folder });
       do {
         // Reads go to the leader. Only the present leader can hand over, and it may fail to.
         const to = third.dataNode?.group.me;
@@ -120,7 +125,7 @@ describe("a data node with a damaged database", { timeout }, () => {
           [first, second].map(async (node) => to && node.dataNode?.group.transferLeadership(to)),
         );
         expect(new Uint8Array((await slots.get(100)) ?? []), how).toEqual(value);
-      } while (setAside().length === index);
+      } while ((setAside() ?? former) === former);
       await settled();
       expect(JSON.stringify(lines), how).toContain("damaged");
     }
