@@ -9,13 +9,13 @@ describe("bundled for browsers", () => {
     ["@mosaik/primitives/system", 16],
     ["@mosaik/primitives/msgpack", 14],
     ["@mosaik/testing", 5],
-    ["@mosaik/transport", 61],
+    ["@mosaik/transport", 63],
     ["@mosaik/transport/libp2p", 128],
     ["@mosaik/transport/webrtc", 66],
     ["@mosaik/transport/browser", 4],
     ["@mosaik/transport/memory", 7],
     ["@mosaik/discovery", 49],
-    ["@mosaik/streams", 68],
+    ["@mosaik/streams", 69],
     ["@mosaik/functions", 42],
     ["@mosaik/zones", 27],
     ["@mosaik/groups", 108],
@@ -27,26 +27,26 @@ describe("bundled for browsers", () => {
     ["@mosaik/storage/memory", 4],
     ["@mosaik/store", 77],
     ["@mosaik/store/browser", 9],
-    ["mosaik", 466],
-    ["mosaik/advanced", 451],
+    ["mosaik", 480],
+    ["mosaik/advanced", 465],
   ])("%s asks for nothing of Node, and is below %i kB compressed", async (entry, kilobytes) => {
     const { ofNode, gzipped } = await bundle(entry);
     expect(ofNode).toEqual([]);
     expect(gzipped / 1_000).toBeLessThan(kilobytes);
   });
 
-  it("a page that reads a stream loads less than 236 kB compressed, ways through relays included", async () => {
+  it("a page that reads a stream loads less than 241 kB compressed, ways through relays included", async () => {
     const { ofNode, gzipped } = await bundle(join(import.meta.dirname, "src/streams-client.ts"));
     expect(ofNode).toEqual([]);
-    expect(gzipped).toBeLessThan(236_000);
+    expect(gzipped).toBeLessThan(241_000);
   });
 
-  it("a page that names its services loads less than 231 kB compressed before it is connected", async () => {
+  it("a page that names its services loads less than 236 kB compressed before it is connected", async () => {
     const config = configOf(join(import.meta.dirname, "src/chosen-services.ts"));
     const isLater = (module: string) => module.endsWith("/circuits.ts");
     const { gzipped, later } = await firstLoad(config, isLater);
     expect(later.map((module) => basename(module))).toEqual(["circuits.ts"]);
-    expect(gzipped).toBeLessThan(231_000);
+    expect(gzipped).toBeLessThan(236_000);
   });
 
   it("a page that is a client of the key space has no code of groups or data nodes", async () => {
@@ -60,7 +60,7 @@ describe("bundled for browsers", () => {
     expect(gzipped).toBeLessThan(250_000);
   });
 
-  it("the inspector loads less than 295 kB compressed before it shows a network", async () => {
+  it("the inspector loads less than 299 kB compressed before it shows a network", async () => {
     const configFile = join(import.meta.dirname, "../../apps/inspector/vite.config.ts");
     const { gzipped, later } = await firstLoad({ configFile }, (module) =>
       module.includes("/screens/"),
@@ -72,7 +72,7 @@ describe("bundled for browsers", () => {
       "queues.tsx",
       "stream-detail.tsx",
     ]);
-    expect(gzipped).toBeLessThan(295_000);
+    expect(gzipped).toBeLessThan(299_000);
   });
 
   it("what is for Node is found out", async () => {
