@@ -76,7 +76,7 @@ test("doctor explains a split brain, and groups keep ends it", async () => {
   expect(existsSync(file)).toBe(true);
   for (const name of ["south-1", "south-2"]) {
     const paths = readdirSync(join(folder, name), { recursive: true, encoding: "utf8" });
-    expect(paths.filter((path) => path.endsWith(other))).toHaveLength(1);
+    expect(paths.filter((path) => path.endsWith(".former"))).toHaveLength(1);
   }
 
   await vi.waitUntil(() => all.every(({ dataNode }) => dataNode?.settled), { timeout: 30_000 });
