@@ -58,7 +58,9 @@ export class Replication {
         listener.synced();
         this.#gossip.neighbours.fill();
       },
-      failed: (peer) => this.#failureDetector.check(peer, "silent"),
+      failed: (peer) => {
+        if (this.#canCheck(peer)) this.#failureDetector.check(peer, "silent");
+      },
       referred: () => this.#gossip.neighbours.fill(),
       hasNeighbours: () => this.neighbours.length > 0,
       isBanned: (peer) => this.#gossip.neighbours.isBanned(peer),
@@ -121,12 +123,15 @@ export class Replication {
       if (!this.#store.catalog.peers.has(peer)) return false;
       // A node with a partial catalog has no neighbours who would confirm it: those of its source do.
       const isConfirming = by === from && this.#store.isPartial(peer);
-      if (this.#isSmall || isConfirming || connections.value.has(peer)) {
+      const canCheck = this.#canCheck(peer);
+      if (canCheck && (this.#isSmall || isConfirming || connections.value.has(peer))) {
         this.#failureDetector.check(peer, "suspected");
       }
       const known = this.#store.versionOf(peer);
       const isRefuted = known !== undefined && compareVersions(known, version) > 0;
-      return !this.#isSmall && !isRefuted && this.#suspicions.add(id, by);
+      // In a small network our own check decides. Otherwise the peer gets time to refute the suspicion.
+      const isDecidedHere = this.#isSmall && canCheck;
+      return !isDecidedHere && !isRefuted && this.#suspicions.add(id, by);
     });
     this.#gossip.suspect(news, by, from);
   }
@@ -251,6 +256,14 @@ export class Replication {
       this.#store.revive(id.peer);
       this.#gossip.synced(id, from);
     } else if (this.#suspicions.add(id, own)) this.#gossip.suspect([id], own); // it refutes that, or is removed
+  }
+
+  /**
+   * False for a peer that has neither an address nor a connection to this node. Every attempt to reach it fails, even
+   * while it is alive, so only the suspicions of its own neighbours or its silence can show that it is gone.
+   */
+  #canCheck(peer: PeerId): boolean {
+    return this.#context.connections.value.has(peer) || !this.#store.lacksAddress(peer);
   }
 
   get #isSmall(): boolean {

@@ -61,6 +61,8 @@ export interface ReplicatedCatalog extends SyncSource {
   fullPeers(): Iterable<PeerId>;
   /** True for a peer with a partial catalog, be it the local one. */
   isPartial(peer: PeerId): boolean;
+  /** True for a living peer whose entry has no address, such as a browser without a relay. */
+  lacksAddress(peer: PeerId): boolean;
   /** The local peer's id and version, signed. */
   readonly ownId: EntryId;
   /** Signs the local entry if it changed, or always with `anew`. */
@@ -209,6 +211,10 @@ export class CatalogStore implements ReplicatedCatalog {
   isPartial(peer: PeerId): boolean {
     const { me, peers } = this.catalog;
     return (peer === me.peer ? me : peers.get(peer))?.partial === true;
+  }
+
+  lacksAddress(peer: PeerId): boolean {
+    return this.catalog.peers.get(peer)?.addresses.length === 0;
   }
 
   /** The peers that were removed as unreachable. */

@@ -76,9 +76,10 @@ it("a tab that was frozen for longer than its connections last reads on, and has
 
 // One that is closed does the same, but Chromium ends a page that is too busy for it for half a second.
 it("a tab that is reloaded leaves: others know at once that it is gone", async () => {
-  await page.discovery.when.discovered({ atLeast: 4 });
   await expect.poll(async () => (await see()).neighbours, soon).toBe(3); // all processes
   const { peer } = await see();
+  // Only a peer that is in the catalog can depart from it, and the freeze before has removed this one.
+  await page.discovery.when.discovered({ peers: (entry) => entry.peer === peer });
   const events = page.discovery.events();
   await commands.reloadTab(tab);
   for await (const event of events) {

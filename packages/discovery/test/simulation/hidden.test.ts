@@ -1,0 +1,58 @@
+import { expect, test } from "vitest";
+import type { DepartureReason } from "../../src/discovery.ts";
+import { Cluster, type ClusterNode, knownTo } from "../cluster.ts";
+
+/** Three servers and two pages, which have no address and so cannot dial each other. */
+async function start(seed: number) {
+  const cluster = new Cluster({ seed });
+  await cluster.startAll(["a", "b", "c"]);
+  const page = await cluster.start("page", { isHidden: true });
+  const other = await cluster.start("other", { isHidden: true });
+  await cluster.converge({ withinMs: 5_000 });
+  return { cluster, page, other };
+}
+
+/** Collects the reasons of all departures that a node reports from now on. */
+function departuresAt(node: ClusterNode): readonly DepartureReason[] {
+  const reasons: DepartureReason[] = [];
+  const events = node.discovery.events();
+  void (async () => {
+    for await (const event of events) if (event.kind === "departed") reasons.push(event.reason);
+  })();
+  return reasons;
+}
+
+test("two nodes without addresses do not remove each other while both are alive", async () => {
+  const { cluster, page, other } = await start(2);
+  const departures = [departuresAt(page), departuresAt(other)];
+  await cluster.world.run(120_000);
+  expect(departures).toEqual([[], []]);
+  await cluster.close();
+});
+
+test("a node without an address that is back from a freeze stays in the catalog of another until it leaves", async () => {
+  const { cluster, page, other } = await start(3);
+  cluster.memory.freeze(other.peer);
+  other.clock.pause();
+  await cluster.world.runUntil(() => !knownTo(page).includes(other.peer), { withinMs: 20_000 });
+  await cluster.world.run(3_000);
+  cluster.memory.thaw(other.peer);
+  other.clock.resume();
+  await cluster.converge({ withinMs: 10_000 });
+  const departures = departuresAt(page);
+  await cluster.world.run(5_000);
+  await cluster.stop(other);
+  await cluster.world.run(100);
+  expect(departures).toEqual(["left"]);
+  await cluster.close();
+});
+
+test("a killed node without an address is removed within seconds by a node that cannot dial it", async () => {
+  const { cluster, page, other } = await start(4);
+  const departures = departuresAt(page);
+  cluster.kill(other);
+  await cluster.converge({ withinMs: 4_000 });
+  await cluster.world.run(100);
+  expect(departures).toEqual(["unreachable"]);
+  await cluster.close();
+});
