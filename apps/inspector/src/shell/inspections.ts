@@ -8,7 +8,7 @@ import {
   type Plain,
 } from "@mosaik/transport/advanced";
 import { followed, inspectorLimits } from "./config.ts";
-import type { FactQueue } from "./fact-queue.ts";
+import type { FactQueue, NewFact } from "./fact-queue.ts";
 
 interface Watched {
   readonly stop: AbortController;
@@ -23,14 +23,14 @@ interface Watched {
 
 /** Keeps an inspection open for every peer, and opens only a few concurrently. */
 export class Inspections {
-  readonly #diagnostics: DiagnosticsService;
-  readonly #facts: FactQueue;
+  readonly #diagnostics: Pick<DiagnosticsService, "inspect">;
+  readonly #facts: Pick<FactQueue, "push">;
   readonly #watched = new Map<PeerId, Watched>();
   readonly #queue: (() => void)[] = [];
   #opening = 0;
   #open = 0;
 
-  constructor(diagnostics: DiagnosticsService, facts: FactQueue) {
+  constructor(diagnostics: Pick<DiagnosticsService, "inspect">, facts: Pick<FactQueue, "push">) {
     this.#diagnostics = diagnostics;
     this.#facts = facts;
   }
@@ -71,13 +71,13 @@ export class Inspections {
     const { signal } = watched.stop;
     for (let attempt = 0; !signal.aborted; attempt++) {
       try {
-        const inspection = await this.#openInspection(peer, signal);
+        const inspection = await this.#openInspection(peer, watched);
         attempt = 0;
         watched.inspection = inspection;
         this.#open += 1;
         const { sections } = inspection;
         const access = { state: "open", sections: [...sections.keys()] } as const;
-        this.#facts.push({ kind: "access", peer, access });
+        this.#record(watched, { kind: "access", peer, access });
         await this.#followSections(inspection, watched).finally(() => {
           this.#open -= 1;
           watched.inspection = undefined;
@@ -85,7 +85,7 @@ export class Inspections {
         });
       } catch (error) {
         if (signal.aborted) return;
-        this.#facts.push({
+        this.#record(watched, {
           kind: "access",
           peer,
           access: { state: "failed", ...describeError(error) },
@@ -97,7 +97,8 @@ export class Inspections {
   }
 
   /** Opens an inspection within the limit of concurrent ones. */
-  async #openInspection(peer: PeerId, signal: AbortSignal): Promise<DiagnosticsClient> {
+  async #openInspection(peer: PeerId, watched: Watched): Promise<DiagnosticsClient> {
+    const { signal } = watched.stop;
     if (this.#open >= inspectorLimits.openMax) {
       throw new Error(`the inspector has reached its limit of ${inspectorLimits.openMax} nodes`);
     }
@@ -106,7 +107,7 @@ export class Inspections {
     }
     this.#opening += 1;
     try {
-      this.#facts.push({ kind: "access", peer, access: { state: "opening" } });
+      this.#record(watched, { kind: "access", peer, access: { state: "opening" } });
       using deadline = new Deadline(systemClock, inspectorLimits.openTimeoutMs, { signal });
       return await this.#diagnostics.inspect(peer, { signal: deadline.signal });
     } finally {
@@ -131,11 +132,20 @@ export class Inspections {
     ]);
   }
 
-  #pushSection(peer: PeerId, name: string, value: Plain, { values }: Watched): void {
+  #pushSection(peer: PeerId, name: string, value: Plain, watched: Watched): void {
+    const { values } = watched;
     const known = values.has(name);
     const delta = known ? difference(values.get(name), value) : { to: value };
     values.set(name, value);
-    if (delta !== undefined) this.#facts.push({ kind: "section", peer, name, delta });
+    if (delta !== undefined) this.#record(watched, { kind: "section", peer, name, delta });
+  }
+
+  /**
+   * Records the state of a peer, unless it has left the catalog meanwhile, for example while it waited for its turn
+   * to be inspected. A fact after its departure would add it to the snapshot again, and nothing would remove it.
+   */
+  #record({ stop }: Watched, fact: NewFact): void {
+    if (!stop.signal.aborted) this.#facts.push(fact);
   }
 
   async #followEvents(inspection: DiagnosticsClient, watched: Watched): Promise<void> {

@@ -1,0 +1,32 @@
+import type { PeerId } from "@mosaik/primitives";
+import { expect, it } from "vitest";
+import { inspectorLimits } from "./config.ts";
+import type { NewFact } from "./fact-queue.ts";
+import { Inspections } from "./inspections.ts";
+
+it("records nothing about a peer that left while it waited for its turn to be inspected", async () => {
+  const slow = Array.from(
+    { length: inspectorLimits.openingMax },
+    (_, at) => `slow ${at}` as PeerId,
+  );
+  const [leaving, last] = ["leaving" as PeerId, "last" as PeerId];
+  const answer = Promise.withResolvers<never>();
+  const lastIsAsked = Promise.withResolvers<void>();
+  const facts: NewFact[] = [];
+  const inspections = new Inspections(
+    {
+      inspect(peer) {
+        if (peer === last) lastIsAsked.resolve();
+        return answer.promise;
+      },
+    },
+    { push: (fact) => facts.push(fact) },
+  );
+  inspections.follow([...slow, leaving, last]);
+  inspections.follow([...slow, last]);
+  answer.reject(new Error("the node is unreachable"));
+  await lastIsAsked.promise;
+  inspections.close();
+  const peers = facts.flatMap((fact) => (fact.kind === "access" ? [fact.peer] : []));
+  expect(new Set(peers)).toEqual(new Set([...slow, last]));
+});
