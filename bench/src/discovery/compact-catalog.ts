@@ -212,6 +212,10 @@ export class CompactCatalog implements ReplicatedCatalog {
     return false;
   }
 
+  lacksAddress(): boolean {
+    return false;
+  }
+
   unreachable(): PeerId[] {
     return [...this.#unreachable];
   }
