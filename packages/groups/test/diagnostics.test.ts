@@ -101,14 +101,14 @@ test("an inspector sees members, positions, log and events, and can make the lea
     ]);
     await expect(
       inspection.read(GroupLogSection, { query: { group: "none", from: 1 } }),
-    ).rejects.toMatchObject({ code: "HANDLER_FAILED" });
+    ).rejects.toMatchObject({ code: "INVALID_VALUE" });
 
     const { to } = await inspection.act(StepDownAction, { group: led.id });
     await world.within(5_000, first.when.leaderIs(to.slice(0, 64) as typeof first.me & never));
     await expect(
       inspection.act(StepDownAction, { group: led.id, to: "unknown" }),
     ).rejects.toMatchObject({
-      code: "HANDLER_FAILED",
+      code: "INVALID_VALUE",
       message: 'the group has no member "unknown"',
     });
     const back = await inspection.act(StepDownAction, { group: led.id, to: leader.peer });

@@ -115,7 +115,7 @@ test("a diagnostics client with write access can publish items that match the sc
       item: { json: string } | { encoded: Uint8Array },
       stream: string = Secret.id,
     ) => inspection.act(PublishAction, { stream, item });
-    const failed = { code: "HANDLER_FAILED" };
+    const failed = { code: "INVALID_VALUE" };
     await expect(publish({ json: "{}" })).rejects.toMatchObject(failed);
     const producer = two.streams.produce(Secret);
     expect(await publish({ json: '{"pin":1}' })).toEqual({ outcome: "offline" });

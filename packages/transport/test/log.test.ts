@@ -86,7 +86,7 @@ test("an inspector that may write switches it, and every event is a line", async
   node.part.note();
   expect(lines.at(-1)).toMatch(/mosaik:part part.changed to=5\n$/);
   await expect(inspection.act(LogNamespacesAction, { namespaces: "[" })).rejects.toMatchObject({
-    code: "HANDLER_FAILED",
+    code: "INVALID_VALUE",
   });
   await node.close();
 });

@@ -3,6 +3,7 @@ import {
   type Infer,
   InMemoryMeter,
   inspectable,
+  isMosaikError,
   type LogFacts,
   type Logger,
   type Meter,
@@ -181,7 +182,7 @@ export class DiagnosticsRegistry implements Diagnostics {
       for (const section of this.#sections.values()) section.made = undefined; // it may show
       return { ok: true, value: output as Plain }; // the encoder refuses what is not
     } catch (error) {
-      return failed("failed", textOf(error));
+      return failed(isBadInput(error) ? "malformed" : "failed", textOf(error));
     }
   }
 
@@ -192,6 +193,7 @@ export class DiagnosticsRegistry implements Diagnostics {
       value: value as Plain,
     });
     const threw = (error: unknown): DiagnosticsResponse => {
+      if (isBadInput(error)) return failed("malformed", textOf(error));
       this.#log.warn("a diagnostics section failed", { section: section.name, error });
       return failed("failed", textOf(error));
     };
@@ -386,6 +388,12 @@ function unknownName(
 
 function failed(why: (typeof failures)[number], text: string): DiagnosticsResponse {
   return { ok: false, why, text: text.slice(0, 512) };
+}
+
+/** Whether a section or an action has refused its input, which is a fault of the request and not of this node. */
+function isBadInput(thrown: unknown): boolean {
+  const error = inspectable(thrown);
+  return error instanceof RangeError || isMosaikError(error, "INVALID_VALUE");
 }
 
 function textOf(thrown: unknown): string {
