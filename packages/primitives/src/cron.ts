@@ -7,8 +7,9 @@ import { Cron } from "croner";
  * is a nickname such as `@daily`.
  *
  * Daylight saving time follows Vixie cron. If the expression names its times of day, a time that the clocks skip in
- * spring moves to the end of the gap, and a time that occurs twice in autumn counts only the first time. An expression
- * with a wildcard or a step in its second, minute or hour keeps its rhythm in real time.
+ * spring moves to the end of the gap, and a time that occurs twice in autumn counts only the first time. There is one
+ * exception: if the gap ends at midnight, as in Greenland, a skipped time is left out. An expression with a wildcard or
+ * a step in its second, minute or hour keeps its rhythm in real time.
  *
  * @example
  * ```ts
