@@ -23,6 +23,8 @@ export const startWithinMsDefault = 1_000;
 export const turnMs = 20;
 /** The weight of the latest handler in the average duration from which a worker computes its turn. */
 export const latestRunWeight = 1 / 16;
+/** A handler that ignores its aborted signal for this long appears in the health verdict, in milliseconds. */
+export const longStuckMs = 60_000;
 /** The events that may wait for the reader of `worker.events()`. Beyond that the oldest are dropped. */
 export const workerEventsMax = 1_000;
 /** The pause before a worker repeats a request that has failed. */

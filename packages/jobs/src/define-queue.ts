@@ -46,7 +46,8 @@ export interface QueueOptions<Value, Result, Input = Value, Returned = Result> {
   readonly retry?: JobRetry | undefined;
   /**
    * How long a run may take, in milliseconds. After that its signal aborts and the attempt has failed. A handler that
-   * ignores the signal keeps its worker's slot until it returns. Default: no limit.
+   * ignores the signal keeps its worker's slot until it returns. No timer can interrupt code that blocks the event loop:
+   * a handler that blocks past this time and then returns has succeeded, and its work is not repeated. Default: no limit.
    */
   readonly timeoutMs?: number | undefined;
   /** Default: no rate limit. */
@@ -57,8 +58,8 @@ export interface QueueOptions<Value, Result, Input = Value, Returned = Result> {
    */
   readonly globalConcurrency?: number | undefined;
   /**
-   * The most unfinished jobs: waiting, delayed and running. Adding another fails with `REJECTED`, whose `data.reason` is
-   * `full`. Default: no limit.
+   * The most unfinished jobs: waiting, delayed and running. Adding or retrying another fails with `REJECTED`, whose
+   * `data.reason` is `full`. Default: no limit.
    */
   readonly capacity?: number | undefined;
   /** The retention of completed jobs, and separately of cancelled jobs. Default: 1,000 jobs, for 24 hours. */

@@ -21,6 +21,7 @@ import {
   type JobCounts,
   type JobError,
   type JobPage,
+  type JobSelection,
   type JobState,
   jobStates,
   type NewJob,
@@ -125,8 +126,8 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   /**
    * Adds many jobs in order, and returns the number of those whose ids were new. If one of them is invalid, none is
    * added. More than 256 jobs or 64 KiB are sent as several writes: **each write is atomic, but the whole call is not.**
-   * Each is sent when the one before it has been stored, so other calls may come between them. Give the jobs ids, so
-   * that you can repeat the call after an error.
+   * After an error only the first jobs may have been added, so give the jobs ids if you want to repeat the call. Later
+   * writes of this node, including the results of its workers, wait until the call has ended.
    *
    * @throws as {@link add}.
    */
@@ -140,11 +141,15 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
       checkOptions("a job of addMany()", job, jobWithValue);
       return this.#format.newJob(job.value, job, this.#client.context);
     });
+    const calls = [...inBatches(encoded, sizeOf)].map((batch) => call(this.#queue, addJobs, batch));
     let added = 0;
-    for (const batch of inBatches(encoded, sizeOf)) {
-      const outputs = await this.#run(addJobs, batch, options);
-      added += outputs.filter((output) => output !== null).length;
-    }
+    await this.#client.runSeries(
+      calls,
+      (outputs) => {
+        added += outputs.filter((output) => output !== null).length;
+      },
+      options,
+    );
     return added;
   }
 
@@ -295,12 +300,20 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     return new QueueWatch(this.#client, this.#queue, this.#format, options ?? {});
   }
 
-  /** Lets a dead letter or a cancelled job wait again, with all its attempts. Returns false for any other job. */
+  /**
+   * Lets a dead letter or a cancelled job wait again, with all its attempts. Returns false for any other job.
+   *
+   * @throws `REJECTED` if the queue has reached its `capacity`.
+   */
   async retry(id: string, options?: WaitOptions): Promise<boolean> {
     return (await this.#changeJobs("retry()", retryJobs, [id], options)) === 1;
   }
 
-  /** Retries many dead letters or cancelled jobs, 256 in each write, and returns their number. */
+  /**
+   * Retries many dead letters or cancelled jobs, 256 in each write, and returns their number.
+   *
+   * @throws `REJECTED` if the jobs of a write would exceed the queue's `capacity`. Earlier writes stay.
+   */
   retryMany(ids: Iterable<string>, options?: WaitOptions): Promise<number> {
     return this.#changeJobs("retryMany()", retryJobs, ids, options);
   }
@@ -433,17 +446,23 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
 
   async #changeJobs(
     owner: string,
-    operation: Operation<readonly Key[], number>,
+    operation: Operation<JobSelection, number>,
     ids: Iterable<string>,
     options: WaitOptions | undefined,
   ): Promise<number> {
     checkOptions(owner, options, waitOptions);
     // A string is iterable too, and would name a job with each of its characters.
     checkType(`the ids of ${owner}`, "a list", ids, typeof ids === "object");
+    const { capacity } = this.#format;
+    const batches = [...inBatches([...ids].map(encodeJobId), (id) => id.length)];
     let changed = 0;
-    for (const batch of inBatches([...ids].map(encodeJobId), (id) => id.length)) {
-      changed += await this.#run(operation, batch, options);
-    }
+    await this.#client.runSeries(
+      batches.map((batch) => call(this.#queue, operation, { ids: batch, capacity })),
+      (count) => {
+        changed += count;
+      },
+      options,
+    );
     return changed;
   }
 

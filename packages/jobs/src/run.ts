@@ -33,6 +33,8 @@ export interface JobRunListener {
   /** The run has made progress, or has ended by itself. */
   report(report: Report): void;
   emit(event: WorkerEvent): void;
+  /** The run has ended, although its handler has not returned. */
+  outlived(): void;
 }
 
 /** One call of the handler. It ends once: with the outcome of the handler, with its timeout, or when it is aborted. */
@@ -100,6 +102,11 @@ export class Run<Value> {
       attempt: this.#assignment.attempt,
       reason,
     });
+    this.#abortHandler(reason);
+  }
+
+  #abortHandler(reason: unknown): void {
+    this.#listener.outlived();
     detached(() => this.#controller.abort(reason));
   }
 
@@ -161,7 +168,7 @@ export class Run<Value> {
       `the job ran for longer than its timeoutMs of ${timeoutMs} ms`,
     );
     this.#fail(error, false);
-    detached(() => this.#controller.abort(error));
+    this.#abortHandler(error);
   }
 
   #fail(thrown: unknown, isFinal: boolean): void {

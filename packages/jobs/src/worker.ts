@@ -30,6 +30,7 @@ import {
   closeReportsMs,
   closeTimeoutMsDefault,
   latestRunWeight,
+  longStuckMs,
   turnMs,
   workerBackoff,
   workerEventsMax,
@@ -75,6 +76,9 @@ export class Worker<Value> implements JobWorker {
   readonly #held = new Map<number, Held<Value>>();
   /** The tokens of the runs whose handlers have not returned. */
   readonly #handlers = new Set<number>();
+  /** For each stuck handler, the timer after which its token counts among those that have been stuck for long. */
+  readonly #stuckTimers = new Map<number, Timer>();
+  readonly #longStuck = new Set<number>();
   /** The latest report of each run, by its token. */
   readonly #reports = new Map<number, PendingReport>();
   /** The starts that the rate limit has not heard of. */
@@ -180,6 +184,7 @@ export class Worker<Value> implements JobWorker {
   #end(): void {
     this.#state = "closed";
     this.#pause?.cancel();
+    for (const timer of this.#stuckTimers.values()) timer.cancel();
     this.#reports.clear();
     for (const stream of [...this.#streams]) stream.end();
     this.#changed();
@@ -199,15 +204,17 @@ export class Worker<Value> implements JobWorker {
     const slots = this.#state === "working" ? this.#init.concurrency - stuck : 0;
     const jobsInTurn = Math.min(Math.floor(turnMs / this.#averageRunMs), this.#init.concurrency);
     const turnJobs = Math.max(1, jobsInTurn);
-    return { slots, stuck, startWithinMs: this.#startDeadline.withinMs, turnJobs };
+    const longStuck = this.#longStuck.size;
+    return { slots, stuck, longStuck, startWithinMs: this.#startDeadline.withinMs, turnJobs };
   }
 
   #hasNews(): boolean {
-    const { slots, stuck } = this.#ownState();
+    const { slots, stuck, longStuck } = this.#ownState();
     return (
       this.#started.length > 0 ||
       this.#confirmed?.slots !== slots ||
-      this.#confirmed.stuck !== stuck
+      this.#confirmed.stuck !== stuck ||
+      this.#confirmed.longStuck !== longStuck
     );
   }
 
@@ -344,14 +351,28 @@ export class Worker<Value> implements JobWorker {
     const listener = {
       report: (report: Report) => this.#addReport(report),
       emit: (event: WorkerEvent) => this.#emit(event),
+      outlived: () => this.#watchStuck(token),
     };
     held.run = new Run(this.#init, listener, held.key, token, assignment);
     this.#handlers.add(token);
     void held.run.execute((tookMs) => {
       this.#averageRunMs += latestRunWeight * (tookMs - this.#averageRunMs);
       this.#handlers.delete(token);
+      this.#stuckTimers.get(token)?.cancel();
+      this.#stuckTimers.delete(token);
+      this.#longStuck.delete(token);
       this.#changed();
     });
+  }
+
+  /** Each handler has its own timer, because many handlers that are slow to stop may overlap without any being stuck for long. */
+  #watchStuck(token: number): void {
+    if (this.#state === "closed") return;
+    const timer = this.#init.client.context.clock.after(longStuckMs, () => {
+      this.#longStuck.add(token);
+      this.#changed();
+    });
+    this.#stuckTimers.set(token, timer);
   }
 
   #decline(token: number): void {

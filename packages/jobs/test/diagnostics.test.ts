@@ -1,6 +1,7 @@
 import { discovery } from "@mosaik/discovery";
 import { groups } from "@mosaik/groups";
 import {
+  AddJobAction,
   ChangeQueueAction,
   DataNodeSection,
   dataNode,
@@ -82,4 +83,28 @@ it("a retry of dead letters takes the oldest, and no more than its limit", () =>
     const input = { queue: "jobs", change: "retry", limit: 2 } as const;
     expect(await tool.act(ChangeQueueAction, input)).toEqual({ changed: 2 });
     expect(await queue.get("a")).toMatchObject({ state: "failed" });
+  }));
+
+it("handlers that are each stuck for a moment are no trouble, however long they overlap", () =>
+  inCluster(async (cluster) => {
+    const { queue, tool } = await start(cluster);
+    const stuck = async () => (await tool.read(DataNodeSection)).troubledQueues?.[0]?.stuck;
+    queue.work((ms) => cluster.sleep(ms), { concurrency: 4 });
+    for (const ms of [30_000, 30_000, 100_000, 30_000]) {
+      await queue.add(ms, { retry: { attempts: 1 } });
+      await cluster.sleep(20_000);
+    }
+    expect([(await queue.status()).stuck, await stuck()]).toEqual([2, 0]);
+    await cluster.sleep(25_000);
+    expect(await stuck()).toBe(1);
+    await cluster.sleep(40_000);
+    expect(await stuck()).toBe(0);
+  }));
+
+it("a tool that adds a job is told that its value is invalid", () =>
+  inCluster(async (cluster) => {
+    const { queue, tool } = await start(cluster);
+    await queue.add(1);
+    const input = { queue: "jobs", id: "a", value: "{", priority: 0, delayMs: 0 };
+    await expect(tool.act(AddJobAction, input)).rejects.toMatchObject({ code: "INVALID_VALUE" });
   }));

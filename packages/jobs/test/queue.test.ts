@@ -232,7 +232,7 @@ it("the global concurrency holds over all workers, and a lost worker's share is 
     expect(other.running).toBe(3);
   }));
 
-it("a full queue refuses new jobs, but not duplicates or replacements", () =>
+it("a full queue refuses new jobs and retries, but not duplicates or replacements", () =>
   withQueue({ capacity: 2 }, async (queue) => {
     await queue.addMany([
       { value: 1, id: "a" },
@@ -247,6 +247,15 @@ it("a full queue refuses new jobs, but not duplicates or replacements", () =>
     await queue.cancel("a");
     await expect(queue.addMany([{ value: 6 }, { value: 7 }])).rejects.toThrow("capacity is 2");
     expect(await queue.add(8)).toMatchObject({ isNew: true });
+    await expect(queue.retry("a")).rejects.toMatchObject({ data: { reason: "full" } });
+    await queue.remove("b");
+    expect(await queue.retry("a")).toBe(true);
+  }));
+
+it("a queue that becomes full refuses only the last adds of a turn", () =>
+  withQueue({ capacity: 2 }, async (queue) => {
+    const adds = await Promise.allSettled([1, 2, 3].map((value) => queue.add(value)));
+    expect(adds.map(({ status }) => status)).toEqual(["fulfilled", "fulfilled", "rejected"]);
   }));
 
 it("a cancelled job leaves a record, aborts its run, and can be retried", () =>
@@ -350,13 +359,27 @@ it("dead letters and cancelled jobs are kept up to a number and a time, and leav
 
 it("the status has the age of the oldest waiting job, whatever its priority", () =>
   withQueue({}, async (queue, cluster) => {
-    await queue.add(1);
-    await cluster.sleep(5_000);
+    const age = async () => Math.round((await queue.status()).oldestWaitingMs / 1_000);
+    const ids = ["a", "b", "c", "d", "e"];
+    await queue.addMany(ids.map((id) => ({ id, value: 0 })));
+    await queue.cancelMany(ids);
     await queue.addMany([
-      { value: 2, priority: 1 },
-      { value: 3, priority: -1 },
+      { value: 1, id: "old" },
+      { value: 1, id: "twin" },
+      { value: 2, id: "due", delayMs: 2_000, priority: 1 },
     ]);
-    expect(Math.round((await queue.status()).oldestWaitingMs / 1_000)).toBe(5);
+    await cluster.sleep(5_000);
+    // Retried jobs keep their places in front of the oldest job.
+    await queue.retryMany(ids);
+    expect(await age()).toBe(5);
+    await queue.addMany(Array.from({ length: 20 }, (_, value) => ({ value, priority: -value })));
+    await queue.remove("twin");
+    expect(await age()).toBe(5);
+    await queue.cancel("old");
+    expect(await age()).toBe(3);
+    const worker = queue.work(hang);
+    await cluster.until(() => worker.running === 1);
+    expect(await age()).toBe(0);
   }));
 
 it("completed jobs are kept up to a number, by the rules of the worker that was started last", () =>
@@ -531,4 +554,59 @@ it("a watch that is not read keeps a bounded number of bytes, and then says that
     queue.work(() => "x".repeat(250_000));
     for (let value = 0; value < 20; value++) await queue.waitFor(await queue.add(value));
     expect((await watch.next()).value).toMatchObject({ kind: "resync" });
+  }));
+
+it("later calls do not overtake calls that take several writes, and an error ends only its own call", () =>
+  withQueue({ capacity: 1_000 }, async (queue) => {
+    const jobs = (from: number, count: number) =>
+      Array.from({ length: count }, (_, at) => ({ id: `${from + at}`, value: from + at }));
+    const outcomes = await Promise.all([
+      queue.addMany(jobs(0, 600)),
+      queue.add(600),
+      // Its second write does not fit. Its third would, but must not leave a gap.
+      queue.addMany(jobs(601, 513)).catch((error) => error.code),
+      queue.add(857),
+      queue.cancelMany(jobs(0, 300).map(({ id }) => id)),
+      queue.retry("299"),
+      queue.drain(),
+    ]);
+    expect(outcomes).toMatchObject([600, {}, "REJECTED", {}, 300, true, true]);
+    const values = (await collect(queue.jobs("waiting"))).map(({ value }) => value);
+    expect(values).toEqual(jobs(299, 559).map(({ value }) => value));
+  }));
+
+it("an addMany that is withdrawn or cut off halfway does not hold up later calls", () =>
+  withQueue({}, async (_queue, cluster) => {
+    const node = await cluster.client();
+    const queue = await node.open(numbers());
+    const jobs = Array.from({ length: 600 }, (_, value) => ({ value }));
+    await queue.counts();
+    const stop = new AbortController();
+    {
+      using _ = cluster.memory.partition([node.peer]);
+      const calls = Promise.allSettled([
+        queue.addMany(jobs, { signal: stop.signal }),
+        queue.addMany(jobs),
+        queue.addMany(jobs),
+      ]);
+      await cluster.sleep(100);
+      stop.abort("stopped");
+      expect(await cluster.within(11_000, calls)).toMatchObject([
+        { reason: "stopped" },
+        { reason: { code: "UNKNOWN_OUTCOME" } },
+        { reason: { code: "UNAVAILABLE" } },
+      ]);
+    }
+    expect(await queue.add(1)).toMatchObject({ isNew: true });
+  }));
+
+it("the highest priority starts first, however many jobs are due together", () =>
+  withQueue({}, async (queue, cluster) => {
+    const at = new Date(cluster.world.clock().now() + 3_000);
+    const jobs = Array.from({ length: 300 }, (_, value) => ({ value, at }));
+    await queue.addMany([...jobs, { value: -1, priority: 1, at }]);
+    const ran: number[] = [];
+    queue.work((value) => ran.push(value) && hang(), { concurrency: 3 });
+    await cluster.until(() => ran.length === 3, 4_000);
+    expect(ran).toEqual([-1, 0, 1]);
   }));

@@ -257,8 +257,5 @@ export const schedulesPerTickMax = 32;
 /** How often a data node updates its metrics, in milliseconds. Counting for each write would be too costly. */
 export const metricsIntervalMs = 5_000;
 
-/**
- * When a job queue counts as troubled, in milliseconds: after it has had stuck handlers for `stuckMs`, or after a job
- * has waited for `unservedMs` while the queue has no worker.
- */
-export const queueAlarms = { stuckMs: 60_000, unservedMs: 300_000 } as const;
+/** A job queue without a worker counts as troubled once a job has waited for this long, in milliseconds. */
+export const queueUnservedMs = 300_000;

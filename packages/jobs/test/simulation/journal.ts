@@ -28,6 +28,8 @@ export interface Addition extends Task {
   readonly notBeforeMs: number;
   /** Whether the call has resolved with a new job. */
   isAcknowledged: boolean;
+  /** The version of the write that has added it, once it is acknowledged. */
+  version?: number;
   /** How its `waitFor` has ended: with the serial number in the result, or with the code of an error. */
   waited: number | string | undefined;
 }

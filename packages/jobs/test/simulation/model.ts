@@ -18,6 +18,7 @@ export function checkJournal(journal: Journal, plan: Plan): string[] {
     ...checkLosses(journal, plan),
     ...checkLimits(journal, plan),
     ...checkAdditions(journal, plan),
+    ...checkOrder(journal),
     ...checkWrites(journal),
   ];
 }
@@ -204,13 +205,16 @@ function* checkLimits(journal: Journal, plan: Plan): Generator<string> {
   // The rules of a queue arrive with its first worker.
   let hasRules = false;
   let hasGrown = false;
+  const slots = journal.workers.reduce((sum, { concurrency }) => sum + concurrency, 0);
   for (const [at, { serial, before, after, version }] of journal.steps.entries()) {
     if (before !== undefined) counts[before.state]--;
     if (after !== undefined) counts[after.state]++;
     hasRules ||= after?.state === "running";
     hasGrown ||= before === undefined && journal.additions[serial]?.replaces === false;
+    hasGrown ||= isEnded(before?.state) && after !== undefined; // a retry
     if (journal.steps[at + 1]?.version === version) continue; // the changes of a write belong together
     if (counts.running > globalConcurrency) yield `${counts.running} jobs were running`;
+    if (counts.running > slots) yield `${counts.running} jobs were given to ${slots} slots`;
     if (hasGrown && counts.waiting + counts.delayed + counts.running > capacity)
       yield "a full queue took a job";
     if (hasRules && Math.max(counts.completed, counts.failed, counts.cancelled) > plan.retainJobs) {
@@ -245,6 +249,15 @@ function* checkAdditions(journal: Journal, plan: Plan): Generator<string> {
       waited === "NOT_FOUND" && last?.after === undefined && plan.faults.includes("kill-data-node");
     if (waited !== expected && !isForgotten)
       yield `the wait for the completed job ${serial} ended with ${waited}`;
+  }
+}
+
+/** The adds of one node are applied in the order of the calls, whether or not they share a write. */
+function* checkOrder(journal: Journal): Generator<string> {
+  let latest = 0;
+  for (const { serial, version = latest } of journal.additions) {
+    if (version < latest) yield `job ${serial} has overtaken a job that was added before it`;
+    latest = version;
   }
 }
 

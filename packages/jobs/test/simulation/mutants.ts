@@ -34,6 +34,31 @@ export const mutants: readonly Mutant<Plan>[] = [
        await null;
        if (this.bad !== before) throw this.bad;`,
   ]),
+  mutant("shared-output", "adds that share a write all return the first of their jobs", always, [
+    "(await outputs.promise)[at]",
+    "(await outputs.promise)[0]",
+  ]),
+  mutant("gathered-overtaken", "a later write overtakes the adds that are being gathered", always, [
+    "this.#gatherer.flush();\n    this.#check(calls, signal);",
+    "this.#check(calls, signal);",
+  ]),
+  mutant(
+    "turn-overfills",
+    "a worker is given a whole turn, although it has fewer free slots",
+    (plan) => plan.hasRush && isCalm(plan),
+    ["Math.min(turnJobs, slots - assigned)", "turnJobs"],
+  ),
+  mutant(
+    "retry-overfills",
+    "a full queue takes a retried job",
+    ({ capacity, changes }) =>
+      capacity !== undefined && changes.includes("retry") && changes.includes("cancel"),
+    ["this.#checkRoom(capacity);", ""],
+  ),
+  mutant("age-kept", "a job that has started still counts as the oldest waiting job", always, [
+    "this.#ages.remove(job.atMs);",
+    "",
+  ]),
   mutant(
     "unreadable-spreads",
     "one unreadable result rejects the other waits",

@@ -56,12 +56,15 @@ export interface Plan {
   readonly capacity: number | undefined;
   /** How many jobs the queue keeps in each state in which jobs end. */
   readonly retainJobs: number;
+  /** Whether the seed begins with many quick jobs, after which the workers ask for longer turns. */
+  readonly hasRush: boolean;
 }
 
 /** The settings that all seeds share, in milliseconds unless they are counts. */
 export const settings = {
   /** For this long, jobs are added and changed, and faults begin. */
   activeMs: 4_000,
+  rushJobs: 48,
   attempts: 3,
   timeoutMs: 2_500,
   closeMs: 500,
@@ -93,6 +96,7 @@ export function planOf(seed: number): Plan {
     globalConcurrency: chance(0.2) ? randomInteger(random, 2, 4) : undefined,
     capacity: chance(0.2) ? randomInteger(random, 3, 8) : undefined,
     retainJobs: chance(0.3) ? randomInteger(random, 0, 3) : 1_000,
+    hasRush: chance(0.15),
   };
 }
 

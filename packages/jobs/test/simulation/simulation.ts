@@ -86,6 +86,12 @@ class Story {
     void this.#observe(queue);
     await queue.counts();
     for (let slot = 0; slot < plan.workers; slot++) void this.#supervise(slot);
+    if (plan.hasRush) {
+      const rush = Array.from({ length: settings.rushJobs }, () =>
+        this.#add(strict, undefined, false, ["quick"]),
+      );
+      await Promise.all([...rush, cluster.sleep(1_000)]);
+    }
 
     for (const endMs = now() + settings.activeMs; now() < endMs; ) {
       await cluster.sleep(randomInteger(random, 0, 600));
@@ -150,10 +156,15 @@ class Story {
     }
   }
 
-  async #add(queue: Queue<Task, Outcome>, existingId?: string, replace = false): Promise<void> {
-    const { plan, journal, random, now, trace } = this.#stage;
+  async #add(
+    queue: Queue<Task, Outcome>,
+    existingId?: string,
+    replace = false,
+    behaviours = this.#stage.plan.behaviours,
+  ): Promise<void> {
+    const { journal, random, now, trace } = this.#stage;
     const serial = journal.additions.length;
-    let [behaviour = "quick"] = sample(random, plan.behaviours, 1);
+    let [behaviour = "quick"] = sample(random, behaviours, 1);
     // Each of these costs five processes, which is most of the time of a seed.
     if (behaviour === "kills" && ++this.#killers > 2) behaviour = "quick";
     // Jobs without an id share a write with those that are added in the same turn.
@@ -178,7 +189,9 @@ class Story {
       .add({ serial, behaviour }, options)
       .catch((error) => this.#failed("add", error));
     if (!job?.isNew) return;
+    if (job.priority !== priority) journal.violations.push(`add ${serial} returned another job`);
     addition.id = job.id;
+    addition.version = job.version;
     addition.isAcknowledged = true;
     void queue
       .waitFor(job)
@@ -300,7 +313,9 @@ class Story {
   async #audit(queue: Queue<Task, Outcome>): Promise<void> {
     const { journal } = this.#stage;
     const { violations } = journal;
-    const counts = await queue.counts();
+    const { counts, oldestWaitingMs } = await queue.status();
+    if (counts.waiting === 0 && oldestWaitingMs > 0)
+      violations.push("the status has the age of a job that is no longer waiting");
     const lists = await Promise.all(jobStates.map((state) => collect(queue.jobs(state))));
     for (const [at, state] of jobStates.entries()) {
       if (lists[at]?.length !== counts[state])

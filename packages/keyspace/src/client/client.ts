@@ -202,6 +202,27 @@ export class KeyspaceClient implements Executor {
   }
 
   /**
+   * Carries out writes one after the other, and passes each output to `take`. The first error ends the series, so the
+   * writes that were applied are always the first ones. Later writes of this client wait until the series has ended.
+   */
+  async runSeries<Output>(
+    calls: readonly Call<Output>[],
+    take: (output: Output) => void,
+    options?: WaitOptions,
+  ): Promise<void> {
+    // A single write keeps its place anyway, and other writes need not wait for its answer.
+    const series = calls.length > 1 ? Symbol("series") : undefined;
+    try {
+      for (const call of calls) {
+        const { outputs } = await this.#write(this.#writes, [call], options?.signal, series);
+        take(outputs[0] as Output); // the output of that call
+      }
+    } finally {
+      if (series !== undefined) this.#writes.endSeries(series);
+    }
+  }
+
+  /**
    * Makes a linearizable read, or a read at the `point` of an earlier one.
    *
    * @throws as the class describes; `CONFLICT` if the data node can no longer read at that point.
@@ -290,11 +311,12 @@ export class KeyspaceClient implements Executor {
     session: WriteSession,
     calls: readonly Call[],
     signal: AbortSignal | undefined,
+    series?: symbol,
   ): Promise<Written> {
     this.#gatherer.flush();
     this.#check(calls, signal);
     const bytes = checkSize("write", calls, encodeWrite(calls), writeBytesMax);
-    const { numbers, outputs } = await this.#request(session, bytes, signal);
+    const { numbers, outputs } = await this.#request(session, bytes, signal, series);
     return { version: numbers[0] ?? 0, outputs };
   }
 
@@ -312,6 +334,7 @@ export class KeyspaceClient implements Executor {
     queue: WriteSession | ReadQueue,
     bytes: Uint8Array,
     signal: AbortSignal | undefined,
+    series?: symbol,
   ): Promise<{ numbers: readonly number[]; outputs: unknown[] }> {
     const outcome = new Promise<{ numbers: readonly number[]; outputs: unknown[] }>(
       (resolve, failed) => {
@@ -322,7 +345,7 @@ export class KeyspaceClient implements Executor {
           resolve(decoded.value);
         };
         const deadlineMs = this.#waitedMs + requestTimeoutMs;
-        queue.add({ bytes, deadlineMs, signal, answered, failed });
+        queue.add({ bytes, deadlineMs, signal, series, answered, failed });
       },
     );
     this.#wake();

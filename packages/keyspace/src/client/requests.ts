@@ -23,6 +23,8 @@ export interface PendingRequest {
   readonly deadlineMs: number;
   /** If this has aborted before the request is sent, it is not sent. */
   readonly signal: AbortSignal | undefined;
+  /** Marks the writes of one series, between which no other write may come. */
+  readonly series?: symbol | undefined;
   answered(outcome: Uint8Array): void;
   failed(error: MosaikError): void;
 }

@@ -41,6 +41,8 @@ export class WriteSession {
   #waiting: PendingRequest[] = [];
   /** In the order of their sequence numbers. */
   #frames: PendingFrame[] = [];
+  /** The series of writes that has begun and not ended. All other writes wait behind it. */
+  #series: symbol | undefined;
   #sequence = 0;
   #failures = 0;
   #answeredAtMs = Number.NEGATIVE_INFINITY;
@@ -56,14 +58,22 @@ export class WriteSession {
   }
 
   get isBusy(): boolean {
-    return this.#waiting.length > 0 || this.#frames.length > 0;
+    return this.#waiting.length > 0 || this.#frames.length > 0 || this.#series !== undefined;
   }
 
   /** @throws `OVERLOADED` if too many bytes are pending. */
   add(write: PendingRequest): void {
     this.#budget.take(write);
-    this.#waiting.push(write);
+    if (this.#series !== undefined && write.series === this.#series) this.#waiting.unshift(write);
+    else this.#waiting.push(write);
     this.#sending.schedule();
+  }
+
+  /** No more writes of this series will come, so the writes behind it may be sent. */
+  endSeries(series: symbol): void {
+    if (this.#series !== series) return;
+    this.#series = undefined;
+    this.resume();
   }
 
   /** Sends what waits, now that a data node is ready. */
@@ -191,8 +201,10 @@ export class WriteSession {
       ) {
         // A large write travels alone, because only then is it sure to fit into an entry of the log.
         if (writes.length > 0 && bytes + write.bytes.byteLength > messageBytesTarget) break;
+        if (this.#series !== undefined && write.series !== this.#series) break;
         if (write.signal?.aborted) this.#budget.give(write);
         else {
+          this.#series = write.series;
           writes.push(write);
           bytes += write.bytes.byteLength;
         }

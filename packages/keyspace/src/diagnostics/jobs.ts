@@ -1,5 +1,5 @@
 import { type Infer, superjsonCodec } from "@mosaik/primitives";
-import { queueAlarms } from "../config.ts";
+import { queueUnservedMs } from "../config.ts";
 import { decodeKey, encodeKey, encodeKeyPrefix } from "../encoding/key-format.ts";
 import {
   decodeJob,
@@ -116,12 +116,10 @@ export function troubledQueues(
     const table = machine.view(queue);
     const head = readQueueHead(table);
     // Handlers often need a moment to stop, and workers are away during a deployment.
-    const stuck = now - head.stuckSince >= queueAlarms.stuckMs ? head.stuck : 0;
+    const stuck = head.longStuck;
     const status = head.workers === 0 ? readQueueStatus(table, now) : undefined;
     const isUnserved =
-      status !== undefined &&
-      status.mode !== "paused" &&
-      status.oldestWaitingMs >= queueAlarms.unservedMs;
+      status !== undefined && status.mode !== "paused" && status.oldestWaitingMs >= queueUnservedMs;
     const unserved = isUnserved ? head.counts.waiting : 0;
     const deadLetters = head.counts.failed;
     if (deadLetters + stuck + unserved > 0)
@@ -148,19 +146,11 @@ export function queueCall(
   if (change === "pause" || change === "drain" || change === "resume")
     return call(queue, setQueueMode, modes[change]);
   if (ids !== undefined)
-    return call(
-      queue,
-      jobChanges[change],
-      ids.map((id) => encodeKey(id)),
-    );
+    return call(queue, jobChanges[change], { ids: ids.map((id) => encodeKey(id)) });
   if (change !== "retry") throw new RangeError(`the ids of the jobs to ${change} are missing`);
   const range = prefixRange(indexPrefixes.failed);
   const failed = take(machine.view(queue), range, Math.min(limit, browseLimits.rows));
-  return call(
-    queue,
-    retryJobs,
-    failed.map(([key]) => idInIndex(key)),
-  );
+  return call(queue, retryJobs, { ids: failed.map(([key]) => idInIndex(key)) });
 }
 
 /** The call that adds a job. @throws `RangeError` if there is no such queue, or the value cannot be encoded. */

@@ -30,6 +30,7 @@ export {
   getJobErrors,
   getQueueStatus,
   type JobPage,
+  type JobSelection,
   promoteJobs,
   readJobPage,
   registerWorker,

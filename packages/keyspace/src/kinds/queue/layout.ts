@@ -9,7 +9,9 @@
  * | `v` id | the value of the job, which is written once |
  * | `e` order, number | a {@link JobError} of the job with that order |
  * | `w` rank, order, id | nothing: the index of waiting jobs |
- * | `d`, `c`, `f` or `x` time, order, id | nothing: the indexes of delayed, completed, failed and cancelled jobs |
+ * | `g` second | the {@link AgeRecord} of the jobs that have been waiting since that second |
+ * | `d` time, rank, order, id | nothing: the index of delayed jobs |
+ * | `c`, `f` or `x` time, order, id | nothing: the indexes of completed, failed and cancelled jobs |
  * | `a` worker, token, id | an {@link JobAssignment}, or nothing if it was revoked; each worker follows its own prefix |
  * | `k` worker | the {@link WorkerRecord} |
  * | `o` worker | nothing: the index of workers with a free slot |
@@ -86,8 +88,8 @@ export interface QueueStatus {
   /** The number of handlers that have not returned since their signal aborted. Each keeps a slot of its worker. */
   readonly stuck: number;
   /**
-   * How long the oldest waiting job has been waiting for a worker, in milliseconds; 0 if none is. It is found among the
-   * next few jobs of each priority.
+   * How long the oldest waiting job has been waiting for a worker, in milliseconds; 0 if none is. It may be up to a
+   * second too high. A job that was delayed or has run before counts from the time at which it could start again.
    */
   readonly oldestWaitingMs: number;
 }
@@ -131,9 +133,9 @@ export interface QueueHead {
   workers: number;
   /** The worker that was given a job last. Workers take turns. */
   lastWorker: number;
-  /** The stuck handlers of all workers, and since when there have been any. */
+  /** The stuck handlers of all workers, and those among them that have been stuck for a minute. */
   stuck: number;
-  stuckSince: number;
+  longStuck: number;
   /** The number of runs that count against the rate limit. */
   recentStarts: number;
   /** When the timer expires; 0 if it is not set. */
@@ -183,8 +185,16 @@ export interface WorkerRecord {
   isReserved: boolean;
   /** As the worker has reported them. */
   stuck: number;
+  longStuck: number;
   startWithinMs: number;
   turnJobs: number;
+}
+
+/** The waiting jobs that have begun to wait in the same second. */
+export interface AgeRecord {
+  jobs: number;
+  /** When the first of them began to wait. That job may have started since. */
+  sinceMs: number;
 }
 
 /** What a worker needs to run a job. */
@@ -210,6 +220,7 @@ export const queueKeys = {
   job: "sj",
   value: "v",
   error: "e",
+  age: "g",
   assignment: "a",
   worker: "k",
   freeWorker: "o",
@@ -259,8 +270,10 @@ export function errorKeys(job: JobRecord): Key[] {
 export function indexKey(id: Key, job: JobRecord): Key {
   const { state, order, atMs } = job;
   if (state === "running") return assignmentKey(job.worker, job.token, id);
-  const rank = state === "waiting" ? rankOf(job) : atMs;
-  return indexPrefixes[state] + counterKey(rank) + counterKey(order) + id;
+  const time = state === "waiting" ? "" : counterKey(atMs);
+  // One write wakes only a batch of the jobs that are due together, so the most urgent jobs must be in the first batch.
+  const rank = hasEnded(state) ? "" : counterKey(rankOf(job));
+  return indexPrefixes[state] + time + rank + counterKey(order) + id;
 }
 
 /** The prefix of the assignments of a worker. They sort by their tokens, and so in the order in which they were made. */
@@ -275,7 +288,8 @@ export function assignmentKey(worker: number, token: number, id: Key): Key {
 
 /** The id of the job in a key of any index. */
 export function idInIndex(key: Key): Key {
-  return key.slice(1 + 2 * counterKeyBytes);
+  const counters = key.startsWith(indexPrefixes.delayed) ? 3 : 2;
+  return key.slice(1 + counters * counterKeyBytes);
 }
 
 /** The token in the key of an assignment. */
@@ -374,9 +388,10 @@ function decodeOptional<Value>(bytes: Uint8Array | null): Value | null {
 
 /** Encodes the record of a worker. */
 export function encodeWorker(worker: WorkerRecord): Uint8Array {
-  const { slots, assigned, suspectToken, isReserved, stuck, startWithinMs, turnJobs } = worker;
+  const { slots, assigned, suspectToken, isReserved, stuck, longStuck, startWithinMs, turnJobs } =
+    worker;
   return pack(
-    [slots, assigned, suspectToken, Number(isReserved), stuck, startWithinMs, turnJobs],
+    [slots, assigned, suspectToken, Number(isReserved), stuck, longStuck, startWithinMs, turnJobs],
     [worker.holder],
   );
 }
@@ -390,10 +405,22 @@ export function decodeWorker(bytes: Uint8Array): WorkerRecord {
     suspectToken: next.number(),
     isReserved: next.number() === 1,
     stuck: next.number(),
+    longStuck: next.number(),
     startWithinMs: next.number(),
     turnJobs: next.number(),
     holder: next.bytes() ?? new Uint8Array(0),
   };
+}
+
+/** Encodes the record of the jobs that have begun to wait in the same second. */
+export function encodeAge({ jobs, sinceMs }: AgeRecord): Uint8Array {
+  return pack([jobs, sinceMs]);
+}
+
+/** Decodes the record of the jobs that have begun to wait in the same second. */
+export function decodeAge(bytes: Uint8Array): AgeRecord {
+  const next = new Unpacker(bytes);
+  return { jobs: next.number(), sinceMs: next.number() };
 }
 
 /** The bytes that stand for a node in the record of its worker. */
@@ -410,7 +437,7 @@ export function checkWorker(table: ReadonlyTable, worker: number, peer: string):
 
 /** Encodes the head of a queue. */
 export function encodeQueueHead(head: QueueHead): Uint8Array {
-  const { counts, workers, lastWorker, stuck, stuckSince, recentStarts, wakeAt, rules } = head;
+  const { counts, workers, lastWorker, stuck, longStuck, recentStarts, wakeAt, rules } = head;
   const { waiting, delayed, running, completed, failed, cancelled } = counts;
   const numbers = [
     waiting,
@@ -422,7 +449,7 @@ export function encodeQueueHead(head: QueueHead): Uint8Array {
     workers,
     lastWorker,
     stuck,
-    stuckSince,
+    longStuck,
     recentStarts,
     wakeAt,
     Number(rules !== undefined),
@@ -452,7 +479,7 @@ export function readQueueHead(table: ReadonlyTable): QueueHead {
     workers: next.number(),
     lastWorker: next.number(),
     stuck: next.number(),
-    stuckSince: next.number(),
+    longStuck: next.number(),
     recentStarts: next.number(),
     wakeAt: next.number(),
     rules: next.number() === 1 ? unpackRules(next) : undefined,
@@ -488,29 +515,7 @@ export function readErrors(table: ReadonlyTable, job: JobRecord): JobError[] {
 export function readQueueStatus(table: ReadonlyTable, now: number): QueueStatus {
   const { counts, workers, stuck } = readQueueHead(table);
   const mode = decodeMode(table.get(queueKeys.mode)?.value);
-  const oldestWaitingMs = counts.waiting === 0 ? 0 : now - waitingSince(table, now);
+  const [oldest] = take(table, prefixRange(queueKeys.age), 1);
+  const oldestWaitingMs = oldest ? Math.max(0, now - decodeAge(oldest[1].value).sinceMs) : 0;
   return { mode, workers, counts, stuck, oldestWaitingMs };
-}
-
-/** How many priorities, and how many jobs of each, are searched for the job that has waited longest. */
-const oldestSearch = { ranks: 8, jobs: 4 } as const;
-
-/**
- * Since when the oldest job has been waiting. An index for this would slow down every job, so it looks at the next jobs
- * of the lowest priorities, which are those that starve.
- */
-function waitingSince(table: ReadonlyTable, now: number): number {
-  let range = prefixRange(indexPrefixes.waiting);
-  let since = now;
-  for (let left = oldestSearch.ranks; left > 0; left--) {
-    const [last] = take(table, { ...range, reverse: true }, 1);
-    if (last === undefined) break;
-    const rank = last[0].slice(0, 1 + counterKeyBytes);
-    for (const [key] of take(table, prefixRange(rank), oldestSearch.jobs)) {
-      const record = table.get(queueKeys.job + idInIndex(key));
-      if (record !== undefined) since = Math.min(since, decodeJob(record.value).atMs);
-    }
-    range = { ...range, end: rank };
-  }
-  return since;
 }

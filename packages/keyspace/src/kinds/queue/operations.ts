@@ -74,6 +74,7 @@ const positiveSchema = v.pipe(counterSchema, v.minValue(1));
 const workerStateSchema = v.object({
   slots: upTo(queueLimits.concurrency),
   stuck: upTo(queueLimits.concurrency),
+  longStuck: upTo(queueLimits.concurrency),
   turnJobs: v.pipe(positiveSchema, v.maxValue(queueLimits.concurrency)),
   startWithinMs: durationSchema,
 });
@@ -183,42 +184,50 @@ export const addScheduledJob: WriteOperation<
   },
 );
 
+/** The jobs to change. A change that adds to the unfinished jobs is refused if there would be more than `capacity`. */
+export interface JobSelection {
+  readonly ids: readonly Key[];
+  readonly capacity?: number | undefined;
+}
+
+const selectionSchema = v.object({ ids: batchOf(keySchema), capacity: v.optional(counterSchema) });
+
 /** Lets dead letters and cancelled jobs wait again, and returns their number. */
-export const retryJobs: WriteOperation<readonly Key[], number> = defineWrite(
+export const retryJobs: WriteOperation<JobSelection, number> = defineWrite(
   "queue.retry",
   "manage",
-  batchOf(keySchema),
-  (table, ids: readonly Key[], context) =>
-    change(table, context, (queue) => ids.filter((id) => queue.retry(id)).length),
+  selectionSchema,
+  (table, { ids, capacity }: JobSelection, context) =>
+    change(table, context, (queue) => ids.filter((id) => queue.retry(id, capacity)).length),
   "always",
 );
 
 /** Ends the delay of jobs, and returns the number of those that were delayed. */
-export const promoteJobs: WriteOperation<readonly Key[], number> = defineWrite(
+export const promoteJobs: WriteOperation<JobSelection, number> = defineWrite(
   "queue.promote",
   "manage",
-  batchOf(keySchema),
-  (table, ids: readonly Key[], context) =>
+  selectionSchema,
+  (table, { ids }: JobSelection, context) =>
     change(table, context, (queue) => ids.filter((id) => queue.promote(id)).length),
   "always",
 );
 
 /** Cancels jobs, and returns the number of those that had not ended. */
-export const cancelJobs: WriteOperation<readonly Key[], number> = defineWrite(
+export const cancelJobs: WriteOperation<JobSelection, number> = defineWrite(
   "queue.cancel",
   "manage",
-  batchOf(keySchema),
-  (table, ids: readonly Key[], context) =>
+  selectionSchema,
+  (table, { ids }: JobSelection, context) =>
     change(table, context, (queue) => ids.filter((id) => queue.cancel(id)).length),
   "always",
 );
 
 /** Removes jobs, and returns the number of those that existed. */
-export const removeJobs: WriteOperation<readonly Key[], number> = defineWrite(
+export const removeJobs: WriteOperation<JobSelection, number> = defineWrite(
   "queue.remove",
   "manage",
-  batchOf(keySchema),
-  (table, ids: readonly Key[], context) =>
+  selectionSchema,
+  (table, { ids }: JobSelection, context) =>
     change(table, context, (queue) => ids.filter((id) => queue.remove(id)).length),
   "always",
 );

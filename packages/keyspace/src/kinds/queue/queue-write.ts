@@ -47,6 +47,7 @@ import {
   type WorkerRecord,
 } from "./layout.ts";
 import { defaultQueueRules, queueLimits } from "./limits.ts";
+import { WaitingAges } from "./waiting-ages.ts";
 
 /** A job to add. */
 export interface NewJob {
@@ -69,6 +70,8 @@ export interface WorkerState {
   readonly slots: number;
   /** The number of its handlers that have not returned since their signal aborted. */
   readonly stuck: number;
+  /** The number of those that have been stuck for a minute. */
+  readonly longStuck: number;
   /** How long after an assignment it may still start the handler, in milliseconds. */
   readonly startWithinMs: number;
   /** The most jobs that it is given in a row before the next worker has its turn. */
@@ -107,8 +110,12 @@ export class QueueWrite {
   readonly #context: WriteContext;
   readonly #head: QueueHead;
   readonly #changedJobs = new Map<Key, JobRecord>();
-  /** The keys that the index of waiting jobs has gained. Most of them leave it again before they have to be stored. */
-  readonly #newlyWaiting = new Set<Key>();
+  /**
+   * The keys that the index of waiting jobs has gained, with the times since which their jobs are waiting. Most of them
+   * leave it again before they have to be stored.
+   */
+  readonly #newlyWaiting = new Map<Key, number>();
+  readonly #ages: WaitingAges;
   readonly #workers = new Map<number, WorkerRecord>();
   #mode: QueueMode;
 
@@ -116,6 +123,7 @@ export class QueueWrite {
     this.#table = table;
     this.#context = context;
     this.#head = readQueueHead(table);
+    this.#ages = new WaitingAges(table);
     this.#mode = decodeMode(table.get(queueKeys.mode)?.value);
   }
 
@@ -129,6 +137,10 @@ export class QueueWrite {
     const existing = this.#job(id);
     if (existing !== undefined && job.replace !== true) return false;
     const unfinished = existing === undefined || hasEnded(existing.state) ? undefined : existing;
+    if (this.#mode === "draining") {
+      const message = "the queue is draining, and accepts no jobs until resume() is called";
+      throw new MosaikError("REJECTED", message, { data: { reason: "draining" } });
+    }
     this.#checkRoom(unfinished === undefined ? job.capacity : undefined);
     if (unfinished !== undefined) {
       // The record is overwritten rather than deleted, so those who wait for the job get the result of its replacement.
@@ -157,10 +169,15 @@ export class QueueWrite {
     return true;
   }
 
-  /** Lets a dead letter or a cancelled job wait again, and returns false for any other job. */
-  retry(id: Key): boolean {
+  /**
+   * Lets a dead letter or a cancelled job wait again, and returns false for any other job.
+   *
+   * @throws `REJECTED` if the queue is full.
+   */
+  retry(id: Key, capacity: number | undefined): boolean {
     const job = this.#job(id);
     if (job?.state !== "failed" && job?.state !== "cancelled") return false;
+    this.#checkRoom(capacity);
     this.#move(id, job, { ...job, ...withoutRun, ...this.#dueIn(0), failures: 0, losses: 0 });
     return true;
   }
@@ -227,6 +244,7 @@ export class QueueWrite {
       suspectToken: 0,
       isReserved: false,
       stuck: 0,
+      longStuck: 0,
       startWithinMs: 0,
       turnJobs: 1,
     });
@@ -236,12 +254,12 @@ export class QueueWrite {
   }
 
   /** Stores what a worker says about itself, and returns false if it is not registered. */
-  update(number: number, { slots, stuck, startWithinMs, turnJobs }: WorkerState): boolean {
+  update(number: number, state: WorkerState): boolean {
     const worker = this.#worker(number);
     if (worker === undefined) return false;
-    if (this.#head.stuck === 0 && stuck > 0) this.#head.stuckSince = this.#context.now;
-    this.#head.stuck += stuck - worker.stuck;
-    this.#changeWorker(number, worker, { slots, stuck, startWithinMs, turnJobs });
+    this.#head.stuck += state.stuck - worker.stuck;
+    this.#head.longStuck += state.longStuck - worker.longStuck;
+    this.#changeWorker(number, worker, state);
     return true;
   }
 
@@ -258,7 +276,9 @@ export class QueueWrite {
       const job = this.#job(id);
       if (job?.token === tokenInAssignment(key)) this.#giveBack(id, job, isLost);
     }
-    this.#head.stuck -= this.#worker(number)?.stuck ?? 0;
+    const { stuck = 0, longStuck = 0 } = this.#worker(number) ?? {};
+    this.#head.stuck -= stuck;
+    this.#head.longStuck -= longStuck;
     table.delete(queueKeys.lease + lease);
     table.delete(queueKeys.worker + counterKey(number));
     table.delete(queueKeys.freeWorker + counterKey(number));
@@ -324,6 +344,7 @@ export class QueueWrite {
     const table = this.#table;
     this.#startJobs();
     this.#storeNewlyWaiting();
+    this.#ages.store();
     for (const state of endStates) this.#trim(state);
     for (const [id, job] of this.#changedJobs) table.put(queueKeys.job + id, encodeJob(job));
     for (const [number, worker] of this.#workers) {
@@ -364,18 +385,25 @@ export class QueueWrite {
 
   /** The index of running jobs consists of the assignments, which are made and removed elsewhere. */
   #index(id: Key, job: JobRecord): void {
-    if (job.state === "waiting") this.#newlyWaiting.add(indexKey(id, job));
+    if (job.state === "waiting") this.#newlyWaiting.set(indexKey(id, job), job.atMs);
     else if (job.state !== "running") this.#table.put(indexKey(id, job), nothing);
   }
 
   #unindex(id: Key, job: JobRecord): void {
     if (job.state === "running") return;
     const key = indexKey(id, job);
-    if (job.state !== "waiting" || !this.#newlyWaiting.delete(key)) this.#table.delete(key);
+    if (job.state === "waiting") {
+      if (this.#newlyWaiting.delete(key)) return;
+      this.#ages.remove(job.atMs);
+    }
+    this.#table.delete(key);
   }
 
   #storeNewlyWaiting(): void {
-    for (const key of this.#newlyWaiting) this.#table.put(key, nothing);
+    for (const [key, sinceMs] of this.#newlyWaiting) {
+      this.#table.put(key, nothing);
+      this.#ages.add(sinceMs);
+    }
     this.#newlyWaiting.clear();
   }
 
@@ -383,7 +411,7 @@ export class QueueWrite {
   #waitingReader(): (start: Key, limit: number) => Key[] {
     if (this.#head.counts.waiting === this.#newlyWaiting.size) {
       // The workers keep up, so no job was waiting before this write.
-      const sorted = [...this.#newlyWaiting].sort(compareKeys);
+      const sorted = [...this.#newlyWaiting.keys()].sort(compareKeys);
       let at = 0;
       return (start, limit) => {
         const hasPassed = (key: Key): boolean => key < start || !this.#newlyWaiting.has(key);
@@ -397,10 +425,6 @@ export class QueueWrite {
   }
 
   #checkRoom(capacity = Number.POSITIVE_INFINITY): void {
-    if (this.#mode === "draining") {
-      const message = "the queue is draining, and accepts no jobs until resume() is called";
-      throw new MosaikError("REJECTED", message, { data: { reason: "draining" } });
-    }
     const { waiting, delayed, running } = this.#head.counts;
     if (waiting + delayed + running < capacity) return;
     const message = `the queue is full: its capacity is ${capacity} unfinished jobs; try again later, or start more workers`;
