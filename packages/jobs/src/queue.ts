@@ -195,7 +195,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    * away; pass a `signal` to end it.
    *
    * @param job - the job, or its id. With the job that `add()` returned, the result is found even if the retention has
-   * just removed it.
+   * just removed it. Wait right after adding: a data node remembers removed jobs only among its last 32,768 changes.
    * @throws `JOB_FAILED` if the job becomes a dead letter, with its error in `data.error`. `JOB_CANCELLED` if it is
    * cancelled. `NOT_FOUND` if the queue does not have it, or it is removed. `UNREADABLE_VALUE` if the result does not
    * fit this node's schema.

@@ -1,7 +1,8 @@
 import { type CollectionRef, call, type KeyspaceClient } from "@mosaik/keyspace";
-import { decodeJob, getJob, hasEnded, type JobRecord, queueKeys } from "@mosaik/keyspace/queue";
-import { abortable, isMosaikError, MosaikError, sleep } from "@mosaik/primitives";
+import { decodeJob, getJob, hasEnded } from "@mosaik/keyspace/queue";
+import { isMosaikError, MosaikError, sleep } from "@mosaik/primitives";
 import { workerBackoff } from "./config.ts";
+import { type End, JobEnds } from "./job-ends.ts";
 import { encodeJobId } from "./job-format.ts";
 
 /** The job to wait for. `version` is one at which it existed. */
@@ -25,30 +26,6 @@ export async function waitForOutput(
   const key = encodeJobId(id);
   const data = { queue: queue.name, id };
 
-  /** Follows the job after a version, until it ends or `until` is reached. */
-  const follow = (after: number, until: number): Promise<JobRecord | "gone" | "resync"> => {
-    const { promise, resolve, reject } = Promise.withResolvers<JobRecord | "gone" | "resync">();
-    const subscription = client.subscribe(
-      queue,
-      { prefix: queueKeys.job + key, after },
-      {
-        changes: (changes, reached) => {
-          for (const change of changes) {
-            // The write that added the job may first have removed an ended job with the same id.
-            if (change.kind === "deleted" && change.version === version) continue;
-            if (change.kind !== "put") return resolve("gone");
-            const job = decodeJob(change.entry.value);
-            if (hasEnded(job.state)) return resolve(job);
-          }
-          if (reached >= until) resolve("gone");
-        },
-        resync: () => resolve("resync"),
-        failed: reject,
-      },
-    );
-    return abortable(promise, signal).finally(() => subscription[Symbol.dispose]());
-  };
-
   const read = async () => {
     for (;;) {
       try {
@@ -61,19 +38,27 @@ export async function waitForOutput(
     }
   };
 
-  const end = async (): Promise<JobRecord | "gone"> => {
+  const end = async (): Promise<End> => {
     for (;;) {
+      // The subscription comes first. The read may wait behind thousands of others, and by then the retention may have
+      // removed the job, and the data node may have forgotten how it ended.
+      using live = new JobEnds(client, queue, key, undefined);
       const { output, point } = await read();
       const job = output && decodeJob(output.record);
-      if (job === undefined || (version !== undefined && job.addedIn > version)) {
-        // The job is gone, and another may have its id. The recent changes may still show how it has ended.
-        const replayed = version ? await follow(version - 1, point.version) : "gone";
-        return replayed === "resync" ? "gone" : replayed;
+      if (job !== undefined && (version === undefined || job.addedIn <= version)) {
+        if (hasEnded(job.state)) return job;
+        await live.until(() => live.firstAfter(point.version) !== undefined, signal);
+        const next = live.firstAfter(point.version);
+        if (next !== undefined) return next;
+        continue; // changes were missed
       }
-      const followed = hasEnded(job.state)
-        ? job
-        : await follow(point.version, Number.POSITIVE_INFINITY);
-      if (followed !== "resync") return followed;
+      // The job is gone, and another may have its id. The recent changes may still show how it has ended.
+      if (!version) return "gone";
+      const seen = live.endOf(version);
+      if (seen !== undefined) return seen;
+      using replay = new JobEnds(client, queue, key, version - 1);
+      await replay.until(() => replay.reached >= point.version, signal);
+      return replay.endOf(version) ?? live.endOf(version) ?? "gone";
     }
   };
 

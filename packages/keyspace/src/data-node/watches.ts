@@ -106,7 +106,7 @@ export class Watches {
     if (!log.covers(cursor) || cursor > this.#sentVersion) this.#resync(watch);
     else {
       for (const { isWhole, ...part } of inMessages(
-        changesFor(watch, log.after(cursor, watch.collection.name)),
+        changesFor(watch, log.after(cursor, watch.collection.name, watch.prefix)),
         cursor,
         this.#sentVersion,
       )) {
@@ -173,8 +173,7 @@ function feedKey({ name, kind, codec }: CollectionRef): string {
 function* changesFor(watch: ServedWatch, logged: Iterable<LoggedChange>): Generator<Change> {
   const { kind, codec } = watch.collection;
   for (const { collection, change } of logged) {
-    if (collection.kind !== kind || collection.codec !== codec) continue;
-    if (change.kind === "cleared" || change.key.startsWith(watch.prefix)) yield change;
+    if (collection.kind === kind && collection.codec === codec) yield change;
   }
 }
 

@@ -44,6 +44,11 @@ test("gives back exactly the changes that it covers, while its ring wraps around
     const from = all.findIndex((_, before) => log.covers(before));
     expect([...log.after(from)]).toEqual(all.slice(from));
     expect([...log.after(version - 1, "odd")]).toEqual(version % 2 === 0 ? [] : [logged]);
+    expect([...log.after(from, undefined, "\xff\x0012")]).toEqual(
+      all
+        .slice(from)
+        .filter(({ change }) => change.kind === "cleared" || `${change.version}`.startsWith("12")),
+    );
     const kept = all
       .slice(from)
       .flatMap(({ change, before }) => [change.kind === "put" ? change.entry : undefined, before]);

@@ -1,5 +1,5 @@
 import { changeLogLimits } from "../config.ts";
-import { type Entry, readKey, writeKey } from "../table.ts";
+import { type Entry, type Key, readKey, writeKey } from "../table.ts";
 import type { Change } from "../wire.ts";
 import type { StoredCollection } from "./store.ts";
 
@@ -79,9 +79,9 @@ export class ChangeLog {
 
   /**
    * The changes after a version that the log {@link covers}, oldest first: all of them, or those of the collections with
-   * a name. Their values are views of the ring, so they are valid only until the next change is appended.
+   * a name that concern keys with a prefix. Their values are views of the ring, so they are valid only until the next change is appended.
    */
-  *after(version: number, name?: string): Generator<LoggedChange> {
+  *after(version: number, name?: string, prefix: Key = ""): Generator<LoggedChange> {
     // Most reads are at the present version, and need no search.
     if (this.#latest <= version) return;
     let low = this.#first;
@@ -94,8 +94,19 @@ export class ChangeLog {
     for (let number = low; number < this.#next; number++) {
       const collection = this.#collections[number % this.#limits.changes];
       if (collection === undefined || (name !== undefined && collection.name !== name)) continue;
-      yield this.#read(this.#offsetOf(number), collection);
+      const at = this.#offsetOf(number);
+      if (this.#concerns(at, prefix)) yield this.#read(at, collection);
     }
+  }
+
+  /** It compares the bytes in the ring, because a watch of one key would otherwise decode every change of its collection. */
+  #concerns(at: number, prefix: Key): boolean {
+    if (this.#view.getUint16(at + 9) < prefix.length)
+      return kinds[this.#view.getUint8(at)] === "cleared";
+    for (let index = 0; index < prefix.length; index++) {
+      if (this.#bytes[at + recordHeaderBytes + index] !== prefix.charCodeAt(index)) return false;
+    }
+    return true;
   }
 
   #offsetOf(number: number): number {
