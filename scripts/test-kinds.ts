@@ -1,6 +1,8 @@
 import { globSync } from "node:fs";
 import { join } from "node:path";
 
+const root = join(import.meta.dirname, "..");
+
 /** Projects of vitest whose tests start processes, or wait for real sockets. */
 export const ofProcesses: readonly string[] = [
   "cli",
@@ -16,9 +18,10 @@ export const ofProcesses: readonly string[] = [
 export const longTests: readonly string[] = globSync(
   [
     // clusters of real processes that play a whole story
-    "apps/demo-cluster/test/dashboard.test.ts",
+    "apps/demo-cluster/test/{dashboard,story}.test.ts",
     "examples/*.test.ts",
-    "packages/cli/test/{backup,live,operations,recover,security-guide,split-brain}.test.ts",
+    "packages/cli/test/{acting,backup,doctor,listening,live,operations,recover,security-guide,split-brain}.test.ts",
+    "packages/groups/test/{processes/disk-full,storage/kill}.test.ts",
     "packages/mosaik/test/{problems,reach}.test.ts",
     "packages/mosaik/test/disk/disk.test.ts",
     "packages/mosaik/test/quota/heap.test.ts",
@@ -27,21 +30,37 @@ export const longTests: readonly string[] = globSync(
     "packages/operations/test/large-network.test.ts",
     "packages/keyspace/test/many-clients.test.ts",
     "packages/jobs/test/{processes,simulation}/*.test.ts",
-    "packages/discovery/test/simulation/{admission,clocks,hostile,large,many-offers,scenarios}.test.ts",
-    "packages/functions/test/simulation/at-most-once.test.ts",
+    "packages/discovery/test/simulation/{admission,clocks,hostile,large,many-offers,scale,scenarios}.test.ts",
+    "packages/functions/test/simulation/{at-most-once,clean-handlers}.test.ts",
     "packages/groups/test/{processes/soak,storage/crash-enumeration,verify/verify,zones}.test.ts",
+    "packages/groups/test/{sim/shrinking,storage/crash-group}.test.ts",
     "packages/store/test/views/hostile.test.ts",
-    "packages/streams/test/{tree,processes/tree}.test.ts",
+    "packages/streams/test/{tree,processes/tree,simulation/no-silent-loss}.test.ts",
     // an upgrade of real processes, the sizes of bundles, and the build of the site
     "tooling/bundle/bundle.test.ts",
     "tooling/release/upgrade/upgrade.test.ts",
     "tooling/site/site.test.ts",
   ],
-  { cwd: join(import.meta.dirname, ".."), exclude: ["examples/hello-stream.test.ts"] },
+  { cwd: root, exclude: ["examples/hello-stream.test.ts"] },
 );
 
 /**
- * The long test that runs the packed packages in tsx, esbuild, Next.js, NestJS and jest. Its builds
- * take every processor, so it runs after the clusters of real processes and not beside them.
+ * The long tests that build, pack and install the packages, and run them in tsx, esbuild, Next.js, NestJS and jest.
+ * Their builds take every processor, so they run after the clusters of real processes and not beside them. They also
+ * run one after the other, because they write the same folders and the second can then use the build of the first.
  */
-export const loadingTest = "tooling/release/loading.test.ts";
+export const releaseTests: readonly string[] = [
+  "tooling/release/release.test.ts",
+  "tooling/release/loading.test.ts",
+];
+
+/** The long tests in a browser: they wait until connections time out, or go through all of the inspector. */
+export const longBrowserTests: readonly string[] = globSync(
+  [
+    "apps/inspector/test/browser/{away,large,network,playground,tour}.test.ts",
+    "packages/groups/test/browser/indexed-db-log.test.ts",
+    "packages/mosaik/test/browser/{away,pages}.test.ts",
+    "packages/transport/test/browser/conformance-webrtc.test.ts",
+  ],
+  { cwd: root },
+);

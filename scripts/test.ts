@@ -12,7 +12,7 @@ import { availableParallelism, setPriority } from "node:os";
 import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
 import { enableBrowserTests, findChromium } from "./browser/chromium.ts";
-import { loadingTest, longTests, ofProcesses } from "./test-kinds.ts";
+import { longTests, ofProcesses, releaseTests } from "./test-kinds.ts";
 
 interface Step {
   readonly name: string;
@@ -41,9 +41,6 @@ const colors = process.stdout.isTTY ? "force" : "off"; // it minds no environmen
 const filters = process.argv.slice(2);
 const bundled = join(root, "node_modules", ".cache", "bundled");
 
-/** Builds and installs the packages. */
-const ofReleases = "release-checks";
-
 /** Tests of projects, or without them (`!name`), except the long ones. */
 const tests = (name: string, projects: readonly string[], config = "vitest.config.ts"): Step => ({
   name,
@@ -52,7 +49,7 @@ const tests = (name: string, projects: readonly string[], config = "vitest.confi
     "run",
     `--config=${config}`,
     ...projects.map((project) => `--project=${project}`),
-    ...[...longTests, loadingTest].map(
+    ...[...longTests, ...releaseTests].map(
       (file) => `--exclude=${join(root, file).replaceAll("\\", "/")}`,
     ),
   ],
@@ -60,15 +57,15 @@ const tests = (name: string, projects: readonly string[], config = "vitest.confi
 
 /** A tenth of the share of others. The lowest priority gets nothing on a machine with other work. */
 const patientPriority = 10;
-const others = [...ofProcesses, ofReleases].map((project) => `!${project}`);
+const others = ofProcesses.map((project) => `!${project}`);
 const computing: readonly Step[] = [
-  tests("release tests", [ofReleases]),
   { ...tests("unit and simulation tests", others, "vitest.computing.config.ts"), isPatient: true },
 ];
+const isLong = filters[0] === "--long";
 const browserTests: Step = {
-  name: "browser tests",
+  name: isLong ? "long browser tests" : "browser tests",
   command: "node",
-  args: ["scripts/test-browser.ts"],
+  args: ["scripts/test-browser.ts", isLong ? "--long" : "--short"],
 };
 const waiting: readonly Step[] = [tests("process tests", ofProcesses), browserTests];
 
@@ -97,8 +94,9 @@ function plan(): readonly (readonly (readonly Step[])[])[] {
     command: "vitest",
     args: ["run", ...files],
   });
-  if (filters[0] === "--long") {
-    return [[[bundle]], [[only("long tests", longTests), only("loading tests", [loadingTest])]]];
+  if (isLong) {
+    const release = only("release tests", ["--no-file-parallelism", ...releaseTests]);
+    return [[[bundle]], [[only("long tests", longTests), release, browserTests]]];
   }
   return [
     [[lint], [typecheck], [bundle]],

@@ -1,0 +1,92 @@
+import { execFile } from "node:child_process";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import { expect, test } from "vitest";
+import { processesOf, start } from "./headless.ts";
+
+const bin = fileURLToPath(new URL("../../../packages/cli/src/bin.ts", import.meta.url));
+
+/** The acts that play only where there is time wait for half a minute until a cut or a death is noticed. */
+const isComplete = process.env["MOSAIK_COMPLETE"] !== undefined;
+const seconds = isComplete ? 300 : 15;
+
+test("the story without a terminal: all checks hold, and it ends with one line of JSON", async () => {
+  const demo = start(["--headless", "--seconds", String(seconds), "--json", "--metrics"]);
+  await Promise.race([scraped(demo), demo.ended]);
+  const code = await demo.ended;
+  const lines = demo.stdout().trimEnd().split("\n");
+  const result = JSON.parse(lines.at(-1) ?? "");
+  const failed = result.checks.filter((check: { ok: boolean }) => !check.ok);
+  expect(failed, demo.stderr()).toEqual([]);
+  expect(result).toMatchObject({ ok: true, streams: 3 });
+  expect(result.skipped).toHaveLength(isComplete ? 0 : 3);
+  expect(result.nodes).toBeGreaterThanOrEqual(10);
+  expect(result.items).toBeGreaterThan(1_000);
+  expect(lines).toHaveLength(1);
+  expect(demo.stderr()).toContain("pass  its data flows again after its restart");
+  expect(demo.stderr()).toContain("pass  another leads, and entries are committed again");
+  expect(demo.stderr()).toContain("pass  no acknowledged entry of the ledger is lost");
+  expect(demo.stderr()).toContain("pass  no transaction was applied in part");
+  expect(demo.stderr()).toContain("pass  it is completed exactly once");
+  expect(code).toBe(0);
+  expect(processesOf(demo.network)).toEqual([]);
+}, 600_000);
+
+/** Until the nodes of a demo tell Prometheus all that the dashboard of metrics shows. */
+async function scraped({ network, stderr }: ReturnType<typeof start>): Promise<void> {
+  await allStarted(network);
+  const dashboard = await mosaik("metrics", "--generate", "grafana");
+  const named = names(dashboard, /\bmosaik_[a-z_]+/g);
+  const scrape = async (): Promise<string> => {
+    const urls = stderr().match(/http:\/\/[\d.:]+\/metrics/g) ?? [];
+    // the story kills some of them
+    return (await Promise.all(urls.map((url) => get(url).catch(() => "")))).join("");
+  };
+  // some have still to be up, and to join their group
+  const missing = async (form: RegExp): Promise<string[]> => {
+    const told = names(await scrape(), form);
+    return [...named].filter((name) => !told.has(name) && !rareMetrics.has(name));
+  };
+  const patience = { timeout: 170_000, interval: 1_000 }; // each look asks all nodes
+  await expect.poll(() => missing(/^mosaik_[a-z_]+(?=[{ ])/gm), patience).toEqual([]);
+  expect(names(await scrape(), /(?<=^# TYPE )mosaik_[a-z_]+/gm)).toEqual(named);
+}
+
+/** Metrics that appear only after a failure, with a label for the reason, or at a relay. */
+const rareMetrics = new Set([
+  "mosaik_connections_closed_total",
+  "mosaik_connections_refused_total",
+  "mosaik_dials_failed_total",
+  "mosaik_function_call_errors_total",
+  "mosaik_function_refused_total",
+  "mosaik_group_storage_errors_total",
+  "mosaik_relayed_bytes_total",
+  "mosaik_stream_items_returned_total",
+  "mosaik_discovery_gossip_dropped_total",
+  "mosaik_discovery_peers_departed_total",
+  "mosaik_stream_refusals_total",
+  "mosaik_stream_too_slow_total",
+]);
+
+/** The metrics that a text names in a form. */
+function names(said: string, form: RegExp): Set<string> {
+  const found = [...said.matchAll(form)].map(([name]) => name.replace(/_(bucket|sum|count)$/, ""));
+  return new Set(found.sort());
+}
+
+/** The response body of a server. */
+async function get(url: string): Promise<string> {
+  return (await fetch(url)).text();
+}
+
+/** The output of a `mosaik` command. */
+async function mosaik(...args: readonly string[]): Promise<string> {
+  const command = ["--conditions=mosaik-source", bin, ...args];
+  return (await promisify(execFile)(process.execPath, command, { maxBuffer: 2 ** 26 })).stdout;
+}
+
+/** Waits until every node has its process: some are still on their way into the network then. */
+async function allStarted(network: string): Promise<void> {
+  const count = (): number => processesOf(network).length;
+  await expect.poll(count, { timeout: 170_000, interval: 200 }).toBeGreaterThanOrEqual(10);
+}
