@@ -186,7 +186,8 @@ export interface Discovery extends Service {
   /** Removes tags; those it does not have are ignored. */
   removeTags(...tags: readonly string[]): void;
   /**
-   * Adds a bearer token to the entry, until disposed of.
+   * Adds a bearer token to the entry, until disposed of. A node holds at most eight tickets. If there is no room for
+   * the new ticket, JWTs that have expired give up their places.
    *
    * @throws `RangeError` if the text cannot be a ticket; `TOO_LARGE`.
    */

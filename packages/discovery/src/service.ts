@@ -4,6 +4,7 @@ import {
   checkOptions,
   condition,
   type Digest,
+  decodeUtf8,
   type Ed25519,
   EventStream,
   every,
@@ -18,6 +19,7 @@ import {
   waitOptions,
 } from "@mosaik/primitives";
 import type { ServiceContext, ServiceFactory } from "@mosaik/transport";
+import { fromBase64Url } from "@mosaik/transport/advanced";
 import { type AddressBook, PeerMemory } from "./address-book.ts";
 import { Bootstrap } from "./bootstrap.ts";
 import { type EntryRefusal, openEntry } from "./catalog/entry.ts";
@@ -275,7 +277,8 @@ class RunningDiscovery implements Discovery {
   }
 
   addTicket(ticket: string): Disposable {
-    this.#changeTickets((own) => own.addTicket(ticket));
+    const nowMs = this.#context.clock.now();
+    this.#changeTickets((own) => own.addTicket(ticket, (other) => hasExpired(other, nowMs)));
     return once(() => this.#changeTickets((own) => own.removeTicket(ticket)));
   }
 
@@ -517,4 +520,15 @@ function entryValue(entry: PeerEntry, ageMs: number): CatalogEntry {
     signedAt: entry.at,
     ageMs,
   };
+}
+
+/** True if a ticket is a JWT whose `exp` has passed. Only the rule that asks for another kind of ticket knows its end. */
+function hasExpired(ticket: string, nowMs: number): boolean {
+  try {
+    const claims = fromBase64Url(ticket.split(".")[1] ?? "") ?? new Uint8Array(0);
+    const { exp } = JSON.parse(decodeUtf8(claims));
+    return typeof exp === "number" && exp * 1_000 <= nowMs;
+  } catch {
+    return false;
+  }
 }

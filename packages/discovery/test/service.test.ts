@@ -68,6 +68,19 @@ test("the local peer shows what was said of it, at once", async () => {
   expect(discovery.catalog.value.me.tickets).toEqual([]);
 });
 
+test("expired tickets give up their places to a new ticket, and no other tickets do", async () => {
+  await using network = await startNode();
+  const { discovery } = network;
+  const jwt = (exp: number) => `h.${Buffer.from(JSON.stringify({ exp })).toString("base64url")}.s`;
+  const valid = Array.from({ length: 8 }, (_, at) => jwt(1e11 + at));
+  const expired = [1, 2].map((exp) => discovery.addTicket(jwt(exp)));
+  const kept = ["opaque", ...valid.slice(0, 7)];
+  for (const ticket of kept) discovery.addTicket(ticket);
+  expect(() => discovery.addTicket(valid[7] ?? "")).toThrow("more than 8 tickets");
+  for (const ticket of expired) ticket[Symbol.dispose]();
+  expect(discovery.catalog.value.me.tickets).toEqual(kept);
+});
+
 test("what does not fit is refused, and nothing changes", async () => {
   await using network = await startNode();
   const { discovery } = network;

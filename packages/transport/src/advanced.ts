@@ -3,6 +3,7 @@ export { NodeGate } from "./access/gate.ts";
 export { checkGrants } from "./access/grants.ts";
 export { type Revocation, signRevocation, ticketId } from "./access/revocations.ts";
 export { endOf } from "./access/rules.ts";
+export { fromBase64Url } from "./base64url.ts";
 // For services that tell others how far this node is.
 export {
   decodeCoordinate,

@@ -424,19 +424,30 @@ export class OwnEntry {
     });
   }
 
-  /** Counts a ticket once more; returns whether it is new. @throws `RangeError`, `TOO_LARGE` */
-  addTicket(ticket: string): boolean {
+  /**
+   * Counts a ticket once more, and returns whether it is new. If it does not fit, the expired tickets give up their
+   * places.
+   *
+   * @throws `RangeError`, `TOO_LARGE`
+   */
+  addTicket(ticket: string, isExpired = (_ticket: string): boolean => false): boolean {
     if (!isTicket(ticket)) {
       const message = `invalid ticket of ${ticket.length} characters: expected 1 to ${entryLimits.ticketBytesMax} printable ASCII characters without spaces`;
       throw new RangeError(message);
     }
     return this.#count(`ticket ${ticket}`, 1, () => {
-      this.#change({ tickets: [...this.#entry.tickets, ticket] });
+      const { tickets } = this.#entry;
+      // Until their room is needed they stay, because it may be this node's clock that is wrong.
+      const fits = misfit({ ...this.#entry, tickets: [...tickets, ticket] }) === undefined;
+      const dropped = fits ? [] : tickets.filter(isExpired);
+      this.#change({ tickets: [...tickets.filter((other) => !dropped.includes(other)), ticket] });
+      for (const other of dropped) this.#counts.delete(`ticket ${other}`);
     });
   }
 
   /** Counts a ticket once less; returns whether it is gone. */
   removeTicket(ticket: string): boolean {
+    if (!this.#entry.tickets.includes(ticket)) return false; // it has expired, and given up its place
     return this.#count(`ticket ${ticket}`, -1, () => {
       this.#change({ tickets: this.#entry.tickets.filter((other) => other !== ticket) });
     });
