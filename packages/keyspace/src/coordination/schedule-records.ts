@@ -1,10 +1,12 @@
-import { checkType } from "@mosaik/primitives";
+import { checkType, isMosaikError } from "@mosaik/primitives";
 import { CronTimes } from "@mosaik/primitives/cron";
+import { missingGrant } from "@mosaik/transport";
 import type { KeyspaceClient, WaitOptions } from "../client/client.ts";
 import { cronLengthMax } from "../config.ts";
 import { getEntry, readPage } from "../kinds/common.ts";
 import {
   deleteSchedule,
+  needToChange,
   readSchedule,
   recordPrefix,
   type ScheduleRecord,
@@ -16,7 +18,7 @@ import {
   storeSchedule,
 } from "../kinds/schedules.ts";
 import { type Call, type CollectionRef, call } from "../operation.ts";
-import { compareKeys, keyAfter, prefixRange } from "../table.ts";
+import { compareKeys, type Entry, keyAfter, prefixRange } from "../table.ts";
 import { nameKey } from "./names.ts";
 
 /** The options that `node.schedule` and `queue.schedule` have in common. */
@@ -83,8 +85,19 @@ export async function prepareUpdate(
   update: Omit<ScheduleUpdate, "pending">,
   options: WaitOptions | undefined,
 ): Promise<Call<StoredSchedule>> {
-  const key = scheduleKey(update.action?.collection.name ?? "", update.terms.name);
-  const entry = await client.run(call(schedulesCollection, getEntry, key), options);
+  const queue = update.action?.collection.name ?? "";
+  const { name } = update.terms;
+  let entry: Entry | undefined;
+  try {
+    entry = await client.run(
+      call(schedulesCollection, getEntry, scheduleKey(queue, name)),
+      options,
+    );
+  } catch (error) {
+    if (!isMosaikError(error, "NOT_ALLOWED", "grant")) throw error;
+    // The grant for this read would not be enough for the write that follows. The grant for the write includes it.
+    throw missingGrant(needToChange(queue, name).anyOf[0]);
+  }
   const atMs = entry && nextTime(readSchedule(entry));
   const pending =
     entry === undefined || atMs === undefined ? null : { version: entry.version, atMs };

@@ -84,7 +84,7 @@ function actionKey(record: Key): Key {
 }
 
 /** The need to store or delete a schedule of a queue, or without a queue a schedule of `node.schedule`. */
-function needToChange(queue: string, name: string): Requirement {
+export function needToChange(queue: string, name: string): Requirement {
   if (queue === "") return { anyOf: [`hold:schedule:${name}`] };
   return need({ kind: "queue", name: queue }, "manage");
 }

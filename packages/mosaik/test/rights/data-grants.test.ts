@@ -174,6 +174,7 @@ describe("a queue", () => {
           queue.pause(),
           queue.cancel("welcome"),
           queue.remove("welcome"),
+          queue.schedule("nightly", "0 3 * * *", "eve"),
           queue.unschedule("nightly"),
           queue.add("eve", { id: "welcome", replace: true }),
         ];
