@@ -306,6 +306,18 @@ describe("a peer that announces a group without being a member", () => {
       await cluster.until(() => group.status.value.online, 10_000);
     }));
 
+  it("is named while it holds up a group without a rule, which starts once the offer is gone", () =>
+    inCluster(async (cluster) => {
+      const { peer: stranger, discovery } = await cluster.manual();
+      const offer = discovery.offer("group.member", identity.announced);
+      const node = await cluster.node();
+      await node.discovery.when.discovered({ atLeast: 1 });
+      const group = await node.groups.join({ key: testKey(), machine: Counter });
+      await cluster.until(() => group.status.value.reason?.includes(stranger) === true, 10_000);
+      offer[Symbol.dispose]();
+      await cluster.until(() => group.status.value.online, 10_000);
+    }));
+
   it("does not keep it from starting once it has answered that it is not in the group", () =>
     inCluster(async (cluster) => {
       const stranger = await cluster.node();

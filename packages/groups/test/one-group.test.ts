@@ -69,7 +69,7 @@ describe("a group is bootstrapped once", () => {
       await cluster.sleep(1_500);
       expect(second.status.value).toMatchObject({
         online: false,
-        reason: "peers were asked for members of the group, and have not answered yet",
+        reason: `${large.peer} was asked whether it is in the group, and has not answered yet`,
       });
       cut[Symbol.dispose]();
       expect(await cluster.within(20_000, second.execute({ add: 10 }))).toBe(11);

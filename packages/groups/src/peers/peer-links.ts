@@ -176,8 +176,16 @@ export class PeerLinks {
     if (clock.differing.size * 2 > clock.compared) {
       return "the clock of this node differs from those of its peers, so members may be hidden";
     }
-    if (discovery.isAsking("group.member", identity.announced, (peer) => this.#mayBeMember(peer))) {
-      return "peers were asked for members of the group, and have not answered yet";
+    let asked: PeerId | undefined;
+    const counts = (peer: PeerId): boolean => {
+      if (this.#mayBeMember(peer)) asked = peer;
+      return asked !== undefined;
+    };
+    if (discovery.isAsking("group.member", identity.announced, counts)) {
+      // The name lets an operator stop or ban a peer that never answers.
+      return asked === undefined
+        ? "peers were asked for members of the group, and have not answered yet"
+        : `${asked} was asked whether it is in the group, and has not answered yet`;
     }
     const silent = this.#offering.filter(
       (peer) =>

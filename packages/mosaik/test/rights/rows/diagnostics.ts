@@ -1,5 +1,6 @@
-import { GroupLogSection, GroupSnapshotSection } from "@mosaik/groups";
+import { downloadSnapshot, GroupLogSection, uploadSnapshot, verifySnapshot } from "@mosaik/groups";
 import { EditEntriesAction, EntriesSection, JobsSection, LocksSection } from "@mosaik/keyspace";
+import { invariant } from "@mosaik/primitives";
 import { StreamSampleSection } from "@mosaik/streams";
 import { type DiagnosticsClient, NodeSection } from "@mosaik/transport/advanced";
 import { z } from "zod";
@@ -17,7 +18,8 @@ async function startDataNode(scene: Scene) {
   const node = await scene.start({ data: "memory", founders: 1, diagnostics });
   const prices = await node.open(Prices);
   await prices.set("nail", 3);
-  return { node, prices, group: node.dataNode?.group.id ?? "" };
+  invariant(node.dataNode !== undefined, "the node keeps data");
+  return { node, prices, group: node.dataNode.group.id };
 }
 
 /** A visitor that connects once, and keeps that connection for all its attempts. */
@@ -105,7 +107,7 @@ export const rows: readonly Row[] = [
     },
   },
   {
-    way: "reads the log or a snapshot of a group, or samples a stream",
+    way: "reads the log of a group, or samples a stream",
     protocols,
     needs: ["operate:node"],
     async setUp(scene) {
@@ -114,9 +116,38 @@ export const rows: readonly Row[] = [
       node.streams.produce(Invoices);
       return asking(node, (client) => [
         client.read(GroupLogSection, { query: { group, from: 1 } }),
-        client.read(GroupSnapshotSection, { query: { group, chunk: 0 } }),
         client.read(StreamSampleSection, { query: { stream: Invoices.id } }),
       ]);
+    },
+  },
+  {
+    way: "takes a backup",
+    protocols,
+    needs: ["operate:node"],
+    async setUp(scene) {
+      const { node, group } = await startDataNode(scene);
+      return inspecting(node, (client) => async () => {
+        const { position } = await verifySnapshot(downloadSnapshot(client, group));
+        return position > 0;
+      });
+    },
+  },
+  {
+    way: "restores a backup",
+    protocols,
+    needs: ["operate:node"],
+    async setUp(scene) {
+      const { node, prices, group } = await startDataNode(scene);
+      const office = await scene.start();
+      await office.connect(node.addresses[0] ?? "");
+      await using operator = await office.diagnostics.inspect(node.peer);
+      const backup: Uint8Array[] = [];
+      for await (const chunk of downloadSnapshot(operator, group)) backup.push(chunk);
+      return inspecting(node, (client) => async () => {
+        await prices.set("nail", 4);
+        await Promise.allSettled([uploadSnapshot(client, group, backup)]);
+        return (await prices.get("nail")) === 3;
+      });
     },
   },
 ];

@@ -1,14 +1,17 @@
 import { decodeHex, encodeId } from "@mosaik/primitives";
 import type { StreamPolicy } from "@mosaik/streams";
 import { type HistoryMessage, HistoryProtocol } from "../../../../store/src/wire.ts";
-import { defineStream } from "../../../src/index.ts";
 import { insiders, type Scene, type SceneNode } from "../scene.ts";
-import { alwaysOnline, collect, freshNumber, listenTo, only } from "../stream-tools.ts";
+import {
+  alwaysOnline,
+  collect,
+  freshNumber,
+  guarded,
+  listenTo,
+  only,
+  Unguarded,
+} from "../stream-tools.ts";
 import type { Row } from "../table.ts";
-
-/** The definition of visitors. */
-const Unguarded = defineStream<number>("orders");
-const guarded = (allow: StreamPolicy) => defineStream<number>("orders", { allow });
 
 /** For the rows about a rule: the grant is not what stops a visitor there. */
 const everyoneIsGranted = { grants: { "*": ["retain:stream:orders"] } } as const;
@@ -46,8 +49,7 @@ function fetches(scene: Scene, server: SceneNode, request: HistoryMessage) {
 /** Lets a visitor make up items that no other node can get except from its history. */
 async function forge(visitor: SceneNode) {
   await visitor.history.retain(Unguarded, { peers: "own" });
-  const producer = visitor.streams.produce(Unguarded, { allow: only(visitor) });
-  return (number: number) => producer.send(number);
+  return visitor.streams.produce(Unguarded, { allow: only(visitor) });
 }
 
 function servesHistory(way: string, needs: Row["needs"], allow?: StreamPolicy): Row {
@@ -135,11 +137,7 @@ export const rows: readonly Row[] = [
       return ({ history, peer }) => {
         const handled: number[] = [];
         history.work(Unguarded, (item) => handled.push(item), { group: peer });
-        return freshNumber(
-          scene,
-          (number) => producer.send(number),
-          (number) => handled.includes(number),
-        );
+        return freshNumber(scene, producer, (number) => handled.includes(number));
       };
     },
   },

@@ -1,13 +1,8 @@
 import { Deadline } from "@mosaik/primitives";
 import type { StreamPolicy } from "@mosaik/streams";
-import { defineStream } from "../../../src/index.ts";
 import { insiders } from "../scene.ts";
-import { alwaysOnline, collect, freshNumber } from "../stream-tools.ts";
+import { alwaysOnline, collect, freshNumber, guarded, Unguarded } from "../stream-tools.ts";
 import type { Row } from "../table.ts";
-
-/** The definition of visitors. */
-const Unguarded = defineStream<number>("orders");
-const guarded = (allow: StreamPolicy) => defineStream<number>("orders", { allow });
 
 /** The producer feeds this many consumers of a tree itself. */
 const treeDegree = 8;
@@ -25,11 +20,7 @@ function joinsGroup(way: string, allow: StreamPolicy): Row {
         const handled: number[] = [];
         const worker = streams.work(Unguarded, (item) => handled.push(item), { group: peer });
         await scene.comesTrue(() => worker.producers.length + worker.refusals.size > 0);
-        return freshNumber(
-          scene,
-          (number) => producer.send(number),
-          (number) => handled.includes(number),
-        );
+        return freshNumber(scene, producer, (number) => handled.includes(number));
       };
     },
   };
@@ -47,11 +38,7 @@ export const rows: readonly Row[] = [
         const consumer = streams.consume(Unguarded);
         const items = collect(consumer);
         await scene.comesTrue(() => consumer.producers.length + consumer.refusals.size > 0);
-        return freshNumber(
-          scene,
-          (number) => producer.send(number),
-          (number) => items.includes(number),
-        );
+        return freshNumber(scene, producer, (number) => items.includes(number));
       };
     },
   },
@@ -64,11 +51,7 @@ export const rows: readonly Row[] = [
       return async ({ streams }) => {
         const producer = streams.produce(Unguarded, alwaysOnline);
         await scene.comesTrue(() => producer.consumers.length > 0);
-        return freshNumber(
-          scene,
-          (number) => producer.send(number),
-          (number) => items.includes(number),
-        );
+        return freshNumber(scene, producer, (number) => items.includes(number));
       };
     },
   },
@@ -87,15 +70,11 @@ export const rows: readonly Row[] = [
       return async ({ streams, peer }) => {
         const items = collect(streams.consume(Unguarded));
         await scene.world.sleep(treeGrowthMs);
-        return freshNumber(
-          scene,
-          (number) => producer.send(number),
-          (number) => {
-            if (producer.consumers.some((each) => each.peer === peer && each.items > 0))
-              throw new Error("the producer feeds the visitor itself");
-            return items.includes(number);
-          },
-        );
+        return freshNumber(scene, producer, (number) => {
+          if (producer.consumers.some((each) => each.peer === peer && each.items > 0))
+            throw new Error("the producer feeds the visitor itself");
+          return items.includes(number);
+        });
       };
     },
   },
@@ -117,11 +96,7 @@ export const rows: readonly Row[] = [
         consumer = child.streams.consume(Orders);
         const items = collect(consumer);
         await scene.world.sleep(treeGrowthMs);
-        const arrives = freshNumber(
-          scene,
-          (number) => producer.send(number),
-          (number) => items.includes(number),
-        );
+        const arrives = freshNumber(scene, producer, (number) => items.includes(number));
         return async () => {
           const before = sentDirectly();
           if (!(await arrives())) throw new Error("the item must arrive one way or the other");

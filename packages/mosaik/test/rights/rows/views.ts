@@ -26,11 +26,7 @@ function servesView(way: string, needs: Row["needs"], from: StreamDefinition<num
         const view = reader.views.read(latestOf(from));
         visitor.views.fold(UnguardedLatest, atOnce);
         const producer = visitor.streams.produce(Unguarded, { allow: only(visitor) });
-        return freshNumber(
-          scene,
-          (number) => producer.send(number),
-          (number) => view.get("") === number,
-        );
+        return freshNumber(scene, producer, (number) => view.get("") === number);
       };
     },
   };
@@ -48,11 +44,7 @@ export const rows: readonly Row[] = [
       const producer = office.streams.produce(Salaries);
       return ({ views }) => {
         const view = views.read(UnguardedLatest);
-        return freshNumber(
-          scene,
-          (number) => producer.send(number),
-          (number) => view.get("") === number,
-        );
+        return freshNumber(scene, producer, (number) => view.get("") === number);
       };
     },
   },
