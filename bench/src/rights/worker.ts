@@ -25,8 +25,8 @@ const issuerKey = new Uint8Array(32).fill(7);
 const issuer = ed25519.identity(issuerKey).peer;
 const members = jwtTickets({ issuer, class: "join" });
 
-/** What one peer may have by default, except for the watches: it may have 65,536, which take too long to open. */
-const limits = { calls: 4_096, consumers: 32, filterValues: 14, watches: 2_048, reads: 1_024 };
+/** What one peer may have by default. */
+const limits = { calls: 4_096, consumers: 32, filterValues: 14, watches: 65_536, reads: 1_024 };
 
 const Prices = defineMap("prices", { schema: z.number() });
 const Others = defineMap("others", { schema: z.number() });
@@ -156,10 +156,15 @@ const answers: Answers<Calls> = {
       );
       return node.streams.consume(Ticks, { filter: { number: { $in: numbers } } });
     });
-    for (let at = 0; at < limits.watches; at++) {
-      drain(prices.watch({ prefix: `never-${at}`, signal })).catch(() => {});
-    }
-    for (const consumer of consumers) signal.addEventListener("abort", () => void consumer.close());
+    // The watches share no signal, because adding a listener to a signal takes time in proportion to its listeners.
+    const watches = Array.from({ length: limits.watches }, (_, at) =>
+      prices.watch({ prefix: `never-${at}` }),
+    );
+    for (const watch of watches) void drain(watch); // a refused watch ends the run
+    signal.addEventListener("abort", () => {
+      for (const consumer of consumers) void consumer.close();
+      for (const watch of watches) void watch.return();
+    });
     await Promise.all(consumers.map((consumer) => consumer.when.subscribed()));
     await settle();
     const read = async (): Promise<void> => {

@@ -133,8 +133,12 @@ export const choreWorkPerWrite = 4_096;
  * instead of stalling the data node.
  */
 export const expiredStepsMax = 4_096;
-/** How long a data node answers reads before it lets other work run, in milliseconds. */
-export const readSliceMs = 8;
+/**
+ * How long a data node answers reads before it lets other work run, in milliseconds. Beside a peer that floods it with
+ * reads, every other request waits for one slice in each turn of the event loop that it needs. Each slice ends with a
+ * message, which costs a client with a thousand pending reads about an eighth of its rate.
+ */
+export const readSliceMs = 0.15;
 
 /** The capacity of a data node that is given none, in bytes. `createNode` derives one from the machine instead. */
 export const quotaBytesDefault: { readonly memory: number; readonly disk: number } = {

@@ -1,4 +1,4 @@
-import type { Clock } from "@mosaik/primitives";
+import { type Clock, OncePerTurn } from "@mosaik/primitives";
 import { readSliceMs } from "../config.ts";
 
 /**
@@ -7,18 +7,19 @@ import { readSliceMs } from "../config.ts";
  */
 export class ReadSlices {
   readonly #clock: Pick<Clock, "monotonic" | "soon">;
-  /** The time of the reads since the last pause. It may span several turns, which only costs a needless pause. */
+  readonly #next: OncePerTurn;
+  /** The time of the reads in this turn of the event loop. */
   #spentMs = 0;
   #waiting = new Set<() => void>();
 
   constructor(clock: Pick<Clock, "monotonic" | "soon">) {
     this.#clock = clock;
+    this.#next = new OncePerTurn(clock, () => this.#nextSlice());
   }
 
   /** Whether a read may run now. If not, `resume` is called in a later turn, after those who have waited longer. */
   admit(resume: () => void): boolean {
     if (this.#spentMs < readSliceMs) return true;
-    if (this.#waiting.size === 0) this.#clock.soon(() => this.#nextSlice());
     this.#waiting.add(resume);
     return false;
   }
@@ -28,6 +29,8 @@ export class ReadSlices {
     const startMs = this.#clock.monotonic();
     const outcome = read();
     this.#spentMs += this.#clock.monotonic() - startMs;
+    // Each turn begins with a whole slice, so a client with few pending reads is never interrupted.
+    if (this.#spentMs > 0) this.#next.schedule();
     return outcome;
   }
 
@@ -39,7 +42,6 @@ export class ReadSlices {
       resume();
       if (this.#spentMs < readSliceMs || waiting.length === 0) continue;
       // Those who have had no time go before the one who has just used it up.
-      if (this.#waiting.size === 0) this.#clock.soon(() => this.#nextSlice());
       this.#waiting = new Set([...waiting, ...this.#waiting]);
       return;
     }
