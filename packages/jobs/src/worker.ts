@@ -93,6 +93,8 @@ export class Worker<Value> implements JobWorker {
   #confirmed: WorkerState | undefined;
   /** How long recent handlers have taken. A new worker assumes slow ones. */
   #averageRunMs = turnMs;
+  /** The token of the latest assignment that has asked for a receipt. */
+  #receivedToken = 0;
   #hasJoined = false;
   #isBusy = false;
   #failures = 0;
@@ -205,7 +207,14 @@ export class Worker<Value> implements JobWorker {
     const jobsInTurn = Math.min(Math.floor(turnMs / this.#averageRunMs), this.#init.concurrency);
     const turnJobs = Math.max(1, jobsInTurn);
     const longStuck = this.#longStuck.size;
-    return { slots, stuck, longStuck, startWithinMs: this.#startDeadline.withinMs, turnJobs };
+    return {
+      slots,
+      stuck,
+      longStuck,
+      startWithinMs: this.#startDeadline.withinMs,
+      turnJobs,
+      receivedToken: this.#receivedToken,
+    };
   }
 
   #hasNews(): boolean {
@@ -214,7 +223,8 @@ export class Worker<Value> implements JobWorker {
       this.#started.length > 0 ||
       this.#confirmed?.slots !== slots ||
       this.#confirmed.stuck !== stuck ||
-      this.#confirmed.longStuck !== longStuck
+      this.#confirmed.longStuck !== longStuck ||
+      this.#confirmed.receivedToken !== this.#receivedToken
     );
   }
 
@@ -269,6 +279,10 @@ export class Worker<Value> implements JobWorker {
     const registration: Registration = new Registration(client, queue, lease, output.worker, {
       assigned: (token, key, assignment) => {
         this.#held.set(token, { registration, key, run: undefined });
+        if (assignment?.needsReceipt) {
+          this.#receivedToken = token;
+          this.#changed();
+        }
         // The changes that have arrived with this one may revoke it, so the handler starts after all of them.
         queueMicrotask(() => this.#start(token, assignment));
       },

@@ -45,7 +45,7 @@ export const mutants: readonly Mutant<Plan>[] = [
   mutant(
     "turn-overfills",
     "a worker is given a whole turn, although it has fewer free slots",
-    (plan) => plan.hasRush && isCalm(plan),
+    (plan) => plan.hasRush && plan.workers === 1 && plan.faults.length <= 2 && !does("kills")(plan),
     ["Math.min(turnJobs, slots - assigned)", "turnJobs"],
   ),
   mutant(

@@ -87,8 +87,9 @@ class Story {
     await queue.counts();
     for (let slot = 0; slot < plan.workers; slot++) void this.#supervise(slot);
     if (plan.hasRush) {
-      const rush = Array.from({ length: settings.rushJobs }, () =>
-        this.#add(strict, undefined, false, ["quick"]),
+      const rush = Array.from({ length: settings.rushJobs }, (_, at) =>
+        // The slow job keeps a slot, so that its worker has fewer free slots than a turn has jobs.
+        this.#add(strict, undefined, false, [at === 0 ? "slow" : "quick"]),
       );
       await Promise.all([...rush, cluster.sleep(1_000)]);
     }

@@ -227,7 +227,14 @@ describe("a queue", () => {
         await data.client.run(call(Emails, readPage, { start: "a", end: "b" }))
       ).entries;
       const run = { id: idInIndex(key), token: tokenInAssignment(key) };
-      const state = { slots: 0, stuck: 0, longStuck: 0, startWithinMs: 0, turnJobs: 1 };
+      const state = {
+        slots: 0,
+        stuck: 0,
+        longStuck: 0,
+        startWithinMs: 0,
+        turnJobs: 1,
+        receivedToken: 0,
+      };
       const reports = [{ kind: "completed", ...run, output: null }] as const;
       const report = { worker: readCounter(key, 1), state, started: [], reports };
       for (const stolen of [call(Emails, reportRuns, report), call(Emails, checkRun, run)]) {

@@ -183,6 +183,10 @@ export interface WorkerRecord {
   suspectToken: number;
   /** Whether that is the last run of its job, beside which the worker gets no other job. */
   isReserved: boolean;
+  /** The bytes of the values that may still be on their way to it. */
+  unconfirmedBytes: number;
+  /** The token of the assignment whose arrival it has to confirm before it gets another; 0 if there is none. */
+  awaitedToken: number;
   /** As the worker has reported them. */
   stuck: number;
   longStuck: number;
@@ -209,6 +213,8 @@ export interface JobAssignment {
   readonly startBy: number;
   /** Whether the run counts against a rate limit, so that the worker should report its start. */
   readonly isRateLimited: boolean;
+  /** Whether the worker gets no more jobs until it has reported that this assignment has arrived. */
+  readonly needsReceipt: boolean;
   readonly value: Uint8Array;
 }
 
@@ -302,7 +308,15 @@ export function encodeAssignment(assignment: JobAssignment): Uint8Array {
   const { attempt, failures, waitedMs, assignedAt, startBy, isRateLimited, settings, value } =
     assignment;
   return pack(
-    [attempt, failures, waitedMs, assignedAt, startBy, Number(isRateLimited)],
+    [
+      attempt,
+      failures,
+      waitedMs,
+      assignedAt,
+      startBy,
+      Number(isRateLimited),
+      Number(assignment.needsReceipt),
+    ],
     [settings && encodeData(settings), value],
   );
 }
@@ -318,6 +332,7 @@ export function decodeAssignment(bytes: Uint8Array): JobAssignment | undefined {
     assignedAt: next.number(),
     startBy: next.number(),
     isRateLimited: next.number() === 1,
+    needsReceipt: next.number() === 1,
     settings: decodeOptional<JobSettings>(next.bytes()),
     value: next.bytes() ?? nothing,
   };
@@ -391,7 +406,18 @@ export function encodeWorker(worker: WorkerRecord): Uint8Array {
   const { slots, assigned, suspectToken, isReserved, stuck, longStuck, startWithinMs, turnJobs } =
     worker;
   return pack(
-    [slots, assigned, suspectToken, Number(isReserved), stuck, longStuck, startWithinMs, turnJobs],
+    [
+      slots,
+      assigned,
+      suspectToken,
+      Number(isReserved),
+      stuck,
+      longStuck,
+      startWithinMs,
+      turnJobs,
+      worker.unconfirmedBytes,
+      worker.awaitedToken,
+    ],
     [worker.holder],
   );
 }
@@ -408,6 +434,8 @@ export function decodeWorker(bytes: Uint8Array): WorkerRecord {
     longStuck: next.number(),
     startWithinMs: next.number(),
     turnJobs: next.number(),
+    unconfirmedBytes: next.number(),
+    awaitedToken: next.number(),
     holder: next.bytes() ?? new Uint8Array(0),
   };
 }

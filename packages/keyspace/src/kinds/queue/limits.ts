@@ -24,6 +24,8 @@ export const queueLimits: {
   readonly batchJobs: number;
   /** One operation stops starting jobs once it has handed out this many bytes of values. */
   readonly startedBytes: number;
+  /** After this many bytes of values, a worker gets no more jobs until it has confirmed that they have arrived. */
+  readonly unconfirmedBytes: number;
   /** A job becomes a dead letter when this many of its runs were lost with their workers. */
   readonly losses: number;
   /** After this many lost runs a job is suspected of killing its workers, and never runs beside another suspect. */
@@ -46,6 +48,7 @@ export const queueLimits: {
   concurrency: 1_000,
   batchJobs: 256,
   startedBytes: 1_024 * KiB,
+  unconfirmedBytes: 1_024 * KiB,
   losses: 5,
   suspectLosses: 2,
   idleWorkerWaitMs: 60_000,

@@ -77,6 +77,7 @@ const workerStateSchema = v.object({
   longStuck: upTo(queueLimits.concurrency),
   turnJobs: v.pipe(positiveSchema, v.maxValue(queueLimits.concurrency)),
   startWithinMs: durationSchema,
+  receivedToken: counterSchema,
 });
 const valueSchema = bytesUpTo(queueLimits.valueBytes);
 const outputSchema = bytesUpTo(queueLimits.outputBytes);

@@ -76,6 +76,8 @@ export interface WorkerState {
   readonly startWithinMs: number;
   /** The most jobs that it is given in a row before the next worker has its turn. */
   readonly turnJobs: number;
+  /** The token of the latest assignment that has asked it for a receipt; 0 if there was none. */
+  readonly receivedToken: number;
 }
 
 /** A run of a rate-limited queue whose handler has started, with the `startBy` of its assignment. */
@@ -95,6 +97,9 @@ type EndState = (typeof endStates)[number];
 
 /** The fields of a job that no run may report on. */
 const withoutRun = { worker: 0, token: 0, output: null } as const;
+
+/** The fields of a worker that has received all its assignments. */
+const allReceived = { unconfirmedBytes: 0, awaitedToken: 0 } as const;
 
 /**
  * One write to a queue. It keeps the records that it changes in memory, and stores each of them once in {@link finish}.
@@ -243,6 +248,7 @@ export class QueueWrite {
       assigned: 0,
       suspectToken: 0,
       isReserved: false,
+      ...allReceived,
       stuck: 0,
       longStuck: 0,
       startWithinMs: 0,
@@ -254,12 +260,13 @@ export class QueueWrite {
   }
 
   /** Stores what a worker says about itself, and returns false if it is not registered. */
-  update(number: number, state: WorkerState): boolean {
+  update(number: number, { receivedToken, ...state }: WorkerState): boolean {
     const worker = this.#worker(number);
     if (worker === undefined) return false;
     this.#head.stuck += state.stuck - worker.stuck;
     this.#head.longStuck += state.longStuck - worker.longStuck;
-    this.#changeWorker(number, worker, state);
+    const hasReceived = receivedToken > 0 && receivedToken === worker.awaitedToken;
+    this.#changeWorker(number, worker, hasReceived ? { ...state, ...allReceived } : state);
     return true;
   }
 
@@ -496,8 +503,12 @@ export class QueueWrite {
     const worker = this.#worker(number);
     invariant(worker !== undefined, "an assignment belongs to a registered worker");
     const assigned = worker.assigned - 1;
-    if (worker.suspectToken !== token) this.#changeWorker(number, worker, { assigned });
-    else this.#changeWorker(number, worker, { assigned, suspectToken: 0, isReserved: false });
+    const changes: Partial<WorkerRecord> = { assigned };
+    if (worker.suspectToken === token)
+      Object.assign(changes, { suspectToken: 0, isReserved: false });
+    // An assignment that was revoked on its way no longer asks for a receipt, but the worker declines it.
+    if (worker.awaitedToken === token || assigned === 0) Object.assign(changes, allReceived);
+    this.#changeWorker(number, worker, changes);
   }
 
   /** Assigns waiting jobs to the workers with free slots, which take turns. */
@@ -528,6 +539,7 @@ export class QueueWrite {
         }
         // A suspect may have taken a slot of the worker whose turn it is, or reserved all of them.
         if (isSuspect) break;
+        if (this.#freeWorker(free).awaitedToken !== 0) break;
       }
     }
   }
@@ -576,6 +588,9 @@ export class QueueWrite {
     const isRateLimited = this.#rules().rateJobs > 0;
     const { failures, settings } = job;
     const waitedMs = atMs - job.atMs;
+    // Assignments that queue up on a slow link would all arrive too late to start, and be declined again and again.
+    const unconfirmedBytes = worker.unconfirmedBytes + value.byteLength;
+    const needsReceipt = unconfirmedBytes >= queueLimits.unconfirmedBytes;
     this.#table.put(
       assignmentKey(number, token, id),
       encodeAssignment({
@@ -586,6 +601,7 @@ export class QueueWrite {
         assignedAt: atMs,
         startBy,
         isRateLimited,
+        needsReceipt,
         value,
       }),
     );
@@ -593,12 +609,16 @@ export class QueueWrite {
       this.#table.put(startKey(startBy, token), nothing);
       this.#head.recentStarts++;
     }
-    const assigned = worker.assigned + 1;
+    const changes = {
+      assigned: worker.assigned + 1,
+      unconfirmedBytes,
+      awaitedToken: needsReceipt ? token : 0,
+    };
     const rank = rankOf(job);
-    if (rank >= ranks.firstPriority) this.#changeWorker(number, worker, { assigned });
+    if (rank >= ranks.firstPriority) this.#changeWorker(number, worker, changes);
     else
       this.#changeWorker(number, worker, {
-        assigned,
+        ...changes,
         suspectToken: token,
         isReserved: rank === ranks.lastRun,
       });
@@ -752,8 +772,8 @@ function readWorker(table: Table, number: number): WorkerRecord | undefined {
   return entry && decodeWorker(entry.value);
 }
 
-function hasFreeSlot({ assigned, slots, isReserved }: WorkerRecord): boolean {
-  return assigned < slots && !isReserved;
+function hasFreeSlot({ assigned, slots, isReserved, awaitedToken }: WorkerRecord): boolean {
+  return assigned < slots && !isReserved && awaitedToken === 0;
 }
 
 function startKey(atMs: number, token: number): Key {
