@@ -191,11 +191,13 @@ export class WorkerProcess {
   }
 
   async #behave({ serial, behaviour }: Task, run: JobRun): Promise<Outcome> {
-    const { random } = this.#stage;
+    const { plan, random } = this.#stage;
     const { clock } = this.node;
     const outcome = { serial, token: run.token, isReadable: behaviour !== "unreadable" };
     const reason = reasonOf(serial);
-    await sleep(clock, randomInteger(random, 0, 60), run.signal);
+    // Only jobs that take a few milliseconds are dealt out in longer turns.
+    const isInRush = plan.hasRush && serial < settings.rushJobs;
+    await sleep(clock, randomInteger(random, 0, isInRush ? 3 : 60), run.signal);
     switch (behaviour) {
       case "slow":
         run.progress(50);
