@@ -72,6 +72,9 @@ export interface PersistentMachine<Command, Result, Query, Answer>
    *
    * @param record - the group's own part of the state: its position in the log, the members and the
    * sessions. The machine does not interpret it. It usually has a few kilobytes, and can have megabytes.
+   * It is empty while a snapshot is being loaded into new files. Such a checkpoint only has to free the
+   * buffer, and need be neither atomic nor synced: the group opens these files again only after a
+   * checkpoint with a record has followed, which must make everything durable.
    */
   checkpoint(record: Uint8Array): Promise<void>;
   /**

@@ -204,6 +204,36 @@ describe("the disk engine on SQLite", () => {
     await engine.close();
   });
 
+  it("is filled without SQLite's log, can be read meanwhile, and has everything after the first checkpoint", async () => {
+    const { folder, path } = newFile();
+    const engine = await open(new SqliteRows(path));
+    const valueOf = (round: number) => new Uint8Array(200_000).fill(round);
+    const versions = (of: DiskEngine) => Array.from(of.scan({}), ([, { value }]) => value[0]);
+    for (const round of [1, 2, 3]) {
+      for (const key of keys)
+        engine.set(`${round} ${key}`, { value: valueOf(round), version: round, expiresAt: 0 });
+      // The values need several batches, so the earlier ones are read while the thread writes.
+      const spilled = engine.spill();
+      expect(versions(engine)).toHaveLength(round * keys.length);
+      await spilled;
+      expect(readdirSync(folder)).toEqual(["state"]);
+    }
+    await engine.checkpoint([Uint8Array.of(7)]);
+
+    // From now on a checkpoint is atomic again, so a view does not see the next one.
+    using snapshot = engine.snapshot();
+    engine.delete("1 key 10");
+    await engine.checkpoint([Uint8Array.of(8)]);
+    expect(Array.from(snapshot)).toHaveLength(3 * keys.length);
+    await engine.close();
+
+    const reopened = await open(new SqliteRows(path));
+    expect([...reopened.attachments()]).toEqual([Uint8Array.of(8)]);
+    expect(versions(reopened)).toEqual([1, 2, 3].flatMap((at) => keys.map(() => at)).slice(1));
+    Array.from(reopened.verify());
+    await reopened.close();
+  });
+
   it("reports a changed value, a file that was cut short and a file that is no database as damage", async () => {
     const { path } = newFile();
     const engine = await open(new SqliteRows(path), diskLimits);

@@ -188,15 +188,17 @@ export class DiskEngine implements Engine {
    * checkpoint. The attachments are read later, one by one. The engine may be used meanwhile, but it takes one
    * checkpoint at a time.
    */
-  async checkpoint(attachments: Iterable<Uint8Array>): Promise<void> {
-    this.#check();
-    invariant(this.#checkpoint === undefined, "the engine takes one checkpoint at a time");
-    this.#checkpoint = this.#save(attachments);
-    try {
-      await this.#checkpoint;
-    } finally {
-      this.#checkpoint = undefined;
-    }
+  checkpoint(attachments: Iterable<Uint8Array>): Promise<void> {
+    return this.#takeCheckpoint(attachments, (changes) => this.#rows.commit(changes));
+  }
+
+  /**
+   * Moves the changes out of memory while a new engine is being filled, faster than a checkpoint would. Until the next
+   * checkpoint is complete, the engine can give no snapshot, and its store must not be opened again after a crash.
+   */
+  spill(): Promise<void> {
+    const rows = this.#rows;
+    return this.#takeCheckpoint([], (changes) => rows.load?.(changes) ?? rows.commit(changes));
   }
 
   /**
@@ -425,7 +427,21 @@ export class DiskEngine implements Engine {
     this.#removedValueBytes += Math.ceil(pointer.bytes / 8);
   }
 
-  async #save(attachments: Iterable<Uint8Array>): Promise<void> {
+  async #takeCheckpoint(
+    attachments: Iterable<Uint8Array>,
+    write: RowStore["commit"],
+  ): Promise<void> {
+    this.#check();
+    invariant(this.#checkpoint === undefined, "the engine takes one checkpoint at a time");
+    this.#checkpoint = this.#save(attachments, write);
+    try {
+      await this.#checkpoint;
+    } finally {
+      this.#checkpoint = undefined;
+    }
+  }
+
+  async #save(attachments: Iterable<Uint8Array>, write: RowStore["commit"]): Promise<void> {
     const saving: Saving = { unsealed: this.#changed, rows: new Map(), sum: this.#sum };
     this.#saving = saving;
     const removed = [...this.#removedRows, ...this.#attachments.map(({ id }) => id)];
@@ -436,7 +452,7 @@ export class DiskEngine implements Engine {
     this.#changed = new Set();
     this.#firstNewId = this.#nextId;
     try {
-      await this.#rows.commit(this.#rowChanges(removed, saving, attachments));
+      await write(this.#rowChanges(removed, saving, attachments));
     } catch (error) {
       throw this.#fail(error);
     }

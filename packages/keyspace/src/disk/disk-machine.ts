@@ -58,6 +58,7 @@ export class DiskMachine
   }
 
   checkpoint(record: Uint8Array): Promise<void> {
+    if (record.byteLength === 0) return this.#engine.spill(); // a snapshot is being loaded
     return this.#engine.checkpoint(prepend(record, this.leadingChunks()));
   }
 

@@ -30,6 +30,11 @@ export interface RowStore extends RowReader {
    * must not be called again before it has resolved. Meanwhile a read sees either all of the changes or none.
    */
   commit(changes: Iterable<RowChange>): Promise<void>;
+  /**
+   * A faster {@link commit} for filling a new store. Reads may see a part of the changes meanwhile, and no view may be
+   * open. **The store must not be opened again unless a `commit` has followed**, which makes these changes durable too.
+   */
+  load?(changes: Iterable<RowChange>): Promise<void>;
   /** The rows as they are now, whatever is committed later. The file grows until the view is disposed. */
   view(): RowReader & Disposable;
   /** Closes the store and its views. No commit may be under way. */

@@ -11,17 +11,20 @@ import { SqliteWriter } from "./sqlite-writer.ts";
 /** Room for a bound. It is longer than any key, so filled with 0xff it stands for `afterAllKeys`. */
 const boundBytes = new Uint8Array(4_096);
 
-/** Rows in a SQLite database. The file and the thread that writes it are created by the first commit. */
+/** Rows in a SQLite database. The file and the thread that writes it are created by the first write. */
 export class SqliteRows implements RowStore {
   readonly place: string;
   #reader: SqliteReader;
   #writer: SqliteWriter | undefined;
   readonly #views = new Set<SqliteReader>();
+  /** True if no commit has begun on the file, so that a crash has nothing to destroy. */
+  #isNew: boolean;
 
   /** @throws `STORAGE_FAILED` */
   constructor(path: string) {
     this.place = path;
-    this.#reader = new SqliteReader(path, existsSync(path));
+    this.#isNew = !existsSync(path);
+    this.#reader = new SqliteReader(path, !this.#isNew);
   }
 
   checksum(bytes: Uint8Array): number {
@@ -37,6 +40,7 @@ export class SqliteRows implements RowStore {
   }
 
   async commit(changes: Iterable<RowChange>): Promise<void> {
+    this.#isNew = false;
     try {
       this.#writer ??= new SqliteWriter(this.place);
       // SQLite can move a transaction into the main file only if no reader is still looking at the state before it.
@@ -46,6 +50,18 @@ export class SqliteRows implements RowStore {
       throw failureOf(this.place, cause);
     }
     if (!this.#reader.hasRows) this.#reader = new SqliteReader(this.place, true);
+  }
+
+  async load(changes: Iterable<RowChange>): Promise<void> {
+    if (!this.#isNew) return this.commit(changes);
+    try {
+      this.#writer ??= new SqliteWriter(this.place);
+      await this.#writer.load(changes);
+      if (!this.#reader.hasRows) this.#reader = new SqliteReader(this.place, true);
+      this.#reader.unpin();
+    } catch (cause) {
+      throw failureOf(this.place, cause);
+    }
   }
 
   view(): RowReader & Disposable {
@@ -67,6 +83,7 @@ class SqliteReader implements RowReader, Disposable {
   readonly #disposed: () => void;
   readonly #database: DatabaseSync | undefined;
   readonly #statements: Readonly<Record<"read" | "below" | "atOrBelow", StatementSync>> | undefined;
+  #isPinned = false;
 
   constructor(path: string, exists: boolean, disposed: () => void = () => {}) {
     this.#path = path;
@@ -104,11 +121,13 @@ class SqliteReader implements RowReader, Disposable {
   pin(): void {
     if (!this.hasRows) return;
     this.#database?.exec("BEGIN");
+    this.#isPinned = true;
     this.read(0); // the transaction begins with its first read
   }
 
   unpin(): void {
-    if (this.hasRows) this.#database?.exec("COMMIT");
+    if (this.#isPinned) this.#database?.exec("COMMIT");
+    this.#isPinned = false;
   }
 
   read(id: number): Uint8Array | undefined {
