@@ -2,7 +2,7 @@ import { silentLogger } from "@mosaik/primitives";
 import { systemSha256 } from "@mosaik/primitives/system";
 import { World } from "@mosaik/testing";
 import { expect, test } from "vitest";
-import { offerHashesMax, snapshotChunksPerMember } from "../config.ts";
+import { offerChunksMax, offerHashesMax, snapshotChunksPerMember } from "../config.ts";
 import type { Frame } from "../peers/frames.ts";
 import { type InstanceId, memberId } from "../raft/membership.ts";
 import type { InstallSnapshot } from "../raft/messages.ts";
@@ -90,6 +90,30 @@ test("a snapshot of 9 GiB is offered in several frames as the link has room, wit
     return receiver.download;
   });
   expect(downloads).toEqual([undefined, undefined, { phase: "download", done: 0, total: bytes }]);
+});
+
+test("a snapshot that is too large for any receiver is not offered, and the sender says why", async () => {
+  const world = new World({ seed: 1 });
+  const said: unknown[] = [];
+  const sender = new SnapshotSender({
+    clock: world.clock(),
+    hash: systemSha256,
+    log: { ...silentLogger, warn: (_, facts) => void said.push(String(facts?.["error"])) },
+    storage: new VolatileLog("1", () => {}),
+    exportSnapshot: async () => ({
+      meta: message.meta,
+      chunks: offerChunksMax + 1,
+      bytes: 2 ** 40,
+      read: () => Promise.reject(new Error("a chunk was read")),
+      close: async () => {},
+    }),
+    isFull: () => false,
+    send: (_, frame) => void said.push(frame),
+    post: () => {},
+  });
+  sender.offer(memberId("b", "1"), message);
+  await world.run(1);
+  expect(said).toEqual([expect.stringContaining("larger than 1 TiB")]);
 });
 
 test("a sender whose reads each take 10 ms sends 16 chunks in order, in the time of two reads", async () => {

@@ -9,6 +9,7 @@ import {
   type Timer,
 } from "@mosaik/primitives";
 import {
+  offerChunksMax,
   offerHashesMax,
   pinnedSnapshotIdleMs,
   pinnedSnapshotsMax,
@@ -230,6 +231,9 @@ export class SnapshotSender {
     try {
       const held = await this.#cache.forOffer(message.meta);
       if (held === undefined) throw new Error("the snapshot is missing");
+      // The receiver would take such an offer for a malformed frame, and neither end would say why.
+      if (held.source.chunks > offerChunksMax)
+        throw new RangeError("the state is larger than 1 TiB, the most that a member can receive");
       const hashes = await held.hashes().catch((error: unknown) => {
         this.#cache.drop(held);
         throw error;
@@ -336,6 +340,8 @@ interface Transfer {
   stagedBytes: number;
   readonly scheduler: ChunkScheduler;
   readonly stage: SnapshotStage;
+  /** Buffers for arriving chunks that are not in use. The scheduler's window limits their number. */
+  readonly unused: Uint8Array[];
   isWriting: boolean;
   isStaged: boolean;
   /** True if offered since its last installation: an offer of an outdated term counts once. */
@@ -413,9 +419,17 @@ export class SnapshotReceiver {
 
   /** Handles a chunk. */
   chunk(from: MemberId, { chunk, bytes, ...name }: FrameOf<"snapshot-chunk">): void {
-    const scheduler = this.#schedulerFor(name);
-    if (scheduler === undefined) return;
-    const arrival = scheduler.arrived(from, chunk, bytes, this.#init.clock.monotonic());
+    const transfer = this.#transferOf(name);
+    if (transfer === undefined) return;
+    const { scheduler, unused } = transfer;
+    // A chunk may wait long enough to reach V8's old generation. In the buffer of its message, every few
+    // megabytes of the download would then cost a full collection.
+    const buffer = unused.pop() ?? new Uint8Array(0);
+    const copy = buffer.byteLength < bytes.byteLength ? new Uint8Array(bytes.byteLength) : buffer;
+    copy.set(bytes);
+    const kept = copy.subarray(0, bytes.byteLength);
+    const arrival = scheduler.arrived(from, chunk, kept, this.#init.clock.monotonic());
+    if (arrival !== "taken") unused.push(buffer);
     if (arrival === "wrong") {
       this.#init.log.warn("a member sent a chunk that does not match the offer", { from, chunk });
     }
@@ -424,7 +438,7 @@ export class SnapshotReceiver {
 
   /** Handles a member's reply that it does not have the snapshot. */
   gone(from: MemberId, name: FrameOf<"snapshot-gone">): void {
-    this.#schedulerFor(name)?.unavailable(from, this.#init.clock.monotonic());
+    this.#transferOf(name)?.scheduler.unavailable(from, this.#init.clock.monotonic());
     this.#advance();
   }
 
@@ -484,7 +498,7 @@ export class SnapshotReceiver {
       for (const id of providers()) scheduler.addProvider(id);
       const start = { isWriting: false, isStaged: false, isOffered: true, reportedMs: 0 };
       const sizes = { bytes: keepsState ? size : 0, stagedChunks: 0, stagedBytes: 0 };
-      this.#transfer = { from, message, hashes, scheduler, stage, ...start, ...sizes };
+      this.#transfer = { from, message, hashes, scheduler, stage, unused: [], ...start, ...sizes };
     } catch (error) {
       this.#failed(error);
     }
@@ -495,9 +509,9 @@ export class SnapshotReceiver {
     else this.#init.log.warn("cannot stage a snapshot", { error }); // it is offered again
   }
 
-  #schedulerFor(name: SnapshotName): ChunkScheduler | undefined {
+  #transferOf(name: SnapshotName): Transfer | undefined {
     const transfer = this.#transfer;
-    return transfer && isSame(transfer.message.meta, name) ? transfer.scheduler : undefined;
+    return transfer && isSame(transfer.message.meta, name) ? transfer : undefined;
   }
 
   /** Sends due requests, and writes chunks that have arrived. */
@@ -530,6 +544,7 @@ export class SnapshotReceiver {
         transfer.stagedBytes += bytes.byteLength;
         if (this.#transfer !== transfer) return;
         scheduler.delivered();
+        transfer.unused.push(new Uint8Array(bytes.buffer));
         this.#reportProgress(false);
         this.#advance();
       }

@@ -2,10 +2,12 @@ import { cp, mkdtemp, readdir, readFile, rename, rm, writeFile } from "node:fs/p
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { systemSha256 } from "@mosaik/primitives/system";
+import { openDirectory } from "@mosaik/storage/node";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { logStorageSuite } from "../../conformance/index.ts";
 import { batchOf, entriesOf, groupOf, nodeOf } from "../../conformance/suite.ts";
-import type { GroupLog } from "../port.ts";
+import { FileLogBackend } from "../backend.ts";
+import { type GroupLog, snapshotBufferBytes } from "../port.ts";
 import { fileStorage } from "./file-storage.ts";
 
 logStorageSuite({
@@ -36,6 +38,20 @@ describe("a log in files", () => {
     await log.append(batchOf({ entries: entriesOf(index, 1, term) }));
     await log.close();
   }
+
+  // The file is sparse, so it takes no space. Windows would fill it with zeros.
+  it.skipIf(process.platform === "win32")(
+    "keeps the chunks of a snapshot apart whose offsets differ by 2 GiB and by 4 GiB",
+    async () => {
+      const backend = new FileLogBackend(await openDirectory(directory), 0);
+      const chunks = [0, 2 ** 31, 2 ** 32].map((offset) => offset / snapshotBufferBytes);
+      for (const [at, chunk] of chunks.entries())
+        await backend.writeChunk(1, chunk, Uint8Array.of(at));
+      const read = await Promise.all(chunks.map((chunk) => backend.readChunk(1, chunk)));
+      expect(read).toEqual([Uint8Array.of(0), Uint8Array.of(1), Uint8Array.of(2)]);
+      await backend.close();
+    },
+  );
 
   it("is archived completely, in place of an earlier archive with the same label", async () => {
     const storage = fileStorage(join(directory, "one"));
