@@ -207,11 +207,11 @@ describe("the disk engine on SQLite", () => {
   it("is filled without SQLite's log, can be read meanwhile, and has everything after the first checkpoint", async () => {
     const { folder, path } = newFile();
     const engine = await open(new SqliteRows(path));
-    const valueOf = (round: number) => new Uint8Array(200_000).fill(round);
+    const filled = (round: number) => new Uint8Array(200_000).fill(round);
     const versions = (of: DiskEngine) => Array.from(of.scan({}), ([, { value }]) => value[0]);
     for (const round of [1, 2, 3]) {
       for (const key of keys)
-        engine.set(`${round} ${key}`, { value: valueOf(round), version: round, expiresAt: 0 });
+        engine.set(`${round} ${key}`, { value: filled(round), version: round, expiresAt: 0 });
       // The values need several batches, so the earlier ones are read while the thread writes.
       const spilled = engine.spill();
       expect(versions(engine)).toHaveLength(round * keys.length);
