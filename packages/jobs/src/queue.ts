@@ -195,7 +195,8 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    * away; pass a `signal` to end it.
    *
    * @param job - the job, or its id. With the job that `add()` returned, the result is found even if the retention has
-   * just removed it. Wait right after adding: a data node remembers removed jobs only among its last 32,768 changes.
+   * just removed it. A data node remembers only the last few thousand removed jobs, and a wait has to catch up after a
+   * lost connection or a change of leader. So set `retain.jobs` above the number of jobs that are awaited at a time.
    * @throws `JOB_FAILED` if the job becomes a dead letter, with its error in `data.error`. `JOB_CANCELLED` if it is
    * cancelled. `NOT_FOUND` if the queue does not have it, or it is removed. `UNREADABLE_VALUE` if the result does not
    * fit this node's schema.
