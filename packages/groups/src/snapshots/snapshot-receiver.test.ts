@@ -147,3 +147,39 @@ test("a sender whose reads each take 10 ms sends 16 chunks in order, in the time
   const bytes = sent.flatMap((frame) => (frame.kind === "snapshot-chunk" ? [...frame.bytes] : []));
   expect(bytes).toEqual(chunks);
 });
+
+test("a snapshot with a chunk that cannot be read is exported anew for the next offer", async () => {
+  const world = new World({ seed: 1 });
+  const sent: Frame[] = [];
+  let exports = 0;
+  const sender = new SnapshotSender({
+    clock: world.clock(),
+    hash: systemSha256,
+    log: silentLogger,
+    storage: new VolatileLog("1", () => {}),
+    exportSnapshot: async () => {
+      const isDamaged = ++exports === 1;
+      return {
+        meta: message.meta,
+        chunks: 1,
+        bytes: 1,
+        read: async () => (isDamaged ? Promise.reject(new Error("damaged")) : Uint8Array.of(7)),
+        digestOf: () => new Uint8Array(32),
+        close: async () => {},
+      };
+    },
+    isFull: () => false,
+    send: (_, frame) => void sent.push(frame),
+    post: () => {},
+  });
+  const member = memberId("b", "1");
+  const { index, term } = message.meta;
+  for (let attempt = 1; attempt <= 2; attempt++) {
+    sender.offer(member, message);
+    await world.run(1);
+    sender.fetch(member, { kind: "snapshot-fetch", index, term, chunk: 0 });
+    await world.run(1);
+  }
+  const kinds = sent.map(({ kind }) => kind);
+  expect(kinds).toEqual(["snapshot-offer", "snapshot-gone", "snapshot-offer", "snapshot-chunk"]);
+});

@@ -307,11 +307,14 @@ export class SnapshotSender {
     chunk: number,
     into: Uint8Array,
   ): Promise<Uint8Array | undefined> {
+    let held: PinnedSnapshot | undefined;
     try {
-      const held = await this.#cache.find(name);
+      held = await this.#cache.find(name);
       if (held === undefined || chunk >= held.source.chunks) return undefined;
       return await held.source.read(chunk, into);
     } catch (error) {
+      // While it is pinned, every further offer would name this copy again.
+      if (held !== undefined) this.#cache.drop(held);
       this.#init.log.warn("cannot read a chunk of a snapshot", { ...name, chunk, error });
       return undefined;
     }
@@ -692,7 +695,8 @@ export class SnapshotCache {
   /** Releases a snapshot that cannot be read. */
   drop(held: PinnedSnapshot): void {
     const key = keyOf(held.source.meta);
-    if (this.#held.get(key) === held) this.#held.delete(key);
+    if (this.#held.get(key) !== held) return; // several reads may fail together
+    this.#held.delete(key);
     void held.source.close().catch(() => {}); // removed at the next start
   }
 
