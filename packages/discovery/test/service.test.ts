@@ -71,7 +71,7 @@ test("the local peer shows what was said of it, at once", async () => {
 test("expired tickets give up their places to a new ticket, and no other tickets do", async () => {
   await using network = await startNode();
   const { discovery } = network;
-  const jwt = (exp: number) => `h.${Buffer.from(JSON.stringify({ exp })).toString("base64url")}.s`;
+  const jwt = (exp: number) => `h.${btoa(JSON.stringify({ exp })).replaceAll("=", "")}.s`;
   const valid = Array.from({ length: 8 }, (_, at) => jwt(1e11 + at));
   const expired = [1, 2].map((exp) => discovery.addTicket(jwt(exp)));
   const kept = ["opaque", ...valid.slice(0, 7)];
