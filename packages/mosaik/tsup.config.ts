@@ -7,6 +7,7 @@ export default defineConfig({
     advanced: "src/advanced.ts",
     node: "src/node/index.ts",
     browser: "src/browser.ts",
+    opentelemetry: "src/opentelemetry.ts",
     operations: "src/operations.ts",
     tickets: "src/tickets.ts",
     zones: "src/zones.ts",

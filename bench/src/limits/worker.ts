@@ -22,7 +22,7 @@ const start = (seeds: readonly string[], meter: InMemoryMeter) =>
   composeNode({
     network: "bench",
     seeds,
-    meter,
+    telemetry: () => ({ meter }),
     transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),
     services,
   });

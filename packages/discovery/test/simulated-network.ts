@@ -1,5 +1,5 @@
 import { type Discovery, discovery } from "@mosaik/discovery";
-import { type Logger, type Meter, type PeerId, WatchSource } from "@mosaik/primitives";
+import { type Logger, type Meter, type PeerId, type Tracer, WatchSource } from "@mosaik/primitives";
 import { type VirtualClock, World, waitFor } from "@mosaik/testing";
 import {
   type ComposeNodeOptions,
@@ -37,6 +37,7 @@ export interface NodeInit {
   /** If false, it announces no address, so nobody can dial it. Default: true. */
   readonly isListening?: boolean;
   readonly meter?: Meter;
+  readonly tracer?: Tracer;
   readonly log?: Logger;
 }
 
@@ -83,6 +84,7 @@ export class SimulatedNetwork {
       uptimeMs = 0,
       isListening = true,
       meter,
+      tracer,
       log,
     }: NodeInit = {},
   ): Promise<SimulatedNode<Services>> {
@@ -100,7 +102,7 @@ export class SimulatedNetwork {
       transport: isListening ? transport : withoutAddresses(transport),
       tuning: { system: { clock, random, ed25519: cachingEd25519 } },
       services,
-      ...(meter && { meter }),
+      telemetry: () => ({ meter, tracer }),
       ...(log && { log }),
     });
     this.#nodes.set(network.peer, network);

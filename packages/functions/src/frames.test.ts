@@ -5,7 +5,6 @@ import { describe, expect, inject, it } from "vitest";
 import { type CallFrame, decodeCallFrame, encodeCallFrame } from "./frames.ts";
 
 const value = Uint8Array.of(1, 2, 3);
-const traceparent = `00-${"ab".repeat(16)}-${"cd".repeat(8)}-01`;
 const call = {
   kind: "call",
   call: 7,
@@ -19,11 +18,11 @@ const examples: CallFrame[] = [
   call,
   {
     ...call,
-    trace: { traceparent },
+    trace: new Uint8Array(25).fill(0xab),
     timeoutMs: Number.POSITIVE_INFINITY,
     deadline: Number.POSITIVE_INFINITY,
   },
-  { ...call, trace: { traceparent, tracestate: "x".repeat(512) }, value: new Uint8Array(0) },
+  { ...call, trace: new Uint8Array(25 + 512).fill(0xab), value: new Uint8Array(0) },
   { kind: "cancel", call: 2 ** 32 - 1 },
   { kind: "answer", call: 1, value },
   { kind: "error", call: 1, code: "UnknownSku", value },

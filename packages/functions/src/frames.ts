@@ -1,10 +1,9 @@
 import {
   concatBytes,
-  decodeTrace,
   decodeUtf8,
-  encodeTrace,
   encodeUtf8,
   type TraceContext,
+  traceBytesMax,
 } from "@mosaik/primitives";
 import { frameHeaderBytes, frameKinds, writeFrameHeader } from "@mosaik/transport/advanced";
 
@@ -172,14 +171,14 @@ const fieldsAt = frameHeaderBytes + headBytes;
 
 function encodeCall(frame: CallFrame & { readonly kind: "call" }, allocate: Allocate): Uint8Array {
   const { trace, value, timeoutMs } = frame;
-  const text = trace && encodeTrace(trace);
-  const tail = text === undefined ? value : concatBytes(text, value);
-  const bytes = write(frame, callFieldsBytes, tail, allocate);
+  const traceBytes = trace === undefined ? 0 : trace.byteLength;
+  const bytes = write(frame, callFieldsBytes + traceBytes, value, allocate);
+  if (trace !== undefined) bytes.set(trace, fieldsAt + callFieldsBytes);
   const ms = timeoutMs === Number.POSITIVE_INFINITY ? noDeadline : Math.ceil(timeoutMs);
   writeUint16(bytes, fieldsAt, frame.slot);
   writeUint32(bytes, fieldsAt + 2, ms);
   writeFloat64(bytes, fieldsAt + 6, frame.deadline);
-  writeUint16(bytes, fieldsAt + 14, text?.byteLength ?? 0);
+  writeUint16(bytes, fieldsAt + 14, traceBytes);
   return bytes;
 }
 
@@ -266,9 +265,17 @@ function decodeCall(
     slot,
     timeoutMs,
     deadline,
-    trace: decodeTrace(bytes.subarray(textAt, textEnd)),
+    trace: readTrace(bytes, textAt, textEnd),
     value,
   };
+}
+
+/** Returns a copy, because a view would keep all that was read with it for as long as the call runs. */
+function readTrace(bytes: Uint8Array, from: number, to: number): TraceContext | undefined {
+  if (to === from || to - from > traceBytesMax) return undefined;
+  const trace = new Uint8Array(to - from);
+  for (let at = from; at < to; at++) trace[at - from] = bytes[at] ?? 0;
+  return trace;
 }
 
 function readText(bytes: Uint8Array, from: number, to: number, end: number): string | undefined {

@@ -135,20 +135,18 @@ describe("a call that a handler got", () => {
 });
 
 describe("a nested call", () => {
-  it("inherits deadline, signal and trace of the call that makes it", () =>
+  it("inherits the deadline and the signal of the call that makes it", () =>
     inCluster(async (cluster) => {
       const [caller, outer, inner] = await start(cluster, 2);
-      const trace = { traceparent: `00-${"ab".repeat(16)}-${"cd".repeat(8)}-01` };
       let nested: CallContext | undefined;
       outer?.functions.serve(Outer, (card, { call }) => call(Charge, card, { timeoutMs: 60_000 }));
       inner?.functions.serve(Charge, (_, context) => {
         nested = context;
         return never();
       });
-      const call = errorOf(caller.functions.call(Outer, "card", { timeoutMs: 3_000, trace }));
+      const call = errorOf(caller.functions.call(Outer, "card", { timeoutMs: 3_000 }));
       await cluster.until(() => nested !== undefined);
       expect(nested?.remainingMs).toBeLessThan(3_000);
-      expect(nested?.trace).toEqual(trace);
       expect(nested?.signal.aborted).toBe(false);
       expect((await call).code).toBe("UNKNOWN_OUTCOME");
       await cluster.until(() => nested?.signal.aborted === true, 100);

@@ -12,6 +12,7 @@ import {
   checkOptions,
   checkSchemas,
   checkType,
+  inSpan,
   type OptionNames,
   type Schema,
   type SchemaOption,
@@ -20,6 +21,7 @@ import type { JobOptions, JobRetry } from "./job.ts";
 import { decodeJobId, JobFormat, jobOptions } from "./job-format.ts";
 import { Queue, type WorkerRules } from "./queue.ts";
 import { orEndless, readSettings } from "./settings.ts";
+import { jobIdAttribute, withTrace } from "./spans.ts";
 
 /** A rate limit: within any period of `perMs` milliseconds, at most `jobs` runs start on all workers together. */
 export interface JobRate {
@@ -156,8 +158,11 @@ export function defineQueue<Value, Result = unknown, Input = Value, Returned = R
       add: async (value, job) => {
         checkOptions("add()", job, jobOptions);
         const added = format.newJob(value, job, client.context);
-        transaction.defer(call(queue, addJobs, [added]));
-        return { id: decodeJobId(added.id) };
+        const id = decodeJobId(added.id);
+        const span = client.context.tracer?.start(format.spans.addInTransaction);
+        span?.set(jobIdAttribute, id);
+        inSpan(span, () => transaction.defer(call(queue, addJobs, [withTrace(added, span)])));
+        return { id };
       },
     }),
   };

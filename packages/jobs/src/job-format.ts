@@ -13,6 +13,7 @@ import {
 } from "@mosaik/primitives";
 import type { Job, JobOptions, JobStatus } from "./job.ts";
 import { checkDueTime, readSettings } from "./settings.ts";
+import { type QueueSpans, queueSpans } from "./spans.ts";
 
 /** The names of {@link JobOptions}. */
 export const jobOptions: OptionNames<JobOptions> = {
@@ -36,6 +37,7 @@ export class JobFormat<Value, Result> {
   readonly codecId: string;
   /** The `capacity` of the definition, which travels with each new job. */
   readonly capacity: number | undefined;
+  readonly spans: QueueSpans;
   readonly #queue: string;
   readonly #values: Values<Value>;
   readonly #results: Values<Result>;
@@ -49,6 +51,7 @@ export class JobFormat<Value, Result> {
     capacity: number | undefined,
   ) {
     this.capacity = capacity;
+    this.spans = queueSpans(queue);
     this.#queue = queue;
     this.#values = new Values(queue, schema, codec);
     this.#results = new Values(queue, result, codec, "result");

@@ -34,11 +34,18 @@ import {
   retryJobs,
   setQueueMode,
 } from "@mosaik/keyspace/queue";
-import { checkInteger, checkOptions, checkType, waitOptions } from "@mosaik/primitives";
+import { checkInteger, checkOptions, checkType, inSpan, waitOptions } from "@mosaik/primitives";
 import { inBatches } from "./batches.ts";
 import { workerLeaseMsDefault, workerLeaseMsMax, workerLeaseMsMin } from "./config.ts";
 import type { AddedJob, Job, JobOptions } from "./job.ts";
-import { checkPriority, encodeJobId, type JobFormat, jobOptions } from "./job-format.ts";
+import {
+  checkPriority,
+  decodeJobId,
+  encodeJobId,
+  type JobFormat,
+  jobOptions,
+} from "./job-format.ts";
+import { jobIdAttribute, withTrace } from "./spans.ts";
 import { type AwaitedJob, waitForOutput } from "./wait-for.ts";
 import { type QueueEvent, QueueWatch, type QueueWatchOptions } from "./watch.ts";
 import { Worker, type WorkerInit } from "./worker.ts";
@@ -115,12 +122,22 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     // A job shares a write with others only if nothing can refuse or withdraw it alone.
     const canShare =
       options?.id === undefined && options?.signal === undefined && job.capacity === undefined;
-    const shared = canShare
-      ? await this.#client.runGathered(this.#queue, addJobs, job, sizeOf(job))
-      : null;
-    const { record, version, existingValue } = shared ?? (await this.#run(addJob, job, options));
-    const stored = { id: job.id, record, version, value: existingValue ?? job.value };
-    return { ...this.#format.job(stored), isNew: existingValue === undefined };
+    const span = this.#client.context.tracer?.start(this.#format.spans.add);
+    span?.set(jobIdAttribute, decodeJobId(job.id));
+    const sent = withTrace(job, span);
+    try {
+      const shared = canShare
+        ? await this.#client.runGathered(this.#queue, addJobs, sent, sizeOf(sent))
+        : null;
+      const { record, version, existingValue } = shared ?? (await this.#run(addJob, sent, options));
+      const stored = { id: job.id, record, version, value: existingValue ?? job.value };
+      return { ...this.#format.job(stored), isNew: existingValue === undefined };
+    } catch (error) {
+      span?.fail(error);
+      throw error;
+    } finally {
+      span?.end();
+    }
   }
 
   /**
@@ -141,14 +158,19 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
       checkOptions("a job of addMany()", job, jobWithValue);
       return this.#format.newJob(job.value, job, this.#client.context);
     });
-    const calls = [...inBatches(encoded, sizeOf)].map((batch) => call(this.#queue, addJobs, batch));
+    const span = this.#client.context.tracer?.start(this.#format.spans.add);
+    span?.set("messaging.batch.message_count", encoded.length);
+    const sent = span === undefined ? encoded : encoded.map((job) => withTrace(job, span));
+    const calls = [...inBatches(sent, sizeOf)].map((batch) => call(this.#queue, addJobs, batch));
     let added = 0;
-    await this.#client.runSeries(
-      calls,
-      (outputs) => {
-        added += outputs.filter((output) => output !== null).length;
-      },
-      options,
+    await inSpan(span, () =>
+      this.#client.runSeries(
+        calls,
+        (outputs) => {
+          added += outputs.filter((output) => output !== null).length;
+        },
+        options,
+      ),
     );
     return added;
   }
@@ -481,6 +503,6 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   }
 }
 
-function sizeOf({ id, value }: NewJob): number {
-  return id.length + value.byteLength;
+function sizeOf({ id, value, trace }: NewJob): number {
+  return id.length + value.byteLength + (trace?.byteLength ?? 0);
 }

@@ -12,10 +12,11 @@ import {
   type JobSettings,
   type Report,
 } from "@mosaik/keyspace/queue";
-import { checkType, detached, MosaikError, type Timer } from "@mosaik/primitives";
+import { checkType, detached, MosaikError, type Span, type Timer } from "@mosaik/primitives";
 import { describeFailure, isPermanent, requestedDelayMs } from "./failure.ts";
 import { decodeJobId, type JobFormat } from "./job-format.ts";
 import { mergeSettings, retryDelayMs } from "./settings.ts";
+import { jobIdAttribute } from "./spans.ts";
 import type { JobHandler, JobRun, WorkerEvent } from "./worker-api.ts";
 
 /** What all runs of a worker share. */
@@ -48,6 +49,8 @@ export class Run<Value> {
   readonly #settings: JobSettings;
   readonly #controller = new AbortController();
   #timeout: Timer | undefined;
+  /** It ends with the run, even if the handler goes on. */
+  #span: Span | undefined;
   #hasEnded = false;
 
   constructor(
@@ -73,18 +76,21 @@ export class Run<Value> {
    */
   async execute(returned: (tookMs: number) => void): Promise<void> {
     const { client, queue, format, handler } = this.#init;
-    const { clock, meter } = client.context;
-    const { attempt, waitedMs, value } = this.#assignment;
+    const { clock, meter, tracer } = client.context;
+    const { attempt, waitedMs, value, trace } = this.#assignment;
     const { timeoutMs } = this.#settings;
     if (timeoutMs !== undefined)
       this.#timeout = clock.after(timeoutMs, () => this.#timedOut(timeoutMs));
     meter.histogram(queueMetrics.waitTime, queue.name).observe(waitedMs / 1_000);
     this.#listener.emit({ kind: "started", id: this.#id, attempt });
+    const span = tracer?.resume(format.spans.process, trace ?? undefined);
+    span?.set(jobIdAttribute, this.#id);
+    span?.set("mosaik.job.attempt", attempt);
+    this.#span = span;
+    const handle = () => handler(format.decodeValue(value, this.#id), this.#forHandler());
     const startedMs = clock.monotonic();
     try {
-      this.#complete(
-        await detached(() => handler(format.decodeValue(value, this.#id), this.#forHandler())),
-      );
+      this.#complete(await detached(span === undefined ? handle : () => span.run(handle)));
     } catch (thrown) {
       this.#fail(thrown, isPermanent(thrown));
     }
@@ -95,7 +101,7 @@ export class Run<Value> {
 
   /** Takes the job from the run, unless the run has ended. Nothing is reported. */
   abort(reason: unknown): void {
-    if (!this.#end()) return;
+    if (!this.#end({ error: reason })) return;
     this.#listener.emit({
       kind: "aborted",
       id: this.#id,
@@ -172,7 +178,7 @@ export class Run<Value> {
   }
 
   #fail(thrown: unknown, isFinal: boolean): void {
-    if (!this.#end()) return;
+    if (!this.#end({ error: thrown })) return;
     const { client, queue } = this.#init;
     const { log, meter, random } = client.context;
     const { attempt, failures } = this.#assignment;
@@ -191,16 +197,25 @@ export class Run<Value> {
     });
     this.#listener.emit({ kind: "failed", id: this.#id, attempt, error: thrown, retryInMs });
     meter.counter(queueMetrics.failures, queue.name).add();
-    const facts = { queue: queue.name, id: this.#id, attempt, error: error.replace(/\n\s*/g, " ") };
+    const traceId = this.#span?.traceId;
+    const facts = {
+      queue: queue.name,
+      id: this.#id,
+      attempt,
+      error: error.replace(/\n\s*/g, " "),
+      ...(traceId !== undefined && { traceId }),
+    };
     if (retryInMs === undefined) log.warn("a job has failed, and is a dead letter now", facts);
     else log.warn("a job has failed, and will be retried", { ...facts, retryInMs });
   }
 
   /** Ends the run, and returns false if it had ended. */
-  #end(): boolean {
+  #end(failure?: { readonly error: unknown }): boolean {
     if (this.#hasEnded) return false;
     this.#hasEnded = true;
     this.#timeout?.cancel();
+    if (failure !== undefined) this.#span?.fail(failure.error);
+    this.#span?.end();
     return true;
   }
 }

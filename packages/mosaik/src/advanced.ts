@@ -140,9 +140,12 @@ export {
   type Meter,
   type NetworkId,
   type Random,
+  type Span,
+  type SpanDescription,
   type StreamId,
   type SwitchableLogger,
   type TraceContext,
+  type Tracer,
 } from "@mosaik/primitives";
 export {
   type BlockStorage,
@@ -205,6 +208,8 @@ export {
   type ServiceFactories,
   type ServiceFactory,
   type ServicesOf,
+  type Telemetry,
+  type TelemetryFactory,
   type TransportFactory,
 } from "@mosaik/transport";
 export type { DiagnosticsClient, DiagnosticsService } from "@mosaik/transport/advanced";
@@ -213,7 +218,6 @@ export {
   type Libp2pTransportOptions,
   type Libp2pTuning,
   libp2pLog,
-  libp2pMeter,
   libp2pTransport,
 } from "@mosaik/transport/libp2p";
 export { createMemoryNetwork } from "@mosaik/transport/memory";

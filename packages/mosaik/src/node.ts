@@ -215,7 +215,7 @@ const optionNames: OptionNames<AllOptions> = {
   transport: true,
   signal: true,
   log: true,
-  meter: true,
+  telemetry: true,
   tuning: true,
 };
 

@@ -153,7 +153,6 @@ it("every function refuses an option that it does not have", () =>
       (wrong) => node.streams.consume(Other, { onlineWhen: wrong }),
       (wrong) => node.streams.consume(Other, { tuning: wrong }),
       (wrong) => node.streams.consumeRaw(Other, wrong),
-      (wrong) => producer.trySend(1, wrong),
       (wrong) => producer.when.online(wrong),
       (wrong) => producer.when.offline(wrong),
       (wrong) => consumer.when.subscribed(wrong),

@@ -112,11 +112,13 @@ export { sanitizeJson, sanitizeText } from "./sanitize.ts";
 export { summarizeValue } from "./summarize-value.ts";
 export { TokenBucket, type TokenBucketInit } from "./token-bucket.ts";
 export {
-  checkTrace,
-  decodeTrace,
-  encodeTrace,
+  inSpan,
+  messagingSpan,
+  type Span,
+  type SpanDescription,
   type TraceContext,
+  type Tracer,
   traceBytesMax,
-} from "./trace-context.ts";
+} from "./tracer.ts";
 export { copyValue, isPlainData, isSameValue } from "./value-tree.ts";
 export { type Condition, condition, type Watch, WatchSource } from "./watch.ts";

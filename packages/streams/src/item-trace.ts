@@ -1,15 +1,20 @@
-import { concatBytes, decodeTrace, encodeTrace, type TraceContext } from "@mosaik/primitives";
+import { type TraceContext, traceBytesMax } from "@mosaik/primitives";
 
 /**
- * Items with trace contexts, for producers that send them: two bytes with the length of the encoded context, the
+ * Items with trace contexts, as a node with telemetry sends them: two bytes with the length of the context, the
  * context, and the item.
  */
 const lengthBytes = 2;
 
 /** Adds a trace context to an encoded item. */
 export function withTrace(item: Uint8Array, trace: TraceContext | undefined): Uint8Array {
-  const text = trace === undefined ? new Uint8Array(0) : encodeTrace(trace);
-  return concatBytes(Uint8Array.of(text.byteLength >>> 8, text.byteLength), text, item);
+  const length = trace?.byteLength ?? 0;
+  const bytes = new Uint8Array(lengthBytes + length + item.byteLength);
+  bytes[0] = length >>> 8;
+  bytes[1] = length;
+  if (trace !== undefined) bytes.set(trace, lengthBytes);
+  bytes.set(item, lengthBytes + length);
+  return bytes;
 }
 
 /** The encoded item in bytes that {@link withTrace} returned, which may come from a peer. */
@@ -21,9 +26,11 @@ export function itemOfTraced(bytes: Uint8Array): Uint8Array {
   );
 }
 
-/** The trace context in bytes that {@link withTrace} returned. Undefined if there is none, or if it is malformed. */
+/** The trace context in bytes that {@link withTrace} returned. It is a copy, or `undefined` if there is none. */
 export function traceOfTraced(bytes: Uint8Array): TraceContext | undefined {
-  return decodeTrace(bytes.subarray(lengthBytes, itemStart(bytes)));
+  const length = itemStart(bytes) - lengthBytes;
+  if (length <= 0 || length > traceBytesMax) return undefined;
+  return new Uint8Array(bytes.subarray(lengthBytes, lengthBytes + length));
 }
 
 /** Offset of the item. Damaged bytes have an empty item. */

@@ -20,6 +20,7 @@ import {
 import { withRoundTrip } from "./connected-peers.ts";
 import { Consumer } from "./consumer/consumer.ts";
 import { ConsumerCounts } from "./consumer/consumer-counts.ts";
+import { ConsumerSpans } from "./consumer/consumer-spans.ts";
 import { HandlerPool } from "./consumer/handler-pool.ts";
 import { Inbox } from "./consumer/inbox.ts";
 import {
@@ -170,7 +171,7 @@ export class Streams implements Service {
     };
     const translation = translationOf(definition, () => this.#environment.context.log.child(name));
     const fanOut = new FanOut(this.#environment, definition, options, onClose, translation);
-    const producer = new Producer(definition, fanOut);
+    const producer = new Producer(definition, fanOut, this.#environment.context.tracer);
     this.#producers.set(id, { producer, fanOut });
     return producer;
   }
@@ -196,10 +197,16 @@ export class Streams implements Service {
     checkOptions("consume()", options, consumeOptions);
     const { filter, lag, ...others } = options;
     const choices = { ...(filter && { filter }), ...(lag && { lag }) } as ConsumeOptions; // checked as data
-    const inbox = new Inbox(definition, {
-      ...(filter && { matches: compileFilter(filter) }),
-      isConflating: lag !== undefined && isConflating(encodeLagChoice(lag as LagChoice)),
-    });
+    const { tracer } = this.#environment.context;
+    const spans = tracer && new ConsumerSpans(tracer, definition.name);
+    const inbox = new Inbox(
+      definition,
+      {
+        ...(filter && { matches: compileFilter(filter) }),
+        isConflating: lag !== undefined && isConflating(encodeLagChoice(lag as LagChoice)),
+      },
+      spans,
+    );
     const alsoReads = versionsRead(definition);
     const raw = this.consumeRaw(definition, {
       ...others,
@@ -211,7 +218,7 @@ export class Streams implements Service {
       relays: lag === undefined && filter === undefined,
       alsoReads,
     });
-    return new Consumer(definition, inbox, raw);
+    return new Consumer(definition, inbox, raw, spans);
   }
 
   /**

@@ -4,7 +4,6 @@ import {
   type LogFacts,
   type Logger,
   type LogLevel,
-  type Meter,
 } from "@mosaik/primitives";
 
 /**
@@ -28,23 +27,5 @@ export function detachedLogger(log: Logger): Logger {
     info: at("info"),
     debug: at("debug"),
     child: (name) => detachedLogger(log.child(name)),
-  };
-}
-
-/** Wraps the meter of a program so that it records outside the context of any request. */
-export function detachedMeter(meter: Meter): Meter {
-  return {
-    counter(...of) {
-      const counter = meter.counter(...of);
-      return { add: (by) => detached(() => counter.add(by)) };
-    },
-    gauge(...of) {
-      const gauge = meter.gauge(...of);
-      return { set: (value) => detached(() => gauge.set(value)) };
-    },
-    histogram(...of) {
-      const histogram = meter.histogram(...of);
-      return { observe: (value) => detached(() => histogram.observe(value)) };
-    },
   };
 }

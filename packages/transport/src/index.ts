@@ -33,4 +33,5 @@ export type {
   ServiceFactory,
   ServicesOf,
 } from "./service.ts";
+export type { Telemetry, TelemetryFactory } from "./telemetry.ts";
 export type { TransportFactory } from "./transport.ts";

@@ -9,7 +9,6 @@ import {
   type Identity,
   isId,
   type Logger,
-  type Meter,
   MosaikError,
   type NetworkId,
   networkId,
@@ -31,7 +30,7 @@ import type { TicketRule } from "./access/rules.ts";
 import { type ConnectionTuning, connectionDefaults, ticketLimits } from "./config.ts";
 import { ConnectionManager } from "./connections/connection-manager.ts";
 import { joinWithin } from "./connections/joining.ts";
-import { detachedLogger, detachedMeter } from "./detached-ports.ts";
+import { detachedLogger } from "./detached-ports.ts";
 import type { Diagnostics, NodeStatus } from "./diagnostics/diagnostics.ts";
 import { addLogDiagnostics, createNodeMeter, DiagnosticsRegistry } from "./diagnostics/registry.ts";
 import { NodeSection } from "./diagnostics/sections.ts";
@@ -45,6 +44,7 @@ import type {
   ServiceFactories,
   ServicesOf,
 } from "./service.ts";
+import type { TelemetryFactory } from "./telemetry.ts";
 import type { TransportFactory } from "./transport.ts";
 import { version } from "./version.ts";
 
@@ -116,8 +116,11 @@ export interface ComposeNodeOptions<M = object> {
   readonly onClosed?: () => void | Promise<void>;
   /** Default: a log that keeps nothing. */
   readonly log?: Logger;
-  /** A meter for the node's metrics, beside its diagnostics. Default: none. */
-  readonly meter?: Meter;
+  /**
+   * Where the node sends traces and metrics: `openTelemetry()` of `mosaik/opentelemetry`. Default: nowhere, so the node
+   * records no spans, and only its diagnostics have its metrics.
+   */
+  readonly telemetry?: TelemetryFactory | undefined;
   /** Settings for experts and tests. The defaults suit most networks. */
   readonly tuning?: ComposeNodeTuning;
 }
@@ -155,7 +158,7 @@ const optionNames: OptionNames<ComposeNodeOptions> = {
   signal: true,
   onClosed: true,
   log: true,
-  meter: true,
+  telemetry: true,
   tuning: true,
 };
 const tuningNames: OptionNames<ComposeNodeTuning> = { connections: true, system: true };
@@ -291,7 +294,12 @@ async function startNode<const M extends ServiceFactories>(
   const diagnostics = new DiagnosticsRegistry({ clock, log: log.child("diagnostics"), invitedKey });
   const own = log.child("transport");
   const context = { network: id, identity, clock, random, log: own };
-  const meter = createNodeMeter(diagnostics, init.meter && detachedMeter(init.meter));
+  const telemetry = init.telemetry?.();
+  // `telemetry: openTelemetry`, without the call, would otherwise record nothing and never say so.
+  const isTelemetry = init.telemetry === undefined || typeof telemetry === "object";
+  checkType("telemetry", "the result of calling openTelemetry()", init.telemetry, isTelemetry);
+  cleanup.add(() => telemetry?.close?.());
+  const meter = createNodeMeter(diagnostics, telemetry?.meter);
   const transport = await init.transport({
     ...context,
     isProtected: secrets.length > 0 || init.admit !== undefined,
@@ -339,6 +347,7 @@ async function startNode<const M extends ServiceFactories>(
     random,
     log: log.child(name),
     meter,
+    tracer: telemetry?.tracer,
     diagnostics: diagnostics.scope(log.child(name)),
     signal: stop.signal,
     seeds,
@@ -476,6 +485,8 @@ function checkNodeOptions(init: ComposeNodeOptions): void {
   checkType("transport", "a transport such as libp2pTransport()", transport, isFactory);
   const isRecord = typeof services === "object" && services !== null && !Array.isArray(services);
   checkType("services", "an object such as { discovery: discovery() }", services, isRecord);
+  const isTelemetry = init.telemetry === undefined || typeof init.telemetry === "function";
+  checkType("telemetry", "the result of calling openTelemetry()", init.telemetry, isTelemetry);
   checkStrings("seeds", init.seeds);
   checkStrings("tags", init.tags);
   checkStrings("revocations", init.revocations);

@@ -7,6 +7,7 @@ import type {
   NetworkId,
   PeerId,
   Random,
+  Tracer,
   Watch,
 } from "@mosaik/primitives";
 import type { Gate } from "./access/gate.ts";
@@ -43,6 +44,8 @@ export interface ServiceContext {
   readonly random: Random;
   readonly log: Logger;
   readonly meter: Meter;
+  /** It is missing unless the node has `telemetry`, so that tracing costs nothing while it is off. */
+  readonly tracer?: Tracer | undefined;
   /** The diagnostics of this node, to which the service adds its own. */
   readonly diagnostics: Diagnostics;
   /** Aborts when the node closes. */

@@ -2,7 +2,6 @@ import { allRules, checkRule, type PeerPreference, type PeerRule } from "@mosaik
 import {
   checkDefinition,
   checkOptions,
-  checkTrace,
   condition,
   Deadline,
   fail,
@@ -13,8 +12,8 @@ import {
   ok,
   type PeerId,
   type Result,
+  type SpanDescription,
   type Timer,
-  type TraceContext,
 } from "@mosaik/primitives";
 import {
   type FunctionsEnvironment,
@@ -33,6 +32,7 @@ import {
 } from "../define-function.ts";
 import { type CalledFunctionInfo, functionMetrics, isFailure } from "../diagnostics.ts";
 import { itemSchemaOf } from "../items.ts";
+import { callSpan } from "../spans.ts";
 import { Deadlines } from "./deadlines.ts";
 import { HandlerLink } from "./handler-link.ts";
 import { handlerOffer, type KnownHandler, KnownHandlers } from "./known-handlers.ts";
@@ -59,8 +59,6 @@ export interface CallOptions {
    * function has precedence.
    */
   readonly prefer?: PeerPreference;
-  /** Trace that the call belongs to. Default: none, or that of the handler that makes the call. */
-  readonly trace?: TraceContext;
 }
 
 const callOptions: OptionNames<CallOptions> = {
@@ -68,7 +66,6 @@ const callOptions: OptionNames<CallOptions> = {
   signal: true,
   peers: true,
   prefer: true,
-  trace: true,
 };
 
 /** The signature of a call: the types are those of the definition. */
@@ -93,6 +90,7 @@ interface Called {
   readonly handlers: KnownHandlers;
   readonly outcomes: Map<string, number>;
   readonly seconds: { observe(value: number): void };
+  readonly span: SpanDescription;
   pending: number;
   totalMs: number;
 }
@@ -253,7 +251,7 @@ export class Caller implements CallerContext {
   }
 
   #request(definition: AnyFunction, input: unknown, options: CallOptions): CallRequest {
-    const { timeoutMs = defaultTimeoutMs(definition), signal, trace, prefer } = options;
+    const { timeoutMs = defaultTimeoutMs(definition), signal, prefer } = options;
     checkRule("peers", options.peers);
     const from = this.#ruleOf(definition, options.peers);
     if (this.#isClosed) throw new MosaikError("CLOSED", "the functions service is closed");
@@ -262,10 +260,9 @@ export class Caller implements CallerContext {
       const allowed = `a number above 0 and up to ${timeoutMsMax}, or Infinity`;
       throw new RangeError(`timeoutMs must be ${allowed}, got ${timeoutMs}`);
     }
-    if (trace !== undefined) checkTrace(trace);
     const { value, items, valid } = encodeInput(definition, input);
     const key = definition.shardBy?.(valid);
-    const content = { definition, value, items, timeoutMs, signal, trace };
+    const content = { definition, value, items, timeoutMs, signal };
     return { ...content, from: from && { rule: from, throws: true }, prefer, key, only: undefined };
   }
 
@@ -292,8 +289,9 @@ export class Caller implements CallerContext {
     }
     const called = this.#calledOf(request.definition);
     called.pending++;
+    const span = this.#environment.context.tracer?.start(called.span);
     return new Promise((resolve, reject) => {
-      const call = new PendingCall(this, called.handlers, request, resolve, reject);
+      const call = new PendingCall(this, called.handlers, request, span, resolve, reject);
       this.#calls.add(call);
       this.#inputBytes += call.inputBytes;
       this.#deadlines.added(call);
@@ -316,6 +314,7 @@ export class Caller implements CallerContext {
       handlers: new KnownHandlers(this.#environment, definition, (peer) => this.#linkTo(peer)),
       outcomes: new Map(),
       seconds: meter.histogram(functionMetrics.called, definition.name),
+      span: callSpan("client", definition.name),
       pending: 0,
       totalMs: 0,
     };

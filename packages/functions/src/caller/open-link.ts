@@ -18,7 +18,6 @@ export interface CallContent {
   readonly definition: FunctionIdentity;
   /** The encoded input. */
   readonly value: Uint8Array;
-  readonly trace: TraceContext | undefined;
 }
 
 /** A call as its link sees it. */
@@ -107,7 +106,12 @@ export class OpenLink implements LinkListener<FunctionMessage> {
   }
 
   /** Starts a call whose deadline is after `now`. Returns its number. */
-  start(call: OutgoingCall, { definition, value, trace }: CallContent, now: number): number {
+  start(
+    call: OutgoingCall,
+    { definition, value }: CallContent,
+    trace: TraceContext | undefined,
+    now: number,
+  ): number {
     const number = this.#nextNumber();
     const slot = this.#slotOf(definition);
     const timeoutMs = call.deadline - now;

@@ -1,5 +1,5 @@
 import type { PeerEntry } from "@mosaik/discovery";
-import { isMosaikError, MosaikError, onAbort, type PeerId } from "@mosaik/primitives";
+import { isMosaikError, MosaikError, onAbort, type PeerId, type Span } from "@mosaik/primitives";
 import { valueBytesMax } from "../config.ts";
 import {
   type AnyFunction,
@@ -10,6 +10,7 @@ import {
 } from "../define-function.ts";
 import type { CallFailure, CallFrame, CallRefusal } from "../frames.ts";
 import { ItemReceiver, ItemSender, itemSchemaOf } from "../items.ts";
+import { endClientSpan, peerAttribute } from "../spans.ts";
 import type {
   HandlerFilter,
   HandlerRefusal,
@@ -64,6 +65,8 @@ export class PendingCall implements OutgoingCall {
   /** Monotonic time, milliseconds; Infinity: none. */
   readonly deadline: number;
   readonly #context: CallerContext;
+  /** It covers all attempts, and a streamed output until its last item has arrived. */
+  readonly #span: Span | undefined;
   readonly #resolve: (output: unknown) => void;
   /** Once the output is streamed, its reader gets the error. */
   #reject: (error: unknown) => void;
@@ -90,12 +93,14 @@ export class PendingCall implements OutgoingCall {
     context: CallerContext,
     handlers: KnownHandlers,
     request: CallRequest,
+    span: Span | undefined,
     resolve: (output: unknown) => void,
     reject: (error: unknown) => void,
   ) {
     this.#context = context;
     this.handlers = handlers;
     this.request = request;
+    this.#span = span;
     this.#resolve = resolve;
     this.#reject = reject;
     this.startedAt = context.monotonic();
@@ -125,7 +130,9 @@ export class PendingCall implements OutgoingCall {
     }
     const link = choice.link.current;
     choice.circuit.start(now);
-    this.#current = { handler: choice, link, number: link.start(this, this.request, now) };
+    this.#span?.set(peerAttribute, choice.peer);
+    const number = link.start(this, this.request, this.#span?.context, now);
+    this.#current = { handler: choice, link, number };
   }
 
   /** Ends the call if `peers` no longer allows the handler that has it. */
@@ -378,11 +385,11 @@ export class PendingCall implements OutgoingCall {
 
   #fail(error: unknown): void {
     if (this.#isSettled) return;
-    this.#settle(isMosaikError(error) ? error.code : "declared");
+    this.#settle(isMosaikError(error) ? error.code : "declared", error);
     this.#reject(error);
   }
 
-  #settle(outcome: string): void {
+  #settle(outcome: string, error?: unknown): void {
     if (this.#isSettled) return;
     this.#isSettled = true;
     this.#aborting?.[Symbol.dispose]();
@@ -390,6 +397,7 @@ export class PendingCall implements OutgoingCall {
     if (this.#silent !== undefined) for (const attempt of this.#silent) this.#dropSilent(attempt);
     const { definition, value, only } = this.request;
     if (only === undefined) freeValue(definition, value); // the calls of `callAll` share their value
+    if (this.#span !== undefined) endClientSpan(this.#span, outcome, error);
     this.#context.settled(this, outcome);
   }
 

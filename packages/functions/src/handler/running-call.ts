@@ -4,6 +4,7 @@ import {
   detached,
   MosaikError,
   type PeerId,
+  type Span,
   type Timer,
   type TraceContext,
 } from "@mosaik/primitives";
@@ -30,18 +31,17 @@ export interface CallContext {
    * call waited on its way is already deducted. Infinity: no deadline.
    */
   readonly remainingMs: number;
-  /** Trace that the call belongs to, as the caller gave it. */
-  readonly trace: TraceContext | undefined;
-  /**
-   * Calls another function as part of this call, like `functions.call`: with its deadline, signal and
-   * trace.
-   */
+  /** Calls another function as part of this call, like `functions.call`: with its deadline and signal. */
   readonly call: CallFunction;
 }
 
 /** A call that runs on this node. */
 export class RunningCall implements CallContext {
+  /** The trace context of the caller, and the span of the handler once it runs on a node with telemetry. */
   readonly trace: TraceContext | undefined;
+  span: Span | undefined;
+  /** What the handler threw, or why its output cannot be sent. */
+  failure: unknown;
   readonly startedAt: number;
   /** The size of its encoded input, once it runs. For a streamed input it is the window, or the unread items if they are larger. */
   inputBytes = 0;
@@ -116,7 +116,7 @@ export class RunningCall implements CallContext {
 
   get call(): CallFunction {
     const call = (definition: AnyFunction, input?: unknown, options: CallOptions = {}) => {
-      const { signal, remainingMs, trace } = this;
+      const { signal, remainingMs } = this;
       if (remainingMs === 0) {
         const message = `the deadline of the outer call has passed, so the call of "${definition.name}" did not run`;
         return Promise.reject(new MosaikError("UNAVAILABLE", message, { data: { refusals: {} } }));
@@ -124,7 +124,6 @@ export class RunningCall implements CallContext {
       const timeoutMs = Math.min(options.timeoutMs ?? defaultTimeoutMs(definition), remainingMs);
       const signals = options.signal === undefined ? [signal] : [signal, options.signal];
       return this.#nested.call(definition, input, {
-        ...(trace && { trace }),
         ...options,
         timeoutMs,
         signal: AbortSignal.any(signals),

@@ -10,6 +10,7 @@ import {
   type Meter,
   type OptionNames,
   type PeerId,
+  type SpanDescription,
   TokenBucket,
   waitAtMost,
 } from "@mosaik/primitives";
@@ -40,6 +41,7 @@ import { functionMetrics, type ServedFunctionInfo } from "../diagnostics.ts";
 import { isDeclaredError } from "../errors.ts";
 import type { CallFailure, CallRefusal, HandlerFrame } from "../frames.ts";
 import { discardItems, ItemReceiver, ItemSender, itemSchemaOf } from "../items.ts";
+import { callSpan, endServerSpan, peerAttribute } from "../spans.ts";
 import { Occupancy } from "./occupancy.ts";
 import type { CallContext, RunningCall } from "./running-call.ts";
 
@@ -107,6 +109,7 @@ export class FunctionServer implements ServedFunction {
   /** The calls that run, each with the function that sends its answer. */
   readonly #running = new Map<RunningCall, (frame: HandlerFrame) => void>();
   readonly #metrics: ReturnType<typeof metersOf>;
+  readonly #span: SpanDescription;
   readonly #figures = { calls: 0, failed: 0, refused: 0, totalMs: 0 };
   /** Resolves `close()` when the last call has ended. */
   #onIdle: (() => void) | undefined;
@@ -154,6 +157,7 @@ export class FunctionServer implements ServedFunction {
     };
     this.#reviews = environment.context.gate.onReview(() => this.#endRefused());
     this.#metrics = metersOf(environment.context.meter, definition.name);
+    this.#span = callSpan("server", definition.name);
     this.#offer = environment.discovery.offer(handlerOffer, definition.id);
   }
 
@@ -217,6 +221,18 @@ export class FunctionServer implements ServedFunction {
     this.#running.set(call, send);
     this.#occupancy.take(call.peer, "running", call.inputBytes);
     this.#metrics.running.set(this.#running.size);
+    const span = this.#environment.context.tracer?.resume(this.#span, call.trace);
+    if (span === undefined) this.#invoke(call, input, send);
+    else {
+      call.span = span;
+      span.set(peerAttribute, call.peer);
+      // A generator runs in the context of the code that reads it, so the span must also be active around the answer.
+      span.run(() => this.#invoke(call, input, send));
+    }
+    return undefined;
+  }
+
+  #invoke(call: RunningCall, input: unknown, send: (frame: HandlerFrame) => void): void {
     const fail = (error: unknown): void => this.#end(call, send, this.#error(call, error));
     try {
       const output = this.#handler(input, call);
@@ -225,7 +241,6 @@ export class FunctionServer implements ServedFunction {
     } catch (error) {
       fail(error);
     }
-    return undefined;
   }
 
   /** The state of the function for diagnostics. */
@@ -418,10 +433,12 @@ export class FunctionServer implements ServedFunction {
     return this.#fail(call, isMosaikError(error, "TOO_LARGE") ? "too-large" : "invalid", error);
   }
 
-  #fail({ caller, trace }: RunningCall, reason: CallFailure, error: unknown): HandlerFrame {
+  #fail(call: RunningCall, reason: CallFailure, error: unknown): HandlerFrame {
     this.#figures.failed++;
     this.#metrics.failed.add();
-    const facts = { caller: caller.peer, error, ...(trace && { trace: trace.traceparent }) };
+    call.failure = error;
+    const traceId = call.span?.traceId;
+    const facts = { caller: call.caller.peer, error, ...(traceId !== undefined && { traceId }) };
     if (reason === "threw") {
       this.#report("the handler threw an error that the function does not declare", facts);
     } else this.#report("the handler returned a value that cannot be sent", facts);
@@ -443,6 +460,7 @@ export class FunctionServer implements ServedFunction {
     if (!this.#running.delete(call)) return; // it was ended before its handler returned
     this.#occupancy.release(call.peer, "running", call.inputBytes);
     call.end();
+    if (call.span !== undefined) endServerSpan(call.span, last, call.failure);
     const ms = this.#environment.context.clock.monotonic() - call.startedAt;
     this.#figures.calls++;
     this.#figures.totalMs += ms;

@@ -6,11 +6,14 @@ import {
   checkType,
   Deadline,
   fail,
+  inSpan,
   isMosaikError,
   MosaikError,
   type OptionNames,
   ok,
   type Result,
+  type Span,
+  type SpanDescription,
   sleep,
 } from "@mosaik/primitives";
 import type { Service, ServiceFactory } from "@mosaik/transport";
@@ -116,11 +119,28 @@ export function transactionService(): ServiceFactory<Transact, { data: Keyspace 
  * @param fences - calls that go first in the commit, and refuse it by throwing, such as the check that a job still
  * belongs to its run. They are also carried out if the transaction writes nothing.
  */
-export async function runTransaction<Value>(
+export function runTransaction<Value>(
   client: KeyspaceClient,
   callback: (tx: Transaction) => Value | PromiseLike<Value>,
   options: TransactionOptions = {},
   fences: readonly Call[] = [],
+): Promise<Value> {
+  const span = client.context.tracer?.start(transactionSpan);
+  return inSpan(span, () => runAttempts(client, callback, options, fences, span));
+}
+
+const transactionSpan: SpanDescription = {
+  name: "transaction",
+  kind: "client",
+  attributes: { "db.system.name": "mosaik", "db.operation.name": "transaction" },
+};
+
+async function runAttempts<Value>(
+  client: KeyspaceClient,
+  callback: (tx: Transaction) => Value | PromiseLike<Value>,
+  options: TransactionOptions,
+  fences: readonly Call[],
+  span: Span | undefined,
 ): Promise<Value> {
   checkArguments(callback, options);
   const { timeoutMs = transactionTimeoutMs, signal, lock } = options;
@@ -137,6 +157,7 @@ export async function runTransaction<Value>(
   };
   for (;;) {
     checkCanGoOn();
+    span?.set("mosaik.transaction.attempts", conflicts.count + 1);
     const startedMs = clock.monotonic();
     const attempt = new Attempt(client, deadline.signal);
     const result = await runCallback(client, attempt, callback, deadline.signal);

@@ -3,6 +3,7 @@ import { rawCodec } from "@mosaik/primitives";
 import { defineZone } from "@mosaik/zones";
 import { describe, expect, it } from "vitest";
 import { warnings } from "../../../discovery/test/cluster.ts";
+import { NamingTracer } from "../../../discovery/test/naming-tracer.ts";
 import { defineStream, defineView } from "../../src/index.ts";
 import { holds, insiders, Scene } from "./scene.ts";
 import { alwaysOnline, collect } from "./stream-tools.ts";
@@ -24,11 +25,14 @@ describe("a keeper outside a zone", () => {
   });
 
   async function rig(scene: Scene) {
-    const shop = await scene.start();
-    const keeper = await scene.visit([...outsider, { class: "keeper" }]);
+    const [inside, outside] = [new NamingTracer(), new NamingTracer()];
+    const shop = await scene.start({ telemetry: () => ({ tracer: inside }) });
+    const keeper = await scene.visit([...outsider, { class: "keeper" }], {
+      telemetry: () => ({ tracer: outside }),
+    });
     const zone = await shop.zones.join(Trading);
-    const producer = zone.produce(Cards, { ...alwaysOnline, traces: true });
-    return { shop, keeper, zone, producer };
+    const producer = zone.produce(Cards, alwaysOnline);
+    return { shop, keeper, zone, producer, inside, outside };
   }
 
   it("gets no filter and no lag policy, whose results would tell it what the items contain", () =>
@@ -44,16 +48,16 @@ describe("a keeper outside a zone", () => {
 
   it("gets no trace contexts, which are not encrypted", () =>
     inScene(async (scene) => {
-      const { keeper, zone, producer } = await rig(scene);
+      const { keeper, zone, producer, inside, outside } = await rig(scene);
       const kept = collect(keeper.streams.consume(AsBytes).deliveries());
       const read = collect(zone.consume(Cards).deliveries());
       await producer.when.subscribed({ atLeast: 2 });
-      const trace = { traceparent: `00-${"1".repeat(32)}-${"2".repeat(16)}-01` };
-      await producer.send({ pin: 4_711 }, { trace });
+      await inside.within("request", () => producer.send({ pin: 4_711 }));
       await scene.world.sleep(100);
-      expect(read).toMatchObject([{ kind: "item", trace }]);
+      expect(read).toMatchObject([{ kind: "item" }]);
       expect(kept).toMatchObject([{ kind: "item" }]);
-      expect(kept[0]).not.toHaveProperty("trace");
+      expect(inside.ended).toContain("request > send cards > receive cards");
+      expect(outside.ended).toEqual([]);
     }));
 
   it("gets no place in a consumer group, at a producer or at another keeper", () =>

@@ -1,5 +1,5 @@
 import { type Discovery, discovery } from "@mosaik/discovery";
-import type { Clock, Logger } from "@mosaik/primitives";
+import type { Clock, Logger, Tracer } from "@mosaik/primitives";
 import { type Streams, streams } from "@mosaik/streams";
 import { World, waitFor } from "@mosaik/testing";
 import { composeNode, type NodeHandle } from "@mosaik/transport";
@@ -39,7 +39,12 @@ export class Cluster {
 
   /** Starts a node. The key of a killed node restarts that one. */
   async node(
-    init: { readonly secretKey?: Uint8Array; readonly clock?: Clock; readonly log?: Logger } = {},
+    init: {
+      readonly secretKey?: Uint8Array;
+      readonly clock?: Clock;
+      readonly log?: Logger;
+      readonly tracer?: Tracer;
+    } = {},
   ): Promise<Node> {
     const number = ++this.#started;
     const random = this.world.random(`node ${number}`);
@@ -49,6 +54,7 @@ export class Cluster {
       secretKey: init.secretKey ?? random.bytes(32),
       transport: this.memory.transport({ address: `/memory/${number}` }),
       tuning: { system: { clock: init.clock ?? this.world.clock(), random } },
+      telemetry: () => ({ tracer: init.tracer }),
       ...(init.log && { log: init.log }),
       services: {
         discovery: discovery(),

@@ -2,6 +2,7 @@ import { isMosaikError } from "@mosaik/primitives";
 import { type DiskCallResult, MemoryDisk } from "@mosaik/storage/memory";
 import type { Producer } from "@mosaik/streams";
 import { describe, expect, it } from "vitest";
+import { NamingTracer } from "../../../discovery/test/naming-tracer.ts";
 import { Account, Bytes, numbered } from "./account.ts";
 import { type Cluster, inCluster } from "./cluster.ts";
 import { on } from "./on-disk.ts";
@@ -105,9 +106,9 @@ describe("a send with confirmation", () => {
     "is stored once by a keeper that loses power before it confirms (%s)",
     (crash) =>
       inCluster(async (cluster) => {
-        const source = await cluster.node();
+        const source = await cluster.node({ tracer: new NamingTracer() });
         const keeper = await keeperOn(cluster);
-        const producer = source.streams.produce(Bytes, { confirm: true, traces: true });
+        const producer = source.streams.produce(Bytes, { confirm: true });
         await producer.send(numbered(0));
         keeper.sync = "hangs";
         const outcomes = sendAll(producer, 1, 500);

@@ -1,9 +1,17 @@
-import { checkInteger, checkOptions, type PeerId, waitOptions } from "@mosaik/primitives";
+import {
+  checkInteger,
+  checkOptions,
+  checkType,
+  inSpan,
+  type PeerId,
+  waitOptions,
+} from "@mosaik/primitives";
 import { batchItemsDefault } from "../config.ts";
 import type { StreamConditions, SubscriptionInfo } from "../connected-peers.ts";
 import type { StreamDefinition } from "../define-stream.ts";
 import { readableOf } from "../web-streams.ts";
 import type { RefusalReason } from "../wire.ts";
+import type { ConsumerSpans } from "./consumer-spans.ts";
 import { emptyInbox } from "./empty-inbox.ts";
 import type { Delivery, Inbox } from "./inbox.ts";
 import type { ConsumerTotals, RawConsumer } from "./raw-consumer.ts";
@@ -16,11 +24,18 @@ export class Consumer<Item> implements AsyncIterable<Item> {
   readonly definition: StreamDefinition<Item, never>;
   readonly #inbox: Inbox<Item>;
   readonly #raw: RawConsumer;
+  readonly #spans: ConsumerSpans | undefined;
 
-  constructor(definition: StreamDefinition<Item, never>, inbox: Inbox<Item>, raw: RawConsumer) {
+  constructor(
+    definition: StreamDefinition<Item, never>,
+    inbox: Inbox<Item>,
+    raw: RawConsumer,
+    spans: ConsumerSpans | undefined,
+  ) {
     this.definition = definition;
     this.#inbox = inbox;
     this.#raw = raw;
+    this.#spans = spans;
   }
 
   /** True while the `onlineWhen` condition is met. Default: always. */
@@ -77,6 +92,36 @@ export class Consumer<Item> implements AsyncIterable<Item> {
   /** Iterates over items with their producer and sequence, and over gaps, in order of arrival. */
   deliveries(): AsyncIterable<Delivery<Item>> {
     return { [Symbol.asyncIterator]: () => this.#inbox.reader.deliveries() };
+  }
+
+  /**
+   * Calls a function in the trace of an item from {@link deliveries}, and returns what the function returns. The body of
+   * a loop always keeps the context of the code around it, so it needs this call to continue the trace of an item. On a
+   * node without `telemetry` it only calls the function.
+   *
+   * @example
+   * ```ts
+   * import type { Consumer } from "@mosaik/streams";
+   *
+   * async function shipAll(orders: Consumer<string>, ship: (order: string) => Promise<void>) {
+   *   for await (const delivery of orders.deliveries()) {
+   *     if (delivery.kind === "item") await orders.process(delivery, ship);
+   *   }
+   * }
+   * ```
+   */
+  process<Value>(
+    delivery: Delivery<Item> & { readonly kind: "item" },
+    handler: (item: Item) => Value,
+  ): Value {
+    checkType(
+      "the delivery of process()",
+      "an item from deliveries()",
+      delivery,
+      delivery?.kind === "item",
+    );
+    checkType("the handler of process()", "a function", handler, typeof handler === "function");
+    return inSpan(this.#spans?.startProcessing(delivery), () => handler(delivery.item));
   }
 
   /**

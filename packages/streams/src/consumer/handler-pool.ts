@@ -3,14 +3,17 @@ import {
   decodeId,
   detached,
   encodeHex,
+  inSpan,
   isPromise,
   type Logger,
   MosaikError,
+  messagingSpan,
   microtasks,
   OncePerTurn,
   type PeerId,
+  type Span,
+  type SpanDescription,
   type Timer,
-  type TraceContext,
   waitAtMost,
 } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
@@ -56,6 +59,7 @@ export class HandlerPool<Item> implements MemberListener {
   readonly #handler: ItemHandler<Item>;
   readonly #options: StreamWorkOptions<Item>;
   readonly #settings: WorkSettings;
+  readonly #span: SpanDescription;
   readonly #sources = new Map<RawSource, Settlements>();
   readonly #running = new Set<Parcel>();
   /** The parcels that were not begun are those from {@link #head} on. */
@@ -84,6 +88,10 @@ export class HandlerPool<Item> implements MemberListener {
     this.#handler = init.handler;
     this.#options = init.options;
     this.#settings = init.settings;
+    this.#span = messagingSpan("process", {
+      destination: init.definition.name,
+      group: init.options.group,
+    });
   }
 
   /** Gives back the items that were not begun, and waits for the running handlers, at most `closeTimeoutMs`. */
@@ -207,9 +215,7 @@ export class HandlerPool<Item> implements MemberListener {
     const { traces } = settlements.source;
     const read = () => this.#decode(traces ? itemOfTraced(bytes) : bytes, assignment.version);
     let item: Item;
-    let trace: TraceContext | undefined;
     try {
-      if (traces) trace = traceOfTraced(bytes);
       item = read();
     } catch (error) {
       const text =
@@ -217,16 +223,26 @@ export class HandlerPool<Item> implements MemberListener {
       this.#warn(text, { producer: origin.producer, sequence, error });
       return "unreadable";
     }
-    const run = new Run(origin, sequence, parcel.failures + 1, trace);
+    const run = new Run(origin, sequence, parcel.failures + 1);
     parcel.run = run;
     const handler = this.#handler;
+    const span = this.#startSpan(run, traces ? bytes : undefined);
+    const handle = () => handler(item, run);
     try {
-      const result = detached(() => handler(item, run));
+      const result = detached(span === undefined ? handle : () => inSpan(span, handle));
       if (!isPromise(result)) return "done";
       return Promise.resolve(result).then(done, (error: unknown) => this.#fail(read, error, run));
     } catch (error) {
       return this.#fail(read, error, run);
     }
+  }
+
+  /** Starts the span of an attempt. `traced` is the item with its trace context, if its source sends those. */
+  #startSpan(run: Run, traced: Uint8Array | undefined): Span | undefined {
+    const span = this.#context.tracer?.resume(this.#span, traced && traceOfTraced(traced));
+    span?.set("mosaik.item.sequence", run.sequence);
+    span?.set("mosaik.item.attempt", run.attempt);
+    return span;
   }
 
   #decode(bytes: Uint8Array, version: number): Item {
@@ -329,21 +345,14 @@ class Run implements ItemRun {
   readonly incarnation: string;
   readonly sequence: number;
   readonly attempt: number;
-  readonly trace: TraceContext | undefined;
   /** Created on demand, because it costs more than all the rest of an item. */
   #controller: AbortController | undefined;
 
-  constructor(
-    origin: Parcel["origin"],
-    sequence: number,
-    attempt: number,
-    trace: TraceContext | undefined,
-  ) {
+  constructor(origin: Parcel["origin"], sequence: number, attempt: number) {
     this.producer = origin.producer;
     this.incarnation = origin.incarnation;
     this.sequence = sequence;
     this.attempt = attempt;
-    this.trace = trace;
   }
 
   get signal(): AbortSignal {

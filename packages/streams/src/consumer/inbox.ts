@@ -4,6 +4,7 @@ import { itemCost } from "../credit.ts";
 import { decodeItem, type StreamDefinition } from "../define-stream.ts";
 import { itemOfTraced, traceOfTraced } from "../item-trace.ts";
 import { PendingCalls } from "../pending-calls.ts";
+import type { ConsumerSpans } from "./consumer-spans.ts";
 import { emptyInbox } from "./empty-inbox.ts";
 import type { RawListener } from "./incoming-stream.ts";
 import type { RawSource } from "./raw-source.ts";
@@ -30,8 +31,6 @@ export type Delivery<Item> =
       readonly producer: PeerId;
       /** Position among the producer's items since it started to produce, from 0. */
       readonly sequence: number;
-      /** Trace that the item belongs to, if its producer sent one. */
-      readonly trace?: TraceContext;
     }
   /**
    * Items of the producer that this consumer will not receive. `count` is exact, or undefined if the
@@ -78,12 +77,18 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
   readonly #definition: StreamDefinition<Item, never>;
   readonly #matches: InboxSelection["matches"];
   readonly #isConflating: boolean;
+  readonly #spans: ConsumerSpans | undefined;
   /** Cost of the taken items that were not acknowledged. */
   readonly #unacknowledged = new Map<RawSource, number>();
   #entries: (Entry | undefined)[] = [];
   #head = 0;
 
-  constructor(definition: StreamDefinition<Item, never>, selection: InboxSelection = {}) {
+  constructor(
+    definition: StreamDefinition<Item, never>,
+    selection: InboxSelection = {},
+    spans?: ConsumerSpans,
+  ) {
+    this.#spans = spans;
     this.#definition = definition;
     this.#matches = selection.matches;
     this.#isConflating = selection.isConflating ?? false;
@@ -200,10 +205,12 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
         };
       }
       const { sequence } = entry;
-      const trace = entry.traces ? traceAt(entry.frames, entry.offset) : undefined;
+      const trace = entry.traces && this.#spans ? traceAt(entry.frames, entry.offset) : undefined;
       const item = this.#takeFrom(entry, entry.frames);
       if (!(item instanceof LeftOut)) {
-        return { kind: "item", item, producer, sequence, ...(trace && { trace }) };
+        const delivery = { kind: "item", item, producer, sequence } as const;
+        this.#spans?.remember(delivery, trace);
+        return delivery;
       }
       if (item !== filtered) return { kind: "gap", count: 1, producer, reason: item.error };
     }
@@ -224,7 +231,7 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
       if (this.#matches !== undefined && !source.filters && !this.#matches(item)) {
         source.countFiltered();
         item = filtered;
-      }
+      } else if (entry.traces) this.#spans?.received(traceOfTraced(bytes));
     } catch (error) {
       source.countUnreadable(error);
       item = new LeftOut(error);

@@ -5,7 +5,6 @@ import {
   checkType,
   type OptionNames,
   type PeerId,
-  type TraceContext,
 } from "@mosaik/primitives";
 import { concurrencyMax, workDefaults } from "../config.ts";
 import type { ConsumeOptions } from "./raw-consumer.ts";
@@ -28,8 +27,6 @@ export interface ItemRun {
    * waiting. Another member may then be working on the item, and on later items of its key.
    */
   readonly signal: AbortSignal;
-  /** The trace that the item belongs to, if its producer sent one. Histories do not retain traces. */
-  readonly trace: TraceContext | undefined;
 }
 
 /** Handles an item of a consumer group. The item is acknowledged when it returns, and redelivered if it throws. */

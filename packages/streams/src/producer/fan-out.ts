@@ -108,7 +108,8 @@ export class FanOut {
     const { onlineWhen = {} } = options;
     this.definition = definition;
     this.#environment = environment;
-    this.#settings = producerSettings(options, environment.context.clock);
+    const { clock, tracer } = environment.context;
+    this.#settings = producerSettings(options, clock, tracer !== undefined);
     this.traces = this.#settings.traces;
     this.isPlain = !this.traces;
     const bytesLeft = this.#settings.isLow ? lowPriority.turnBytesMax : turnBytesMax;

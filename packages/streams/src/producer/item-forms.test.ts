@@ -10,7 +10,7 @@ const Orders = defineStream<{ readonly id: number }>("orders", {
   previous: { 1: { write: ({ id }) => ({ number: id }) } },
   partitionBy: ({ id }) => id % 2,
 });
-const trace = { traceparent: `00-${"ab".repeat(16)}-${"cd".repeat(8)}-01` };
+const trace = new Uint8Array(25).fill(0xab);
 const forms = new ItemForms(
   2,
   translationOf(Orders, () => silentLogger),

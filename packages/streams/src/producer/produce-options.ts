@@ -89,8 +89,6 @@ export interface ProduceOptions {
    * low priority. Default: `direct`, the producer sends to each consumer.
    */
   readonly fanout?: "direct" | "tree";
-  /** Sends the trace contexts that `send()` gets. Then each item has 2 bytes more. Default: false. */
-  readonly traces?: boolean;
 }
 
 const produceOptions: OptionNames<ProduceOptions> = {
@@ -103,7 +101,6 @@ const produceOptions: OptionNames<ProduceOptions> = {
   egress: true,
   priority: true,
   fanout: true,
-  traces: "boolean",
 };
 
 const lagOptions: OptionNames<LagOptions> = {
@@ -161,7 +158,11 @@ export interface ProducerSettings {
  *
  * @throws `RangeError` if one is out of range, `TypeError` if two exclude each other.
  */
-export function producerSettings(options: ProduceOptions, clock: Clock): ProducerSettings {
+export function producerSettings(
+  options: ProduceOptions,
+  clock: Clock,
+  traces: boolean,
+): ProducerSettings {
   const { maxConsumers = consumersMaxDefault, lag = {}, egress = {} } = options;
   checkInteger("maxConsumers", maxConsumers, 0);
   const half = Math.max(1, Math.floor(maxConsumers / 2));
@@ -183,7 +184,7 @@ export function producerSettings(options: ProduceOptions, clock: Clock): Produce
     egress: { ...egress, ...(isLow && { priority: "low" }) },
     isLow,
     isTree: isTree(options),
-    traces: options.traces ?? false,
+    traces,
   };
 }
 

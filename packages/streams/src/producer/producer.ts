@@ -1,12 +1,16 @@
 import type { PeerRule } from "@mosaik/discovery";
 import {
   checkOptions,
-  checkTrace,
+  inSpan,
   MosaikError,
+  messagingSpan,
   type OptionNames,
   type PreparedValue,
+  type Span,
+  type SpanDescription,
   type Timer,
   type TraceContext,
+  type Tracer,
   waitOptions,
 } from "@mosaik/primitives";
 import { keeperWaitMs, pendingSendsMax, waitingSendBytesMax } from "../config.ts";
@@ -24,13 +28,9 @@ const sent = Promise.resolve();
 export interface SendOptions {
   /** Ends waiting. */
   readonly signal?: AbortSignal;
-  /** Trace that the item belongs to. Needs a producer with `traces: true`. Default: none. */
-  readonly trace?: TraceContext;
 }
 
-const sendOptions: OptionNames<SendOptions> = { signal: true, trace: true };
-
-const trySendOptions: OptionNames<Pick<SendOptions, "trace">> = { trace: true };
+const sendOptions: OptionNames<SendOptions> = { signal: true };
 
 /** An item that `send()` was called with, after validation, and as encoded. */
 interface PendingSend<Item> {
@@ -46,13 +46,22 @@ interface PendingSend<Item> {
 export class Producer<Item, Input = Item> {
   readonly definition: StreamDefinition<Item, Input>;
   readonly #fanOut: FanOut;
+  readonly #tracing: { readonly tracer: Tracer; readonly span: SpanDescription } | undefined;
   #sends: PendingCalls<PendingSend<Item>, Promise<void> | undefined> | undefined;
   /** Runs while sends wait at a producer with `confirm`. */
   #keepersTimer: Timer | undefined;
 
-  constructor(definition: StreamDefinition<Item, Input>, fanOut: FanOut) {
+  constructor(
+    definition: StreamDefinition<Item, Input>,
+    fanOut: FanOut,
+    tracer: Tracer | undefined,
+  ) {
     this.definition = definition;
     this.#fanOut = fanOut;
+    this.#tracing = tracer && {
+      tracer,
+      span: messagingSpan("send", { destination: definition.name }),
+    };
     fanOut.onOutcome = () => this.#settleSends();
   }
 
@@ -100,10 +109,24 @@ export class Producer<Item, Input = Item> {
    * confirm it within 30 seconds, the storage of a needed keeper failed, the producer was closed, or `signal` aborted.
    */
   send(item: Input, options?: SendOptions): Promise<void> {
+    const span = this.#startSpan();
+    if (span === undefined) return this.#send(item, options, undefined);
+    return this.#sendInSpan(span, item, options);
+  }
+
+  /** A method of its own, because its closure would make every call of `send()` allocate. */
+  #sendInSpan(span: Span, item: Input, options: SendOptions | undefined): Promise<void> {
+    return inSpan(span, () => this.#send(item, options, span.context));
+  }
+
+  #send(
+    item: Input,
+    options: SendOptions | undefined,
+    trace: TraceContext | undefined,
+  ): Promise<void> {
     try {
       checkOptions("send()", options, sendOptions);
       const signal = options?.signal;
-      const trace = options?.trace;
       signal?.throwIfAborted();
       if (this.#fanOut.outcome === "closed") throw closedError(item);
       const valid = validateItem(this.definition, item);
@@ -125,8 +148,7 @@ export class Producer<Item, Input = Item> {
    *
    * @throws `INVALID_VALUE` or `TOO_LARGE`. `TypeError` if the producer has the option `confirm`.
    */
-  trySend(item: Input, options?: Pick<SendOptions, "trace">): SendOutcome {
-    checkOptions("trySend()", options, trySendOptions);
+  trySend(item: Input): SendOutcome {
     const { outcome, confirmations } = this.#fanOut;
     if (confirmations !== undefined) {
       throw new TypeError(
@@ -135,8 +157,21 @@ export class Producer<Item, Input = Item> {
     }
     if (outcome !== "sent") return outcome;
     if (this.#sends?.size) return "full";
-    this.#append(validateItem(this.definition, item), options?.trace);
+    const valid = validateItem(this.definition, item);
+    const span = this.#startSpan();
+    if (span === undefined) this.#append(valid, undefined);
+    else this.#appendInSpan(span, valid);
     return "sent";
+  }
+
+  #appendInSpan(span: Span, valid: PreparedValue<Item>): void {
+    inSpan(span, () => this.#append(valid, span.context));
+  }
+
+  /** An item never begins a trace: a stream may have a million items in a second, and most belong to no request. */
+  #startSpan(): Span | undefined {
+    const tracing = this.#tracing;
+    return tracing?.tracer.hasActiveSpan ? tracing.tracer.start(tracing.span) : undefined;
   }
 
   /**
@@ -215,7 +250,7 @@ export class Producer<Item, Input = Item> {
   /** Appends a valid item. It is not encoded if no consumer wants it. */
   #append(valid: PreparedValue<Item>, trace: TraceContext | undefined): void {
     const item = valid.value; // filters and keys see what consumers will get
-    if (this.#fanOut.isPlain && trace === undefined) {
+    if (this.#fanOut.isPlain) {
       this.#appendEncoded(encodeValidItem(this.definition, valid, "borrowed"), item);
     } else if (this.#fanOut.isWanted(item)) this.#appendEncoded(this.#encode(valid, trace), item);
     else this.#fanOut.skip(item);
@@ -228,11 +263,8 @@ export class Producer<Item, Input = Item> {
   }
 
   #encode(valid: PreparedValue<Item>, trace: TraceContext | undefined): Uint8Array {
-    const bytes = encodeValidItem(this.definition, valid);
-    if (trace === undefined && !this.#fanOut.traces) return bytes;
-    if (trace !== undefined) checkTrace(trace);
-    if (this.#fanOut.traces) return withTrace(bytes, trace);
-    throw new TypeError("`trace` needs a producer with `traces: true`");
+    if (!this.#fanOut.traces) return encodeValidItem(this.definition, valid);
+    return withTrace(encodeValidItem(this.definition, valid, "borrowed"), trace);
   }
 
   #settleSends(): void {

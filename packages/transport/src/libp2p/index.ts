@@ -5,7 +5,6 @@ import { type Libp2pSettings, type Libp2pTransportOptions, readOptions } from ".
 
 export { parseAddress } from "./addresses.ts";
 export { libp2pLog } from "./log.ts";
-export { libp2pMeter } from "./meter.ts";
 export type { Libp2pTransportOptions, Libp2pTuning } from "./options.ts";
 
 /**

@@ -169,6 +169,8 @@ export interface JobRecord {
   readonly settings: JobSettings | null;
   /** The result of a completed job, or the progress of a running one. */
   readonly output: Uint8Array | null;
+  /** The trace context of the code that added it. A job without one stores no byte for it. */
+  readonly trace: Uint8Array | null;
 }
 
 /** A worker. Its number is the version of the write in which it joined. */
@@ -216,6 +218,7 @@ export interface JobAssignment {
   /** Whether the worker gets no more jobs until it has reported that this assignment has arrived. */
   readonly needsReceipt: boolean;
   readonly value: Uint8Array;
+  readonly trace: Uint8Array | null;
 }
 
 /** The keys and key prefixes of a queue. */
@@ -317,7 +320,7 @@ export function encodeAssignment(assignment: JobAssignment): Uint8Array {
       Number(isRateLimited),
       Number(assignment.needsReceipt),
     ],
-    [settings && encodeData(settings), value],
+    withTrace([settings && encodeData(settings), value], assignment.trace),
   );
 }
 
@@ -335,6 +338,7 @@ export function decodeAssignment(bytes: Uint8Array): JobAssignment | undefined {
     needsReceipt: next.number() === 1,
     settings: decodeOptional<JobSettings>(next.bytes()),
     value: next.bytes() ?? nothing,
+    trace: next.trailingBytes(),
   };
 }
 
@@ -372,7 +376,10 @@ export function encodeJob(job: JobRecord): Uint8Array {
       token,
       errors,
     ],
-    [error === "" ? null : encodeData(error), settings && encodeData(settings), output],
+    withTrace(
+      [error === "" ? null : encodeData(error), settings && encodeData(settings), output],
+      job.trace,
+    ),
   );
 }
 
@@ -394,7 +401,16 @@ export function decodeJob(bytes: Uint8Array): JobRecord {
     error: decodeOptional<string>(next.bytes()) ?? "",
     settings: decodeOptional<JobSettings>(next.bytes()),
     output: next.bytes(),
+    trace: next.trailingBytes(),
   };
+}
+
+function withTrace(
+  strings: (Uint8Array | null)[],
+  trace: Uint8Array | null,
+): (Uint8Array | null)[] {
+  if (trace !== null) strings.push(trace);
+  return strings;
 }
 
 function decodeOptional<Value>(bytes: Uint8Array | null): Value | null {

@@ -1,4 +1,4 @@
-import { formatIsoTime, invariant, MosaikError } from "@mosaik/primitives";
+import { formatIsoTime, invariant, MosaikError, traceBytesMax } from "@mosaik/primitives";
 import * as v from "valibot";
 import { pageBytesMax } from "../../config.ts";
 import { decodeKey, encodeKey } from "../../encoding/key-format.ts";
@@ -103,6 +103,7 @@ const newJobSchema = v.object({
       timeoutMs: v.optional(v.pipe(positiveSchema, v.maxValue(queueLimits.timeoutMs))),
     }),
   ),
+  trace: v.optional(bytesUpTo(traceBytesMax)),
   replace: v.optional(v.boolean()),
   capacity: v.optional(counterSchema),
 });
@@ -140,7 +141,7 @@ export const addJob: WriteOperation<NewJob, AddOutput> = defineWrite(
     const output = readAdded(table, job.id);
     if (!isNew && !context.mayRead) {
       // A node that may only add could otherwise read any job by adding one with the same id.
-      const blank = { ...decodeJob(output.record), error: "", output: null };
+      const blank = { ...decodeJob(output.record), error: "", output: null, trace: null };
       return { ...output, record: encodeJob(blank), existingValue: job.value };
     }
     const existingValue = isNew ? undefined : table.get(queueKeys.value + job.id)?.value;

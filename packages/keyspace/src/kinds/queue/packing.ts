@@ -42,6 +42,11 @@ export class Unpacker {
     }
   }
 
+  /** Reads a last byte string that was left out altogether if it is missing. */
+  trailingBytes(): Uint8Array | null {
+    return this.#at < this.#packed.length ? this.bytes() : null;
+  }
+
   bytes(): Uint8Array | null {
     const length = this.number() - 1;
     if (length < 0) return null;

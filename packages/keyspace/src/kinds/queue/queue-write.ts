@@ -58,6 +58,8 @@ export interface NewJob {
   /** The calendar time at which it may start, in milliseconds since 1970. It takes the place of `delayMs`. */
   readonly atMs?: number | undefined;
   readonly settings?: JobSettings | undefined;
+  /** The trace context that its runs continue. */
+  readonly trace?: Uint8Array | undefined;
   /** Whether it takes the place of a job with the same id. */
   readonly replace?: boolean | undefined;
   /** The job is refused if the queue has this many unfinished jobs. */
@@ -170,6 +172,7 @@ export class QueueWrite {
       errors: 0,
       settings,
       output: null,
+      trace: job.trace ?? null,
     });
     return true;
   }
@@ -597,6 +600,7 @@ export class QueueWrite {
         attempt,
         failures,
         settings,
+        trace: job.trace,
         waitedMs,
         assignedAt: atMs,
         startBy,

@@ -1,0 +1,29 @@
+import type { NewJob } from "@mosaik/keyspace/queue";
+import { messagingSpan, type Span, type SpanDescription } from "@mosaik/primitives";
+
+/** The spans of a queue. */
+export interface QueueSpans {
+  readonly add: SpanDescription;
+  /** A job that is added in a transaction is only sent with the commit. */
+  readonly addInTransaction: SpanDescription;
+  /** One attempt of a job. */
+  readonly process: SpanDescription;
+}
+
+/** Describes the spans of a queue. */
+export function queueSpans(destination: string): QueueSpans {
+  return {
+    add: messagingSpan("send", { destination, operation: "add" }),
+    addInTransaction: messagingSpan("create", { destination, operation: "add" }),
+    process: messagingSpan("process", { destination }),
+  };
+}
+
+/** The attribute with the id of a job. */
+export const jobIdAttribute = "messaging.message.id";
+
+/** A job with the context of the span that adds it. Without one the job is unchanged, and stores no further byte. */
+export function withTrace(job: NewJob, span: Span | undefined): NewJob {
+  const trace = span?.context;
+  return trace === undefined ? job : { ...job, trace };
+}

@@ -1,0 +1,59 @@
+import { checkOptions, checkType, type OptionNames } from "@mosaik/primitives";
+import type { TelemetryFactory } from "@mosaik/transport";
+import { type MeterProvider, metrics, type TracerProvider, trace } from "@opentelemetry/api";
+import { OpenTelemetryMeter, scopeName } from "./meter.ts";
+import { OpenTelemetryTracer } from "./tracer.ts";
+
+/** Options of {@link openTelemetry}. */
+export interface OpenTelemetryOptions {
+  /** The provider that gets the spans. Default: the global one, even if it is registered after the node has started. */
+  readonly tracerProvider?: TracerProvider | undefined;
+  /**
+   * The provider that gets the metrics. Default: the global one, even if it is registered after the node has started.
+   * If a process has several nodes, give each its own: otherwise their counters are added up, and a gauge shows the
+   * value of only one of them.
+   */
+  readonly meterProvider?: MeterProvider | undefined;
+}
+
+const optionNames: OptionNames<OpenTelemetryOptions> = {
+  tracerProvider: true,
+  meterProvider: true,
+};
+
+/**
+ * Connects a node to OpenTelemetry. Calls, jobs, transactions and stream items then continue the active trace on
+ * whichever node handles them, and the node's metrics go to the meter provider. It needs the package
+ * `@opentelemetry/api`, and records nothing until the application has started an SDK.
+ *
+ * @throws `TypeError` if an option is unknown, or is not a provider.
+ * @example
+ * ```ts
+ * import { trace } from "@opentelemetry/api";
+ * import { createNode, defineFunction } from "mosaik";
+ * import { openTelemetry } from "mosaik/opentelemetry";
+ *
+ * await using node = await createNode({ network: "shop", telemetry: openTelemetry() });
+ *
+ * const Quote = defineFunction<string, number>("quote");
+ * node.functions.serve(Quote, (sku) => {
+ *   trace.getActiveSpan()?.setAttribute("shop.sku", sku); // the span of this call
+ *   return 499;
+ * });
+ * await node.functions.call(Quote, "A1");
+ * ```
+ */
+export function openTelemetry(options: OpenTelemetryOptions = {}): TelemetryFactory {
+  checkOptions("openTelemetry()", options, optionNames);
+  const { tracerProvider = trace, meterProvider } = options;
+  const isTracerProvider = typeof tracerProvider?.getTracer === "function";
+  checkType("tracerProvider", "a TracerProvider", tracerProvider, isTracerProvider);
+  const isMeterProvider =
+    meterProvider === undefined || typeof meterProvider?.getMeter === "function";
+  checkType("meterProvider", "a MeterProvider", meterProvider, isMeterProvider);
+  return () => {
+    const meter = new OpenTelemetryMeter(() => meterProvider ?? metrics.getMeterProvider());
+    const tracer = new OpenTelemetryTracer(tracerProvider.getTracer(scopeName));
+    return { tracer, meter, close: () => meter.close() };
+  };
+}

@@ -1,0 +1,227 @@
+import {
+  inspectable,
+  isMosaikError,
+  type Span,
+  type SpanDescription,
+  summarizeValue,
+  type TraceContext,
+  type Tracer,
+} from "@mosaik/primitives";
+import * as api from "@opentelemetry/api";
+import {
+  decodeTraceContext,
+  encodeTraceContext,
+  isSampled,
+  isTraceContext,
+} from "./trace-context.ts";
+
+const kinds: Readonly<Record<SpanDescription["kind"], api.SpanKind>> = {
+  client: api.SpanKind.CLIENT,
+  server: api.SpanKind.SERVER,
+  producer: api.SpanKind.PRODUCER,
+  consumer: api.SpanKind.CONSUMER,
+  internal: api.SpanKind.INTERNAL,
+};
+
+/**
+ * Records spans with OpenTelemetry.
+ *
+ * The sampler is not asked again within a trace that was not sampled at its start. The default sampler would give the
+ * same answer, and asking costs about as much as a third of a call.
+ */
+export class OpenTelemetryTracer implements Tracer {
+  readonly #tracer: api.Tracer;
+
+  constructor(tracer: api.Tracer) {
+    this.#tracer = tracer;
+  }
+
+  get hasActiveSpan(): boolean {
+    return api.trace.getActiveSpan() !== undefined;
+  }
+
+  start(description: SpanDescription): Span {
+    const context = api.context.active();
+    const parent = api.trace.getSpan(context);
+    if (parent !== undefined && isUnsampled(parent)) return new UnsampledSpan(context, parent);
+    return this.#startSpan(description, context, undefined);
+  }
+
+  resume(description: SpanDescription, parent: TraceContext | undefined): Span {
+    if (parent === undefined || !isTraceContext(parent)) {
+      return this.#startSpan(description, api.ROOT_CONTEXT, undefined);
+    }
+    const context = new RemoteContext(parent);
+    if (!isSampled(parent)) return new UnsampledRemoteSpan(context);
+    // The conventions for messaging ask for a link to the sender, even if that is also the parent.
+    const links = description.kind === "server" ? undefined : [{ context: context.spanContext }];
+    return this.#startSpan(description, context, links);
+  }
+
+  #startSpan(
+    { name, kind, attributes }: SpanDescription,
+    context: api.Context,
+    links: api.Link[] | undefined,
+  ): Span {
+    const options: api.SpanOptions = { kind: kinds[kind], attributes };
+    if (links !== undefined) options.links = links;
+    try {
+      return new StartedSpan(context, this.#tracer.startSpan(name, options, context));
+    } catch (error) {
+      // Samplers and span processors are code of the application, and must not make a call or a job fail.
+      api.diag.error("mosaik could not start a span", error);
+      return new StartedSpan(context, api.trace.wrapSpanContext(api.INVALID_SPAN_CONTEXT));
+    }
+  }
+}
+
+function isUnsampled(span: api.Span): boolean {
+  const context = span.spanContext();
+  return (
+    (context.traceFlags & api.TraceFlags.SAMPLED) === 0 && !span.isRecording() && isValid(context)
+  );
+}
+
+/** The API has one invalid context, which it gives to spans while there is no SDK or tracing is suppressed. */
+function isValid({ traceId }: api.SpanContext): boolean {
+  return traceId !== api.INVALID_TRACEID;
+}
+
+/** A span of the SDK, which may or may not be recording. */
+class StartedSpan implements Span {
+  readonly #parent: api.Context;
+  readonly #span: api.Span;
+  #encoded: TraceContext | undefined;
+
+  constructor(parent: api.Context, span: api.Span) {
+    this.#parent = parent;
+    this.#span = span;
+  }
+
+  get context(): TraceContext | undefined {
+    const context = this.#span.spanContext();
+    if (isValid(context)) this.#encoded ??= encodeTraceContext(context);
+    return this.#encoded;
+  }
+
+  get traceId(): string | undefined {
+    const context = this.#span.spanContext();
+    return isValid(context) ? context.traceId : undefined;
+  }
+
+  run<Value>(run: () => Value): Value {
+    return api.context.with(api.trace.setSpan(this.#parent, this.#span), run);
+  }
+
+  set(name: string, value: string | number): void {
+    this.#span.setAttribute(name, value);
+  }
+
+  fail(thrown: unknown, type?: string): void {
+    if (!this.#span.isRecording()) return;
+    const error = inspectable(thrown);
+    this.#span.setAttribute("error.type", type ?? typeOf(error));
+    if (error === undefined) return void this.#span.setStatus({ code: api.SpanStatusCode.ERROR });
+    const message = error instanceof Error ? error.message : summarizeValue(error, 1_024);
+    this.#span.recordException(error instanceof Error ? error : message);
+    this.#span.setStatus({ code: api.SpanStatusCode.ERROR, message });
+  }
+
+  end(): void {
+    try {
+      this.#span.end();
+    } catch (error) {
+      api.diag.error("mosaik could not end a span", error);
+    }
+  }
+}
+
+function typeOf(error: unknown): string {
+  if (isMosaikError(error)) return error.code;
+  return error instanceof Error ? error.name : "_OTHER";
+}
+
+/** A span in an unsampled trace of this process. It records nothing, and passes on the context of its parent. */
+class UnsampledSpan implements Span {
+  readonly #context: api.Context;
+  readonly #parent: api.SpanContext;
+
+  constructor(context: api.Context, parent: api.Span) {
+    this.#context = context;
+    this.#parent = parent.spanContext();
+  }
+
+  get context(): TraceContext {
+    return encodeTraceContext(this.#parent);
+  }
+
+  get traceId(): string {
+    return this.#parent.traceId;
+  }
+
+  run<Value>(run: () => Value): Value {
+    return api.context.with(this.#context, run);
+  }
+
+  set(): void {}
+  fail(): void {}
+  end(): void {}
+}
+
+/** A span in an unsampled trace of another node. It is still made active, so that nothing in it begins a new trace. */
+class UnsampledRemoteSpan implements Span {
+  readonly #context: RemoteContext;
+
+  constructor(context: RemoteContext) {
+    this.#context = context;
+  }
+
+  get context(): TraceContext {
+    return this.#context.bytes;
+  }
+
+  get traceId(): string {
+    return this.#context.spanContext.traceId;
+  }
+
+  run<Value>(run: () => Value): Value {
+    return api.context.with(this.#context, run);
+  }
+
+  set(): void {}
+  fail(): void {}
+  end(): void {}
+}
+
+/** A context that holds only a span of another node. It is decoded on first use, because many handlers never look. */
+class RemoteContext implements api.Context {
+  readonly bytes: TraceContext;
+  #spanContext: api.SpanContext | undefined;
+  #decoded: api.Context | undefined;
+
+  constructor(bytes: TraceContext) {
+    this.bytes = bytes;
+  }
+
+  get spanContext(): api.SpanContext {
+    this.#spanContext ??= decodeTraceContext(this.bytes);
+    return this.#spanContext;
+  }
+
+  getValue(key: symbol): unknown {
+    return this.#context().getValue(key);
+  }
+
+  setValue(key: symbol, value: unknown): api.Context {
+    return this.#context().setValue(key, value);
+  }
+
+  deleteValue(key: symbol): api.Context {
+    return this.#context().deleteValue(key);
+  }
+
+  #context(): api.Context {
+    this.#decoded ??= api.trace.setSpanContext(api.ROOT_CONTEXT, this.spanContext);
+    return this.#decoded;
+  }
+}

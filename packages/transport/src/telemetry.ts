@@ -1,0 +1,14 @@
+import type { Meter, Tracer } from "@mosaik/primitives";
+
+/** Where one node sends its spans and metrics. */
+export interface Telemetry {
+  /** Default: none, so the node neither records spans nor passes traces on. */
+  readonly tracer?: Tracer | undefined;
+  /** It gets the same numbers as the node's diagnostics, and must not throw. Default: none. */
+  readonly meter?: Meter | undefined;
+  /** Called once, when the node has closed. */
+  close?(): void;
+}
+
+/** Creates the telemetry of a node when the node starts. `openTelemetry()` of `mosaik/opentelemetry` returns one. */
+export type TelemetryFactory = () => Telemetry;
