@@ -2,6 +2,7 @@ import { compareSides } from "../compare-sides.ts";
 import type { BenchOptions } from "../options.ts";
 import type { BenchCase, Figures, Seats } from "../run-cases.ts";
 import { selectSides } from "../select.ts";
+import { medianRatio } from "../statistics.ts";
 import { startBroker } from "../streams/broker.ts";
 import { inTurns } from "../turns.ts";
 import type { Calls, Load, SideName } from "./calls.ts";
@@ -11,6 +12,7 @@ import { type UploadCalls, type UploadSideName, uploadBytes } from "./uploads.ts
 export const benchCases: readonly BenchCase[] = [
   ...[1, 64, 1_024].map((pending) => caseOf("pending", pending, run)),
   ...[1, 16, 64].map((pending) => caseOf("bytes", pending, runUploads)),
+  { name: "traced", run: runTraced },
 ];
 
 function caseOf(kind: string, pending: number, measure: typeof run): BenchCase {
@@ -21,6 +23,7 @@ const program = new URL("./worker.ts", import.meta.url);
 const sideNames: readonly SideName[] = ["ours", "nats", "moleculer", "grpc"];
 const uploadProgram = new URL("./upload-worker.ts", import.meta.url);
 const uploadSideNames: readonly UploadSideName[] = ["ours", "http"];
+const tracedSideNames: readonly SideName[] = ["ours", "traced", "metered"];
 const handlers = ["handler-1", "handler-2"];
 
 /** One caller and two handlers on loopback, each a process; the sides take turns. */
@@ -49,6 +52,31 @@ async function run(options: BenchOptions, seats: Seats, pending: number): Promis
   } finally {
     await broker?.close();
   }
+}
+
+/** The calls of `pending-64` with and without OpenTelemetry. Each side has its own processes, as the SDK is global. */
+async function runTraced(options: BenchOptions, seats: Seats): Promise<Figures> {
+  const loads = new Map<SideName, (ms: number) => Promise<Load>>();
+  for (const side of tracedSideNames) {
+    const caller = seats.start<Calls>(program, `${side}-caller`);
+    const addresses = await Promise.all(
+      handlers.map((name) =>
+        seats.start<Calls>(program, `${side}-${name}`).call("serve", { side, name, server: "" }),
+      ),
+    );
+    await caller.call("connect", { side, addresses });
+    const load = (ms: number) => caller.call("load", { side, pending: 64, ms });
+    await load(2_000); // a warm-up
+    loads.set(side, load);
+  }
+  const [rounds, ms] = options.quick ? [9, 500] : [15, 1_000];
+  const found = await inTurns([...loads.values()], rounds, (load) => load(ms));
+  const [plain = [], traced = [], metered = []] = found.map((runs) =>
+    runs.map((run) => run.callsPerSecond),
+  );
+  const shareOf = (rates: number[]) => Math.round(medianRatio(rates, plain) * 1_000) / 1_000;
+  const { tracedRatio: _, meteredRatio: __, ...medians } = compareSides(tracedSideNames, found);
+  return { ...medians, tracedShare: shareOf(traced), meteredShare: shareOf(metered) };
 }
 
 /** The same processes, with 64 KiB of bytes in each call. */

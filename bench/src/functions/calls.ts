@@ -26,8 +26,8 @@ export interface Load {
   readonly cpuUs: number;
 }
 
-/** The sides: ours and the peers. */
-export type SideName = "ours" | "nats" | "moleculer" | "grpc";
+/** The sides: ours, ours with OpenTelemetry, and the peers. */
+export type SideName = "ours" | "traced" | "metered" | "nats" | "moleculer" | "grpc";
 
 /** The input: an article and how many of them. About 64 bytes as JSON. */
 export interface Order {

@@ -11,7 +11,10 @@ const callers = new Map<SideName, (order: Order) => Promise<Price>>();
 async function sideOf(name: SideName): Promise<CallSide> {
   switch (name) {
     case "ours":
-      return (await import("./sides/ours.ts")).ourSide;
+      return (await import("./sides/ours.ts")).ourSide();
+    case "traced":
+    case "metered":
+      return (await import("./sides/traced.ts")).tracedSide({ hasMetrics: name === "metered" });
     case "nats":
       return (await import("./sides/nats.ts")).natsSide;
     case "moleculer":
