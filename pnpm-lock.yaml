@@ -588,6 +588,9 @@ importers:
       '@mosaik/streams':
         specifier: workspace:^
         version: link:../streams
+      '@mosaik/testing':
+        specifier: workspace:^
+        version: link:../testing
       '@mosaik/transport':
         specifier: workspace:^
         version: link:../transport
@@ -595,9 +598,6 @@ importers:
         specifier: workspace:^
         version: link:../zones
     devDependencies:
-      '@mosaik/testing':
-        specifier: workspace:^
-        version: link:../testing
       '@opentelemetry/api':
         specifier: 1.10.0
         version: 1.10.0

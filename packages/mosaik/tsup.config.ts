@@ -9,6 +9,7 @@ export default defineConfig({
     browser: "src/browser.ts",
     opentelemetry: "src/opentelemetry.ts",
     operations: "src/operations.ts",
+    testing: "src/testing.ts",
     tickets: "src/tickets.ts",
     zones: "src/zones.ts",
   }),

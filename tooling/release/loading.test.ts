@@ -139,3 +139,35 @@ it("runs in jest, with the flag that jest needs for every ES module", { timeout 
   });
   expect(JSON.parse(printed)).toMatchObject({ numPassedTests: 1, success: true });
 });
+
+describe("mosaik/testing", () => {
+  let cwd = "";
+  beforeAll(async () => {
+    cwd = await install("testing", ["jest@30.5.2", "vitest@5.1.1"]);
+  }, timeout);
+
+  it.each([
+    ["CommonJS", "jest.test.cjs", []],
+    ["ES modules", "jest.test.mjs", []],
+    ["fake timers from the start", "jest.test.cjs", ['--fakeTimers={"enableGlobally":true}']],
+  ])("works in jest with %s", { timeout }, async (_, file, flags) => {
+    const printed = await run(command(cwd, "jest"), [file, "--json", ...flags], {
+      cwd,
+      env: { NODE_OPTIONS: "--experimental-vm-modules" },
+      timeoutMs: runMs,
+    });
+    expect(JSON.parse(printed)).toMatchObject({ numPassedTests: 6, success: true });
+  });
+
+  it("works in vitest", { timeout }, async () => {
+    const args = ["run", "vitest.test.mjs", "--reporter=tap-flat"];
+    const printed = await run(command(cwd, "vitest"), args, { cwd, timeoutMs: runMs });
+    expect(printed.match(/^ok /gm)).toHaveLength(6);
+  });
+
+  it("works in node:test", { timeout }, async () => {
+    const args = ["--test", "--test-reporter=tap", "node.test.mjs"];
+    const printed = await run(process.execPath, args, { cwd, timeoutMs: runMs });
+    expect(printed).toContain("# pass 6");
+  });
+});

@@ -66,13 +66,14 @@ const texts: Readonly<Record<string, TestText>> = {
   assert.equal(await (await one.open(LogLevel)).get(), "debug");`,
   ],
   "nightly-job": [
-    "the job runs at its time",
+    "the job runs once a night, on one of the nodes",
     "",
     `
-  const at = await new Promise<Date>((resolve) => {
-    void other.schedule("cleanup", "5 * * * *", async (run) => resolve(run.at));
-  });
-  assert.equal(at.getMinutes(), 5);`,
+  const runs: string[] = [];
+  for (const node of [one, other])
+    void node.schedule("cleanup", "0 3 * * *", ({ at }) => runs.push(at.toISOString()));
+  await cluster.advance(2 * 86_400_000);
+  assert.deepEqual(runs, ["2026-01-01T03:00:00.000Z", "2026-01-02T03:00:00.000Z"]);`,
   ],
   "order-book": [
     "a buyer gets the best price",
@@ -107,7 +108,9 @@ const texts: Readonly<Record<string, TestText>> = {
     `
   const [here, there] = [await one.open(Requests), await other.open(Requests)];
   assert.equal(await here.increment("ann", 1, { ttlMs: 60_000 }), 1);
-  assert.equal(await there.increment("ann", 1, { ttlMs: 60_000 }), 2);`,
+  assert.equal(await there.increment("ann", 1, { ttlMs: 60_000 }), 2);
+  await cluster.advance(60_000);
+  assert.equal(await here.get("ann"), undefined);`,
   ],
   telemetry: [
     "a chart that starts later gets the history",
@@ -146,11 +149,15 @@ export function partsOf(name: string, text: string): TutorialParts {
     definitions: defined === "" ? "" : `${importsFor(imports, exported, false)}\n${exported}\n`,
     test: `import assert from "node:assert/strict";
 import { test } from "node:test";
-${fromMosaik}${fromDefinitions(lines ?? "")}import { simulated } from "./simulation.ts";
-
-test("${title}", () =>
-  simulated(async (one, other) => {${lines?.replaceAll(/\n(?=.)/g, "\n  ")}
-  }));
+${fromMosaik}import { createTestCluster } from "mosaik/testing";
+${fromDefinitions(lines ?? "")}
+// The cluster runs on virtual time and opens no sockets. It can also crash, pause and partition its nodes.
+test("${title}", async (t) => {
+  const cluster = await createTestCluster();
+  t.after(() => cluster.close());
+  const [one, other] = [await cluster.addNode(), await cluster.addNode()];
+${lines}
+});
 `,
   };
 }

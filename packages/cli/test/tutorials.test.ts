@@ -38,7 +38,6 @@ test("init creates a tutorial with what its containers need", async () => {
       "package.json",
       "tsconfig.json",
       ".gitignore",
-      "simulation.ts",
       "definitions.test.ts",
       "definitions.ts",
       "chat.mts",

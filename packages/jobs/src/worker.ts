@@ -17,6 +17,7 @@ import {
   EventStream,
   isMosaikError,
   MosaikError,
+  microtasks,
   OncePerTurn,
   onAbort,
   type Timer,
@@ -284,7 +285,7 @@ export class Worker<Value> implements JobWorker {
           this.#changed();
         }
         // The changes that have arrived with this one may revoke it, so the handler starts after all of them.
-        queueMicrotask(() => this.#start(token, assignment));
+        microtasks.soon(() => this.#start(token, assignment));
       },
       revoked: (token) => {
         const run = this.#held.get(token)?.run;

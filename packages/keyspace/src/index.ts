@@ -30,6 +30,7 @@ export {
   keyspaceGroupKey,
   keyspaceMachine,
 } from "./data-node/data-node.ts";
+export { type Outlook, outlookOf } from "./data-node/outlook.ts";
 export {
   type CollectionDefinition,
   checkCollectionName,

@@ -134,7 +134,15 @@ export function createNode<const Added extends ServiceFactories>(
     readonly services: Added & CheckedServices<Added, keyof Node & string, StandardServices>;
   },
 ): Promise<Node & ServicesOf<Added>>;
-export async function createNode(options: AllOptions): Promise<NodeHandle> {
+export function createNode(options: AllOptions): Promise<NodeHandle> {
+  return startNode(options, (services) => services);
+}
+
+/** Does the work of {@link createNode}. With `adapt`, a test node gives its services simulated disks and clocks. */
+export async function startNode(
+  options: AllOptions,
+  adapt: (services: ServiceFactories) => ServiceFactories,
+): Promise<NodeHandle> {
   checkNodeOptions(options);
   const {
     seeds,
@@ -163,7 +171,7 @@ export async function createNode(options: AllOptions): Promise<NodeHandle> {
       ...(data && { identity: data }),
       log,
       transport,
-      services: addServices(standardServices(data, options, dataNode, tuning), services),
+      services: adapt(addServices(standardServices(data, options, dataNode, tuning), services)),
       onClosed: () => rendezvous?.close(),
       tuning: { connections: tuning?.connections, system: tuning?.system },
     });

@@ -54,4 +54,7 @@ export class OncePerTurn {
  * Makes a {@link OncePerTurn} run in a microtask, before any timer or I/O. That adds no latency, but
  * only batches what happens before the microtask runs.
  */
-export const microtasks: Pick<Clock, "soon"> = { soon: (run) => queueMicrotask(run) };
+export const microtasks: Pick<Clock, "soon"> = {
+  // The fake timers of jest replace queueMicrotask(), which would stop a node in a test.
+  soon: (run) => void Promise.resolve().then(run),
+};

@@ -2,10 +2,16 @@
  * Runs a function in a turn of the event loop of its own: after every microtask, and with the
  * microtasks of each such function done before the next.
  */
-export const macrotask: (run: () => void) => void =
-  typeof setImmediate === "function"
-    ? (run) => void setImmediate(run)
-    : (byScheduler() ?? byMessage());
+export const macrotask: (run: () => void) => void = byImmediate() ?? byScheduler() ?? byMessage();
+
+/** The `setImmediate` of Node.js is taken once, so that virtual time goes on while a test runner fakes the timers. */
+function byImmediate(): ((run: () => void) => void) | undefined {
+  const current = globalThis.process?.getBuiltinModule?.("node:timers").setImmediate;
+  if (current === undefined) return undefined;
+  // Fake timers that were installed before this module was loaded keep the original on their clock.
+  const real: typeof current = Reflect.get(current, "clock")?._setImmediate ?? current;
+  return (run) => void real(run);
+}
 
 /** Tasks of the Prioritized Task Scheduling API: in Chromium, half the cost of messages. */
 function byScheduler(): ((run: () => void) => void) | undefined {

@@ -16,9 +16,16 @@ import { Trace, type TraceOptions } from "./trace.ts";
 export interface WorldOptions extends Pick<TraceOptions, "keep" | "onRecord"> {
   /** The seed of all randomness. An integer. */
   readonly seed: number;
+  /** Called whenever an event is scheduled, so that a driver which has stopped can continue. Default: nothing. */
+  readonly onScheduled?: () => void;
 }
 
-const worldOptionNames: OptionNames<WorldOptions> = { seed: true, keep: true, onRecord: true };
+const worldOptionNames: OptionNames<WorldOptions> = {
+  seed: true,
+  keep: true,
+  onRecord: true,
+  onScheduled: true,
+};
 
 /** The wall-clock time at which every world begins. Use `skewMs` for a clock that shows another date. */
 const startMs = Date.UTC(2026, 0, 1);
@@ -52,6 +59,7 @@ export class World {
   readonly #queue = new EventQueue();
   readonly #time: TimeSource;
   readonly #randoms = new Map<string, Random>();
+  readonly #onScheduled: (() => void) | undefined;
   #elapsedMs = 0;
   #driving = false;
   #events = 0;
@@ -61,6 +69,7 @@ export class World {
     checkOptions("new World()", options, worldOptionNames);
     checkType("seed", "a number", options?.seed, typeof options?.seed === "number");
     this.seed = options.seed;
+    this.#onScheduled = options.onScheduled;
     this.trace = new Trace({ ...options, now: () => this.#elapsedMs });
     const elapsedMs = (): number => this.#elapsedMs;
     this.#time = {
@@ -74,6 +83,11 @@ export class World {
   /** Virtual milliseconds since the beginning. */
   get elapsedMs(): number {
     return this.#elapsedMs;
+  }
+
+  /** When the next event is due, in virtual milliseconds since the beginning. `Infinity` if there is none. */
+  get nextEventMs(): number {
+    return this.#queue.nextAt;
   }
 
   /** The number of events so far. */
@@ -105,7 +119,23 @@ export class World {
    * @throws the error of an event. The world can continue after it.
    */
   async run(ms: number): Promise<void> {
-    await this.#drive(this.#elapsedMs + ms, () => false);
+    const endsAt = this.#elapsedMs + ms;
+    await this.#drive(() => (this.#step(endsAt) ? undefined : false));
+  }
+
+  /**
+   * Lets a driver decide, before every event, how far time may advance. `limitMs` returns that time in virtual
+   * milliseconds since the beginning, or `undefined` to end the run.
+   *
+   * @throws the error of an event. The world can continue after it.
+   */
+  async runWhile(limitMs: () => number | undefined): Promise<void> {
+    await this.#drive(() => {
+      const endsAt = limitMs();
+      if (endsAt === undefined) return true;
+      this.#step(endsAt);
+      return undefined;
+    });
   }
 
   /**
@@ -118,7 +148,11 @@ export class World {
     checkOptions("world.runUntil()", options, withinOptionNames);
     const startedAt = this.#elapsedMs;
     const withinMs = options.withinMs ?? defaultWithinMs;
-    if (!(await this.#drive(startedAt + withinMs, holds))) {
+    const turn = (): boolean | undefined => {
+      if (holds()) return true;
+      return this.#step(startedAt + withinMs) ? undefined : false;
+    };
+    if (!(await this.#drive(turn))) {
       throw new Error(
         `the condition did not become true within ${withinMs} virtual ms (seed ${this.seed})`,
       );
@@ -175,18 +209,19 @@ export class World {
       throw new RangeError(`a delay must be a finite number of milliseconds, got ${ms}`);
     const delayMs = ms > 0 ? Math.max(ms, delayMinMs) : 0;
     const event = this.#queue.add(this.#elapsedMs + delayMs, run);
+    this.#onScheduled?.();
     return { cancel: () => this.#queue.cancel(event) };
   }
 
-  /** Runs events until `done`, or until the time is `endsAt`: then returns `false`. */
-  async #drive(endsAt: number, done: () => boolean): Promise<boolean> {
+  /** Calls `turn` in turns of the event loop until it returns an outcome. */
+  async #drive(turn: () => boolean | undefined): Promise<boolean> {
     if (this.#driving) throw new Error("the world is running already");
     this.#driving = true;
     try {
       return await new Promise<boolean>((resolve, reject) => {
         takeTurns(() => {
           try {
-            const outcome = this.#step(endsAt, done);
+            const outcome = turn();
             if (outcome !== undefined) resolve(outcome);
             return outcome === undefined;
           } catch (error) {
@@ -200,9 +235,8 @@ export class World {
     }
   }
 
-  /** Runs one event. Returns how the drive ends, where it does. */
-  #step(endsAt: number, done: () => boolean): boolean | undefined {
-    if (done()) return true;
+  /** Runs the next event. If none is due by `endsAt`, it advances to that time and returns false. */
+  #step(endsAt: number): boolean {
     const at = this.#queue.nextAt;
     if (at > endsAt) {
       this.#elapsedMs = endsAt;
@@ -215,7 +249,7 @@ export class World {
     this.#elapsedMs = at;
     this.#events++;
     this.#queue.take()?.();
-    return undefined;
+    return true;
   }
 }
 

@@ -65,6 +65,7 @@ export const arrows: Readonly<Record<string, readonly string[]>> = {
   ],
   mosaik: [
     "@mosaik/primitives",
+    "@mosaik/testing",
     "@mosaik/storage",
     "@mosaik/transport",
     "@mosaik/discovery",
@@ -80,6 +81,7 @@ export const arrows: Readonly<Record<string, readonly string[]>> = {
   ],
   "@mosaik/cli": [
     "@mosaik/primitives",
+    "@mosaik/testing",
     "@mosaik/storage",
     "@mosaik/transport",
     "@mosaik/discovery",

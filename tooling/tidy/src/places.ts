@@ -93,6 +93,7 @@ export const adapters: readonly string[] = [
   "packages/keyspace/src/disk/memory/",
   "packages/keyspace/src/disk/node/",
   "packages/mosaik/src/node/",
+  "packages/mosaik/src/testing/real-work.ts", // watches real timers and requests
   "packages/operations/src/serve/",
   "packages/primitives/src/system/",
   "packages/store/src/history/block-files.ts",

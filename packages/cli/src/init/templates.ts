@@ -128,7 +128,7 @@ function projectFiles(
     type: "module",
     scripts: { test: "node --test" },
     dependencies: { mosaik: `^${version}`, ...dependencies },
-    devDependencies: { ...ownDevelopment(test), "@types/node": "^24.10.1", ...dev },
+    devDependencies: { "@types/node": "^24.10.1", ...dev },
   };
   const compilerOptions = {
     target: "es2024",
@@ -145,55 +145,25 @@ function projectFiles(
     "package.json": `${JSON.stringify(manifest, undefined, 2)}\n`,
     "tsconfig.json": `${JSON.stringify({ compilerOptions }, undefined, 2)}\n`,
     ".gitignore": "node_modules/\ndata/\n",
-    "simulation.ts": simulation,
     "definitions.test.ts": test,
   };
 }
 
-/** The packages of mosaik that tests need beside `mosaik`. */
-function ownDevelopment(test: string): Readonly<Record<string, string>> {
-  const names = ["groups", "testing", "transport"].map((name) => `@mosaik/${name}`);
-  const used = names.filter((name) => `${test}${simulation}`.includes(name));
-  return Object.fromEntries(used.map((name) => [name, `^${version}`]));
-}
-
-const simulation = `import { World } from "@mosaik/testing";
-import { createMemoryNetwork } from "@mosaik/transport/memory";
-import { createNode, type Node, type NodeOptions } from "mosaik";
-
-/**
- * Runs a test with two connected nodes on virtual time: a day takes a moment, and the same seed gives the same run.
- */
-export function simulated(test: (one: Node, other: Node) => Promise<void>, seed = 1): Promise<void> {
-  const world = new World({ seed });
-  const clock = world.clock();
-  const network = createMemoryNetwork({ clock, random: world.random("network"), latencyMs: [1, 20] });
-  const start = (name: string, options: Partial<NodeOptions>): Promise<Node> => {
-    const system = { clock, random: world.random(name) };
-    return createNode({ network: "test", transport: network.transport(), tuning: { system }, ...options });
-  };
-  const run = async (): Promise<void> => {
-    const one = await start("one", { data: "memory", founders: 1 }); // keeps the shared data
-    const other = await start("other", { seeds: [one.invite()] });
-    await Promise.all([one, other].map((node) => node.discovery.when.discovered()));
-    await test(one, other);
-    await Promise.all([one.close(), other.close()]);
-  };
-  return world.settle(run(), { withinMs: 86_400_000 });
-}
-`;
-
-/** A test of definitions: see {@link simulation}. */
+/** A test with two nodes of a simulated cluster. */
 const testOf = (title: string, imports: string, lines: string): string =>
   `import assert from "node:assert/strict";
 import { test } from "node:test";
+import { createTestCluster } from "mosaik/testing";
 ${imports}
-import { simulated } from "./simulation.ts";
 
-test("${title}", () =>
-  simulated(async (one, other) => {
-${lines.replaceAll(/^/gm, "  ")}
-  }));
+// The cluster runs on virtual time and opens no sockets. It can also crash, pause and partition its nodes.
+test("${title}", async (t) => {
+  const cluster = await createTestCluster();
+  t.after(() => cluster.close());
+  const [one, other] = [await cluster.addNode(), await cluster.addNode()];
+
+${lines}
+});
 `;
 
 const streamTest = testOf(

@@ -47,6 +47,11 @@ export class LeaseTimers {
     return longestMs;
   }
 
+  /** The durations of all leases, in milliseconds. */
+  durationsMs(): number[] {
+    return [...this.#timers.values()].map(({ leaseMs }) => leaseMs);
+  }
+
   /** Starts the timers of all leases of a machine. */
   load(machine: KeyspaceMachine): void {
     this.#timers.clear();

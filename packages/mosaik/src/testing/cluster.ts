@@ -1,0 +1,403 @@
+import { outlookOf } from "@mosaik/keyspace";
+import { checkOptions, checkType, type Logger, type OptionNames } from "@mosaik/primitives";
+import { libp2pLog } from "@mosaik/transport/libp2p";
+import { createMemoryNetwork } from "@mosaik/transport/memory";
+import type { ServiceFactories, ServicesOf } from "mosaik/advanced";
+import { announceMs, disturbance, joinMs, startUpMs, waitLimitsMs } from "./config.ts";
+import { Driver, describeMs } from "./driver.ts";
+import {
+  Machine,
+  type MachineInit,
+  type Surroundings,
+  type TestNode,
+  whileTrue,
+} from "./machine.ts";
+import {
+  type AddNodeOptions,
+  addNodeNames,
+  type ClusterSettings,
+  type OwnNodeOptions,
+  readSettings,
+  type TestClusterOptions,
+  type TestNodeOptions,
+  testClusterNames,
+  testNodeNames,
+} from "./options.ts";
+import { checkDuration, checkOpen, type TestTime, testTime } from "./test-time.ts";
+
+/**
+ * Starts a node for a test. It keeps its own shared data, opens no sockets and no files, and runs on virtual time: time
+ * stands still, except while the test awaits `advance()`, `advanceUntil()` or a call of the node that needs time.
+ *
+ * @throws `TypeError` or `RangeError` if an option is unknown or not valid.
+ * @example
+ * ```ts
+ * import { defineMap } from "mosaik";
+ * import { createTestNode } from "mosaik/testing";
+ * import { z } from "zod";
+ *
+ * const Sessions = defineMap("sessions", { schema: z.string() });
+ *
+ * await using node = await createTestNode();
+ * const sessions = await node.open(Sessions);
+ * await sessions.set("s1", "ann", { ttlMs: 3_600_000 });
+ * await node.advance(3_600_000);
+ * console.log(await sessions.get("s1")); // undefined
+ * ```
+ */
+export async function createTestNode<const Added extends ServiceFactories = Record<never, never>>(
+  options: TestNodeOptions<Added> = {},
+): Promise<TestNode & ServicesOf<Added>> {
+  checkOptions("createTestNode()", options, testNodeNames);
+  const { seed, now, patienceMs, log, quotaBytes, ...own } = options;
+  const settings = readSettings({ ...options, dataNodes: 1 });
+  const cluster = await Cluster.start(settings, own, () => "node");
+  const [node] = cluster.dataNodes;
+  const close = { value: () => cluster.close() };
+  Object.defineProperties(node, { close, [Symbol.asyncDispose]: close });
+  return node as TestNode & ServicesOf<Added>; // it was started with these services
+}
+
+/**
+ * Starts data nodes in a simulated network, for a test that crashes, pauses or partitions nodes. Resolves when they
+ * have a leader. Time behaves as with {@link createTestNode}, and the same `seed` gives the same run.
+ *
+ * @throws `TypeError` or `RangeError` if an option is unknown or not valid.
+ * @example
+ * ```ts
+ * import { defineMap } from "mosaik";
+ * import { createTestCluster } from "mosaik/testing";
+ * import { z } from "zod";
+ *
+ * const Accounts = defineMap("accounts", { schema: z.number() });
+ *
+ * await using cluster = await createTestCluster({ seed: 7 });
+ * const accounts = await (await cluster.addNode()).open(Accounts);
+ * await accounts.set("ann", 100);
+ * cluster.crash(await cluster.leader());
+ * console.log(await accounts.get("ann")); // 100
+ * ```
+ */
+export async function createTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
+  checkOptions("createTestCluster()", options, testClusterNames);
+  return Cluster.start(readSettings(options), {}, (number) => `data-${number}`);
+}
+
+/** Options of {@link TestCluster.disturb}. */
+export interface DisturbOptions {
+  /** For how long faults begin, in virtual milliseconds. */
+  readonly forMs: number;
+  /** The nodes that may be hit. Default: the data nodes and all nodes with a `setup`. */
+  readonly nodes?: readonly TestNode[] | undefined;
+}
+
+/**
+ * Nodes in a simulated network. Its methods throw a `TypeError` for a node of another cluster, and an `Error` for a
+ * node that is in the wrong state, such as `resume()` for a node that is not paused.
+ */
+export interface TestCluster extends TestTime, AsyncDisposable {
+  /** The nodes that keep the shared data, including those that have crashed. */
+  readonly dataNodes: readonly TestNode[];
+  /**
+   * Starts a client, as one process of your application. Resolves when it has met the other nodes and run its `setup`,
+   * which takes up to a second of virtual time.
+   *
+   * @throws the error of `setup`.
+   */
+  addNode<const Added extends ServiceFactories = Record<never, never>>(
+    options?: AddNodeOptions<Added, ServicesOf<Added>>,
+  ): Promise<TestNode & ServicesOf<Added>>;
+  /**
+   * The data node that leads. Time advances until there is one.
+   *
+   * @throws `Error` if none is elected within two virtual minutes.
+   */
+  leader(): Promise<TestNode>;
+  /**
+   * Ends a node at once, as `kill -9` does. It says no goodbye and releases nothing, and its disk stays. A handler that
+   * is running cannot be stopped, but its calls never finish and its outcome reaches nobody.
+   */
+  crash(node: TestNode): void;
+  /**
+   * Starts a node again with its identity and its disk, and runs its `setup`. A node that still runs is closed
+   * gracefully first. Handles from before the restart, such as opened queues, must be opened again.
+   */
+  restart(node: TestNode): Promise<void>;
+  /** Stops a node as SIGSTOP or a long garbage collection does. Its connections stay open, and its leases run out. */
+  pause(node: TestNode): void;
+  /** Lets a paused node continue. */
+  resume(node: TestNode): void;
+  /**
+   * Splits the network. Nodes in different groups cannot reach each other, and the nodes that are in no group form one
+   * more. So `partition([node])` isolates one node. Several partitions add up.
+   */
+  partition(...groups: readonly (readonly TestNode[])[]): void;
+  /** Ends all partitions. */
+  heal(): void;
+  /**
+   * Crashes, pauses and isolates nodes at random while time advances, one node at a time and for up to 20 seconds.
+   * The seed decides the faults. Resolves when the last fault has been repaired.
+   *
+   * @returns What happened, one line for each fault.
+   */
+  disturb(options: DisturbOptions): Promise<string[]>;
+  /** Ends all faults and closes all nodes. Idempotent. */
+  close(): Promise<void>;
+}
+
+const disturbNames: OptionNames<DisturbOptions> = { forMs: true, nodes: true };
+
+class Cluster implements TestCluster {
+  readonly now: TestTime["now"];
+  readonly advance: TestTime["advance"];
+  readonly advanceUntil: TestTime["advanceUntil"];
+  readonly #surroundings: Surroundings;
+  readonly #driver: Driver;
+  /** The machines whose node has started at least once. */
+  readonly #machines: Machine[] = [];
+  #lastNumber = 0;
+  #closing: Promise<void> | undefined;
+
+  static async start(
+    settings: ClusterSettings,
+    options: OwnNodeOptions,
+    nameOf: (number: number) => string,
+  ): Promise<Cluster> {
+    const cluster = new Cluster(settings);
+    const driver = cluster.#driver;
+    try {
+      for (let number = 1; number <= settings.dataNodes; number++)
+        await cluster.#addMachine({ name: nameOf(number), options });
+      const ready = cluster.#machines.map(({ node }) => node.data.list());
+      await cluster.#finish("the start of the data nodes", Promise.all(ready));
+      driver.allowSkip();
+      await driver.advance("the start", Math.max(0, settings.startMs - cluster.now()));
+      return cluster;
+    } catch (error) {
+      await cluster.close();
+      throw error;
+    }
+  }
+
+  private constructor(settings: ClusterSettings) {
+    const driver = new Driver({
+      seed: settings.seed,
+      startMs: settings.startMs - startUpMs,
+      patienceMs: settings.patienceMs,
+      outlooks: () =>
+        this.#running().flatMap(({ node }) => (node.dataNode && outlookOf(node.dataNode)) ?? []),
+    });
+    const { world } = driver.timeline;
+    const network = createMemoryNetwork({
+      clock: world.clock(),
+      random: world.random("network"),
+      latencyMs: settings.latencyMs,
+    });
+    // Nodes that close together complain of each other's absence.
+    const log = whileTrue(settings.log ?? errorsOnly(libp2pLog()), () => !this.#closing);
+    this.#driver = driver;
+    this.#surroundings = { driver, network, settings, log };
+    ({ now: this.now, advance: this.advance, advanceUntil: this.advanceUntil } = testTime(driver));
+  }
+
+  get dataNodes(): readonly TestNode[] {
+    return this.#machines.filter(({ isDataNode }) => isDataNode).map(({ testNode }) => testNode);
+  }
+
+  async addNode<const Added extends ServiceFactories>(
+    options: AddNodeOptions<Added, ServicesOf<Added>> = {},
+  ): Promise<TestNode & ServicesOf<Added>> {
+    checkOptions("addNode()", options, addNodeNames);
+    checkOpen(this.#driver, "addNode()");
+    const clients = this.#lastNumber - this.#surroundings.settings.dataNodes;
+    const { name = `node-${clients + 1}`, setup, ...own } = options;
+    checkType("name", "a string", name, typeof name === "string");
+    checkType("setup", "a function", setup, setup === undefined || typeof setup === "function");
+    // The node is started with these services, so it has them.
+    const init = { name, options: own, setup: setup as MachineInit["setup"] };
+    const machine = await this.#addMachine(init);
+    await this.#join(machine);
+    return machine.testNode as TestNode & ServicesOf<Added>;
+  }
+
+  async leader(): Promise<TestNode> {
+    checkOpen(this.#driver, "leader()");
+    await this.#driver.advance("leader()", waitLimitsMs.call, () => this.#leader() !== undefined);
+    const leader = this.#leader();
+    if (leader !== undefined) return leader.testNode;
+    throw new Error(
+      `no data node was elected within ${describeMs(waitLimitsMs.call)} of virtual time: a majority must run and reach each other`,
+    );
+  }
+
+  crash(node: TestNode): void {
+    this.#disturbed("crash()", node, ["running", "paused"]).crash();
+  }
+
+  async restart(node: TestNode): Promise<void> {
+    const machine = this.#disturbed("restart()", node, ["running", "crashed", "closed"]);
+    if (machine.state !== "crashed") await this.#finish("close()", machine.node.close());
+    await this.#finish("restart()", machine.start());
+    await this.#join(machine);
+  }
+
+  pause(node: TestNode): void {
+    this.#disturbed("pause()", node, ["running"]).pause();
+  }
+
+  resume(node: TestNode): void {
+    this.#disturbed("resume()", node, ["paused"]).resume();
+  }
+
+  partition(...groups: readonly (readonly TestNode[])[]): void {
+    const isValid = groups.length > 0 && groups.every((group) => Array.isArray(group));
+    checkType("each argument of partition()", "a list of nodes", groups[0], isValid);
+    this.#partition(groups.map((group) => group.map((node) => this.#machineOf(node))));
+  }
+
+  heal(): void {
+    this.#surroundings.network.heal();
+    this.#driver.disturbed();
+  }
+
+  async disturb(options: DisturbOptions): Promise<string[]> {
+    checkOptions("disturb()", options, disturbNames);
+    checkDuration("forMs", options?.forMs);
+    const { nodes } = options;
+    checkType("nodes", "a list of nodes", nodes, nodes === undefined || Array.isArray(nodes));
+    const candidates =
+      nodes?.map((node) => this.#machineOf(node)) ??
+      this.#machines.filter(({ isDataNode, init }) => isDataNode || init.setup !== undefined);
+    const random = this.#driver.timeline.world.random("faults");
+    const below = (count: number): number => Math.floor(random.next() * count);
+    const story: string[] = [];
+    for (const endMs = this.now() + options.forMs; this.now() < endMs; ) {
+      const running = candidates.filter(({ state }) => state === "running");
+      const machine = running[below(running.length)];
+      if (machine === undefined) throw new Error("disturb() has no running node to disturb");
+      const node = machine.testNode;
+      const fault = (["crashed", "paused", "isolated"] as const)[below(3)];
+      const forMs = 1 + below(disturbance.faultMsMax);
+      const date = new Date(this.now()).toISOString();
+      story.push(`${date} ${machine.init.name} is ${fault} for ${forMs} ms`);
+      let isolation: Disposable | undefined;
+      if (fault === "crashed") this.crash(node);
+      else if (fault === "paused") this.pause(node);
+      else isolation = this.#partition([[machine]]);
+      await this.advance(forMs);
+      if (fault === "crashed") await this.restart(node);
+      else if (fault === "paused") this.resume(node);
+      isolation?.[Symbol.dispose]();
+      this.#driver.disturbed();
+      await this.advance(below(disturbance.pauseMsMax));
+    }
+    return story;
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #close(): Promise<void> {
+    this.#surroundings.network.heal();
+    for (const machine of this.#machines) if (machine.state === "paused") machine.resume();
+    try {
+      // The clients go first, since they need the data nodes to release their leases.
+      for (const ofDataNodes of [false, true]) {
+        const closing = this.#machines
+          .filter(({ isDataNode, state }) => isDataNode === ofDataNodes && state !== "crashed")
+          .map(({ node }) => node.close());
+        await this.#finish("close()", Promise.all(closing));
+      }
+    } finally {
+      this.#driver.close();
+    }
+  }
+
+  async #addMachine(init: Omit<MachineInit, "number">): Promise<Machine> {
+    const machine = new Machine(this.#surroundings, { ...init, number: ++this.#lastNumber });
+    await this.#finish(`the start of ${init.name}`, machine.start());
+    this.#machines.push(machine);
+    return machine;
+  }
+
+  /** Waits until a node that has started knows the others and they know it, and then runs its `setup`. */
+  async #join(machine: Machine): Promise<void> {
+    const { node, init } = machine;
+    const knows = (one: Machine, other: Machine): boolean =>
+      one === other || one.node.discovery.info(other.node.peer) !== undefined;
+    const hasJoined = (): boolean =>
+      node.dataNode?.group.status.value.online !== false &&
+      this.#running().every((other) => knows(machine, other) && knows(other, machine));
+    await this.#driver.advance(`the start of ${init.name}`, joinMs, hasJoined);
+    if (init.setup === undefined) return;
+    await this.#finish(`the setup of ${init.name}`, machine.setUp());
+    await this.#driver.advance(`the setup of ${init.name}`, announceMs);
+  }
+
+  /** Advances time until some work of the cluster has finished. */
+  async #finish(what: string, work: Promise<unknown>): Promise<void> {
+    this.#driver.acted();
+    if (await this.#driver.settle(what, waitLimitsMs.call, work)) return void (await work);
+    throw new Error(
+      `${what} did not finish within ${describeMs(waitLimitsMs.call)} of virtual time`,
+    );
+  }
+
+  #running(): Machine[] {
+    return this.#machines.filter(({ state }) => state === "running");
+  }
+
+  /** A leader that was cut off may not know yet that it has a successor, so the highest term counts. */
+  #leader(): Machine | undefined {
+    const termOf = ({ node }: Machine): number => {
+      const status = node.dataNode?.group.status.value;
+      return status?.role === "leader" && status.online ? status.term : -1;
+    };
+    const leaders = this.#running().filter((machine) => termOf(machine) >= 0);
+    return leaders.sort((a, b) => termOf(b) - termOf(a))[0];
+  }
+
+  #partition(groups: readonly (readonly Machine[])[]): Disposable {
+    this.#driver.disturbed();
+    const peers = groups.map((group) => group.map(({ node }) => node.peer));
+    return this.#surroundings.network.partition(...peers);
+  }
+
+  #machineOf(node: TestNode): Machine {
+    const machine = this.#machines.find(({ testNode }) => testNode === node);
+    if (machine !== undefined) return machine;
+    throw new TypeError(
+      "expected a node of this cluster, from addNode(), leader() or dataNodes; is an await missing?",
+    );
+  }
+
+  /** The machine of a node that a fault is about to hit or to leave. */
+  #disturbed(what: string, node: TestNode, states: readonly Machine["state"][]): Machine {
+    checkOpen(this.#driver, what);
+    const machine = this.#machineOf(node);
+    if (!states.includes(machine.state)) {
+      throw new Error(
+        `${what} needs a node that is ${states.join(" or ")}, but ${machine.init.name} is ${machine.state}`,
+      );
+    }
+    this.#driver.disturbed();
+    return machine;
+  }
+}
+
+/** Tests provoke failures on purpose, so the warnings about them are only shown with `DEBUG`. */
+function errorsOnly(log: Logger): Logger {
+  return {
+    error: (...line) => log.error(...line),
+    warn: (...line) => log.info(...line),
+    info: (...line) => log.info(...line),
+    debug: (...line) => log.debug(...line),
+    child: (name) => errorsOnly(log.child(name)),
+  };
+}

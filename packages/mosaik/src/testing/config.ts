@@ -1,0 +1,38 @@
+/** When a test begins unless it says otherwise. A fixed date makes a daily schedule run alike at any time of day. */
+export const startMsDefault: number = Date.UTC(2026, 0, 1);
+/** The clocks start this much earlier, in milliseconds, so that the data nodes have a leader when the test begins. */
+export const startUpMs = 10_000;
+/** How long a node that starts gets to meet the others, in milliseconds. During a fault it may never meet them. */
+export const joinMs = 10_000;
+/** The time in which the others learn what a node serves and consumes, in milliseconds. */
+export const announceMs = 500;
+
+/** How far time advances by itself while a test awaits something, in virtual milliseconds. */
+export const waitLimitsMs = {
+  /** Longer than every default timeout, so that a call which fails does so with its own error. */
+  call: 120_000,
+  /** Programs await the next item for as long as they run. This is enough for an item that is on its way. */
+  item: 5_000,
+  /** For jobs and conditions, which may lie far in the future: a leap year. */
+  long: (366 * 86_400_000) as number,
+} as const;
+
+/** How long a handler may show no sign of work before time goes on without it, in real milliseconds. */
+export const patienceMsDefault = 1_000;
+/** Patience is counted in ticks of a real timer, so the time in which the event loop is blocked does not count. */
+export const ticksPerPatience = 20;
+
+/** When idle time is skipped, in virtual milliseconds. */
+export const skipping = {
+  /** Timers up to this length count as heartbeats. So no time is skipped for this long after the application has acted. */
+  shortMs: 5_000,
+  /** A skip ends this long before anything is due: the data nodes must agree on the time, and their clients learn it. */
+  leadMs: 3_000,
+  /** After a fault, every heartbeat is simulated for this long and for one lease, so that all nodes notice it. */
+  afterFaultMs: 30_000,
+  /** Skips are multiples of this, so that they do not shift the rounds in which data nodes compare their clocks. */
+  unitMs: 1_000,
+} as const;
+
+/** How long a random fault lasts, and the pause after it, in virtual milliseconds. Some outlast a worker's lease. */
+export const disturbance = { faultMsMax: 20_000, pauseMsMax: 3_000 } as const;

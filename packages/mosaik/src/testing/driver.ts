@@ -1,0 +1,419 @@
+import type { Outlook } from "@mosaik/keyspace";
+import { detached } from "@mosaik/primitives";
+import { skipping, ticksPerPatience, waitLimitsMs } from "./config.ts";
+import { everyRealMs, explain, RealWork, RealWorkWatch } from "./real-work.ts";
+import { Timeline } from "./timeline.ts";
+
+/** One run of a node, from its start to its end. */
+export interface Life {
+  readonly name: string;
+  readonly state: "running" | "paused" | "crashed";
+}
+
+/**
+ * How a call is awaited. A `call` ends by a timeout of its own, and so does a `lock`. An `item` or a `job` may never
+ * come, and a `sleep` leaves it to the test to advance time.
+ */
+export type CallKind = "call" | "lock" | "item" | "job" | "sleep";
+
+/** Something that the test awaits, and for which time advances. */
+interface Wait {
+  readonly what: string;
+  readonly kind: CallKind | "advance";
+  readonly life?: Life;
+  readonly sinceMs: number;
+  readonly untilMs: number;
+  /** Ends the wait early. */
+  readonly isOver?: (() => boolean) | undefined;
+  /** Called when `isOver` holds or the time is up. Without it the wait stays, and no longer advances time. */
+  readonly end?: () => void;
+}
+
+/** One call of a callback of the application. */
+interface Run {
+  readonly what: string;
+  readonly life: Life;
+  readonly callback: object;
+  /** Missing once it has ended, and if it is meant to last, as an elected function is. */
+  work: RealWork | undefined;
+  hasEnded: boolean;
+  /** How many calls of mosaik it awaits. */
+  calls: number;
+  /** The ticks for which it has held time, and those without a sign of work. */
+  ticks: number;
+  quietTicks: number;
+}
+
+/** Options of a {@link Driver}. */
+export interface DriverInit {
+  readonly seed: number;
+  readonly startMs: number;
+  readonly patienceMs: number;
+  /** What the data nodes that lead see ahead. */
+  readonly outlooks: () => readonly Outlook[];
+}
+
+/**
+ * Decides when virtual time moves. What is due now always runs. Time advances only while the test waits for it or for a
+ * call, and not while a handler is busy with something that the simulation cannot see.
+ */
+export class Driver {
+  readonly timeline: Timeline;
+  readonly #init: DriverInit;
+  readonly #waits = new Set<Wait>();
+  /** The runs that time waits for, unless they await a call themselves. */
+  readonly #working = new Set<Run>();
+  /** Callbacks that have outlasted our patience before. Their later runs get two ticks. */
+  readonly #waiters = new WeakSet<object>();
+  /** Locks that were taken a moment ago, with their ticks since. Their holders may be doing real work. */
+  readonly #freshLocks = new Map<{ readonly life: Life; readonly signal: AbortSignal }, number>();
+  readonly #watch = new RealWorkWatch<Run>();
+  #isRunning = false;
+  #isWoken = false;
+  #isClosed = false;
+  #stopTicking: (() => void) | undefined;
+  #ticksSinceProgress = 0;
+  #hasExplainedIdleness = false;
+  // These are times of the world, without the skipped time.
+  #noSkipBeforeMs = 0;
+  #faultAtMs = Number.NEGATIVE_INFINITY;
+  /** How far time may follow real time beside handlers that work for long. */
+  #pacedUntilMs = 0;
+
+  constructor(init: DriverInit) {
+    this.#init = init;
+    this.timeline = new Timeline(init.seed, init.startMs, () => this.#wake());
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  /** Whether the code that runs now belongs to a callback, or was started by one. */
+  get isInCallback(): boolean {
+    return this.#watch.current !== undefined;
+  }
+
+  /** Advances time by `ms`, or until `isOver` holds. */
+  advance(what: string, ms: number, isOver?: () => boolean): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const checked = (): boolean => {
+        try {
+          return isOver?.() === true;
+        } catch (error) {
+          reject(error);
+          return true;
+        }
+      };
+      const sinceMs = this.timeline.elapsedMs;
+      const times = { sinceMs, untilMs: sinceMs + ms };
+      this.#add({ what, kind: "advance", ...times, isOver: isOver && checked, end: resolve });
+    });
+  }
+
+  /** Advances time until a promise has settled, but at most by `ms`. Returns whether it has. */
+  async settle(what: string, ms: number, work: PromiseLike<unknown>): Promise<boolean> {
+    let isSettled = false;
+    const mark = (): void => {
+      isSettled = true;
+      this.#wake();
+    };
+    work.then(mark, mark);
+    await this.advance(what, ms, () => isSettled);
+    return isSettled;
+  }
+
+  /** Notes a call of the application. Returns the function to call when the application begins to await it. */
+  call(what: string, kind: CallKind, life: Life, result: Promise<unknown>): () => void {
+    const run = this.#watch.current;
+    let isAwaited = false;
+    this.acted();
+    return () => {
+      if (isAwaited) return;
+      isAwaited = true;
+      let ended: () => void;
+      if (run !== undefined && !run.hasEnded) {
+        run.calls++;
+        this.#wake();
+        ended = () => {
+          run.calls--;
+          run.quietTicks = 0;
+          if (run.work !== undefined) this.#hold(run);
+        };
+      } else if (kind === "sleep" || (kind === "item" && run !== undefined)) {
+        return; // a loop in the background
+      } else {
+        const limitMs = waitLimitsMs[kind === "job" ? "long" : kind === "item" ? "item" : "call"];
+        const sinceMs = this.timeline.elapsedMs;
+        const wait = { what, kind, life, sinceMs, untilMs: sinceMs + limitMs };
+        this.#add(wait);
+        ended = () => this.#remove(wait);
+      }
+      result.then(ended, ended);
+    };
+  }
+
+  /** Calls a callback of the application. Unless it is meant to last, time waits for the promise that it returns. */
+  run<Value>(
+    { what, life, callback, lasts }: Pick<Run, "what" | "life" | "callback"> & { lasts: boolean },
+    call: () => Value,
+  ): Value {
+    if (this.#isClosed) return call();
+    const work = lasts ? undefined : new RealWork();
+    const run: Run = {
+      what,
+      life,
+      callback,
+      work,
+      hasEnded: false,
+      calls: 0,
+      ticks: 0,
+      quietTicks: 0,
+    };
+    const end = (): void => {
+      run.hasEnded = true;
+      run.work = undefined;
+      this.#working.delete(run);
+      this.acted();
+      this.#wake();
+    };
+    let isPending = false;
+    try {
+      const result = this.#watch.run(run, call);
+      if (!isThenable(result)) return result;
+      isPending = true;
+      this.acted();
+      if (!lasts) this.#hold(run);
+      // The promise is a new one, so that a rejection which the node does not handle is still reported.
+      return this.#watch.run(run, () => Promise.resolve(result).finally(end)) as Value;
+    } finally {
+      if (!isPending) end();
+    }
+  }
+
+  /** Keeps those who wait for a lock from timing out while its new holder does real work. */
+  locked(life: Life, signal: AbortSignal): void {
+    const lock = { life, signal };
+    this.#freshLocks.set(lock, 0);
+    signal.addEventListener("abort", () => this.#freshLocks.delete(lock), { once: true });
+  }
+
+  /** The application has done something, which may have set short timers. */
+  acted(): void {
+    this.#noSkipBeforeMs = this.timeline.world.elapsedMs + skipping.shortMs;
+  }
+
+  /** The cluster is ready, and nothing of the application has run yet. */
+  allowSkip(): void {
+    this.#noSkipBeforeMs = 0;
+  }
+
+  /** A fault has begun or ended. */
+  disturbed(): void {
+    this.#faultAtMs = this.timeline.world.elapsedMs;
+    this.#wake();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#stopTicking?.();
+    this.#watch.close();
+    for (const wait of this.#waits) wait.end?.();
+    this.#waits.clear();
+  }
+
+  #add(wait: Wait): void {
+    if (this.#isClosed) return wait.end?.();
+    this.#waits.add(wait);
+    this.#progressed();
+  }
+
+  #remove(wait: Wait): void {
+    this.#waits.delete(wait);
+    if (wait.kind !== "advance") this.acted();
+    this.#progressed();
+  }
+
+  #hold(run: Run): void {
+    this.#working.add(run);
+    this.#keepTicking();
+  }
+
+  #progressed(): void {
+    this.#ticksSinceProgress = 0;
+    this.#keepTicking();
+    this.#wake();
+  }
+
+  #keepTicking(): void {
+    if (this.#isClosed) return;
+    // The timer keeps the process alive, or `node:test` would end a test that hangs before it is explained.
+    this.#stopTicking ??= everyRealMs(this.#tickMs, () => this.#tick());
+  }
+
+  get #tickMs(): number {
+    return this.#init.patienceMs / ticksPerPatience;
+  }
+
+  #wake(): void {
+    this.#isWoken = true;
+    if (this.#isRunning || this.#isClosed) return;
+    this.#isRunning = true;
+    void detached(() => this.#drive());
+  }
+
+  async #drive(): Promise<void> {
+    try {
+      await this.timeline.world.runWhile(() => {
+        this.#isWoken = false;
+        return this.#limitMs();
+      });
+    } catch (error) {
+      this.#isWoken = true;
+      throw error; // as an error in a real timer would, it fails the test
+    } finally {
+      this.#isRunning = false;
+      if (this.#isWoken) this.#wake();
+    }
+  }
+
+  /** How far the world may run in this turn, or `undefined` if it has to stand still. */
+  #limitMs(): number | undefined {
+    if (this.#isClosed) return undefined;
+    const { world, elapsedMs } = this.timeline;
+    if (world.nextEventMs <= world.elapsedMs) return world.elapsedMs;
+    const isHeld = this.#holders().length > 0;
+    let leftMs = Number.POSITIVE_INFINITY;
+    let isCallPending = false;
+    for (const wait of this.#waits) {
+      // Sums of fractions are not exact, and a remainder may be too small to be added to the time.
+      const isUp = wait.untilMs - elapsedMs < 1e-3;
+      if (wait.end !== undefined && (wait.isOver?.() || (isUp && !isHeld))) {
+        this.#remove(wait);
+        wait.end();
+        return world.elapsedMs; // the test continues before time does
+      }
+      if (isUp && wait.end !== undefined) leftMs = 0; // it ends when the handlers have finished
+      if (isUp || !this.#drives(wait)) continue;
+      leftMs = Math.min(leftMs, wait.untilMs - elapsedMs);
+      isCallPending ||= wait.kind === "call";
+    }
+    if (isHeld && leftMs !== Number.POSITIVE_INFINITY)
+      leftMs = Math.min(leftMs, this.#pacedUntilMs - world.elapsedMs);
+    if (leftMs <= 0 || leftMs === Number.POSITIVE_INFINITY) return undefined;
+    // A client counts its timeout in pings, so those must not be skipped.
+    if (!isHeld && !isCallPending) leftMs -= this.#skip(leftMs);
+    return world.elapsedMs + leftMs;
+  }
+
+  #drives({ kind, life }: Wait): boolean {
+    if (life !== undefined && life.state !== "running") return false;
+    if (kind !== "lock") return true;
+    return ![...this.#freshLocks.keys()].some((lock) => lock.life.state === "running");
+  }
+
+  #holders(): Run[] {
+    if (this.#working.size === 0) return [];
+    return [...this.#working].filter(({ calls, life }) => calls === 0 && life.state === "running");
+  }
+
+  /** Skips time up to shortly before the next thing that is due, and returns how much. */
+  #skip(leftMs: number): number {
+    const { timeline } = this;
+    const { leadMs, unitMs, afterFaultMs } = skipping;
+    const worldMs = timeline.world.elapsedMs;
+    if (worldMs < this.#noSkipBeforeMs || leftMs < leadMs + unitMs) return 0;
+    let idleMs = Math.min(leftMs, timeline.nextAlarmMs - timeline.elapsedMs);
+    let calmAtMs = this.#faultAtMs + afterFaultMs;
+    for (const { dueMs, longestLeaseMs } of this.#init.outlooks()) {
+      idleMs = Math.min(idleMs, dueMs - timeline.now());
+      calmAtMs = Math.max(calmAtMs, this.#faultAtMs + afterFaultMs + longestLeaseMs);
+    }
+    // Looking ahead costs more than an event does.
+    this.#noSkipBeforeMs = worldMs + unitMs;
+    const skipMs = Math.floor((idleMs - leadMs) / unitMs) * unitMs;
+    if (worldMs < calmAtMs || skipMs <= 0) return 0;
+    timeline.skip(skipMs);
+    this.#noSkipBeforeMs = worldMs + leadMs + unitMs;
+    return skipMs;
+  }
+
+  /** Runs in real time. It ends our patience with handlers and lock holders, and explains a test that hangs. */
+  #tick(): void {
+    for (const [lock, ticks] of this.#freshLocks) {
+      if (ticks < ticksPerPatience) this.#freshLocks.set(lock, ticks + 1);
+      else this.#freshLocks.delete(lock);
+    }
+    for (const run of this.#holders()) this.#review(run);
+    const holders = this.#holders();
+    // A handler that really works for long may reach its timeout, but no sooner than it would in production.
+    if (holders.length > 0 && holders.every(({ ticks }) => ticks > ticksPerPatience))
+      this.#pacedUntilMs = this.timeline.world.elapsedMs + this.#tickMs;
+    if (this.#working.size === 0) this.#watch.rest();
+    if (++this.#ticksSinceProgress === 2 * ticksPerPatience) this.#explainHang(holders);
+    const isBusy = holders.length > 0 || this.#freshLocks.size > 0;
+    if (this.#ticksSinceProgress >= 2 * ticksPerPatience && !isBusy) {
+      this.#stopTicking?.();
+      this.#stopTicking = undefined;
+    }
+    this.#wake();
+  }
+
+  /** Gives up on a run that shows no sign of work: it waits for its signal, for the test, or for ever. */
+  #review(run: Run): void {
+    const { work, callback } = run;
+    if (work === undefined) return;
+    run.ticks++;
+    run.quietTicks = work.hasProgressed || work.hasTimer ? 0 : run.quietTicks + 1;
+    work.hasProgressed = false;
+    const isKnown = this.#waiters.has(callback);
+    if (run.quietTicks < (isKnown ? 2 : ticksPerPatience)) return;
+    this.#working.delete(run);
+    this.#waiters.add(callback);
+    this.#ticksSinceProgress = 0;
+    if (isKnown) return;
+    explain(
+      `${run.what} on ${run.life.name} has shown no sign of work for ${this.#init.patienceMs} ms, so virtual time goes on ` +
+        "without it. If it is meant to be slow or to hang, let it await node.sleep(ms). If it waits for a fake timer, " +
+        "advance that timer. If it waits for a slow server, raise patienceMs.",
+    );
+  }
+
+  #explainHang(holders: readonly Run[]): void {
+    const { elapsedMs } = this.timeline;
+    const waits = [...this.#waits];
+    // An advance by a fixed time will end, however long it takes.
+    if (holders.length === 0 && waits.some(({ end, isOver }) => end && !isOver)) return;
+    const lines = waits.map(({ what, life, sinceMs }) =>
+      life !== undefined && life.state !== "running"
+        ? `${what} cannot finish, because ${life.name} is ${life.state}.`
+        : `${what} has not finished after ${describeMs(elapsedMs - sinceMs)} of virtual time.`,
+    );
+    if (waits.some(({ kind }) => kind === "job"))
+      lines.push("Does the queue have a worker, and does its handler return?");
+    for (const { what, life } of holders)
+      lines.push(`Virtual time waits for ${what} on ${life.name}, which is doing real work.`);
+    if (lines.length === 0 && this.#hasExplainedIdleness) return;
+    this.#hasExplainedIdleness ||= lines.length === 0;
+    const date = new Date(this.timeline.now()).toISOString();
+    explain(
+      [
+        `the test has made no progress for ${2 * this.#init.patienceMs} ms. Virtual time is at ${date} (seed ${this.#init.seed}).`,
+        ...lines,
+        "Time stands still unless the test awaits a call of a node, advance(ms) or advanceUntil(promise). " +
+          "If the test is over, close its node or cluster.",
+      ].join("\n  "),
+    );
+  }
+}
+
+export function isThenable(value: unknown): value is PromiseLike<unknown> {
+  return typeof (value as PromiseLike<unknown> | undefined)?.then === "function";
+}
+
+/** A duration in the largest unit that fits it twice. */
+export function describeMs(ms: number): string {
+  const units = { days: 86_400_000, hours: 3_600_000, minutes: 60_000, seconds: 1_000 };
+  const [name, size] = Object.entries(units).find(([, unitMs]) => ms >= 2 * unitMs) ?? ["ms", 1];
+  return `${Math.round(ms / size)} ${name}`;
+}

@@ -1,0 +1,207 @@
+import { groups } from "@mosaik/groups";
+import { MemoryDisk, memoryStorage } from "@mosaik/groups/memory";
+import { dataNode, keyspaceClient } from "@mosaik/keyspace";
+import { type Clock, type Logger, type Random, sleep } from "@mosaik/primitives";
+import type { VirtualClock } from "@mosaik/testing";
+import type { ServiceFactories } from "@mosaik/transport";
+import type { MemoryNetwork } from "@mosaik/transport/memory";
+import { type Node, startNode } from "../node.ts";
+import type { Driver, Life } from "./driver.ts";
+import { Handles } from "./handles.ts";
+import type { ClusterSettings, OwnNodeOptions } from "./options.ts";
+import { checkDuration, type TestTime, testTime } from "./test-time.ts";
+
+/** A node in a test. Pass it wherever your code expects a `Node`. It stays the same object when it is restarted. */
+export interface TestNode extends Node, TestTime {
+  /**
+   * Waits for `ms` milliseconds of virtual time, or for ever with `Infinity`. Use it to make a handler slow. It does
+   * not advance time, so a test itself calls `advance` instead.
+   *
+   * @throws the reason of `signal` when it aborts.
+   */
+  sleep(ms: number, signal?: AbortSignal): Promise<void>;
+}
+
+/** What the machines of a cluster share. */
+export interface Surroundings {
+  readonly driver: Driver;
+  readonly network: MemoryNetwork;
+  readonly settings: ClusterSettings;
+  readonly log: Logger;
+}
+
+/** Options of a {@link Machine}. */
+export interface MachineInit {
+  /** Its number in the cluster, from 1. The data nodes come first. */
+  readonly number: number;
+  readonly name: string;
+  readonly options: OwnNodeOptions;
+  readonly setup?: ((node: TestNode) => unknown) | undefined;
+}
+
+/** One run of the node of a machine. */
+interface Process {
+  readonly life: { -readonly [Key in keyof Life]: Life[Key] };
+  readonly node: Node;
+  readonly clock: VirtualClock;
+  readonly handles: Handles;
+}
+
+/** The services that only keep the network together, and never learn of skipped time. */
+const networkServices: readonly string[] = ["discovery", "groups", "diagnostics"];
+const leaseServices: readonly string[] = ["dataNode", ...Object.keys(keyspaceClient())];
+
+/** A simulated machine. Its identity, address and disk outlive the runs of its node. */
+export class Machine {
+  readonly init: MachineInit;
+  readonly #surroundings: Surroundings;
+  readonly #random: Random;
+  readonly #secretKey: Uint8Array;
+  readonly #disk: MemoryDisk;
+  #process: Process | undefined;
+  #testNode: TestNode | undefined;
+
+  constructor(surroundings: Surroundings, init: MachineInit) {
+    this.init = init;
+    this.#surroundings = surroundings;
+    this.#random = surroundings.driver.timeline.world.random(`machine ${init.number}`);
+    this.#secretKey = this.#random.bytes(32);
+    this.#disk = new MemoryDisk({ random: this.#random });
+  }
+
+  get isDataNode(): boolean {
+    return this.init.number <= this.#surroundings.settings.dataNodes;
+  }
+
+  get state(): Life["state"] | "closed" {
+    const { life, node } = this.#current;
+    return life.state === "running" && node.closing.aborted ? "closed" : life.state;
+  }
+
+  /** The node itself. Awaiting its calls does not advance time. */
+  get node(): Node {
+    return this.#current.node;
+  }
+
+  /** The node as the test gets it. */
+  get testNode(): TestNode {
+    this.#testNode ??= this.#createTestNode();
+    return this.#testNode;
+  }
+
+  get #current(): Process {
+    if (this.#process === undefined) throw new Error(`${this.init.name} has not started`);
+    return this.#process;
+  }
+
+  async start(): Promise<void> {
+    const { driver, network, settings, log } = this.#surroundings;
+    const { number, name, options } = this.init;
+    const life: Process["life"] = { name, state: "running" };
+    const clock = driver.timeline.machineClock();
+    const dataNodes = Array.from({ length: settings.dataNodes }, (_, index) => index + 1);
+    const node = await startNode(
+      {
+        ...options,
+        network: "test",
+        seeds: dataNodes.filter((other) => other !== number).map((other) => `/memory/${other}`),
+        secretKey: this.#secretKey,
+        transport: network.transport({ address: `/memory/${number}` }),
+        log: whileTrue(log.child(name), () => life.state !== "crashed"),
+        tuning: { system: { clock, random: this.#random } },
+        ...(this.isDataNode && { data: "memory", quotaBytes: settings.quotaBytes }),
+      },
+      (services) => this.#simulated(services, clock),
+    );
+    // It has the standard services, as every node of `createNode` has.
+    this.#process = { life, node: node as Node, clock, handles: new Handles(driver, life) };
+  }
+
+  /** Runs the application's `setup`. */
+  async setUp(): Promise<void> {
+    const { setup } = this.init;
+    if (setup === undefined) return;
+    const run = { what: "setup()", life: this.#current.life, callback: setup, lasts: false };
+    await this.#surroundings.driver.run(run, () => setup(this.testNode));
+  }
+
+  crash(): void {
+    const { life, node, clock } = this.#current;
+    life.state = "crashed";
+    this.#surroundings.network.kill(node.peer);
+    clock.pause();
+    this.#disk.kill();
+  }
+
+  pause(): void {
+    const { life, node, clock } = this.#current;
+    life.state = "paused";
+    clock.pause();
+    this.#surroundings.network.freeze(node.peer);
+  }
+
+  resume(): void {
+    const { life, node, clock } = this.#current;
+    life.state = "running";
+    this.#surroundings.network.thaw(node.peer);
+    clock.resume();
+  }
+
+  /** Gives the services the simulated disk, and each the clock that suits it. */
+  #simulated(standard: ServiceFactories, machine: Clock): ServiceFactories {
+    const { driver, settings } = this.#surroundings;
+    const services: ServiceFactories = {
+      ...standard,
+      groups: groups({ storage: memoryStorage({ disk: this.#disk }) }),
+      ...(this.isDataNode && {
+        dataNode: dataNode({
+          founders: settings.dataNodes === 1 ? "this-node" : settings.dataNodes,
+          quotaBytes: settings.quotaBytes,
+          timings: { bootstrapDelayMs: 500 },
+        }),
+      }),
+    };
+    const entries = Object.entries(services).map(([name, factory]) => {
+      if (networkServices.includes(name)) return [name, factory];
+      const clock = leaseServices.includes(name)
+        ? driver.timeline.leaseClock(machine)
+        : driver.timeline.serviceClock(machine);
+      const create: typeof factory.create = (context, dependencies) =>
+        factory.create({ ...context, clock }, dependencies);
+      return [name, { ...factory, create }];
+    });
+    return Object.fromEntries(entries);
+  }
+
+  #createTestNode(): TestNode {
+    const { driver } = this.#surroundings;
+    const own: TestTime & Pick<TestNode, "sleep"> = {
+      ...testTime(driver),
+      sleep: (ms, signal) => {
+        if (ms !== Number.POSITIVE_INFINITY) checkDuration("ms", ms);
+        const { clock, handles } = this.#current;
+        const after: Clock["after"] = (afterMs, run) => driver.timeline.alarm(clock, afterMs, run);
+        return handles.awaitable("node.sleep()", "sleep", sleep({ after }, ms, signal));
+      },
+    };
+    for (const key of Reflect.ownKeys(this.node)) {
+      Object.defineProperty(own, key, {
+        enumerable: true,
+        configurable: true,
+        get: () => this.#current.handles.member(this.node, key, "node"),
+      });
+    }
+    return own as TestNode; // it has every member of the node now
+  }
+}
+
+/** A log that is silent unless a condition holds. */
+export function whileTrue(log: Logger, isOn: () => boolean): Logger {
+  return {
+    error: (...line) => void (isOn() && log.error(...line)),
+    warn: (...line) => void (isOn() && log.warn(...line)),
+    info: (...line) => void (isOn() && log.info(...line)),
+    debug: (...line) => void (isOn() && log.debug(...line)),
+    child: (name) => whileTrue(log.child(name), isOn),
+  };
+}

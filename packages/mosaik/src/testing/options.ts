@@ -1,0 +1,100 @@
+import { checkInteger, checkType, type Logger, type OptionNames } from "@mosaik/primitives";
+import type { ServiceFactories } from "mosaik/advanced";
+import type { NodeOptions } from "../node.ts";
+import { patienceMsDefault, startMsDefault } from "./config.ts";
+import type { TestNode } from "./machine.ts";
+
+/** Options of the simulation in which a test runs. */
+interface SimulationOptions {
+  /** The seed of all randomness: ids, jitter, elections and random faults. An integer. Default: 1. */
+  readonly seed?: number | undefined;
+  /** When the test begins, as a date or in milliseconds since 1970. Default: 1 January 2026, 00:00 UTC. */
+  readonly now?: Date | number | undefined;
+  /**
+   * How long time waits for a handler that shows no sign of work, such as one that waits for a server, in real
+   * milliseconds. A test that hangs is explained after twice this time. Default: 1,000.
+   */
+  readonly patienceMs?: number | undefined;
+  /** Where the nodes log. Default: errors go to stderr, and `DEBUG=mosaik:*` shows more. */
+  readonly log?: Logger | undefined;
+}
+
+/** The options of `createNode` that mean something in a simulation. */
+export interface OwnNodeOptions<Added = ServiceFactories> extends Pick<NodeOptions, "tags" | "telemetry"> {
+  /** Further services, as for `createNode`. */
+  readonly services?: Added | undefined;
+}
+
+/** Options of `createTestNode()`. */
+export interface TestNodeOptions<Added = ServiceFactories>
+  extends SimulationOptions,
+    OwnNodeOptions<Added>,
+    Pick<NodeOptions, "quotaBytes"> {}
+
+/** Options of `createTestCluster()`. */
+export interface TestClusterOptions extends SimulationOptions, Pick<NodeOptions, "quotaBytes"> {
+  /** How many data nodes the cluster begins with. Default: 3. */
+  readonly dataNodes?: number | undefined;
+  /**
+   * The range of the network's latency, in virtual milliseconds. With a latency, the seed also decides the order in
+   * which messages arrive. Default: `[0, 0]`, so that calls take no time.
+   */
+  readonly latencyMs?: readonly [min: number, max: number] | undefined;
+}
+
+/** Options of `cluster.addNode()`. */
+export interface AddNodeOptions<Added = ServiceFactories, Services = unknown>
+  extends OwnNodeOptions<Added> {
+  /** The name of the node in logs and explanations. Default: `node-1`, `node-2` and so on. */
+  readonly name?: string | undefined;
+  /** What your process does when it starts, such as starting workers. It runs again after each restart. */
+  readonly setup?: ((node: TestNode & Services) => unknown) | undefined;
+}
+
+const simulationNames: OptionNames<SimulationOptions> = {
+  seed: true,
+  now: true,
+  patienceMs: true,
+  log: true,
+};
+const ownNames: OptionNames<OwnNodeOptions> = { tags: true, telemetry: true, services: true };
+
+export const testNodeNames: OptionNames<TestNodeOptions> = {
+  ...simulationNames,
+  ...ownNames,
+  quotaBytes: true,
+};
+export const testClusterNames: OptionNames<TestClusterOptions> = {
+  ...simulationNames,
+  quotaBytes: true,
+  dataNodes: true,
+  latencyMs: true,
+};
+export const addNodeNames: OptionNames<AddNodeOptions> = { ...ownNames, name: true, setup: true };
+
+/** The checked options of a cluster, with their defaults. */
+export interface ClusterSettings {
+  readonly seed: number;
+  readonly startMs: number;
+  readonly patienceMs: number;
+  readonly dataNodes: number;
+  readonly latencyMs: readonly [min: number, max: number];
+  readonly log: Logger | undefined;
+  readonly quotaBytes: number | undefined;
+}
+
+/** @throws `TypeError` or `RangeError` if an option is not valid. */
+export function readSettings(options: TestClusterOptions): ClusterSettings {
+  const { seed = 1, now = startMsDefault, patienceMs = patienceMsDefault } = options;
+  const { dataNodes = 3, latencyMs = [0, 0], log, quotaBytes } = options;
+  checkInteger("seed", seed, 0);
+  checkInteger("patienceMs", patienceMs, 20);
+  checkInteger("dataNodes", dataNodes, 1);
+  const startMs = typeof now === "number" ? now : now?.getTime?.();
+  const isDate = Number.isSafeInteger(startMs) && startMs >= 86_400_000;
+  checkType("now", "a date after 1 January 1970, or its milliseconds", now, isDate);
+  const [min = -1, max = -1] = Array.isArray(latencyMs) ? latencyMs : [];
+  const isRange = min >= 0 && max >= min && Number.isFinite(max);
+  checkType("latencyMs", "a range of milliseconds such as [1, 20]", latencyMs, isRange);
+  return { seed, startMs, patienceMs, dataNodes, latencyMs, log, quotaBytes };
+}

@@ -1,0 +1,87 @@
+import { checkOptions, checkType } from "@mosaik/primitives";
+import { waitLimitsMs } from "./config.ts";
+import { type Driver, describeMs, isThenable } from "./driver.ts";
+
+/** Options of {@link TestTime.advanceUntil}. */
+export interface AdvanceUntilOptions {
+  /** How far time may advance, in virtual milliseconds. Default: a year. */
+  readonly withinMs?: number | undefined;
+}
+
+/** The virtual time of a test. A cluster and all its nodes share it. */
+export interface TestTime {
+  /** The virtual time, in milliseconds since 1970. `Date.now()` does not follow it. */
+  now(): number;
+  /**
+   * Advances time by `ms` milliseconds, and runs the retries, expiries and schedules that become due, in their order.
+   * Resolves when the handlers that this has started have finished too. Idle time is skipped, so a month takes a moment.
+   * `advance(0)` only lets the nodes finish what they can do now.
+   *
+   * @throws `RangeError` if `ms` is negative or not finite. `Error` if the node or cluster is closed.
+   */
+  advance(ms: number): Promise<void>;
+  /**
+   * Advances time until a promise of your own has settled, and returns its value; or until a synchronous condition is
+   * true. Calls of mosaik, such as `queue.waitFor(job)`, need no such help.
+   *
+   * @throws the error of the promise or the condition. `Error` if `withinMs` has passed first.
+   */
+  advanceUntil<Value>(promise: PromiseLike<Value>, options?: AdvanceUntilOptions): Promise<Value>;
+  advanceUntil(condition: () => boolean, options?: AdvanceUntilOptions): Promise<void>;
+}
+
+/** @throws `RangeError` unless `ms` is a finite duration. */
+export function checkDuration(name: string, ms: number): void {
+  checkType(name, "a number of milliseconds", ms, typeof ms === "number");
+  if (!Number.isFinite(ms) || ms < 0)
+    throw new RangeError(`${name} must be a finite number of milliseconds, 0 or more, got ${ms}`);
+}
+
+export function checkOpen(driver: Driver, what: string): void {
+  if (driver.isClosed) throw new Error(`${what} was called after the node or cluster was closed`);
+}
+
+export function testTime(driver: Driver): TestTime {
+  const advanceUntil = async (
+    goal: PromiseLike<unknown> | (() => boolean),
+    options?: AdvanceUntilOptions,
+  ): Promise<unknown> => {
+    const what = "advanceUntil()";
+    checkOptions(what, options, { withinMs: true });
+    const { withinMs = waitLimitsMs.long } = options ?? {};
+    checkDuration("withinMs", withinMs);
+    const isValid = typeof goal === "function" || isThenable(goal);
+    checkType(`the argument of ${what}`, "a promise or a function", goal, isValid);
+    checkOpen(driver, what);
+    const late = (problem: string): Error =>
+      new Error(
+        `${problem} within ${describeMs(withinMs)} of virtual time (seed ${driver.timeline.world.seed})`,
+      );
+    if (typeof goal !== "function") {
+      if (await driver.settle(what, withinMs, goal)) return goal;
+      throw late("the promise did not settle");
+    }
+    let isMet = false;
+    await driver.advance(what, withinMs, () => {
+      const answer: unknown = goal();
+      if (isThenable(answer)) {
+        throw new TypeError(
+          `the condition of ${what} must be synchronous: pass the promise itself, or call advance() in a loop`,
+        );
+      }
+      isMet = Boolean(answer);
+      return isMet;
+    });
+    if (!isMet) throw late("the condition did not become true");
+    return undefined;
+  };
+  return {
+    now: () => driver.timeline.now(),
+    advance: async (ms) => {
+      checkDuration("ms", ms);
+      checkOpen(driver, "advance()");
+      await driver.advance("advance()", ms);
+    },
+    advanceUntil: advanceUntil as TestTime["advanceUntil"], // one function for both overloads
+  };
+}
