@@ -33,6 +33,8 @@ interface Contact {
   failures: SeedFailures | undefined;
   /** Dials since that peer was in the catalog. */
   attempts: number;
+  /** Dials that have led to this node itself. */
+  selfDials: number;
   isDialling: boolean;
   /** The time of the next dial, monotonic milliseconds. */
   nextAtMs: number;
@@ -115,13 +117,25 @@ export class Bootstrap {
   }
 
   #lookAtSeeds(): void {
-    const { peer: local, addresses: own } = this.#context;
+    const { peer: local } = this.#context;
     const leadsHere = ({ origin, addresses, peer, isResolved }: Contact): boolean => {
       if (origin === "name") return isResolved;
-      return peer === local || addresses.every((address) => own.value.includes(address));
+      return peer === local || this.#isOwn(addresses);
     };
     const seeds = [...this.#contacts.values()].filter(isSeed);
     if (seeds.every(leadsHere)) this.#listener.alone();
+  }
+
+  /** True if this node itself listens at these addresses, each of which is a multiaddr or `host:port`. */
+  #isOwn(addresses: readonly string[]): boolean {
+    const own = this.#context.addresses.value.flatMap((address) => {
+      const [, family, host, port] =
+        /^\/ip([46])\/([^/]+)\/tcp\/(\d+)(\/p2p\/\w+)?$/.exec(address) ?? [];
+      if (host === undefined) return [address];
+      const short = family === "6" ? `[${host}]:${port}` : `${host}:${port}`;
+      return [address, `/ip${family}/${host}/tcp/${port}`, short];
+    });
+    return addresses.every((address) => own.includes(address));
   }
 
   #addSeed(address: string, isAdded = false): void {
@@ -148,6 +162,7 @@ export class Bootstrap {
     this.#contacts.set(key, {
       ...{ addresses, origin, name: undefined, isAdded: false, isResolved: false },
       ...{ peer: undefined, failures: undefined, attempts: 0, isDialling: false, nextAtMs: 0 },
+      selfDials: 0,
       ...more,
     });
   }
@@ -191,8 +206,15 @@ export class Bootstrap {
     } else void this.#dial(contact);
   }
 
-  #isKnown({ peer, addresses, origin, name }: Contact): boolean {
-    if (peer !== undefined) return peer === this.#context.peer || this.#listener.isKnown(peer);
+  #isKnown({ peer, addresses, origin, name, selfDials }: Contact): boolean {
+    const { peer: local, connections } = this.#context;
+    if (peer === local) {
+      // The address may be that of a load balancer, so a node that has met nobody tries it a few more times.
+      const mayLeadElsewhere = origin === "seed" && selfDials < bootstrapLimits.selfDialsMax;
+      return !mayLeadElsewhere || connections.value.size > 0 || this.#isOwn(addresses);
+    }
+    if (peer !== undefined) return this.#listener.isKnown(peer);
+    if (this.#isOwn(addresses)) return true;
     // what a seed is the address of is only known for sure when it has answered
     const isGiven = origin === "seed" && name === undefined;
     return !isGiven && this.#listener.areKnown(addresses);
@@ -247,7 +269,10 @@ export class Bootstrap {
       contact.peer = peer;
       answered(contact);
     }
-    if (peer === this.#context.peer) this.#lookAtSeeds();
+    if (peer === this.#context.peer) {
+      contact.selfDials += 1;
+      this.#lookAtSeeds();
+    }
     if (peer !== undefined && peer !== this.#context.peer) this.#listener.reached(peer);
     this.#review();
   }

@@ -256,6 +256,11 @@ export const bootstrapLimits = {
   reportAfterMs: 4_000,
   /** Seeds that are added at run time: a program may connect to a new address again and again. */
   addedSeedsMax: 64,
+  /**
+   * Dials to a seed that leads to this node, but is not one of its own addresses. It may be a load balancer, which
+   * leads to another node the next time. Too few: nodes behind it may never meet.
+   */
+  selfDialsMax: 8,
   /** Timeout of a dial to a seed. */
   dialTimeoutMs: 5_000,
   /** Interval at which the DNS names among the seeds are resolved again: what they stand for changes. */

@@ -7,9 +7,9 @@ export interface FailedDial {
   readonly reason: string;
   /**
    * `refused`: the machine has answered that the peer does not listen there. `silent`: there was no answer, so the peer
-   * may be busy or cut off. `other`: any other failure, such as a missing route.
+   * may be busy or cut off. `self`: the address leads to the node that dialled. `other`: any other failure, such as a missing route.
    */
-  readonly outcome: "refused" | "silent" | "other";
+  readonly outcome: "refused" | "silent" | "self" | "other";
 }
 
 /** The addresses that a failed dial has tried; none for any other error. */
@@ -25,4 +25,10 @@ export function failedDials(error: unknown): readonly FailedDial[] {
 export function wasRefused(error: unknown): boolean {
   const outcomes = failedDials(error).map(({ outcome }) => outcome);
   return outcomes.includes("refused") && !outcomes.includes("silent");
+}
+
+/** True if every address of a failed dial has led to this node itself. */
+export function reachedSelf(error: unknown): boolean {
+  const dials = failedDials(error);
+  return dials.length > 0 && dials.every(({ outcome }) => outcome === "self");
 }

@@ -19,6 +19,7 @@ import {
   spareMs,
   upgradeBackoff,
 } from "../config.ts";
+import { reachedSelf } from "../failed-dials.ts";
 import { LinkMigrations, migrationProtocol } from "../link-migration.ts";
 import { Loopbacks } from "../loopback.ts";
 import type { CloseReason, Link, Protocol, ReasonTable } from "../protocol.ts";
@@ -191,7 +192,12 @@ export class ConnectionManager {
       },
       connect: async (address, options) => {
         checkOptions("connect()", options, waitOptions);
-        return await this.#connect(address, within(options?.signal));
+        try {
+          return await this.#connect(address, within(options?.signal));
+        } catch (error) {
+          if (reachedSelf(error)) return environment.local;
+          throw error;
+        }
       },
     };
   }
@@ -340,12 +346,14 @@ export class ConnectionManager {
   }
 
   /** Closes all connections, then the transport. */
-  async close(): Promise<void> {
+  async close(withinMs = Number.POSITIVE_INFINITY): Promise<void> {
     this.#closing = true;
     for (const managed of [...this.#retired]) managed.abort();
-    await Promise.allSettled(
-      [...this.#connections.values()].map((managed) => managed.close("going-away")),
-    );
+    const open = [...this.#connections.values()];
+    const closed = Promise.allSettled(open.map((managed) => managed.close("going-away")));
+    if (!(await waitAtMost(this.#environment.clock, withinMs, closed))) {
+      for (const { connection } of open) connection.abort();
+    }
     await this.#transport.close();
     this.#gate.close();
     this.#revocationTexts.close();

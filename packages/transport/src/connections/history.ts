@@ -14,6 +14,7 @@ import {
   DialsSection,
   RefusalsSection,
 } from "../diagnostics/sections.ts";
+import { reachedSelf } from "../failed-dials.ts";
 import { transportMetrics } from "../metrics.ts";
 import type { CloseReason } from "../protocol.ts";
 import { pathOf } from "../transport.ts";
@@ -66,6 +67,8 @@ export class ConnectionHistory {
     dial.then(
       () => add({ ok: true }),
       (error: unknown) => {
+        // All nodes usually have the same seeds, so finding its own address among them is no failure of a node.
+        if (reachedSelf(error)) return;
         const outcome = failed(error);
         add(outcome);
         const { code = "", detail = code, reason = "" } = outcome;

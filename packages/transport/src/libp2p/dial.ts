@@ -101,9 +101,11 @@ class Dialling<Won> {
 function dialOutcome(error: unknown): FailedDial["outcome"] {
   const text = textOf(error);
   if (noAnswer.test(text)) return "silent";
+  if (ownAddress.test(text)) return "self";
   return noListener.test(text) || otherPeer.test(text) ? "refused" : "other";
 }
 
+const ownAddress = /dial self/;
 const noListener = /ECONNREFUSED/;
 const noAnswer = /ETIMEDOUT|TimeoutError|HandshakeTimeout/;
 const otherPeer = /UnexpectedPeer|Unexpected [Pp]eer|identity key/;
@@ -133,7 +135,7 @@ const dialReasons: readonly (readonly [RegExp, string])[] = [
   [/EHOSTUNREACH|ENETUNREACH|EADDRNOTAVAIL/, "no route to it"],
   [/ENOTFOUND|EAI_AGAIN|ENODATA/, "the name cannot be resolved"],
   [/EMFILE|ENFILE/, "this process has too many open files"],
-  [/dial self/, "it is the address of this node"],
+  [ownAddress, "it is the address of this node"],
   [otherPeer, "another peer has this address"],
   [
     /Unexpected EOF|ECONNRESET|EPIPE|closed|reset/i,

@@ -163,7 +163,7 @@ export class MemoryTransport implements Transport, ConnectionOwner {
     if (this.#connections.size >= connectionsMax) return "no more connections are to be had here";
     const there = this.#table.at(address);
     if (there === undefined) return noListener;
-    if (there === this) return "it is our own address";
+    if (there === this) return ownAddress;
     const connection = this.#join(there, address);
     this.#connections.add(connection);
     return (await connection.connect(expected, signal)) ?? connection;
@@ -192,11 +192,13 @@ export function isMemoryAddress(address: string): boolean {
 }
 
 const noListener = "no node listens there";
+const ownAddress = "it is our own address";
 const otherPeer = "another peer has this address";
 const outcomes = new Map<string, FailedDial["outcome"]>([
   [noListener, "refused"],
   [otherPeer, "refused"],
   [noAnswer, "silent"],
+  [ownAddress, "self"],
 ]);
 const badAddress = "not an address of a memory network: expected /memory/<number>";
 
