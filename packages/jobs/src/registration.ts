@@ -62,7 +62,7 @@ export class Registration {
 
   #follow(after: number): void {
     if (this.lease.signal.aborted) return;
-    const lose = (error: unknown): void => this.lease.lose(String(error));
+    const lose = (error: unknown): void => this.lease.lose(String(error), error);
     try {
       this.#subscription = this.#client.subscribe(
         this.#queue,

@@ -12,7 +12,14 @@ import {
   type JobSettings,
   type Report,
 } from "@mosaik/keyspace/queue";
-import { checkType, detached, MosaikError, type Span, type Timer } from "@mosaik/primitives";
+import {
+  checkType,
+  detached,
+  inspectable,
+  MosaikError,
+  type Span,
+  type Timer,
+} from "@mosaik/primitives";
 import { describeFailure, isPermanent, requestedDelayMs } from "./failure.ts";
 import { decodeJobId, type JobFormat } from "./job-format.ts";
 import { mergeSettings, retryDelayMs } from "./settings.ts";

@@ -75,6 +75,7 @@ export {
   type SwitchableLogger,
   silentLogger,
 } from "./log.ts";
+export { adaptLogger, type LogDestination } from "./log-adapter.ts";
 export {
   defineMessage,
   type MessageDefinition,

@@ -28,8 +28,9 @@ export type LogFacts = Readonly<Record<string, unknown>>;
 export type LogLevel = "error" | "warn" | "info" | "debug";
 
 /**
- * Creates a log that passes everything to a function, such as one that calls the logger of a program. `name`: that
- * of the part that logs, such as `mosaik:discovery`.
+ * Creates a log that passes every line to a function. Use it for a logging library other than pino and winston, which a
+ * node takes as they are. `name` says which part logs, such as `mosaik:discovery`, and `facts.error` is the error of a
+ * line, with its stack and cause.
  *
  * @example
  * ```ts
@@ -37,7 +38,6 @@ export type LogLevel = "error" | "warn" | "info" | "debug";
  *
  * const log = createLogger((level, name, message, facts) => {
  *   if (level === "error" || level === "warn") console[level](name, message, facts);
- *   // with pino: pino[level]({ name, ...facts }, message)
  * });
  * log.child("discovery").warn("a seed does not answer", { address: "db-1:4180" });
  * ```

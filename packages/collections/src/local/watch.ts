@@ -182,7 +182,7 @@ class Watcher<View, Event> implements Follower {
         events.push({ kind: "unreadable", error });
         // A loop that only looks for the kinds that it knows would skip this in silence.
         if (!this.#hasWarned) {
-          const facts = { collection: this.#collection.name, reason: error.message };
+          const facts = { collection: this.#collection.name, error };
           this.#client.context.log.warn("a watcher cannot read a changed entry", facts);
         }
         this.#hasWarned = true;

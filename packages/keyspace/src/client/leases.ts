@@ -42,7 +42,7 @@ export interface Lease {
    *
    * @param reason - completes the sentence "the lease was lost, because".
    */
-  lose(reason: string): void;
+  lose(reason: string, cause?: unknown): void;
 }
 
 /** What leases need from their client. */
@@ -181,9 +181,11 @@ class HeldLease implements Lease {
     if (!this.#isExclusive && this.#stopRenewing !== undefined) void this.#renew();
   }
 
-  lose(reason: string): void {
+  lose(reason: string, cause?: unknown): void {
     if (this.signal.aborted) return;
-    void this.#end(new MosaikError("LEASE_LOST", `the lease was lost, because ${reason}`));
+    void this.#end(
+      new MosaikError("LEASE_LOST", `the lease was lost, because ${reason}`, { cause }),
+    );
   }
 
   release(): Promise<void> {

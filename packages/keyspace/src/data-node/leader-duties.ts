@@ -109,7 +109,7 @@ export class LeaderDuties {
       const outcome = outcomes[at] && decodeOutcome(outcomes[at]);
       if (outcome?.ok === false)
         this.#context.log.warn(`${ifRefused}: ${outcome.error.message}`, {
-          code: outcome.error.code,
+          error: outcome.error,
         });
     }
   }

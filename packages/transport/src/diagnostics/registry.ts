@@ -233,7 +233,8 @@ export class DiagnosticsScope implements Diagnostics {
 
   emit(name: string, facts: DiagnosticEvent["facts"] = {}): void {
     this.registry.emit(name, facts);
-    this.#log.info(name, facts);
+    // Healthy nodes have events too. Whatever needs attention is also logged by the part that notices it.
+    this.#log.debug(name, facts);
   }
 
   addProblem(name: string, message: string, facts: LogFacts = {}): Disposable {

@@ -89,7 +89,7 @@ function enableHere(namespaces: string): void {
 
 function named(name: string): Logger {
   return {
-    error: writer(`${name}:error`, true),
+    error: writer(`${name}:error`, true, stackedLine),
     warn: writer(`${name}:warn`, true),
     info: writer(name),
     debug: writer(`${name}:trace`),
@@ -97,12 +97,16 @@ function named(name: string): Logger {
   };
 }
 
-function writer(name: string, isProblem = false): (message: string, facts?: LogFacts) => void {
+function writer(
+  name: string,
+  isProblem = false,
+  format = logLine,
+): (message: string, facts?: LogFacts) => void {
   let write: ReturnType<typeof logger> | undefined;
   return (message, facts) => {
     write ??= logger(name);
-    if (write.enabled) write("%s", logLine(message, facts));
-    else if (isProblem && !switched.isChosen) console.warn("%s %s", name, logLine(message, facts));
+    if (write.enabled) write("%s", format(message, facts));
+    else if (isProblem && !switched.isChosen) console.warn("%s %s", name, format(message, facts));
   };
 }
 
@@ -130,6 +134,9 @@ function environmentNamespaces(): string {
 /** The maximum length of a fact and of a line, in characters. */
 const factLengthMax = 256;
 const lineLengthMax = 2_048;
+/** How many causes of an error are shown, and how many stack frames of each. */
+const causesMax = 3;
+const framesMax = 10;
 
 /**
  * Formats a message and its facts as one line: `a peer left peer=ab12… reason="too slow"`. Text of peers
@@ -140,6 +147,21 @@ export function logLine(message: string, facts: LogFacts = {}): string {
     ([name, fact]) => ` ${sanitizeText(name)}=${shown(name, fact)}`,
   );
   return (sanitizeText(message) + told.join("")).slice(0, lineLengthMax);
+}
+
+/** A line, followed by the stack frames of its error and of that error's causes. */
+function stackedLine(message: string, facts: LogFacts = {}): string {
+  const lines = [logLine(message, facts)];
+  let error = facts["error"];
+  for (let depth = 0; depth <= causesMax && error instanceof Error; depth++) {
+    if (depth > 0) lines.push(`  caused by ${shown("cause", error.message)}`);
+    const frames = String(error.stack).match(/^ +at .*$/gm) ?? [];
+    lines.push(
+      ...frames.slice(0, framesMax).map((frame) => sanitizeText(frame.slice(0, factLengthMax))),
+    );
+    error = error.cause;
+  }
+  return lines.join("\n");
 }
 
 function shown(name: string, fact: unknown): string {
@@ -167,6 +189,6 @@ function textOf(fact: unknown): string {
 function errorText(error: Error, depth = 0): string {
   const code = isMosaikError(error) ? `${error.code}: ` : "";
   const own = `${code}${error.message || error.name}`;
-  if (!(error.cause instanceof Error) || depth === 3) return own;
+  if (!(error.cause instanceof Error) || depth === causesMax) return own;
   return `${own} <- ${errorText(error.cause, depth + 1)}`;
 }
