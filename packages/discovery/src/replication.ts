@@ -240,7 +240,7 @@ export class Replication {
     const isRemoved = this.#store.lose(peer, version);
     if (isRemoved) {
       const message = "a peer cannot be reached and was removed from the catalog";
-      this.#context.log.info(message, { peer, cause });
+      this.#context.log.info(message, { peer, reason: cause });
     }
     // A neighbour that disputes it joined after the others were told: it would never be.
     if (isRemoved || cause === "disputed") {
@@ -273,8 +273,8 @@ export class Replication {
   /** Sends the leave message to the neighbours, and waits until one peer has confirmed it. Never fails. */
   async #depart(): Promise<void> {
     this.#gossip.depart();
-    const { peersMax, timeoutMs } = departureLimits;
-    const peers = [...this.#context.connections.value.keys()].slice(0, peersMax);
+    const timeoutMs = this.#context.lifecycle.limitMs(departureLimits.timeoutMs);
+    const peers = [...this.#context.connections.value.keys()].slice(0, departureLimits.peersMax);
     await Promise.any(peers.map((peer) => this.#sync.tell(peer, timeoutMs))).catch(() => undefined);
   }
 }

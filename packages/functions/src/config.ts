@@ -9,9 +9,9 @@ export interface FunctionsOptions {
 /** Settings of the functions service for experts. All have defaults. */
 export interface FunctionsTuning {
   /**
-   * Longest time that closing a function or the service waits for the calls that run; then their
-   * `signal` aborts. Default: 5,000 ms. Too small: a deploy cuts calls off, and their callers do not know
-   * the outcome. Too large: one stuck handler delays the exit of the program.
+   * How long `close()` of a served function waits for its running calls before it aborts their `signal`. A closing
+   * node waits this long for streaming calls, which may never end, and until its own deadline for all other calls.
+   * Default: 5,000 ms.
    */
   readonly closeDeadlineMs?: number;
   /** Failures in a row after which a caller prefers other handlers for a while. Default: 5. */
@@ -33,6 +33,8 @@ export interface FunctionsEnvironment {
   readonly context: ServiceContext;
   readonly discovery: Discovery;
   readonly closeDeadlineMs: number;
+  /** The functions that a closing node no longer offers, but still serves to the work that it is finishing. */
+  readonly withdrawn: Set<string>;
   readonly circuit: CircuitOptions;
 }
 

@@ -83,7 +83,7 @@ export function functions(
     package: { name: "@mosaik/functions", version },
     dependencies: ["discovery"],
     create: (context, { discovery }) =>
-      new Functions({ context, discovery, closeDeadlineMs, circuit }),
+      new Functions({ context, discovery, closeDeadlineMs, circuit, withdrawn: new Set() }),
   };
 }
 
@@ -115,6 +115,7 @@ export class Functions implements Service {
   readonly #closingFunctions = new Set<Promise<void>>();
   readonly #links = new Set<CallerLink>();
   readonly #server: Disposable;
+  #isDraining = false;
   #onLinksClosed: (() => void) | undefined;
   #closing: Promise<void> | undefined;
 
@@ -125,6 +126,7 @@ export class Functions implements Service {
     const call = this.#caller.call.bind(this.#caller);
     this.call = call as CallFunction; // the definition's schema has checked the answer
     this.#server = context.serve(FunctionProtocol, (link) => this.#accept(link));
+    context.lifecycle.addWork((withinMs) => this.#drain(withinMs));
     this.when = {
       available: (definition, options = {}) => {
         checkOptions("when.available()", options, { atLeast: true, peers: true, signal: true });
@@ -172,9 +174,10 @@ export class Functions implements Service {
     checkType(`the handler of "${name}"`, "a function", handler, typeof handler === "function");
     checkOptions("serve()", options, serveOptions);
     checkRule("allow", options.allow);
-    if (this.#closing !== undefined) {
+    if (this.#closing !== undefined || this.#isDraining) {
       throw new MosaikError("CLOSED", "the functions service is closed");
     }
+    if (this.#environment.context.lifecycle.hasHotReloads) void this.#served.get(id)?.close();
     const existing = this.#served.get(id);
     if (existing !== undefined) {
       const message = `this node already serves "${name}" version ${definition.version}; close error.data.served first`;
@@ -235,6 +238,22 @@ export class Functions implements Service {
     return this.#closing;
   }
 
+  /**
+   * Takes no more calls from other nodes, and waits for the running calls. The node's own calls are still served,
+   * because the jobs and calls that it is finishing may need a function that no other node has.
+   */
+  async #drain(withinMs: number): Promise<void> {
+    this.#isDraining = true;
+    const draining = [...this.#served.values()].map((served) => served.drain(withinMs));
+    for (const link of this.#links) if (this.#isLeaving(link)) link.leave();
+    await Promise.all([...draining, ...this.#closingFunctions]);
+  }
+
+  #isLeaving({ link }: CallerLink): boolean {
+    if (this.#closing !== undefined) return true;
+    return this.#isDraining && link.peer !== this.#environment.context.peer;
+  }
+
   async #close(): Promise<void> {
     for (const served of [...this.#served.values()]) void served.close();
     for (const link of this.#links) link.leave();
@@ -251,8 +270,8 @@ export class Functions implements Service {
     const closed = new Promise<void>((resolve) => {
       this.#onLinksClosed = resolve;
     });
-    if (await waitAtMost(context.clock, Math.min(closeDeadlineMs, answersDeadlineMs), closed))
-      return;
+    const waitMs = context.lifecycle.limitMs(Math.min(closeDeadlineMs, answersDeadlineMs));
+    if (await waitAtMost(context.clock, waitMs, closed)) return;
     for (const { link } of [...this.#links]) link.close("going-away");
     await closed;
   }
@@ -271,6 +290,6 @@ export class Functions implements Service {
     });
     this.#links.add(accepted);
     accepted.start();
-    if (this.#closing !== undefined) accepted.leave();
+    if (this.#isLeaving(accepted)) accepted.leave();
   }
 }

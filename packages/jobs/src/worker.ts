@@ -89,6 +89,8 @@ export class Worker<Value> implements JobWorker {
   /** Changes whenever `close()` may be able to go on. */
   readonly #progress = new WatchSource(0);
   readonly #sending: OncePerTurn;
+  /** Makes a closing node wait for this worker. */
+  readonly #work: Disposable;
   #registration: Registration | undefined;
   /** What the queue is known to have stored about this worker; `undefined` if that has to be confirmed. */
   #confirmed: WorkerState | undefined;
@@ -104,11 +106,15 @@ export class Worker<Value> implements JobWorker {
   #closing: Promise<void> | undefined;
 
   constructor(init: WorkerInit<Value>) {
-    const { clock } = init.client.context;
+    const { clock, lifecycle } = init.client.context;
     this.#init = init;
     this.#startDeadline = new StartDeadline(clock, init.leaseMs);
     this.#sending = new OncePerTurn(clock, () => void this.#send());
     this.#sending.schedule();
+    this.#work = lifecycle.addWork(
+      (withinMs) => this.close({ timeoutMs: Math.min(withinMs, queueLimits.timeoutMs) }),
+      `queue ${init.queue.name}`,
+    );
   }
 
   get running(): number {
@@ -186,6 +192,7 @@ export class Worker<Value> implements JobWorker {
 
   #end(): void {
     this.#state = "closed";
+    this.#work[Symbol.dispose]();
     this.#pause?.cancel();
     for (const timer of this.#stuckTimers.values()) timer.cancel();
     this.#reports.clear();
@@ -254,7 +261,7 @@ export class Worker<Value> implements JobWorker {
   #failed(error: unknown): void {
     if (this.#state === "closed" || isMosaikError(error, "CLOSED")) return this.#end();
     const { clock, log, random } = this.#init.client.context;
-    const facts = { queue: this.#init.queue.name, error: String(error) };
+    const facts = { queue: this.#init.queue.name, error };
     if (this.#failures++ === 0) log.warn("a worker cannot use its queue, and keeps trying", facts);
     this.#pause = clock.after(backoffMs(workerBackoff, this.#failures, random), () => {
       this.#pause = undefined;
@@ -316,7 +323,7 @@ export class Worker<Value> implements JobWorker {
     this.#init.client.context.log.warn("a worker has lost its lease, and will register again", {
       queue: this.#init.queue.name,
       abortedRuns,
-      reason: String(reason),
+      error: reason,
     });
     this.#changed();
   }

@@ -6,6 +6,7 @@ import {
   MosaikError,
   type PeerId,
   type StreamId,
+  waitAtMost,
 } from "@mosaik/primitives";
 import type {
   ItemHandler,
@@ -76,6 +77,8 @@ export class History implements Service {
   /** Streams whose history is open or being opened. */
   readonly #retained = new Set<StreamId>();
   readonly #histories = new Set<RetainedHistory>();
+  /** With hot reloads, the initial states that a reloaded module replaces, by stream. */
+  readonly #replaceable = new Map<string, Disposable>();
   /** The calls of {@link retain} that are opening a storage. Closing waits for them, so that no folder stays locked. */
   readonly #opening = new Set<Promise<void>>();
   readonly #readers = new Set<{ close(): Promise<void> }>();
@@ -114,6 +117,11 @@ export class History implements Service {
     const isOwn: PeerPredicate = ({ peer }) => peer === context.peer;
     const chosenPeers = options.peers === "own" ? { produce: isOwn } : options.peers;
     const peers = peersByRole(chosenPeers, context.log.child(stream.name));
+    while (context.lifecycle.hasHotReloads && this.#retained.has(stream.id)) {
+      const earlier = [...this.#histories].find((history) => history.stream.id === stream.id);
+      if (earlier !== undefined) return earlier;
+      await Promise.all(this.#opening);
+    }
     if (this.#retained.has(stream.id)) {
       const message = `this node already retains the stream "${stream.name}"; close that history first`;
       throw new MosaikError("ALREADY_EXISTS", message);
@@ -217,6 +225,7 @@ export class History implements Service {
   ): Disposable {
     this.#checkOpen();
     const { definition } = producer;
+    this.#replaceable.get(definition.id)?.[Symbol.dispose]();
     if (this.#server.hasInitialState(definition.id)) {
       const message = `this node already provides an initial state for "${definition.name}"; dispose of that one first`;
       throw new MosaikError("ALREADY_EXISTS", message);
@@ -226,7 +235,10 @@ export class History implements Service {
       const encoded = encodeAll(items, (item) => encodeItem(definition, item));
       return { place: producer.position, items: encoded };
     };
-    return this.#server.serveInitialState(definition, encode, producer.allow);
+    const served = this.#server.serveInitialState(definition, encode, producer.allow);
+    const { hasHotReloads } = this.#environment.context.lifecycle;
+    if (hasHotReloads) this.#replaceable.set(definition.id, served);
+    return served;
   }
 
   /** Closes all workers, consumers and retained histories. Idempotent. */
@@ -237,8 +249,9 @@ export class History implements Service {
 
   async #close(): Promise<void> {
     // The keeper of a worker may be this node, and must stay until the running handlers are acknowledged.
-    if (this.#workers.size > 0)
-      await Promise.all([...this.#workers].map((worker) => worker.close()));
+    const { clock, lifecycle } = this.#environment.context;
+    const finished = Promise.all([...this.#workers].map((worker) => worker.close()));
+    if (this.#workers.size > 0) await waitAtMost(clock, lifecycle.limitMs(Infinity), finished);
     for (const reader of [...this.#readers]) void reader.close();
     await Promise.all([...this.#histories].map((retained) => retained.close()));
     await Promise.all(this.#opening);

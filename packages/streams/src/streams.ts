@@ -8,6 +8,7 @@ import {
   OncePerTurn,
   type OptionNames,
   type StreamId,
+  waitAtMost,
 } from "@mosaik/primitives";
 import type { LinkListener, Service, ServiceFactory } from "@mosaik/transport";
 import {
@@ -159,6 +160,11 @@ export class Streams implements Service {
     checkProduceOptions(options);
     const { id, name } = definition;
     const existing = this.#producers.get(id);
+    if (existing !== undefined && this.#environment.context.lifecycle.hasHotReloads) {
+      // Modules that were not reloaded still send to this producer, so it stays, and takes the new schema.
+      const producer = existing.producer as Producer<Item, Input>; // it gets this definition now
+      return Object.assign(producer, { definition });
+    }
     if (existing !== undefined) {
       const message = `this node already produces the stream "${name}"; use the producer in error.data`;
       const data = { producer: existing.producer };
@@ -293,9 +299,13 @@ export class Streams implements Service {
       alsoReads: versionsRead(definition),
     };
     const raw = this.#addConsumer(definition, rawOptions, { group, listener });
-    const worker = new StreamWorker(listener, raw, () => {
+    const closed = (): void => {
       this.#workers.delete(worker);
       onClosed();
+    };
+    const worker: StreamWorker = new StreamWorker(listener, raw, closed, {
+      lifecycle: context.lifecycle,
+      name: `stream ${definition.id} ${options.group}`,
     });
     this.#workers.add(worker);
     return worker;
@@ -364,8 +374,9 @@ export class Streams implements Service {
   async #close(): Promise<void> {
     this.#catalogListener[Symbol.dispose]();
     // Running handlers may still send, so the producers stay open for them.
-    if (this.#workers.size > 0)
-      await Promise.all([...this.#workers].map((worker) => worker.close()));
+    const { clock, lifecycle } = this.#environment.context;
+    const finished = Promise.all([...this.#workers].map((worker) => worker.close()));
+    if (this.#workers.size > 0) await waitAtMost(clock, lifecycle.limitMs(Infinity), finished);
     for (const consumer of [...this.#consumers.keys()]) consumer.close();
     const leaving = [...this.#keptGroups.values()].map((groups) => groups.close());
     for (const { fanOut } of [...this.#producers.values()]) void fanOut.close("going-away");

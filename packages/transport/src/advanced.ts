@@ -52,7 +52,9 @@ export {
   frameLength,
   writeFrameHeader,
 } from "./framing.ts";
+export { closeTimeoutOf, NodeLifecycle } from "./lifecycle.ts";
 export { transportMetrics } from "./metrics.ts";
+export { libp2pKeyHead, parseSecretKey } from "./secret-key.ts";
 // For a rendezvous in public, whose records come from the secret.
 export { checkSecrets } from "./secrets.ts";
 // For authors of transports: the port that they implement. `@mosaik/transport/conformance` tests it.

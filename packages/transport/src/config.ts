@@ -66,6 +66,28 @@ export const joinedFramesBytesMax = 8 * 1024;
 /** Bytes that may wait in a link. A link that needs more is closed as `overloaded`. */
 export const linkBacklogBytesMax = 16 * 1024 * 1024;
 
+/** Default of `timeoutMs` in `node.close()`. Kubernetes kills a process 30 seconds after SIGTERM. */
+export const closeTimeoutMsDefault = 25_000;
+
+/**
+ * When each step of `node.close()` must have ended, as a share of `timeoutMs`. A step that hangs still leaves time to
+ * those after it, and a step that ends early passes its time on.
+ */
+export const closeShares = {
+  /** The functions of `beforeClose()`. */
+  hooks: 0.5,
+  /** Running handlers, which are then aborted. */
+  work: 0.8,
+  /** Workers give their unfinished jobs back. */
+  reports: 0.85,
+  /** Leadership is handed over, producers send what is left, and the connections close. */
+  peers: 0.95,
+  all: 1,
+} as const;
+
+/** The least time that a closing node gives its storages and sockets, however short its deadline is. */
+export const closeStorageMs = 1_000;
+
 /** Time that the other end of a closed link has to receive what was sent. */
 export const linkCloseTimeoutMs = 5_000;
 

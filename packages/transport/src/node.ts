@@ -1,4 +1,5 @@
 import {
+  adaptLogger,
   Cleanup,
   type Clock,
   checkOptions,
@@ -8,6 +9,7 @@ import {
   type Ed25519,
   type Identity,
   isId,
+  type LogDestination,
   type Logger,
   MosaikError,
   type NetworkId,
@@ -35,6 +37,7 @@ import type { Diagnostics, NodeStatus } from "./diagnostics/diagnostics.ts";
 import { addLogDiagnostics, createNodeMeter, DiagnosticsRegistry } from "./diagnostics/registry.ts";
 import { NodeSection } from "./diagnostics/sections.ts";
 import { formatInvite, resolveSeeds } from "./invite.ts";
+import { type CloseHook, type CloseOptions, closeTimeoutOf, NodeLifecycle } from "./lifecycle.ts";
 import { checkGenerated, networkKeys } from "./secrets.ts";
 import type {
   CheckedServices,
@@ -114,13 +117,15 @@ export interface ComposeNodeOptions<M = object> {
   readonly signal?: AbortSignal;
   /** Called when the node has closed, to release what it used. Default: nothing to release. */
   readonly onClosed?: () => void | Promise<void>;
-  /** Default: a log that keeps nothing. */
-  readonly log?: Logger;
   /**
    * Where the node sends traces and metrics: `openTelemetry()` of `mosaik/opentelemetry`. Default: nowhere, so the node
    * records no spans, and only its diagnostics have its metrics.
    */
   readonly telemetry?: TelemetryFactory | undefined;
+  /** Set by `sharedNode()`: a handler or worker that is started again replaces the earlier one. Default: false. */
+  readonly hasHotReloads?: boolean;
+  /** Where the node logs: `console`, a logger of pino or winston, or one of `createLogger()`. Default: nowhere. */
+  readonly log?: LogDestination;
   /** Settings for experts and tests. The defaults suit most networks. */
   readonly tuning?: ComposeNodeTuning;
 }
@@ -157,6 +162,7 @@ const optionNames: OptionNames<ComposeNodeOptions> = {
   joinWithinMs: true,
   signal: true,
   onClosed: true,
+  hasHotReloads: "boolean",
   log: true,
   telemetry: true,
   tuning: true,
@@ -216,8 +222,47 @@ export interface NodeHandle {
   connect(seed: string, options?: { readonly signal?: AbortSignal }): Promise<PeerId>;
   /** Aborts as soon as the node begins to close. Pass it as `signal` to work that should end with the node. */
   readonly closing: AbortSignal;
-  /** Closes the services, last first, then the connections. Idempotent. */
-  close(): Promise<void>;
+  /**
+   * Registers a function that runs first when the node closes, while the node still works as usual. Use it to finish
+   * the requests of your own server. All such functions run at the same time, and get half of the `timeoutMs` of
+   * {@link close}; then their signal aborts. An error is logged, and the node closes all the same.
+   *
+   * @returns Dispose of it to remove the function.
+   * @throws `CLOSED` if the node has begun to close.
+   * @example
+   * ```ts
+   * import { createNode } from "mosaik";
+   *
+   * const node = await createNode({ network: "shop" });
+   * const requests = new Set<Promise<unknown>>();
+   * node.beforeClose(() => Promise.allSettled(requests));
+   * await node.close();
+   * ```
+   */
+  beforeClose(hook: CloseHook): Disposable;
+  /**
+   * Shuts the node down gracefully, within one deadline:
+   *
+   * 1. {@link closing} aborts, and the functions of {@link beforeClose} run.
+   * 2. The node takes no more calls from other nodes, jobs, items of consumer groups or scheduled runs, and the
+   *    functions of its elections are told to stop.
+   * 3. Running handlers finish. They can still use shared data, call functions and send items. After 80 % of `timeoutMs`
+   *    their signals abort, and their jobs and items go to other nodes.
+   * 4. The node releases its locks, hands over the leadership of its groups, sends what is queued and leaves.
+   *
+   * It resolves as soon as that is done, and at the latest after `timeoutMs`, or a second later if a disk is still busy.
+   * Further calls wait for the first. A handler must not await it, because it waits for that handler.
+   *
+   * @throws `TypeError` or `RangeError` for a bad option; the error of a storage that fails to close.
+   * @example
+   * ```ts
+   * import { createNode } from "mosaik";
+   *
+   * const node = await createNode({ network: "shop" });
+   * await node.close({ timeoutMs: 8_000 }); // `docker stop` waits for 10 seconds
+   * ```
+   */
+  close(options?: CloseOptions): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }
 
@@ -236,6 +281,7 @@ const reservedNames: readonly string[] = [
   "invite",
   "connect",
   "closing",
+  "beforeClose",
   "close",
 ] satisfies readonly (keyof NodeHandle)[];
 
@@ -286,7 +332,10 @@ async function startNode<const M extends ServiceFactories>(
   const clock = system?.clock ?? systemClock;
   const random = system?.random ?? systemRandom;
   const crypto = system?.ed25519 ?? ed25519;
-  const log = init.log === undefined ? silentLogger : detachedLogger(init.log);
+  const givenLog = init.log === undefined ? undefined : adaptLogger(init.log);
+  const log = givenLog === undefined ? silentLogger : detachedLogger(givenLog);
+  const { hasHotReloads } = init;
+  const lifecycle = new NodeLifecycle({ clock, log: log.child("node"), hasHotReloads });
   const identity: Identity = crypto.identity(
     init.identity?.secretKey ?? init.secretKey ?? random.bytes(32),
   );
@@ -307,7 +356,7 @@ async function startNode<const M extends ServiceFactories>(
     diagnostics: diagnostics.scope(own),
     meter,
   });
-  addLogDiagnostics(diagnostics, init.log ?? silentLogger);
+  addLogDiagnostics(diagnostics, givenLog ?? silentLogger);
   addNodeSection({
     ...init,
     diagnostics,
@@ -336,7 +385,7 @@ async function startNode<const M extends ServiceFactories>(
     signal: stop.signal,
   });
   cleanup.add(() => stop.abort(new MosaikError("CLOSED", "the node was closed")));
-  cleanup.add(() => connections.close());
+  cleanup.add(() => connections.close(lifecycle.limitMs(Number.POSITIVE_INFINITY)));
   const running: Record<string, Service> = {};
   const contextOf = (name: string): ServiceContext => ({
     network: id,
@@ -350,6 +399,7 @@ async function startNode<const M extends ServiceFactories>(
     tracer: telemetry?.tracer,
     diagnostics: diagnostics.scope(log.child(name)),
     signal: stop.signal,
+    lifecycle,
     seeds,
     tags: init.tags ?? [],
     addresses: transport.addresses,
@@ -396,11 +446,19 @@ async function startNode<const M extends ServiceFactories>(
     await cleanup.close();
     throw error;
   }
-  const close = (): Promise<void> => detached(() => cleanup.close());
+  const closing = new AbortController();
+  const closed = Promise.withResolvers<void>();
+  const close = async (options?: CloseOptions): Promise<void> => {
+    const timeoutMs = closeTimeoutOf("close()", options);
+    if (closing.signal.aborted) return closed.promise;
+    detached(() => {
+      closing.abort(new MosaikError("CLOSED", "the node was closed"));
+      closed.resolve(lifecycle.close(timeoutMs, () => cleanup.close()));
+    });
+    return closed.promise;
+  };
   const aborting = onAbort(init.signal, () => void close());
   cleanup.add(() => aborting[Symbol.dispose]());
-  const closing = new AbortController();
-  cleanup.add(() => closing.abort(new MosaikError("CLOSED", "the node was closed")));
   const handle: NodeHandle = {
     name: init.network,
     id,
@@ -438,8 +496,9 @@ async function startNode<const M extends ServiceFactories>(
       return connections.connectToSeed(addresses, signal);
     },
     closing: closing.signal,
+    beforeClose: (hook) => lifecycle.addHook(hook),
     close,
-    [Symbol.asyncDispose]: close,
+    [Symbol.asyncDispose]: () => close(),
   };
   return Object.defineProperties(
     handle,

@@ -13,6 +13,7 @@ import type {
 import type { Gate } from "./access/gate.ts";
 import type { NetworkCoordinate } from "./connections/coordinates.ts";
 import type { Diagnostics } from "./diagnostics/diagnostics.ts";
+import type { Lifecycle } from "./lifecycle.ts";
 import type { CloseReason, Link, Protocol, ReasonTable } from "./protocol.ts";
 
 /** A running part of a node: streams, discovery, or one of your own. */
@@ -50,6 +51,8 @@ export interface ServiceContext {
   readonly diagnostics: Diagnostics;
   /** Aborts when the node closes. */
   readonly signal: AbortSignal;
+  /** Lets the service finish its work when the node closes, within the node's deadline. */
+  readonly lifecycle: Lifecycle;
   /** Seed addresses, invites resolved. */
   readonly seeds: readonly string[];
   /** The tags given to `composeNode`. */
@@ -112,7 +115,7 @@ export interface ServiceContext {
     options?: { readonly signal?: AbortSignal },
   ): Promise<Link<Value, Reasons>>;
   /**
-   * Connects to an address and returns the id of the peer there.
+   * Connects to an address and returns the id of the peer there, which is this node's own id if the address leads here.
    *
    * @throws MosaikError; the reason of `signal` when it aborts.
    */

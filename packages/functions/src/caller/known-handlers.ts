@@ -255,7 +255,10 @@ export class KnownHandlers {
   #handlersIn(catalog: Catalog): KnownHandler[] {
     const { id } = this.identity;
     const known = new Map(this.#all.map((handler) => [handler.peer, handler]));
-    return handlerEntries(catalog, id).map((entry) => {
+    const entries = this.#environment.withdrawn.has(id)
+      ? [...catalog.offering(handlerOffer, id), catalog.me]
+      : handlerEntries(catalog, id);
+    return entries.map((entry) => {
       const before = known.get(entry.peer);
       if (before?.entry === entry) return before;
       const isSameRun = before?.entry.version.epoch === entry.version.epoch;

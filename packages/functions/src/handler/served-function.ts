@@ -111,8 +111,9 @@ export class FunctionServer implements ServedFunction {
   readonly #metrics: ReturnType<typeof metersOf>;
   readonly #span: SpanDescription;
   readonly #figures = { calls: 0, failed: 0, refused: 0, totalMs: 0 };
-  /** Resolves `close()` when the last call has ended. */
-  #onIdle: (() => void) | undefined;
+  /** Set while something waits for the last call to end. */
+  #idle: PromiseWithResolvers<void> | undefined;
+  #isDraining = false;
   #closing: Promise<void> | undefined;
 
   /** `onClose` is called when the function is closed: calls that come later are refused. */
@@ -181,6 +182,18 @@ export class FunctionServer implements ServedFunction {
     return this.close();
   }
 
+  /** Takes calls only from this node from now on, and waits for the running calls, at most `withinMs`. */
+  async drain(withinMs: number): Promise<void> {
+    const { closeDeadlineMs, withdrawn } = this.#environment;
+    const { id, input, output } = this.definition;
+    this.#isDraining = true;
+    withdrawn.add(id);
+    this.#offer[Symbol.dispose]();
+    // A streaming call may be a subscription that never ends, and would make every shutdown take its whole time.
+    const isStreaming = (itemSchemaOf(input) ?? itemSchemaOf(output)) !== undefined;
+    await this.#finish(isStreaming ? Math.min(withinMs, closeDeadlineMs) : withinMs);
+  }
+
   /**
    * Runs a call and sends its answer, or returns the reason why it does not run. Returns a promise if `allow` has not
    * decided about the caller: try again when it resolves.
@@ -191,6 +204,9 @@ export class FunctionServer implements ServedFunction {
     send: (frame: HandlerFrame) => void,
   ): CallRefusal | Promise<void> | undefined {
     if (this.#closing !== undefined) return this.#refuse("not-found");
+    if (this.#isDraining && call.peer !== this.#environment.context.peer) {
+      return this.#refuse("not-found");
+    }
     call.inputBytes = value.byteLength;
     const { gate } = this.#environment.context;
     if (!gate.allows(call.caller, this.#right)) {
@@ -260,17 +276,19 @@ export class FunctionServer implements ServedFunction {
   }
 
   async #close(): Promise<void> {
+    const { closeDeadlineMs, context } = this.#environment;
     this.#offer[Symbol.dispose]();
-    if (this.#running.size > 0) await this.#finish();
+    // The calls that a closing node has aborted have had their time.
+    const isOver = this.#isDraining && [...this.#running.keys()].every((call) => call.isAborted);
+    if (!isOver) await this.#finish(context.lifecycle.limitMs(closeDeadlineMs));
     this.#reviews[Symbol.dispose]();
   }
 
   /** Waits for the calls that run, and aborts those that take too long. */
-  async #finish(): Promise<void> {
-    const { closeDeadlineMs, context } = this.#environment;
-    const idle = Promise.withResolvers<void>();
-    this.#onIdle = idle.resolve;
-    if (await waitAtMost(context.clock, closeDeadlineMs, idle.promise)) return;
+  async #finish(withinMs: number): Promise<void> {
+    if (this.#running.size === 0) return;
+    this.#idle ??= Promise.withResolvers();
+    if (await waitAtMost(this.#environment.context.clock, withinMs, this.#idle.promise)) return;
     for (const call of this.#running.keys()) call.abort("its handler closes");
   }
 
@@ -466,7 +484,10 @@ export class FunctionServer implements ServedFunction {
     this.#figures.totalMs += ms;
     this.#metrics.seconds.observe(ms / 1_000);
     this.#metrics.running.set(this.#running.size);
-    if (this.#running.size === 0) this.#onIdle?.();
+    if (this.#running.size === 0) {
+      this.#idle?.resolve();
+      this.#idle = undefined;
+    }
     send(last);
   }
 }

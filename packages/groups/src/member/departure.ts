@@ -77,7 +77,8 @@ export class Departure {
     const ask = (): void => {
       if (clock.monotonic() >= endsAtMs || !isPossible()) return left.resolve(false);
       this.#sendLeave(wish); // repeated, since bonds and leaders change
-      timer = clock.after(Math.min(2 * driver.status.limits.heartbeatMs, withinMs), ask);
+      const leftMs = Math.ceil(endsAtMs - clock.monotonic());
+      timer = clock.after(Math.min(2 * driver.status.limits.heartbeatMs, leftMs), ask);
     };
     ask();
     const check = (): void => void (isPossible() || left.resolve(false));

@@ -302,7 +302,8 @@ export class JoinedGroup {
    */
   async #settle(member: AnyMember): Promise<void> {
     if (!member.bringsCommands) return;
-    await waitAtMost(this.#init.context.clock, settleWaitMs, member.settled);
+    const { clock, lifecycle } = this.#init.context;
+    await waitAtMost(clock, lifecycle.limitMs(settleWaitMs), member.settled);
   }
 
   /** Gives up leadership and the vote if other members can take them. */
@@ -314,12 +315,13 @@ export class JoinedGroup {
     // Once the leader has begun the change, only its confirmation says that it will not be rolled back.
     const isPossible = (): boolean =>
       (hasGivenUp(member, durable) && !member.departure.areAllLeaving) || canLeave();
-    const withinMs = electionMs + closeWaitMs;
+    const { lifecycle } = this.#init.context;
+    const withinMs = lifecycle.limitMs(electionMs + closeWaitMs);
     if (canLeave())
       await member.departure.leave(durable ? "retired" : "removed", withinMs, isPossible);
     const leads = member.status.value.leader === member.id;
     const hasSuccessor = member.departure.staying.some(({ voting }) => voting);
-    if (leads && hasSuccessor) await member.departure.handOver(electionMs);
+    if (leads && hasSuccessor) await member.departure.handOver(lifecycle.limitMs(electionMs));
   }
 
   async #leave(member: AnyMember): Promise<void> {

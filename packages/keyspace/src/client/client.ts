@@ -288,7 +288,8 @@ export class KeyspaceClient implements Executor {
   async #close(): Promise<void> {
     this.#gatherer.flush();
     // Without a data node nothing can finish, and closing should not take seconds to find that out.
-    const waitMs = this.#connection.link === undefined ? 0 : clientCloseWaitMs;
+    const waitMs =
+      this.#connection.link === undefined ? 0 : this.context.lifecycle.limitMs(clientCloseWaitMs);
     // The writes go first, because they may have been made under a lock.
     const finishing = this.#writes
       .idle()

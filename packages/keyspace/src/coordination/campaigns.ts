@@ -48,17 +48,23 @@ export class Campaigns {
    * rejects only when it is stopped, with the reason, and nobody has to handle that rejection.
    *
    * @param lead - also gets the signal that ends the whole campaign.
+   * @param runningWork - returns what a closing node lets finish before it stops the campaign, if there is anything.
    * @throws at once for invalid arguments, if the name is in use on this node, and after `close`.
    */
   start<Result>(
     name: string,
     lead: (leadership: Leadership, stopped: AbortSignal) => Result | PromiseLike<Result>,
     { leaseMs, signal }: ElectionOptions,
+    runningWork: () => Promise<void> | undefined = () => undefined,
   ): Promise<Result> {
     const key = nameKey(`the ${this.#noun}`, name);
     const request = { collection: this.#collection, key, leaseMs: checkLeaseMs(leaseMs) };
     if (this.#closed !== undefined) throw this.#closed;
+    const { clock, lifecycle } = this.#client.context;
     const earlier = this.#running.get(name);
+    if (lifecycle.hasHotReloads) {
+      earlier?.stop.abort(new MosaikError("CLOSED", "a reloaded module has replaced the function"));
+    }
     if (earlier?.stop.signal.aborted === false) {
       throw new RangeError(
         `this node already takes part in the ${this.#noun} "${name}"; use another name, or end that call first`,
@@ -71,7 +77,14 @@ export class Campaigns {
       await earlier?.done.catch(() => {});
       return this.#repeat(name, request, lead, stop.signal);
     };
-    const done = detached(run).finally(() => {
+    const work = lifecycle.addWork(async (withinMs) => {
+      const running = runningWork();
+      if (running !== undefined) await waitAtMost(clock, withinMs, running);
+      stop.abort(new MosaikError("CLOSED", "the node is closed"));
+      await waitAtMost(clock, electedStopMs, Promise.allSettled([done]));
+    });
+    const done: Promise<Result> = detached(run).finally(() => {
+      work[Symbol.dispose]();
       listening[Symbol.dispose]();
       if (this.#running.get(name)?.stop === stop) this.#running.delete(name);
     });
@@ -80,13 +93,10 @@ export class Campaigns {
     return done;
   }
 
-  /** Stops all campaigns, and gives their functions a bounded time to end. */
+  /** Refuses new campaigns. The closing node has already stopped the others, and has waited for their functions. */
   async close(): Promise<void> {
     this.#closed ??= new MosaikError("CLOSED", "the node is closed");
-    const running = [...this.#running.values()];
-    for (const { stop } of running) stop.abort(this.#closed);
-    const ended = Promise.allSettled(running.map(({ done }) => done));
-    await waitAtMost(this.#client.context.clock, electedStopMs, ended);
+    for (const { stop } of [...this.#running.values()]) stop.abort(this.#closed);
   }
 
   async #repeat<Result>(
@@ -149,7 +159,7 @@ export class Campaigns {
           const cause = error.code === "UNKNOWN_OUTCOME" ? error.cause : error;
           if (problem === undefined && isMosaikError(cause)) {
             const message = `this node cannot take part in the ${this.#noun} "${name}", and keeps trying: ${cause.message}`;
-            log.warn(message, { name, code: cause.code });
+            log.warn(message, { name, error: cause });
             problem = diagnostics.addProblem("election.blocked", message, { name });
           }
           await sleep(clock, backoffMs(dialBackoff, ++failures, random), stopped);
@@ -170,6 +180,7 @@ export class Campaigns {
       if (!stopped.aborted && isMosaikError(reason, "LEASE_LOST"))
         log.warn(`this node no longer leads the ${this.#noun} "${name}": ${reason.message}`, {
           name,
+          error: reason,
         });
       patience = clock.after(electedStopMs, () => {
         const message = `the function of the ${this.#noun} "${name}" ignores its signal, so it may now run beside that of another node`;

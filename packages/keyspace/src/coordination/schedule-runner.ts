@@ -38,6 +38,7 @@ export class ScheduleRunner {
   readonly #run: (run: ScheduledRun) => unknown;
   readonly #repeatsInterrupted: boolean;
   #known: ScheduleUpdate["known"] = null;
+  #running: PromiseWithResolvers<void> | undefined;
 
   constructor(
     client: KeyspaceClient,
@@ -49,6 +50,11 @@ export class ScheduleRunner {
     this.#terms = terms;
     this.#run = run;
     this.#repeatsInterrupted = interrupted === "repeat";
+  }
+
+  /** While the function runs, a promise that resolves when it has ended. */
+  get running(): Promise<void> | undefined {
+    return this.#running?.promise;
   }
 
   /** Follows the schedule until the leadership's signal aborts. `stopped` aborts when this node leaves the schedule. */
@@ -114,6 +120,7 @@ export class ScheduleRunner {
     if (signal.aborted) return this.#advance(started, before, leadership);
 
     const at = new Date(atMs);
+    this.#running = Promise.withResolvers();
     try {
       await detached(() => this.#run({ ...leadership, at, attempt }));
     } catch (error) {
@@ -121,6 +128,9 @@ export class ScheduleRunner {
       const { name } = this.#terms;
       const message = `the run of the schedule "${name}" for ${new Date(atMs).toISOString()} failed`;
       this.#client.context.log.error(message, { name, error: inspectable(error) });
+    } finally {
+      this.#running.resolve();
+      this.#running = undefined;
     }
     this.#known = { doneMs: started.doneMs, finishedMs: atMs };
     if (attempts === 0) return started;

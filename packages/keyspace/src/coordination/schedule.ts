@@ -38,7 +38,8 @@ export interface Schedules extends Service {
    * expressions. Times follow the clocks of the data nodes, not the clock of this node.
    *
    * Runs do not overlap. A run that throws is logged and not repeated. A run that returns counts as finished, even if
-   * its signal has aborted; to have it repeated on the next node, throw, as `signal.throwIfAborted()` does.
+   * its signal has aborted; to have it repeated on the next node, throw, as `signal.throwIfAborted()` does. A closing node
+   * lets a run finish, and aborts its signal only near the deadline of `node.close()`.
    *
    * @param name - any text of 1 to 512 bytes.
    * @param cron - five fields (minute, hour, day, month, weekday), six with seconds first, or a name such as `@daily`.
@@ -98,7 +99,12 @@ export function scheduleService(): ServiceFactory<Schedules, { data: Keyspace }>
             `interrupted must be "repeat" or "skip", got "${String(interrupted)}"`,
           );
         const runner = new ScheduleRunner(client, terms, run, interrupted);
-        const campaign = campaigns.start(name, (...term) => runner.lead(...term), options);
+        const campaign = campaigns.start(
+          name,
+          (...term) => runner.lead(...term),
+          options,
+          () => runner.running,
+        );
         // A campaign rejects only when it is stopped, which is the orderly end of a schedule.
         await campaign.catch(() => {});
       };

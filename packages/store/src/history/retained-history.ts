@@ -381,7 +381,7 @@ export class RetainedHistory {
     const producer = streams.producerOf(this.stream);
     if (!producer?.consumers.some(({ peer }) => peer === context.peer)) return;
     const arrived = this.#reader.whenArrived(context.peer, producer.position);
-    await waitAtMost(context.clock, ownItemsWaitMs, arrived);
+    await waitAtMost(context.clock, context.lifecycle.limitMs(ownItemsWaitMs), arrived);
   }
 
   /**

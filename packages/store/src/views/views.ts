@@ -52,7 +52,7 @@ export class Views implements Service {
   readonly #environment: FoldEnvironment;
   readonly #options: ViewsOptions;
   readonly #server: ViewServer;
-  readonly #folded = new Set<Digest>();
+  readonly #folded = new Map<Digest, Pick<View<unknown>, "close">>();
   readonly #open = new Set<Pick<View<unknown>, "describe" | "close">>();
   #closing: Promise<void> | undefined;
 
@@ -78,6 +78,8 @@ export class Views implements Service {
     this.#checkOpen();
     checkDefinition(definition, "defineView");
     const { id, name } = definition;
+    // A reloaded module may fold in another way, so the view starts again.
+    if (this.#environment.context.lifecycle.hasHotReloads) void this.#folded.get(id)?.close();
     if (this.#folded.has(id)) {
       const message = `this node already folds the view "${name}"; use that one or close it first`;
       throw new MosaikError("ALREADY_EXISTS", message);
@@ -88,11 +90,11 @@ export class Views implements Service {
     if (options.allow !== false) checkRule("allow", options.allow);
     const peers = peersByRole(options.peers, this.#environment.context.log.child(name));
     const safe = { ...this.#options, ...options, peers };
-    this.#folded.add(id);
     const view = new FoldedView(this.#environment, this.#server, definition, safe, () => {
       this.#folded.delete(id);
       this.#open.delete(view);
     });
+    this.#folded.set(id, view);
     this.#open.add(view);
     return view;
   }

@@ -209,7 +209,7 @@ export const mutants: readonly Mutant[] = [
   mutant(
     "close-gives-away",
     "close() gives away an item whose handler is running",
-    ["this.#settings.closeTimeoutMs, idle", "2_000, idle"],
+    ["withinMs, idle", "2_000, idle"],
     { ...where.deployedGroup, seed: 4460 },
   ),
   mutant(

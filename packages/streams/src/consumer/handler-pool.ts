@@ -94,17 +94,17 @@ export class HandlerPool<Item> implements MemberListener {
     });
   }
 
-  /** Gives back the items that were not begun, and waits for the running handlers, at most `closeTimeoutMs`. */
-  async leave(): Promise<void> {
+  /** Gives back the items that were not begun, and waits for the running handlers, at most `withinMs`. */
+  async leave(withinMs = this.#settings.closeTimeoutMs): Promise<void> {
     const idle = Promise.withResolvers<void>();
     this.#onIdle = idle.resolve;
     this.#giveBackWaiting();
     if (this.#running.size > 0) {
-      await waitAtMost(this.#context.clock, this.#settings.closeTimeoutMs, idle.promise);
+      await waitAtMost(this.#context.clock, withinMs, idle.promise);
     }
     if (this.#running.size > 0) {
       const text =
-        "a worker closed while handlers were still running, so their items go to other members: end handlers sooner, or increase tuning.closeTimeoutMs";
+        "a worker closed while handlers were still running, so their items go to other members: end handlers sooner, or increase timeoutMs of node.close() or tuning.closeTimeoutMs of the worker";
       this.#warn(text, { handlers: this.#running.size });
     }
     for (const settlements of [...this.#sources.values()]) settlements.flush();

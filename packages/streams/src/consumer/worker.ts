@@ -1,4 +1,5 @@
 import type { PeerId } from "@mosaik/primitives";
+import type { Lifecycle } from "@mosaik/transport";
 import type { StreamConditions, SubscriptionInfo } from "../connected-peers.ts";
 import type { StreamIdentity } from "../define-stream.ts";
 import type { RefusalReason } from "../wire.ts";
@@ -25,16 +26,23 @@ export class StreamWorker {
   readonly #pool: Pick<HandlerPool<never>, "counts" | "leave">;
   readonly #raw: RawConsumer;
   readonly #onClosed: () => void;
+  /** Makes a closing node wait for this worker. */
+  readonly #work: Disposable;
   #closing: Promise<void> | undefined;
 
   constructor(
     pool: Pick<HandlerPool<never>, "counts" | "leave">,
     raw: RawConsumer,
     onClosed: () => void,
+    { lifecycle, name }: { readonly lifecycle: Lifecycle; readonly name: string },
   ) {
     this.#pool = pool;
     this.#raw = raw;
     this.#onClosed = onClosed;
+    this.#work = lifecycle.addWork((withinMs) => {
+      this.#closing ??= this.#close(withinMs);
+      return this.#closing;
+    }, name);
   }
 
   /** The stream. */
@@ -66,6 +74,7 @@ export class StreamWorker {
   /**
    * Leaves the group gracefully: begins no more items, waits for the running handlers, and acknowledges their items.
    * After 30 seconds (`tuning.closeTimeoutMs`) it aborts their signals, and other members get the items. Idempotent.
+   * `node.close()` does the same, within its own deadline.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close();
@@ -76,8 +85,9 @@ export class StreamWorker {
     return this.close();
   }
 
-  async #close(): Promise<void> {
-    await this.#pool.leave();
+  async #close(withinMs?: number): Promise<void> {
+    await this.#pool.leave(withinMs);
+    this.#work[Symbol.dispose]();
     this.#raw.close();
     this.#onClosed();
   }

@@ -327,7 +327,8 @@ export class FanOut {
   }
 
   async #finish(reason: "done" | "going-away"): Promise<void> {
-    const { context, closeDeadlineMs } = this.#environment;
+    const { context } = this.#environment;
+    const closeDeadlineMs = context.lifecycle.limitMs(this.#environment.closeDeadlineMs);
     this.#isOpen = false;
     this.#sampler?.close();
     this.#stopWaitingForFirst();

@@ -192,7 +192,7 @@ export class KeptGroups {
     if (this.#groups.unacknowledged > 0) {
       const idle = Promise.withResolvers<void>();
       this.#onProgress = () => this.#groups.unacknowledged === 0 && idle.resolve();
-      await waitAtMost(context.clock, closeDeadlineMs, idle.promise);
+      await waitAtMost(context.clock, context.lifecycle.limitMs(closeDeadlineMs), idle.promise);
     }
     for (const group of this.#groups.all) this.#end(group);
     this.#admission.close();

@@ -37,7 +37,8 @@ export class LanDiscovery {
   constructor(init: LanDiscoveryInit) {
     this.#init = init;
     this.#service = serviceTag(init.network);
-    const port = Number(process.env["MOSAIK_MDNS"] ?? 5353) || 5353;
+    // A single digit is a switch: "1" means true.
+    const port = Number(/^\d{2,}$/.exec(process.env["MOSAIK_MDNS"] ?? "")?.[0]) || 5353;
     // bound to no address: one that is bound to the loopback address gets no multicast
     const place = init.isThisMachineOnly ? { interface: "127.0.0.1", bind: "0.0.0.0" } : {};
     this.#socket = multicastDns({ port, ...place });

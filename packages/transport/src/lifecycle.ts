@@ -1,0 +1,168 @@
+import {
+  type Clock,
+  checkOptions,
+  checkType,
+  Deadline,
+  detached,
+  type Logger,
+  MosaikError,
+  type OptionNames,
+  waitAtMost,
+} from "@mosaik/primitives";
+import { closeShares, closeStorageMs, closeTimeoutMsDefault } from "./config.ts";
+
+/** Options of `node.close()`. */
+export interface CloseOptions {
+  /**
+   * How long the whole shutdown may take, in milliseconds. It may be 0 or `Infinity`. Default: 25,000, which fits into
+   * the 30 seconds that Kubernetes allows.
+   */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** A function for `node.beforeClose()`. Its signal aborts when the node no longer waits for it. */
+export type CloseHook = (signal: AbortSignal) => unknown;
+
+/** How a service takes part in the graceful shutdown of its node, and in hot reloads. */
+export interface Lifecycle {
+  /**
+   * True for a node of `sharedNode()`. Modules run again while it lives, so starting something a second time must
+   * replace or reuse the first instead of failing.
+   */
+  readonly hasHotReloads: boolean;
+  /**
+   * Registers something that runs the application's code, such as a worker. Dispose of the result when it has ended.
+   *
+   * @param finish - stops taking work, and resolves when the running work has ended, which it aborts after `withinMs`.
+   * A closing node calls all of these at the same time, before it closes any service.
+   * @param name - says which work this is. With hot reloads, earlier work of the same name is finished now.
+   */
+  addWork(finish: (withinMs: number) => Promise<unknown>, name?: string): Disposable;
+  /** Shortens a wait for peers, in milliseconds, to what the deadline of a closing node leaves for it. */
+  limitMs(ms: number): number;
+}
+
+interface Work {
+  readonly finish: (withinMs: number) => Promise<unknown>;
+  readonly name: string | undefined;
+  finishing?: Promise<unknown>;
+}
+
+const optionNames: OptionNames<CloseOptions> = { timeoutMs: true };
+
+/**
+ * The time limit in some close options, in milliseconds.
+ *
+ * @throws `TypeError` or `RangeError` if the options are not valid.
+ */
+export function closeTimeoutOf(owner: string, options: CloseOptions | undefined): number {
+  checkOptions(owner, options, optionNames);
+  const { timeoutMs = closeTimeoutMsDefault } = options ?? {};
+  if (typeof timeoutMs === "number" && timeoutMs >= 0) return timeoutMs;
+  throw new RangeError(`timeoutMs of ${owner} must be a number of at least 0, got ${timeoutMs}`);
+}
+
+/** The graceful shutdown of a node: the order of its steps, and their shares of the one deadline. */
+export class NodeLifecycle implements Lifecycle {
+  readonly hasHotReloads: boolean;
+  readonly #clock: Clock;
+  readonly #log: Logger;
+  readonly #hooks = new Set<{ readonly run: CloseHook }>();
+  readonly #work = new Set<Work>();
+  #deadline: { readonly startMs: number; readonly timeoutMs: number } | undefined;
+  #isFinishing = false;
+
+  constructor(init: { clock: Clock; log: Logger; hasHotReloads?: boolean | undefined }) {
+    this.#clock = init.clock;
+    this.#log = init.log;
+    this.hasHotReloads = init.hasHotReloads ?? false;
+  }
+
+  /** @throws `CLOSED` if the node has begun to close. */
+  addHook(run: CloseHook): Disposable {
+    checkType("the argument of beforeClose()", "a function", run, typeof run === "function");
+    if (this.#deadline !== undefined) {
+      throw new MosaikError("CLOSED", "the node has already begun to close");
+    }
+    const hook = { run };
+    this.#hooks.add(hook);
+    return { [Symbol.dispose]: () => void this.#hooks.delete(hook) };
+  }
+
+  addWork(finish: Work["finish"], name?: string): Disposable {
+    if (this.hasHotReloads && name !== undefined) {
+      for (const earlier of this.#work) {
+        if (earlier.name === name) void this.#finish(earlier, closeTimeoutMsDefault);
+      }
+    }
+    const work = { finish, name };
+    this.#work.add(work);
+    // A handler that is being drained has started this. It is stopped once its creator has returned.
+    if (this.#isFinishing) queueMicrotask(() => void this.#finish(work, this.#leftMs("work")));
+    return { [Symbol.dispose]: () => void this.#work.delete(work) };
+  }
+
+  limitMs(ms: number): number {
+    return Math.min(ms, this.#leftMs("peers"));
+  }
+
+  /** Runs the hooks, finishes the work and then calls `leave`, which closes the services and the connections. */
+  async close(timeoutMs: number, leave: () => Promise<void>): Promise<void> {
+    this.#deadline = { startMs: this.#clock.monotonic(), timeoutMs };
+    if (this.#hooks.size > 0) await this.#runHooks();
+    await this.#finishWork();
+    const leaving = leave();
+    // Every wait for peers ends by itself before this. What remains is a disk that hangs, or a service of the
+    // application. No step is skipped, because the folder must stay locked while its files are being written.
+    const leftMs = Math.max(this.#leftMs("all"), closeStorageMs);
+    if (await waitAtMost(this.#clock, leftMs, leaving)) return;
+    this.#log.error(
+      "the node has not closed within its deadline, because a storage or a service is still busy; it goes on closing in the background",
+      { timeoutMs },
+    );
+    leaving.catch((error: unknown) => this.#log.error("the node failed to close", { error }));
+  }
+
+  async #runHooks(): Promise<void> {
+    const withinMs = this.#leftMs("hooks");
+    const reason = () => new MosaikError("TIMEOUT", "the closing node cannot wait any longer");
+    using deadline = new Deadline(this.#clock, withinMs, { reason });
+    const running = [...this.#hooks].map(async ({ run }) => {
+      try {
+        await detached(() => run(deadline.signal));
+      } catch (error) {
+        if (deadline.signal.aborted) return; // the warning below tells of it
+        this.#log.error("a function of beforeClose() failed", { error });
+      }
+    });
+    // The timer of the deadline was set first, so the signal has aborted by the time that this gives up.
+    await waitAtMost(this.#clock, withinMs, Promise.all(running));
+    if (!deadline.signal.aborted) return;
+    this.#log.warn(
+      "the node closes although a function of beforeClose() has not finished: end requests sooner, or increase timeoutMs",
+      { waitedMs: withinMs },
+    );
+  }
+
+  async #finishWork(): Promise<void> {
+    this.#isFinishing = true;
+    const withinMs = this.#leftMs("work");
+    const finishing = [...this.#work].map((work) => this.#finish(work, withinMs));
+    await waitAtMost(this.#clock, this.#leftMs("reports"), Promise.all(finishing));
+  }
+
+  #finish(work: Work, withinMs: number): Promise<unknown> {
+    work.finishing ??= work
+      .finish(withinMs)
+      .catch((error: unknown) => this.#log.error("a worker failed to close", { error }));
+    return work.finishing;
+  }
+
+  /** The time until a step must have ended, in whole milliseconds. It is unlimited until the node begins to close. */
+  #leftMs(step: keyof typeof closeShares): number {
+    if (this.#deadline === undefined) return Number.POSITIVE_INFINITY;
+    const { startMs, timeoutMs } = this.#deadline;
+    const elapsedMs = this.#clock.monotonic() - startMs;
+    return Math.max(0, Math.floor(timeoutMs * closeShares[step] - elapsedMs));
+  }
+}
