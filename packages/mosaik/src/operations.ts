@@ -1,8 +1,12 @@
 export {
   type ConnectivityCause,
+  drainOnClose,
   explainDisconnect,
   type GroupHealth,
+  type HttpHandler,
   type HttpServer,
+  healthHandler,
+  metricsHandler,
   type NetworkHealth,
   type NetworkWatch,
   type NodeReport,

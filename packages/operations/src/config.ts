@@ -34,3 +34,6 @@ export const networkWatchLimits = {
    */
   nodesMax: 64,
 } as const;
+
+/** How often a draining HTTP server closes the connections whose last request has ended, in milliseconds. */
+export const idleSweepMs = 25;

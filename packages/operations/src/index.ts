@@ -32,10 +32,18 @@ export {
 } from "./network-watch.ts";
 export { formatMetrics, metricsByArea, type NodeMetrics } from "./prometheus.ts";
 export { type NodeReport, type ReadReportOptions, readReport } from "./report.ts";
-export { type ProbedNode, type ServeHealthOptions, serveHealth } from "./serve/health.ts";
+export { type DrainOptions, drainOnClose } from "./serve/drain.ts";
+export type { HandlerOptions, HttpHandler } from "./serve/handlers.ts";
+export {
+  healthHandler,
+  type ProbedNode,
+  type ServeHealthOptions,
+  serveHealth,
+} from "./serve/health.ts";
 export { type HttpRequest, type HttpResponse, type HttpServer, serveHttp } from "./serve/http.ts";
 export {
   type MeasuredNode,
+  metricsHandler,
   type ServeMetricsOptions,
   type ServeVerdictOptions,
   serveMetrics,

@@ -1,7 +1,7 @@
 import { type HttpRequest, type HttpResponse, type HttpServer, serveHttp } from "./http.ts";
 
 /** The answers of a server, by path. */
-type Endpoints = Readonly<Record<string, () => HttpResponse | Promise<HttpResponse>>>;
+export type Endpoints = Readonly<Record<string, () => HttpResponse | Promise<HttpResponse>>>;
 
 /**
  * Serves read-only endpoints to probes and scrapers, but not to web pages.
@@ -15,17 +15,26 @@ export async function serveEndpoints(
 ): Promise<HttpServer> {
   const server = await serveHttp(listen, (request) => {
     if (isFromWebPage(request, listen)) return text(403, "not available to web pages");
-    if (request.method !== "GET" && request.method !== "HEAD") {
-      return { ...text(405, "GET only"), headers: { allow: "GET, HEAD" } };
-    }
-    const endpoint = Object.hasOwn(endpoints, request.path) ? endpoints[request.path] : undefined;
-    return endpoint?.() ?? text(404, `not found: try ${Object.keys(endpoints).join(" or ")}`);
+    return answerOf(endpoints, request.method, request.path);
   });
   const close = (): Promise<void> => {
     release();
     return server.close();
   };
   return { ...server, close, [Symbol.asyncDispose]: close };
+}
+
+/** The answer of the endpoint at a path, or the reason why there is none. */
+export function answerOf(
+  endpoints: Endpoints,
+  method: string,
+  path: string,
+): HttpResponse | Promise<HttpResponse> {
+  if (method !== "GET" && method !== "HEAD") {
+    return { ...text(405, "GET only"), headers: { allow: "GET, HEAD" } };
+  }
+  const endpoint = Object.hasOwn(endpoints, path) ? endpoints[path] : undefined;
+  return endpoint?.() ?? text(404, `not found: try ${Object.keys(endpoints).join(" or ")}`);
 }
 
 /** An answer of one line. */

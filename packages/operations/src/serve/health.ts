@@ -4,7 +4,8 @@ import { checkOptions, type OptionNames } from "@mosaik/primitives";
 import type { NodeHandle } from "@mosaik/transport";
 import { defaultAddresses } from "../config.ts";
 import { checkNode } from "../node.ts";
-import { serveEndpoints, text } from "./endpoints.ts";
+import { type Endpoints, serveEndpoints, text } from "./endpoints.ts";
+import { type HandlerOptions, type HttpHandler, handlerOf } from "./handlers.ts";
 import type { HttpResponse, HttpServer } from "./http.ts";
 
 /** What {@link serveHealth} needs of a node. Every node from `createNode` has it. */
@@ -57,10 +58,32 @@ export async function serveHealth(
 ): Promise<HttpServer> {
   checkNode("serveHealth()", node, ["discovery"]);
   checkOptions("serveHealth()", options, optionNames);
-  return serveEndpoints(options?.listen ?? defaultAddresses.health, {
-    "/healthz": () => text(200, "ok"),
-    "/readyz": () => readiness(node),
-  });
+  return serveEndpoints(options?.listen ?? defaultAddresses.health, probesOf(node));
+}
+
+/**
+ * The probes of {@link serveHealth}, `/healthz` and `/readyz`, for your own server. Who may ask is up to that server.
+ *
+ * @example
+ * ```ts
+ * import { createNode } from "mosaik";
+ * import { healthHandler } from "mosaik/operations";
+ *
+ * await using node = await createNode({ network: "shop", data: "memory" });
+ * const health = healthHandler(node); // in Express: app.use(health)
+ *
+ * const answer = await health.fetch(new Request("http://localhost/healthz"));
+ * console.log(answer.status); // 200
+ * ```
+ */
+export function healthHandler(node: ProbedNode, options?: HandlerOptions): HttpHandler {
+  checkNode("healthHandler()", node, ["discovery"]);
+  checkOptions("healthHandler()", options, { basePath: true });
+  return handlerOf(probesOf(node), options);
+}
+
+function probesOf(node: ProbedNode): Endpoints {
+  return { "/healthz": () => text(200, "ok"), "/readyz": () => readiness(node) };
 }
 
 function readiness({ closing, discovery, groups, dataNode }: ProbedNode): HttpResponse {

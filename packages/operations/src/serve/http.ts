@@ -87,7 +87,11 @@ export async function serveHttp(
   };
 }
 
-const defaultHeaders = { "content-type": "text/plain; charset=utf-8", "cache-control": "no-store" };
+/** The headers of every answer, unless it has its own. */
+export const defaultHeaders = {
+  "content-type": "text/plain; charset=utf-8",
+  "cache-control": "no-store",
+};
 
 const listenFailures: Readonly<Record<string, string>> = {
   EADDRINUSE: "the port is in use: stop the program that uses it, or use another port",

@@ -10,7 +10,8 @@ import { defaultAddresses, metricsReadIntervalMs } from "../config.ts";
 import { type WatchingNode, watchNetwork } from "../network-watch.ts";
 import { checkNode } from "../node.ts";
 import { formatMetrics, formatProblems } from "../prometheus.ts";
-import { serveEndpoints, text } from "./endpoints.ts";
+import { type Endpoints, serveEndpoints, text } from "./endpoints.ts";
+import { type HandlerOptions, type HttpHandler, handlerOf } from "./handlers.ts";
 import type { HttpResponse, HttpServer } from "./http.ts";
 
 /** What {@link serveMetrics} needs of a node. Every node from `createNode` has it. */
@@ -56,6 +57,40 @@ export async function serveMetrics(
   checkOptions("serveMetrics()", options, metricsOptionNames);
   const { read, close } = await openMetrics(node);
   return serveScrapes(node, options?.listen ?? defaultAddresses.metrics, read, close);
+}
+
+/** The reader that all handlers of a node share. It ends with the node. */
+const readers = new WeakMap<MeasuredNode, ReturnType<typeof openMetrics>>();
+
+/**
+ * The endpoint of {@link serveMetrics}, `/metrics`, for your own server.
+ *
+ * **The labels name your streams, functions and collections. Keep the public away from this path.**
+ *
+ * @example
+ * ```ts
+ * import { createNode } from "mosaik";
+ * import { metricsHandler } from "mosaik/operations";
+ *
+ * await using node = await createNode({ network: "shop" });
+ * const metrics = metricsHandler(node, { basePath: "/internal" }); // in Express: app.use(metrics)
+ *
+ * const answer = await metrics.fetch(new Request("http://localhost/internal/metrics"));
+ * console.log(answer.status); // 200
+ * ```
+ */
+export function metricsHandler(node: MeasuredNode, options?: HandlerOptions): HttpHandler {
+  checkNode("metricsHandler()", node, ["diagnostics"]);
+  checkOptions("metricsHandler()", options, { basePath: true });
+  const reader = () => {
+    const opening = readers.get(node) ?? openMetrics(node);
+    readers.set(node, opening);
+    opening.catch(() => readers.delete(node)); // the next scrape tries again
+    return opening;
+  };
+  void reader();
+  const read = async (): Promise<string> => (await reader()).read();
+  return handlerOf(scrapesOf(node, read), options);
 }
 
 /**
@@ -145,20 +180,27 @@ export async function serveVerdict(
 
 /** Serves `/metrics`, and calls `release` when the server closes or fails to start. */
 async function serveScrapes(
-  { closing }: Pick<NodeHandle, "closing">,
+  node: Pick<NodeHandle, "closing">,
   listen: string,
   read: () => Promise<string>,
   release: () => void,
 ): Promise<HttpServer> {
+  try {
+    return await serveEndpoints(listen, scrapesOf(node, read), release);
+  } catch (error) {
+    release();
+    throw error;
+  }
+}
+
+function scrapesOf(
+  { closing }: Pick<NodeHandle, "closing">,
+  read: () => Promise<string>,
+): Endpoints {
   const scrape = async (): Promise<HttpResponse> => {
     if (closing.aborted) return text(503, "the node is closing");
     const headers = { "content-type": "text/plain; version=0.0.4; charset=utf-8" };
     return { status: 200, headers, body: await read() };
   };
-  try {
-    return await serveEndpoints(listen, { "/metrics": scrape }, release);
-  } catch (error) {
-    release();
-    throw error;
-  }
+  return { "/metrics": scrape };
 }

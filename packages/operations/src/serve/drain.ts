@@ -1,0 +1,75 @@
+import { checkInteger, checkOptions, checkType, onAbort, sleep } from "@mosaik/primitives";
+import { systemClock } from "@mosaik/primitives/system";
+import type { NodeHandle } from "@mosaik/transport";
+import { idleSweepMs } from "../config.ts";
+import { checkNode } from "../node.ts";
+
+/** What {@link drainOnClose} uses of a server of `node:http` or `node:https`. */
+interface DrainableServer {
+  close(closed: () => void): unknown;
+  closeIdleConnections(): void;
+  closeAllConnections(): void;
+  prependListener(
+    event: "request",
+    listener: (
+      request: unknown,
+      response: { setHeader(name: string, value: string): unknown },
+    ) => void,
+  ): unknown;
+}
+
+/** Options of {@link drainOnClose}. */
+export interface DrainOptions {
+  /**
+   * How long the server still accepts connections after the node has begun to close, in milliseconds. Behind a load
+   * balancer, choose the time that it needs to stop sending requests here, such as 3,000 in Kubernetes. It counts
+   * towards the time that the server has to drain. Default: 0.
+   */
+  readonly delayMs?: number | undefined;
+}
+
+/**
+ * Shuts your HTTP server down gracefully when the node closes, and before the node stops working, so that the last
+ * requests can still use it. The server tells keep-alive clients to disconnect, stops listening after `delayMs`, and
+ * finishes its requests. After half of the `timeoutMs` of `node.close()`, the remaining requests are cut off.
+ *
+ * Close WebSockets and endless responses, such as server-sent events, yourself when `node.closing` aborts.
+ *
+ * @param server - a server of `node:http` or `node:https`, as `app.listen()` of Express returns it.
+ * @returns Dispose of it to leave the server alone.
+ * @throws `CLOSED` if the node has begun to close.
+ * @example
+ * ```ts
+ * import { createServer } from "node:http";
+ * import { createNode } from "mosaik";
+ * import { drainOnClose, healthHandler } from "mosaik/operations";
+ *
+ * await using node = await createNode({ network: "shop", closeOnSignals: true });
+ * const server = createServer(healthHandler(node)).listen(0, "127.0.0.1");
+ * drainOnClose(node, server);
+ * ```
+ */
+export function drainOnClose(
+  node: Pick<NodeHandle, "beforeClose" | "closing">,
+  server: DrainableServer,
+  options?: DrainOptions,
+): Disposable {
+  checkNode("drainOnClose()", node, []);
+  const isServer = "closeIdleConnections" in Object(server);
+  const expected = "a server of node:http, such as the result of app.listen()";
+  checkType("the second argument of drainOnClose()", expected, server, isServer);
+  checkOptions("drainOnClose()", options, { delayMs: true });
+  const { delayMs = 0 } = options ?? {};
+  checkInteger("delayMs", delayMs, 0);
+  return node.beforeClose(async (signal) => {
+    // `close()` alone would keep serving a client that always has a request under way.
+    server.prependListener("request", (_, response) => response.setHeader("connection", "close"));
+    if (delayMs > 0) await sleep(systemClock, delayMs, signal).catch(() => {});
+    const closed = new Promise<void>((resolve) => server.close(() => resolve()));
+    // Requests that began earlier leave their connections open when they end.
+    const sweep = setInterval(() => server.closeIdleConnections(), idleSweepMs).unref();
+    using _cutting = onAbort(signal, () => server.closeAllConnections());
+    await closed;
+    clearInterval(sweep);
+  });
+}
