@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { decodeHex, networkId, streamId } from "@mosaik/primitives";
 import { ed25519 } from "@mosaik/primitives/system";
+import { libp2pKeyHead, parseSecretKey } from "@mosaik/transport/advanced";
 import type { PrintFlags } from "./config/options.ts";
 import { readInput, readText } from "./config/secrets.ts";
 import type { Environment } from "./environment.ts";
@@ -23,24 +24,11 @@ export function readSecretKey(environment: Environment, file: string): Uint8Arra
 /** Text format of a node's key. `libp2p` is the format of other libp2p programs. */
 export type KeyFormat = "hex" | "base64" | "libp2p";
 
-/** Start of the libp2p protobuf: the key type and the length of secret and public key. */
-const libp2pHead = Buffer.from([0x08, 0x01, 0x12, 0x40]);
-
 /** Formats a node's key as text. */
 export function formatSecretKey(key: Uint8Array, format: KeyFormat): string {
   if (format !== "libp2p") return Buffer.from(key).toString(format);
   const peer = decodeHex(ed25519.identity(key).peer);
-  return Buffer.concat([libp2pHead, key, peer]).toString("base64");
-}
-
-/** Parses a node's key in any format. `undefined` if the text is not one. */
-export function parseSecretKey(text: string): Uint8Array | undefined {
-  const trimmed = text.trim();
-  const isHex = /^[0-9a-f]{64}$/.test(trimmed);
-  const bytes = Buffer.from(trimmed, isHex ? "hex" : "base64");
-  if (bytes.byteLength === 32) return new Uint8Array(bytes);
-  const isLibp2p = bytes.byteLength === 68 && bytes.subarray(0, 4).equals(libp2pHead);
-  return isLibp2p ? new Uint8Array(bytes.subarray(4, 36)) : undefined;
+  return Buffer.concat([libp2pKeyHead, key, peer]).toString("base64");
 }
 
 /** Options of `keygen`. */

@@ -1,7 +1,7 @@
 import { issueTicket } from "@mosaik/discovery/tickets";
 import { decodeHex, isId, type PeerId } from "@mosaik/primitives";
 import { formatInvite, type Grant, isInvite, parseInvite } from "@mosaik/transport";
-import { checkGrants } from "@mosaik/transport/advanced";
+import { checkGrants, parseSecretKey } from "@mosaik/transport/advanced";
 import {
   type CryptoKey,
   createRemoteJWKSet,
@@ -22,7 +22,6 @@ import {
 import { readInput, readSecret, readText } from "./config/secrets.ts";
 import type { Environment } from "./environment.ts";
 import { CliError } from "./errors.ts";
-import { parseSecretKey } from "./keys.ts";
 import { readKeyOf } from "./network/inspect.ts";
 import { type Facts, factLines, Printer } from "./output/printer.ts";
 

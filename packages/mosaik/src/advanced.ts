@@ -135,6 +135,7 @@ export {
   type ErrorDetail,
   type GroupId,
   InvariantError,
+  type LogDestination,
   type LogFacts,
   type LogLevel,
   type Meter,
@@ -185,6 +186,7 @@ export {
 } from "@mosaik/streams";
 export {
   type CheckedServices,
+  type CloseOptions,
   type CloseReason,
   type ComposeNodeOptions,
   type ConnectionInfo,
@@ -196,6 +198,7 @@ export {
   formatInvite,
   type Invite,
   type InviteOptions,
+  type Lifecycle,
   type Link,
   type LinkListener,
   type NodeHandle,

@@ -42,3 +42,13 @@ export async function localKey(): Promise<undefined> {}
 
 /** Pages have no register of the data nodes on their machine. */
 export async function registerDataNode(): Promise<undefined> {}
+
+/** Pages get no signals. @throws TypeError always. */
+export function closeOnSignals(): never {
+  throw new TypeError("closeOnSignals is not supported in browsers: leave it out");
+}
+
+/** Pages have no environment variables. @throws TypeError always. */
+export async function joinRule(): Promise<never> {
+  throw new TypeError("MOSAIK_ADMIT is not supported in browsers: pass jwtTickets() as admit");
+}

@@ -116,3 +116,5 @@ export {
 } from "@mosaik/streams";
 export type { NodeStatus } from "@mosaik/transport";
 export { createNode, type Node, type NodeOptions } from "./node.ts";
+export { optionsFromEnv } from "./options-from-env.ts";
+export { sharedNode } from "./shared-node.ts";

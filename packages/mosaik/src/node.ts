@@ -1,18 +1,20 @@
 import {
+  adaptLogger,
   checkOptions,
   checkType,
   detached,
-  type Logger,
+  type LogDestination,
   type OptionNames,
 } from "@mosaik/primitives";
 import {
+  type CloseOptions,
   type ComposeNodeOptions,
   type ComposeNodeTuning,
   composeNode,
   type NodeHandle,
   type TransportFactory,
 } from "@mosaik/transport";
-import { checkSecrets } from "@mosaik/transport/advanced";
+import { checkSecrets, closeTimeoutOf } from "@mosaik/transport/advanced";
 import {
   type Libp2pTransportOptions,
   type Libp2pTuning,
@@ -35,7 +37,14 @@ import {
 export interface NodeOptions
   extends Omit<
       ComposeNodeOptions,
-      "seeds" | "services" | "transport" | "identity" | "onClosed" | "log" | "tuning"
+      | "seeds"
+      | "services"
+      | "transport"
+      | "identity"
+      | "onClosed"
+      | "hasHotReloads"
+      | "log"
+      | "tuning"
     >,
     Omit<Libp2pTransportOptions, "tuning">,
     DataOptions,
@@ -64,10 +73,29 @@ export interface NodeOptions
    * that configure libp2p, such as `listen`.
    */
   readonly transport?: TransportFactory;
-  /** Where the node logs. Default: errors and warnings go to stderr, and `DEBUG=mosaik:*` shows more. */
-  readonly log?: Logger;
+  /**
+   * Where the node logs: a logger of pino or winston, `console`, or `createLogger(write)` for any other library. A
+   * healthy node logs only at the level `debug`, which `console` does not get. Default: errors and warnings go to
+   * stderr, and `DEBUG=mosaik:*` shows more.
+   */
+  readonly log?: LogDestination;
+  /**
+   * Closes the node gracefully on SIGTERM and SIGINT, **and then ends the process**, with the exit code 0 after SIGTERM
+   * and 130 after SIGINT. A second signal ends the process at once. With several such nodes, the process ends when all
+   * have closed. Default: false, so a signal ends the process without closing the node.
+   */
+  readonly closeOnSignals?: boolean | CloseOnSignalsOptions;
   /** Settings for experts and tests. The defaults suit most networks. */
   readonly tuning?: NodeTuning;
+}
+
+/** The long form of `closeOnSignals`. */
+export interface CloseOnSignalsOptions extends CloseOptions {
+  /**
+   * Runs after the nodes have closed and before the process ends, for at most three seconds. Use it to flush traces or
+   * to close a database pool. If it fails, the error is logged and the exit code is 1.
+   */
+  readonly beforeExit?: (() => unknown) | undefined;
 }
 
 /** The `tuning` of {@link createNode}: timings and limits of each part of a node. */
@@ -135,16 +163,21 @@ export function createNode<const Added extends ServiceFactories>(
   },
 ): Promise<Node & ServicesOf<Added>>;
 export function createNode(options: AllOptions): Promise<NodeHandle> {
-  return startNode(options, (services) => services);
+  return startNode(options);
 }
 
-/** Does the work of {@link createNode}. With `adapt`, a test node gives its services simulated disks and clocks. */
+/**
+ * Does the work of {@link createNode}. With `adapt`, a test node gives its services simulated disks and clocks, and
+ * `sharedNode` sets `hasHotReloads`.
+ */
 export async function startNode(
   options: AllOptions,
-  adapt: (services: ServiceFactories) => ServiceFactories,
+  adapt = (services: ServiceFactories): ServiceFactories => services,
+  { hasHotReloads = false }: { readonly hasHotReloads?: boolean } = {},
 ): Promise<NodeHandle> {
-  checkNodeOptions(options);
+  checkNodeOptions(options, "createNode");
   const {
+    closeOnSignals = false,
     seeds,
     dir,
     services,
@@ -158,10 +191,12 @@ export async function startNode(
   } = options;
   const { listen, announce, origins, mdns, relay, viaRelays, webrtc, ...common } = rest;
   const transport = transportOf(options);
-  const log = options.log ?? libp2pLog();
+  const log = options.log === undefined ? libp2pLog() : adaptLogger(options.log);
+  const onSignal = readSignalOptions(closeOnSignals);
   const dhtSecret = seeds === "dht" ? secretForDht(options) : undefined;
   const data = dir === undefined ? undefined : await openFolder(dir, options.secretKey);
   let rendezvous: { close(): Promise<void> } | undefined;
+  let signals: Disposable | undefined;
   let node: NodeHandle | undefined;
   try {
     const dataNode = dataNodeOf(options, data?.diskBytes);
@@ -172,13 +207,22 @@ export async function startNode(
       log,
       transport,
       services: adapt(addServices(standardServices(data, options, dataNode, tuning), services)),
-      onClosed: () => rendezvous?.close(),
+      hasHotReloads,
+      onClosed: () => {
+        signals?.[Symbol.dispose]();
+        return rendezvous?.close();
+      },
       tuning: { connections: tuning?.connections, system: tuning?.system },
     });
     if (dhtSecret !== undefined) {
       const { Rendezvous } = await import("#platform");
       const init = { node, secret: dhtSecret, log: log.child("dht") };
       rendezvous = await detached(() => Rendezvous.open(init));
+    }
+    if (onSignal !== undefined) {
+      const platform = await import("#platform");
+      const isDataNode = dataNode !== undefined;
+      signals = platform.closeOnSignals({ ...onSignal, node, isDataNode, log: log.child("node") });
     }
     return node;
   } catch (error) {
@@ -188,7 +232,8 @@ export async function startNode(
   }
 }
 
-type AllOptions = NodeOptions & { readonly services?: ServiceFactories | undefined };
+/** The options of both forms of {@link createNode}. */
+export type AllOptions = NodeOptions & { readonly services?: ServiceFactories | undefined };
 
 const libp2pNames: OptionNames<Omit<Libp2pTransportOptions, "tuning">> = {
   listen: true,
@@ -222,6 +267,7 @@ const optionNames: OptionNames<AllOptions> = {
   services: true,
   transport: true,
   signal: true,
+  closeOnSignals: true,
   log: true,
   telemetry: true,
   tuning: true,
@@ -238,16 +284,28 @@ const tuningNames: OptionNames<NodeTuning> = {
 };
 
 /** Checks what `createNode` itself reads. Each part of the node checks the options that are passed on to it. */
-function checkNodeOptions(options: AllOptions): void {
+export function checkNodeOptions(options: AllOptions, owner: string): void {
   const isObject = Object(options) === options;
-  checkType("the argument of createNode", "an object such as { network }", options, isObject);
-  checkOptions("createNode()", options, optionNames);
+  checkType(`the argument of ${owner}`, "an object such as { network }", options, isObject);
+  checkOptions(`${owner}()`, options, optionNames);
   checkOptions("tuning", options.tuning, tuningNames);
   const { dir, services = {}, diagnostics = {} } = options;
   checkType("dir", "the path of a folder", dir, dir === undefined || typeof dir === "string");
   checkType("services", "an object such as { zones: zones() }", services, isRecord(services));
   checkType("diagnostics", "an object such as { readKey }", diagnostics, isRecord(diagnostics));
   checkDataOptions(options);
+}
+
+function readSignalOptions(given: boolean | CloseOnSignalsOptions) {
+  if (given === false) return undefined;
+  const options = given === true ? {} : given;
+  const expected = "true, false or an object such as { timeoutMs }";
+  checkType("closeOnSignals", expected, options, isRecord(options));
+  checkOptions("closeOnSignals", options, { timeoutMs: true, beforeExit: true });
+  const { beforeExit, ...close } = options;
+  const isHook = beforeExit === undefined || typeof beforeExit === "function";
+  checkType("beforeExit", "a function", beforeExit, isHook);
+  return { beforeExit, timeoutMs: closeTimeoutOf("closeOnSignals", close) };
 }
 
 function isRecord(value: unknown): boolean {

@@ -87,7 +87,7 @@ function isForTransport(variable: string, { env }: Environment): boolean {
 }
 
 /** The environment variable of an option: `MOSAIK_SECRET_FILE` of `--secret-file`. */
-function variableOf(option: Option): string {
+export function variableOf(option: Option): string {
   const words = option.attributeName().replaceAll(/[A-Z]/g, (letter) => `_${letter}`);
   return `MOSAIK_${words.toUpperCase()}`;
 }

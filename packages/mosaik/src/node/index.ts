@@ -4,5 +4,7 @@ export { sqliteEngine } from "@mosaik/keyspace/node";
 export { localKey } from "@mosaik/storage/node";
 export { blockFiles, checkpointFiles } from "@mosaik/store/node";
 export { openDataFolder } from "./data-folder.ts";
+export { joinRule } from "./join-rule.ts";
 export { registerDataNode } from "./local-data-nodes.ts";
 export { Rendezvous } from "./rendezvous.ts";
+export { closeOnSignals } from "./signals.ts";

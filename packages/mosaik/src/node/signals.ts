@@ -1,0 +1,93 @@
+import { type Logger, waitAtMost } from "@mosaik/primitives";
+import { systemClock } from "@mosaik/primitives/system";
+import type { NodeHandle } from "@mosaik/transport";
+
+/** A node that closes on SIGTERM and SIGINT. */
+export interface SignalledNode {
+  readonly node: Pick<NodeHandle, "close">;
+  readonly isDataNode: boolean;
+  readonly timeoutMs: number;
+  readonly beforeExit: (() => unknown) | undefined;
+  readonly log: Logger;
+}
+
+interface Registry {
+  readonly nodes: Set<SignalledNode>;
+  readonly listener: (signal: NodeJS.Signals) => void;
+}
+
+const signals = ["SIGTERM", "SIGINT"] as const;
+/**
+ * A signal that comes this soon after the first is its echo, in milliseconds. Ctrl-C goes to every process of the
+ * terminal, and `npm run` or `node --watch` then pass it on once more.
+ */
+const echoMs = 500;
+/** How long `beforeExit` may take, in milliseconds. With the default deadline, that stays below 30 seconds. */
+const beforeExitMs = 3_000;
+
+/** A bundler may put several copies of this module into one process, and only one of them may end it. */
+const registryKey = Symbol.for("mosaik.signals");
+const shared = globalThis as { [registryKey]?: Registry }; // only this module uses the key
+
+/** Closes a node on SIGTERM and SIGINT, and then ends the process. Dispose of the result when the node has closed. */
+export function closeOnSignals(node: SignalledNode): Disposable {
+  shared[registryKey] ??= createRegistry();
+  const { nodes, listener } = shared[registryKey];
+  if (nodes.size === 0) for (const signal of signals) process.on(signal, listener);
+  nodes.add(node);
+  return {
+    [Symbol.dispose]: () => {
+      nodes.delete(node);
+      if (nodes.size === 0) for (const signal of signals) process.off(signal, listener);
+    },
+  };
+}
+
+function createRegistry(): Registry {
+  const nodes = new Set<SignalledNode>();
+  const listener = (signal: NodeJS.Signals): void => {
+    const startMs = systemClock.monotonic();
+    const exitUnlessEcho = (second: NodeJS.Signals): void => {
+      if (systemClock.monotonic() - startMs >= echoMs)
+        process.exit(second === "SIGINT" ? 130 : 143);
+    };
+    for (const each of signals) process.on(each, exitUnlessEcho).off(each, listener);
+    // Without sockets, nothing else would keep the process alive until the deadline and `beforeExit`.
+    setInterval(() => {}, 60_000);
+    void shutDown([...nodes], startMs).then((isClean) => {
+      if (!isClean) process.exit(1);
+      process.exit(process.exitCode ?? (signal === "SIGINT" ? 130 : 0));
+    });
+  };
+  return { nodes, listener };
+}
+
+/** Resolves with false if a step has failed, which it has logged. */
+async function shutDown(all: readonly SignalledNode[], startMs: number): Promise<boolean> {
+  let isClean = true;
+  const forEach = (
+    nodes: readonly SignalledNode[],
+    failure: string,
+    step: (node: SignalledNode) => Promise<void>,
+  ) =>
+    Promise.all(
+      nodes.map((node) =>
+        step(node).catch((error: unknown) => {
+          isClean = false;
+          node.log.error(failure, { error });
+        }),
+      ),
+    );
+  // Clients go first, because their handlers may need the data nodes of this process to finish.
+  for (const isDataNode of [false, true]) {
+    const nodes = all.filter((node) => node.isDataNode === isDataNode);
+    await forEach(nodes, "the node failed to close", ({ node, timeoutMs }) =>
+      node.close({ timeoutMs: Math.max(0, timeoutMs - (systemClock.monotonic() - startMs)) }),
+    );
+  }
+  await forEach(all, "beforeExit of closeOnSignals failed", async ({ beforeExit }) => {
+    if (await waitAtMost(systemClock, beforeExitMs, Promise.resolve(beforeExit?.()))) return;
+    throw new Error(`it has not finished after ${beforeExitMs} ms`);
+  });
+  return isClean;
+}

@@ -1,0 +1,87 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { issueTicket } from "@mosaik/discovery/tickets";
+import { encodeHex } from "@mosaik/primitives";
+import { ed25519 } from "@mosaik/primitives/system";
+import { afterAll, expect, test } from "vitest";
+import { createNode, optionsFromEnv, silentLogger } from "./index.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "mosaik-env-"));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+function fileWith(name: string, text: string): string {
+  writeFileSync(join(folder, name), text);
+  return join(folder, name);
+}
+
+test("variables override the defaults, and empty ones do not count", () => {
+  const defaults = {
+    network: "dev",
+    data: "memory",
+    tags: ["api"],
+    diagnostics: { loopback: true },
+  } as const;
+  expect(optionsFromEnv(defaults, { MOSAIK_TAG: "", MOSAIK_MDNS: "off" })).toStrictEqual(defaults);
+  const env = {
+    MOSAIK_NETWORK: "shop",
+    MOSAIK_SEED: "a:1,b:1",
+    MOSAIK_SECRET_FILE: fileWith("secret", "first\nsecond\n"),
+    MOSAIK_READ_KEY_ENV: "READER",
+    READER: "key",
+    MOSAIK_DIR: "/data",
+    MOSAIK_MDNS: "0",
+  };
+  expect(optionsFromEnv(defaults, env)).toStrictEqual({
+    network: "shop",
+    seeds: ["a:1", "b:1"],
+    secret: "first\nsecond",
+    dir: "/data",
+    mdns: false,
+    tags: ["api"],
+    diagnostics: { loopback: true, readKey: "key" },
+  });
+});
+
+test.each([
+  [{ MOSAIK_NETWORK: "" }, "MOSAIK_NETWORK is not set"],
+  [{ MOSAIK_DATA: "ssd" }, 'MOSAIK_DATA is "ssd": expected disk, memory or none'],
+  [{ MOSAIK_DATA: "disk" }, "needs a folder: set MOSAIK_DIR"],
+  [{ MOSAIK_FOUNDERS: "0" }, 'MOSAIK_FOUNDERS is "0"'],
+  [{ MOSAIK_RELAY: "yes" }, "expected true or false"],
+  [{ MOSAIK_ADMIT: "ann" }, "expected the peer id of an issuer"],
+  [{ MOSAIK_SECRET_ENV: "UNSET" }, "MOSAIK_SECRET_ENV gives an empty secret"],
+  [{ MOSAIK_SECRET_FILE: "/no/such/file" }, "MOSAIK_SECRET_FILE names the file /no/such/file"],
+  [{ MOSAIK_KEY_FILE: fileWith("short", "abcd") }, "MOSAIK_KEY_FILE does not name a node key"],
+])("%o is refused", (env, message) => {
+  expect(() => optionsFromEnv({}, { MOSAIK_NETWORK: "shop", ...env })).toThrow(
+    expect.objectContaining({ code: "INVALID_CONFIG", message: expect.stringContaining(message) }),
+  );
+});
+
+test("with MOSAIK_ADMIT, an invite lets in only a node that has a ticket", async () => {
+  const [issuerKey, key] = [new Uint8Array(32).fill(1), new Uint8Array(32).fill(2)];
+  const defaults = { listen: ["127.0.0.1:0"], log: silentLogger, joinWithinMs: 10_000 };
+  const MOSAIK_ADMIT = ed25519.identity(issuerKey).peer;
+  await using hub = await createNode(
+    optionsFromEnv(defaults, { MOSAIK_NETWORK: "shop", MOSAIK_ADMIT }),
+  );
+  await using stranger = await createNode({ ...defaults, network: "shop" });
+  await expect(stranger.connect(hub.invite())).rejects.toMatchObject({ code: "NOT_ALLOWED" });
+
+  const { peer } = ed25519.identity(key);
+  const content = {
+    secretKey: issuerKey,
+    peer,
+    class: "join",
+    network: "shop",
+    lifetimeMs: 60_000,
+  };
+  const env = {
+    MOSAIK_NETWORK: hub.invite(),
+    MOSAIK_KEY_FILE: fileWith("key", encodeHex(key)),
+    MOSAIK_TICKET_FILE: fileWith("ticket", `${(await issueTicket(content)).ticket}\n`),
+  };
+  await using member = await createNode(optionsFromEnv(defaults, env));
+  expect([...member.connections.value.keys()]).toEqual([hub.peer]);
+});

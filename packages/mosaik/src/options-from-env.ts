@@ -1,0 +1,213 @@
+import { checkType, isId, MosaikError } from "@mosaik/primitives";
+import { isInvite, parseInvite, type TicketRule } from "@mosaik/transport";
+import { parseSecretKey } from "@mosaik/transport/advanced";
+import type { NodeOptions } from "./node.ts";
+
+/** Environment variables by name, such as `process.env`. */
+type Variables = Readonly<Record<string, string | undefined>>;
+
+/**
+ * Reads the options of a node from the environment variables that the `mosaik` command uses too, so that one `.env`
+ * file configures both. An empty variable counts as not set, and lists are separated by commas.
+ *
+ * | variable | option |
+ * |---|---|
+ * | `MOSAIK_NETWORK` | `network`; an invite also becomes a seed |
+ * | `MOSAIK_SEED`, `MOSAIK_LISTEN`, `MOSAIK_ANNOUNCE`, `MOSAIK_TAG`, `MOSAIK_ORIGIN` | `seeds`, `listen`, `announce`, `tags`, `origins` |
+ * | `MOSAIK_SECRET`, `MOSAIK_SECRET_FILE`, `MOSAIK_SECRET_ENV` | `secret`: itself, a file with it, or the name of a variable with it |
+ * | `MOSAIK_DIR`, `MOSAIK_DATA`, `MOSAIK_FOUNDERS`, `MOSAIK_QUOTA` | `dir`, `data` (`disk`, `memory` or `none`), `founders`, `quotaBytes` (such as `20G`) |
+ * | `MOSAIK_KEY_FILE`, `MOSAIK_TICKET_FILE`, `MOSAIK_ADMIT`, `MOSAIK_AUTHORITY` | `secretKey`, `tickets`, `admit` (the issuer of tickets for joining), `authorities` |
+ * | `MOSAIK_READ_KEY`, `MOSAIK_READ_KEY_FILE`, `MOSAIK_READ_KEY_ENV`, `MOSAIK_BEHIND_PROXY` | `diagnostics` |
+ * | `MOSAIK_MDNS`, `MOSAIK_RELAY` | `mdns`, `relay` |
+ *
+ * @param defaults - the options that apply if their variables are not set. `MOSAIK_DIR` also overrides a default `data`.
+ * @param env - the variables. Default: `process.env`.
+ * @throws `INVALID_CONFIG` if there is no network, a value is not valid, or a file cannot be read. The message names
+ * the variable, and never contains a secret.
+ * @example
+ * ```ts
+ * import { createNode, optionsFromEnv } from "mosaik";
+ *
+ * await using node = await createNode({ ...optionsFromEnv({ network: "shop" }), tags: ["api"] });
+ * ```
+ */
+export function optionsFromEnv(
+  defaults: Partial<NodeOptions> = {},
+  env: Variables = globalThis.process?.env ?? {},
+): NodeOptions {
+  const expected = "default options such as { network }";
+  const isOptions = Object(defaults) === defaults && defaults !== globalThis.process?.env;
+  checkType("the first argument of optionsFromEnv()", expected, defaults, isOptions);
+  const read = new Reader(env);
+  const diagnostics = withoutUndefined({
+    readKey: read.secret("READ_KEY"),
+    loopback: read.boolean("BEHIND_PROXY") ? false : undefined,
+  });
+  const { data: defaultData, ...otherDefaults } = defaults;
+  const dir = read.text("DIR");
+  const data = dataOf(read, dir ?? defaults.dir, dir === undefined ? defaultData : undefined);
+  return {
+    ...otherDefaults,
+    ...networkOf(read, defaults.network),
+    ...withoutUndefined({
+      secret: read.secret("SECRET"),
+      listen: read.list("LISTEN"),
+      announce: read.list("ANNOUNCE"),
+      tags: read.list("TAG"),
+      origins: read.list("ORIGIN"),
+      dir,
+      data,
+      founders: read.parsed(
+        "FOUNDERS",
+        "a number, or tags with commas between them",
+        parseFounders,
+      ),
+      quotaBytes: read.parsed("QUOTA", "a size such as 500M or 20G", parseSize),
+      secretKey: secretKeyOf(read),
+      tickets: read.file("TICKET_FILE")?.match(/\S+/g) ?? undefined,
+      admit: read.parsed("ADMIT", "the peer id of an issuer", joinRuleOf),
+      authorities: read.list("AUTHORITY"),
+      // The transport itself reads "off", and the number of a port.
+      mdns: /^(off|\d{2,})$/.test(read.text("MDNS") ?? "") ? undefined : read.boolean("MDNS"),
+      relay: read.boolean("RELAY"),
+    }),
+    ...(Object.keys(diagnostics).length > 0 && {
+      diagnostics: { ...defaults.diagnostics, ...diagnostics },
+    }),
+  };
+}
+
+/** Reads variables by their names without the prefix `MOSAIK_`. */
+class Reader {
+  readonly #env: Variables;
+
+  constructor(env: Variables) {
+    this.#env = env;
+  }
+
+  text(name: string): string | undefined {
+    return this.#env[`MOSAIK_${name}`] || undefined;
+  }
+
+  list(name: string): string[] | undefined {
+    return this.text(name)?.split(",");
+  }
+
+  /** @param parse - returns `undefined` for a text that is not valid. */
+  parsed<Value>(
+    name: string,
+    expected: string,
+    parse: (text: string) => Value | undefined,
+  ): Value | undefined {
+    const text = this.text(name);
+    if (text === undefined) return undefined;
+    const value = parse(text);
+    if (value === undefined) throw invalid(`MOSAIK_${name} is "${text}": expected ${expected}`);
+    return value;
+  }
+
+  boolean(name: string): boolean | undefined {
+    return this.parsed(name, "true or false", (text) =>
+      /^(true|1|false|0)$/.test(text) ? /^(true|1)$/.test(text) : undefined,
+    );
+  }
+
+  /** The content of the file that a variable names. */
+  file(name: string): string | undefined {
+    const path = this.text(name);
+    if (path === undefined) return undefined;
+    try {
+      // An import of node:fs would keep pages from bundling this package.
+      return globalThis.process.getBuiltinModule("node:fs").readFileSync(path, "utf8");
+    } catch (cause) {
+      throw invalid(`MOSAIK_${name} names the file ${path}, which cannot be read`, cause);
+    }
+  }
+
+  /** A secret from the first of its three variables that is set. */
+  secret(name: string): string | undefined {
+    const source = [name, `${name}_FILE`, `${name}_ENV`].find((each) => this.text(each));
+    if (source === undefined) return undefined;
+    const named = this.#env[this.text(`${name}_ENV`) ?? ""];
+    const secret = (this.text(name) ?? this.file(`${name}_FILE`) ?? named ?? "").trim();
+    // Starting without the secret would open the node to everyone.
+    if (secret === "") throw invalid(`MOSAIK_${source} gives an empty secret`);
+    return secret;
+  }
+}
+
+function networkOf(
+  read: Reader,
+  defaultName: string | undefined,
+): Pick<NodeOptions, "network" | "seeds"> {
+  const given = read.text("NETWORK");
+  const isNamed = given !== undefined && !isInvite(given);
+  const seeds = [...(given === undefined || isNamed ? [] : [given]), ...(read.list("SEED") ?? [])];
+  const invite = seeds.find(isInvite);
+  const network = isNamed
+    ? given
+    : invite === undefined
+      ? defaultName
+      : parseInvite(invite).network;
+  if (network === undefined) {
+    throw invalid(
+      'MOSAIK_NETWORK is not set: set it to a name or an invite, or pass a default, as in optionsFromEnv({ network: "shop" })',
+    );
+  }
+  return { network, ...(seeds.length > 0 && { seeds }) };
+}
+
+function dataOf(
+  read: Reader,
+  dir: string | undefined,
+  defaultData: NodeOptions["data"],
+): NodeOptions["data"] {
+  const place = read.parsed("DATA", "disk, memory or none", (text) =>
+    ["disk", "memory", "none"].find((each) => each === text),
+  );
+  if (place === undefined) return defaultData;
+  if (place !== "disk") return place === "memory" ? place : false;
+  if (dir === undefined)
+    throw invalid('MOSAIK_DATA is "disk", which needs a folder: set MOSAIK_DIR');
+  return undefined;
+}
+
+function secretKeyOf(read: Reader): Uint8Array | undefined {
+  const text = read.file("KEY_FILE");
+  if (text === undefined) return undefined;
+  const key = parseSecretKey(text);
+  if (key !== undefined) return key;
+  throw invalid("MOSAIK_KEY_FILE does not name a node key: expected 32 bytes in hex or base64");
+}
+
+function joinRuleOf(issuer: string): TicketRule | undefined {
+  if (!isId(issuer)) return undefined;
+  let loading: Promise<TicketRule> | undefined;
+  return async (holder, now) => {
+    loading ??= import("#platform").then(({ joinRule }) => joinRule(issuer));
+    return (await loading)(holder, now);
+  };
+}
+
+function parseFounders(text: string): number | string[] | undefined {
+  if (/^[-+\d.]+$/.test(text)) return /^[1-9]\d{0,14}$/.test(text) ? Number(text) : undefined;
+  const tags = text.split(",");
+  return tags.includes("") ? undefined : tags;
+}
+
+function parseSize(text: string): number | undefined {
+  const [, number, unit = " "] = /^(\d+)([kMG])?$/.exec(text) ?? [];
+  return number === undefined ? undefined : Number(number) * 1_024 ** " kMG".indexOf(unit);
+}
+
+type Defined<Fields> = { [Name in keyof Fields]?: Exclude<Fields[Name], undefined> };
+
+/** A field that is `undefined` would hide the default that is spread before it. */
+function withoutUndefined<Fields extends object>(fields: Fields): Defined<Fields> {
+  const entries = Object.entries(fields).filter(([, value]) => value !== undefined);
+  return Object.fromEntries(entries) as Defined<Fields>; // the same fields, but for those filtered out
+}
+
+function invalid(message: string, cause?: unknown): MosaikError {
+  return new MosaikError("INVALID_CONFIG", message, { cause });
+}
