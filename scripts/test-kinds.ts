@@ -25,6 +25,7 @@ export const longTests: readonly string[] = globSync(
     "packages/mosaik/test/{problems,reach}.test.ts",
     "packages/mosaik/test/disk/disk.test.ts",
     "packages/mosaik/test/opentelemetry/{alerts,processes}.test.ts",
+    "packages/mosaik/test/lifecycle/signals.test.ts",
     "packages/mosaik/test/quota/heap.test.ts",
     // large simulations, and searches through many faults
     "packages/cli/test/{faults,trials}.test.ts",

@@ -1,0 +1,175 @@
+import { Console } from "node:console";
+import { once } from "node:events";
+import { createServer } from "node:net";
+import { Writable } from "node:stream";
+import { DialsSection } from "@mosaik/transport/advanced";
+import { pino } from "pino";
+import { expect, test, vi } from "vitest";
+import winston from "winston";
+import { z } from "zod";
+import {
+  createLogger,
+  createNode,
+  defineFunction,
+  defineMap,
+  type NodeOptions,
+} from "../../src/index.ts";
+import { Cluster } from "./cluster.ts";
+
+/** A stream that keeps its lines. */
+function sink(): { stream: Writable; lines: string[] } {
+  const lines: string[] = [];
+  const write = (chunk: unknown, _: unknown, done: () => void): void => {
+    lines.push(String(chunk));
+    done();
+  };
+  return { stream: new Writable({ write }), lines };
+}
+
+function chargeCard(): never {
+  throw new Error("cannot charge", { cause: new RangeError("the card has expired") });
+}
+
+/** Runs a node in which a function and then an election throw. */
+async function failWith(log: NodeOptions["log"]): Promise<void> {
+  const cluster = new Cluster(1);
+  const Charge = defineFunction<null, null>("charge", {});
+  const story = async (): Promise<void> => {
+    const { log: _, ...options } = cluster.options();
+    await using node = await createNode({ ...options, data: "memory", ...(log && { log }) });
+    node.functions.serve(Charge, chargeCard);
+    await node.functions.call(Charge, null).catch(() => {});
+    void node.elect("100%s", chargeCard);
+    await cluster.world.sleep(100);
+  };
+  await cluster.world.settle(story());
+}
+
+const threw = "the handler threw an error that the function does not declare";
+const electionFailed = 'the function of the election "100%s" failed, and will start again';
+
+test("pino gets the message, the fields, and the error with its stack and cause", async () => {
+  const { stream, lines } = sink();
+  await failWith(pino({ name: "api" }, stream).child({ region: "eu" }));
+  const [call, election] = lines.map((line) => JSON.parse(line));
+  expect(call).toMatchObject({
+    level: 50,
+    region: "eu",
+    module: "mosaik:functions:charge",
+    msg: threw,
+  });
+  expect(call.err.stack).toMatch(
+    /cannot charge.*chargeCard.*caused by: RangeError: the card has expired/s,
+  );
+  expect(election).toMatchObject({ name: "api", "mosaik.name": "100%s", msg: electionFailed });
+});
+
+test("winston gets them too", async () => {
+  const { stream, lines } = sink();
+  const transports = [new winston.transports.Stream({ stream })];
+  await failWith(winston.createLogger({ transports }).child({ region: "eu" }));
+  const [call, election] = lines.map((line) => JSON.parse(line));
+  expect(call).toMatchObject({ level: "error", region: "eu", message: threw });
+  expect(call.error).toMatchObject({
+    stack: expect.stringContaining("chargeCard"),
+    cause: { name: "RangeError", message: "the card has expired" },
+  });
+  expect(election).toMatchObject({ message: electionFailed, error: { message: "cannot charge" } });
+});
+
+test("the console gets the errors in full, and no debug lines", async () => {
+  const { stream, lines } = sink();
+  await failWith(new Console(stream));
+  expect(lines).toHaveLength(2);
+  expect(lines[0]).toMatch(
+    /^mosaik:functions:charge: the handler.*chargeCard.*the card has expired/s,
+  );
+  expect(lines[1]).toContain(electionFailed);
+});
+
+test("the default log prints the stack and the cause of an error", async () => {
+  using warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+  await failWith(undefined);
+  expect(warn.mock.calls[0]?.[2]).toMatch(
+    /\n +at .*chargeCard.*\n {2}caused by "the card has expired"\n/s,
+  );
+});
+
+test.each([null, pino, { log() {}, warn() {} }])("%o is refused as a log", async (log) => {
+  await expect(createNode({ network: "shop", log } as never)).rejects.toThrow(
+    "log must be console, a logger of pino or winston, or createLogger(write)",
+  );
+});
+
+async function freePort(): Promise<number> {
+  await using server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  return (server.address() as { port: number }).port;
+}
+
+test("three data nodes with the same seeds log nothing above debug, and none dials itself", async () => {
+  const seeds = (await Promise.all([freePort(), freePort(), freePort()])).map(
+    (port) => `127.0.0.1:${port}`,
+  );
+  const lines: unknown[] = [];
+  const dialled = new Map<string, unknown[]>(seeds.map((seed) => [seed, []]));
+  const nodes = await Promise.all(
+    seeds.map((own) => {
+      const log = createLogger((level, name, message, facts) => {
+        if (level !== "debug") lines.push([level, name, message, facts]);
+        dialled.get(own)?.push(facts["target"]);
+      });
+      return createNode({ network: "quiet", listen: [own], seeds, data: "memory", log });
+    }),
+  );
+  try {
+    const Visits = defineMap("visits", { schema: z.number() });
+    for (const node of nodes) await (await node.open(Visits)).set(node.peer, 1);
+    await vi.waitUntil(() => nodes.every((node) => node.dataNode?.settled), 10_000);
+  } finally {
+    for (const node of nodes) await node.close();
+  }
+  expect(lines).toEqual([]);
+  for (const [own, targets] of dialled) expect(targets).not.toContain(own);
+});
+
+test("a node whose only seed leads to itself under another name has joined, without a failed dial", async () => {
+  const port = await freePort();
+  await using node = await createNode({
+    network: "quiet",
+    listen: [`127.0.0.1:${port}`],
+    seeds: [`/dns4/localhost/tcp/${port}`, `/ip6/::ffff:7f00:1/tcp/${port}`],
+    joinWithinMs: 5_000,
+    diagnostics: { loopback: true },
+  });
+  const inspection = await node.diagnostics.inspect(node.peer);
+  expect(await inspection.read(DialsSection)).toEqual({});
+  expect(node.status.value.problems).toEqual([]);
+});
+
+test.each([
+  { leadsHere: "its own address", dials: 0 },
+  { leadsHere: "a forwarded address", dials: 8 },
+])("a lone node stops dialling a seed that is $leadsHere", async ({ dials }) => {
+  const cluster = new Cluster(1);
+  const factory = cluster.network.transport();
+  let count = 0;
+  const story = async (): Promise<void> => {
+    const node = await cluster.start({
+      seeds: [dials === 0 ? "/memory/1" : "/memory/99"],
+      transport: async (context) => {
+        const transport = await factory(context);
+        const dial = transport.dial.bind(transport);
+        transport.dial = (_, options) => {
+          count++;
+          return dial({ addresses: transport.addresses.value }, options);
+        };
+        return transport;
+      },
+    });
+    await cluster.world.sleep(50_000);
+    expect([node.addresses, node.discovery.joined.value]).toEqual([["/memory/1"], true]);
+    expect([count, cluster.lines]).toEqual([dials, []]);
+  };
+  await cluster.world.settle(story());
+});

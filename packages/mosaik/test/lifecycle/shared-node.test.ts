@@ -1,0 +1,107 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { createServer, createServerModuleRunner } from "vite";
+import { expect, onTestFinished, test, vi } from "vitest";
+import * as mosaik from "../../src/index.ts";
+import { Cluster } from "./cluster.ts";
+
+const { sharedNode } = mosaik;
+
+test("sharedNode starts one node for a network, and a new one after that has closed or failed", async () => {
+  const cluster = new Cluster(1);
+  const story = async (): Promise<void> => {
+    await expect(sharedNode({ ...cluster.options(), seeds: ["nonsense"] })).rejects.toThrow();
+    const [first, same] = await Promise.all([
+      sharedNode(cluster.options()),
+      sharedNode(cluster.options()),
+    ]);
+    expect([same === first, cluster.lines]).toEqual([true, []]);
+
+    expect(await sharedNode({ ...cluster.options(), tags: ["api"] })).toBe(first);
+    expect(cluster.lines).toMatchObject([{ facts: { changed: ["tags"] } }]);
+
+    void first.close();
+    const [second, again] = await Promise.all([
+      sharedNode(cluster.options()),
+      sharedNode(cluster.options()),
+    ]);
+    expect([second === first, again === second]).toEqual([false, true]);
+    await second.close();
+  };
+  await cluster.world.settle(story());
+});
+
+/** A module of an application that starts one of everything. Each handler notes the edition of its code. */
+const application = (edition: number): string => `
+  import { z } from "zod";
+  const { defineFunction, defineQueue, defineStream, defineView, sharedNode, seen } = globalThis.host;
+  const note = (what) => void seen.push(what + " ${edition}");
+  export const node = await sharedNode({ network: "reloads", data: "memory", listen: [], log: globalThis.host.log });
+  const Greet = defineFunction("greet", {});
+  const Orders = defineStream("orders", { schema: z.literal(${edition}) });
+  node.functions.serve(Greet, () => note("call"));
+  const mails = await node.open(defineQueue("mails", { schema: z.string() }));
+  mails.work(() => note("job"), { concurrency: 5 });
+  const orders = node.streams.produce(Orders);
+  await node.history.retain(Orders);
+  node.history.provideInitialState(orders, () => []);
+  node.views.fold(defineView("none", { from: defineStream("none", {}), initial: () => 0, reduce: () => 0 }));
+  const worker = node.streams.work(Orders, () => note("item"), { group: "shipping" });
+  node.schedule("tick", "@yearly", () => {});
+  const elected = Promise.withResolvers();
+  node.elect("leader", ({ signal }) => new Promise((resolve) => {
+    elected.resolve();
+    signal.onabort = () => resolve(note("abdication"));
+  }));
+  export async function use() {
+    await Promise.all([elected.promise, worker.when.subscribed()]);
+    for (let count = 0; count < 4; count++) {
+      await node.functions.call(Greet, null);
+      await mails.waitFor(await mails.add("ann"));
+      await orders.send(${edition});
+    }
+  }
+`;
+
+test("after Vite has reloaded a module, the node is the same and only the new code runs", async () => {
+  const root = mkdtempSync(join(import.meta.dirname, "vite-"));
+  const seen: string[] = [];
+  const problems: unknown[] = [];
+  const log = mosaik.createLogger((level, ...line) => level !== "debug" && problems.push(line));
+  // Vite leaves installed packages to Node.js. The sources of this one are passed in, so that it need not compile them.
+  vi.stubGlobal("host", { ...mosaik, seen, log });
+  const file = join(root, "app.js");
+  writeFileSync(file, application(1));
+  const vite = await createServer({
+    root,
+    configFile: false,
+    logLevel: "silent",
+    optimizeDeps: { noDiscovery: true },
+    server: { middlewareMode: true, ws: false, watch: null },
+  });
+  const runner = createServerModuleRunner(vite.environments.ssr, { hmr: { logger: false } });
+  onTestFinished(async () => {
+    await vite.close();
+    vi.unstubAllGlobals();
+    rmSync(root, { recursive: true });
+  });
+  type Application = { node: mosaik.Node; use(): Promise<void> };
+  let loaded = await runner.import<Application>("/app.js");
+  await using node = loaded.node;
+  await loaded.use();
+
+  for (const edition of [2, 3]) {
+    await vi.waitUntil(() => seen.filter((what) => what.startsWith("item")).length === 4);
+    seen.length = 0;
+    writeFileSync(file, application(edition));
+    vite.watcher.emit("change", file);
+    await vi.waitUntil(() => seen.includes(`abdication ${edition - 1}`), 5_000);
+    loaded = await runner.import<Application>("/app.js");
+    expect(loaded.node).toBe(node);
+    await loaded.use();
+    await vi.waitUntil(() => seen.length === 13);
+    const current = ["call", "item", "job"].map((what) => `${what} ${edition}`);
+    expect(new Set(seen)).toEqual(new Set([`abdication ${edition - 1}`, ...current]));
+  }
+  expect(problems).toEqual([]);
+});

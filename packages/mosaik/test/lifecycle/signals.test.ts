@@ -1,0 +1,97 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { setTimeout as pause } from "node:timers/promises";
+import { expect, onTestFinished, test, vi } from "vitest";
+
+/** A data node and its client in one process, which also has a timer that would keep it alive for ever. */
+const program = `
+  import { createServer } from "node:http";
+  import { setTimeout as pause } from "node:timers/promises";
+  import { createNode, defineMap, defineQueue } from "mosaik";
+  import { drainOnClose } from "mosaik/operations";
+  import { z } from "zod";
+  setInterval(() => {}, 1_000);
+  const beforeExit = async () => {
+    await pause(20);
+    if (process.env.MODE === "failing") throw new Error("cannot flush");
+    console.log("flushed");
+  };
+  const data = await createNode({ network: "signals", listen: ["127.0.0.1:0"], data: "memory", closeOnSignals: true });
+  const node = await createNode({ network: "signals", listen: [], seeds: [data.invite()], closeOnSignals: { beforeExit } });
+  const results = await node.open(defineMap("results", { schema: z.number() }));
+  const jobs = await node.open(defineQueue("jobs", {}));
+  const answered = Promise.withResolvers();
+  const server = createServer(async (_, response) => {
+    console.log("ready");
+    await new Promise((resolve) => node.closing.addEventListener("abort", resolve));
+    console.log("closing");
+    await pause(process.env.MODE === "hanging" ? 60_000 : 200);
+    await results.set("request", 1);
+    response.end("stored");
+    console.log("answered");
+    answered.resolve();
+  });
+  drainOnClose(node, server);
+  jobs.work(async () => {
+    server.listen(0, "127.0.0.1", () => console.log(server.address().port));
+    await answered.promise;
+    await pause(200);
+    await results.set("job", 1);
+    console.log("job done");
+  });
+  await jobs.add(null);
+`;
+
+/** Starts the program, with a job and a request under way. */
+async function start(mode: string) {
+  const args = ["--conditions=mosaik-source", "--input-type=module", "--eval", program];
+  const env = { ...process.env, MODE: mode, DEBUG: "" };
+  const child = spawn(process.execPath, args, { cwd: import.meta.dirname, env });
+  onTestFinished(() => void child.kill("SIGKILL"));
+  const output = { stdout: "", stderr: "" };
+  child.stdout.on("data", (chunk) => (output.stdout += chunk));
+  child.stderr.on("data", (chunk) => (output.stderr += chunk));
+  const printed = (pattern: RegExp) => vi.waitUntil(() => pattern.exec(output.stdout)?.[0], 30_000);
+  const answer = fetch(`http://127.0.0.1:${await printed(/^\d+/)}`).then(
+    (response) => response.text(),
+    () => "cut off",
+  );
+  await printed(/ready/);
+  return { child, output, printed, answer, exit: once(child, "close") };
+}
+
+test.each([
+  ["SIGTERM", 0],
+  ["SIGINT", 130],
+] as const)(
+  "%s and its echo finish the request, then the job, then beforeExit, and end the process with %i",
+  async (signal, code) => {
+    const { child, output, printed, answer, exit } = await start("healthy");
+    child.kill(signal);
+    await printed(/closing/);
+    child.kill(signal);
+    expect(await answer).toBe("stored");
+    expect(await exit).toEqual([code, null]);
+    expect(output).toEqual({
+      stdout: expect.stringMatching(/closing\nanswered\njob done\nflushed\n$/),
+      stderr: "",
+    });
+  },
+  60_000,
+);
+
+test("a second signal ends the process at once", async () => {
+  const { child, printed, answer, exit } = await start("hanging");
+  child.kill("SIGTERM");
+  await printed(/closing/);
+  await pause(600); // an earlier signal counts as an echo of the first
+  child.kill("SIGTERM");
+  expect([await exit, await answer]).toEqual([[143, null], "cut off"]);
+}, 60_000);
+
+test("a failure of beforeExit is logged, and gives the exit code 1", async () => {
+  const { child, output, exit } = await start("failing");
+  child.kill("SIGTERM");
+  expect(await exit).toEqual([1, null]);
+  expect(output.stderr).toMatch(/beforeExit of closeOnSignals failed.*cannot flush/);
+}, 60_000);
