@@ -209,7 +209,7 @@ export class Run<Value> {
       queue: queue.name,
       id: this.#id,
       attempt,
-      error: error.replace(/\n\s*/g, " "),
+      error: inspectable(thrown),
       ...(traceId !== undefined && { traceId }),
     };
     if (retryInMs === undefined) log.warn("a job has failed, and is a dead letter now", facts);

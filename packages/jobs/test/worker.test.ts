@@ -34,10 +34,10 @@ it("a failing job is logged and retried with growing delays, until it is a dead 
     const [first = 0, second = 0, third = 0] = times;
     expect(second - first).toBeGreaterThanOrEqual(800);
     expect(third - second).toBeGreaterThanOrEqual(1_600);
-    expect(lines.map(([, facts]) => JSON.stringify(facts).match(/broken \d/)?.[0])).toEqual([
-      "broken 1",
-      "broken 2",
-      "broken 3",
+    expect(lines.map(([, facts]) => facts?.["error"])).toEqual([
+      new Error("broken 1"),
+      new Error("broken 2"),
+      new Error("broken 3"),
     ]);
     expect(await collect(queue.jobs("failed"))).toMatchObject([
       { id: "seven", value: 7, attempt: 3, failures: 3 },

@@ -7,7 +7,8 @@ export interface FailedDial {
   readonly reason: string;
   /**
    * `refused`: the machine has answered that the peer does not listen there. `silent`: there was no answer, so the peer
-   * may be busy or cut off. `self`: the address leads to the node that dialled. `other`: any other failure, such as a missing route.
+   * may be busy or cut off. `self`: the address leads to the node that dialled.
+   * `other`: any other failure, such as a missing route.
    */
   readonly outcome: "refused" | "silent" | "self" | "other";
 }
