@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, inject, test } from "vitest";
 import { z } from "zod";
 import {
   defineFunction,
@@ -38,7 +38,7 @@ function aborted(signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => signal.addEventListener("abort", () => resolve()));
 }
 
-test.each([1, 2, 3])(
+test.each([1, 2, 3, 4, 5, 6].slice(0, inject("casesMax")))(
   "a leading data node under load stops taking work, finishes it, hands over and leaves, in silence (seed %i)",
   async (seed) => {
     const cluster = new Cluster(seed);
