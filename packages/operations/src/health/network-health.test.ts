@@ -146,6 +146,15 @@ test("a lost quorum names who is missing and what to do, once", () => {
   expect(summary).toBe("1 node, 0 of 1 group healthy, 1 problem");
 });
 
+test.each([1, 3])("a reader that reaches none of %i nodes blames none of them", (count) => {
+  const silent = trio.slice(0, count).map((name) => node(name, { access: "silent" }));
+  const reader = node("reader", { ...gone("aggregator-1"), tags: ["cli"] });
+  for (const health of [look(silent), look([reader, ...silent.slice(1)])]) {
+    expect(titles(health)).toEqual(["No node can be reached from here"]);
+    expect(health.summary).toBe("State unknown: no node can be reached from here");
+  }
+});
+
 test("a voter that is cut off from its group is missing, although the catalog has it", () => {
   const nodes = [...members(trio, ["aggregator-3"]), node("aggregator-3")];
   expect(titles(look(nodes))).toEqual(["aggregator-3 is missing from ledger"]);

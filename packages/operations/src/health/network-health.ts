@@ -157,6 +157,7 @@ function rolesOf({ nodes, gone }: Look): RoleHealth[] {
 
 function summaryOf(look: Look, groups: readonly GroupHealth[], problems: number): string {
   const { nodes } = look;
+  if (lostReader(look) !== undefined) return "State unknown: no node can be reached from here";
   if (nodes.length === 0) return "You are the only node";
   const writable = groups.filter(({ canCommit }) => canCommit);
   const healthy = writable.length === groups.length ? "" : `${writable.length} of `;

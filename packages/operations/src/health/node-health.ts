@@ -20,17 +20,20 @@ const minuteMs = 60_000;
 
 type Peers = ReadonlySet<string>;
 
-/** The problem of a reader that lost all other nodes at once: it knows nothing about them. */
+/**
+ * The problem of a reader that reaches none of the nodes that it knows of. It cannot tell whether they are down or it is
+ * cut off itself, so it blames none of them, even if there is only one.
+ */
 export function lostReader({ nodes, gone }: Look): FoundProblem | undefined {
   const lost = nodes.filter(({ access }) => access === "silent").length + gone.length;
-  if (lost < 2 || lost < nodes.length + gone.length) return undefined;
+  if (lost === 0 || lost < nodes.length + gone.length) return undefined;
   return found({
     id: "reader",
     severity: "error",
     subject: { kind: "node", id: "" },
     graceMs: reconnectMs,
-    title: "No node answers",
-    evidence: `all ${lost} nodes stopped answering: this machine is cut off, or all of them are down`,
+    title: "No node can be reached from here",
+    evidence: `no answer from ${countOf(lost, "node")}: either this machine is cut off, or every node is down`,
     remedy: "check the network of this machine, then whether the nodes run",
     since: gone.length === 0 ? undefined : Math.min(...gone.map(({ at }) => at)),
   });
