@@ -129,7 +129,7 @@ function Ring({ nodes }: { readonly nodes: readonly PlaygroundNode[] }) {
   };
   const newest = Math.max(0, ...nodes.map(({ term }) => term));
   return (
-    <svg class="ring" viewBox="-140 -130 280 260" role="img" aria-label={inWords(nodes)}>
+    <svg class="ring" viewBox="-145 -138 290 272" role="img" aria-label={inWords(nodes)}>
       {nodes.map(({ leader, name, state }, place) => {
         const other = nodes.findIndex((node) => node.name === leader);
         if (other < 0 || other === place || state === "killed") return null;
@@ -156,7 +156,8 @@ function Ring({ nodes }: { readonly nodes: readonly PlaygroundNode[] }) {
             <text class="letter" y="4" text-anchor="middle">
               {place + 1}
             </text>
-            <text class="label" y="32" text-anchor="middle">
+            {/* All edges run inside the ring, so the label stands outside of it. */}
+            <text class="label" x={x / 6} y={y < -1 ? -28 : 32} text-anchor="middle">
               {state === "running" ? role : state}
             </text>
           </g>

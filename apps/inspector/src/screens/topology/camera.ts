@@ -2,9 +2,10 @@ import type { Layout } from "./layout.ts";
 
 const scaleMin = 0.15;
 const scaleMax = 4;
-const margin = 48;
-/** Additional space at the bottom for the names below nodes. */
-const nameRoom = 20;
+/** Space around the outermost nodes, in pixels. Their names may be on any side. */
+const margin = { across: 24, down: 64 } as const;
+/** Space for the names beside the outermost nodes, in units of the graph. */
+const nameRoom = 75;
 /** The view is kept if the layout would fit it with changes below these: a share of the scale, and pixels. */
 const scaleSlack = 0.03;
 const moveSlack = 12;
@@ -44,14 +45,13 @@ export class Camera {
     const wasFresh = this.#isFresh;
     this.#isFresh = false;
     if (this.#isOwn) return;
-    const { width, height: whole } = this.#size;
-    const height = whole - nameRoom;
+    const { width, height } = this.#size;
     const xs = [...placed.values()].map(({ x }) => x);
     const ys = [...placed.values()].map(({ y }) => y);
     const [left, right] = [Math.min(...xs), Math.max(...xs)];
     const [top, bottom] = [Math.min(...ys), Math.max(...ys)];
-    const across = (width - 2 * margin) / Math.max(120, right - left);
-    const down = (height - 2 * margin) / Math.max(120, bottom - top);
+    const across = (width - 2 * margin.across) / Math.max(120, right - left + 2 * nameRoom);
+    const down = (height - 2 * margin.down) / Math.max(120, bottom - top);
     const scale = Math.min(1.6, Math.max(scaleMin, Math.min(across, down)));
     const x = width / 2 - (scale * (left + right)) / 2;
     const y = height / 2 - (scale * (top + bottom)) / 2;

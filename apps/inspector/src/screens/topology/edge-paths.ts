@@ -1,10 +1,14 @@
 import type { Edge } from "../../model/edges.ts";
-
-/** A position in the graph. */
-export interface Place {
-  readonly x: number;
-  readonly y: number;
-}
+import {
+  type Box,
+  boundsOf,
+  type Curve,
+  curveOf,
+  overlap,
+  type Place,
+  pointOf,
+  stretchesOutside,
+} from "./geometry.ts";
 
 /** The SVG path of a few edges with the same style. */
 export interface EdgePath {
@@ -27,7 +31,6 @@ interface CurvedEdge {
 }
 
 const bendStep = 16;
-const nodeRadius = 15;
 /** Paths per style: few enough to draw fast, and enough that a change redraws few other edges. */
 const pathsPerStyle = 32;
 
@@ -36,6 +39,8 @@ export class EdgePaths {
   #paths = new Map<string, DrawnPath>();
   #all: readonly EdgePath[] = [];
   #hasHeads = true;
+  /** The boxes of the labels at the last drawing, as a text that is cheap to compare. */
+  #labels = "[]";
 
   /** The paths in the order in which they are drawn. The same array while there are no others. */
   get all(): readonly EdgePath[] {
@@ -86,27 +91,41 @@ export class EdgePaths {
     return true;
   }
 
+  /** The curves of all edges whose nodes have a place. */
+  curves(placed: ReadonlyMap<string, Place>): Curve[] {
+    return [...this.#paths.values()].flatMap((path) => curvesOf(path, placed));
+  }
+
   /**
    * Draws the paths that changed: lines, with arrowheads for streams if `hasHeads` is set.
    *
    * @param moved - the nodes that have another place than at the last call.
+   * @param labels - the boxes of the visible labels. An edge that would cross one has a gap there.
    */
   draw(
     placed: ReadonlyMap<string, Place>,
     moved: ReadonlySet<string>,
     hasHeads: boolean,
+    labels: readonly Box[] = [],
   ): Map<string, string> {
     const drawn = new Map<string, string>();
     const isOther = hasHeads !== this.#hasHeads;
     this.#hasHeads = hasHeads;
+    const before = this.#labels;
+    this.#labels = JSON.stringify(labels);
+    const haveLabelsMoved = this.#labels !== before;
     for (const path of this.#paths.values()) {
       const isStale =
         path.isStale ||
+        haveLabelsMoved ||
         (isOther && path.hasHeads) ||
         (moved.size > 0 && path.edges.some(({ from, to }) => moved.has(from) || moved.has(to)));
       if (!isStale) continue;
       path.isStale = false;
-      drawn.set(path.key, lineOfAll(path, placed, hasHeads));
+      const lines = curvesOf(path, placed).map((curve) => {
+        return lineOf(curve, labels) + (hasHeads && path.hasHeads ? headOf(curve, labels) : "");
+      });
+      drawn.set(path.key, lines.join(""));
     }
     return drawn;
   }
@@ -128,44 +147,40 @@ function areEqual(some: readonly CurvedEdge[], others: readonly CurvedEdge[]): b
   );
 }
 
-function lineOfAll(
-  { edges, hasHeads: areStreams }: DrawnPath,
-  placed: ReadonlyMap<string, Place>,
-  hasHeads: boolean,
-): string {
-  let path = "";
+function curvesOf({ edges }: DrawnPath, placed: ReadonlyMap<string, Place>): Curve[] {
+  const curves: Curve[] = [];
   for (const { from, to, bend } of edges) {
     const [start, end] = [placed.get(from), placed.get(to)];
-    if (start === undefined || end === undefined) continue;
-    path += lineOf(start, end, bend, hasHeads && areStreams);
+    if (start !== undefined && end !== undefined) curves.push(curveOf(start, end, bend));
   }
-  return path;
+  return curves;
 }
 
-function between(from: Place, to: Place): readonly [number, number, number] {
-  const dx = to.x - from.x;
-  const dy = to.y - from.y;
-  return [dx, dy, Math.max(1, Math.hypot(dx, dy))];
+function lineOf(curve: Curve, labels: readonly Box[]): string {
+  let line = "";
+  for (const [from, to] of stretchesOutside(curve, labels)) {
+    const way = curve.isStraight ? "L" : `Q${format(pointOf(curve, from, to))} `;
+    line += `M${format(pointOf(curve, from))}${way}${format(pointOf(curve, to))}`;
+  }
+  return line;
 }
 
-function lineOf(from: Place, to: Place, bend: number, hasHead: boolean): string {
-  const [dx, dy, length] = between(from, to);
-  const [ux, uy] = [dx / length, dy / length];
-  const startX = from.x + ux * nodeRadius;
-  const startY = from.y + uy * nodeRadius;
-  const endX = to.x - ux * nodeRadius;
-  const endY = to.y - uy * nodeRadius;
-  const controlX = (from.x + to.x) / 2 - bend * uy;
-  const controlY = (from.y + to.y) / 2 + bend * ux;
-  const way = bend === 0 ? "L" : `Q${round(controlX)},${round(controlY)} `;
-  const line = `M${round(startX)},${round(startY)}${way}${round(endX)},${round(endY)}`;
-  if (!hasHead) return line;
-  const [hx, hy] = [endX - controlX, endY - controlY];
-  const reach = Math.max(1, Math.hypot(hx, hy));
-  const [vx, vy] = [hx / reach, hy / reach];
-  const wing = (side: number): string =>
-    `${round(endX - 6 * vx - side * 3.2 * vy)},${round(endY - 6 * vy + side * 3.2 * vx)}`;
-  return `${line}M${wing(1)}L${round(endX)},${round(endY)}L${wing(-1)}`;
+/** The arrowhead at the end of a curve, unless it would touch a label. */
+function headOf({ control, end }: Curve, labels: readonly Box[]): string {
+  const reach = Math.max(1, Math.hypot(end.x - control.x, end.y - control.y));
+  const [vx, vy] = [(end.x - control.x) / reach, (end.y - control.y) / reach];
+  const wing = (side: number): Place => ({
+    x: end.x - 6 * vx - side * 3.2 * vy,
+    y: end.y - 6 * vy + side * 3.2 * vx,
+  });
+  const [left, right] = [wing(1), wing(-1)];
+  const bounds = boundsOf(left, end, right);
+  if (labels.some((label) => overlap(label, bounds))) return "";
+  return `M${format(left)}L${format(end)}L${format(right)}`;
+}
+
+function format({ x, y }: Place): string {
+  return `${round(x)},${round(y)}`;
 }
 
 function round(value: number): number {

@@ -3,7 +3,9 @@ import type { Edge } from "../../model/edges.ts";
 import { roleStyle } from "../../model/identity.ts";
 import { outlineOf } from "../../parts/peer.tsx";
 import { Camera } from "./camera.ts";
-import { EdgePaths, type Place } from "./edge-paths.ts";
+import { EdgePaths } from "./edge-paths.ts";
+import type { Box, Place } from "./geometry.ts";
+import { boxOf, type Label, labelBelow, placeLabels } from "./labels.ts";
 import { Layout } from "./layout.ts";
 import type { Mark } from "./marks.ts";
 
@@ -40,7 +42,7 @@ function MarkNode(props: {
         {letter}
       </text>{" "}
       {leads && <path class="crown" d="M-6,-15l2.5,3.2L0,-17l3.5,5.2L6,-15v6H-6Z" />}
-      <text class="label" y={radius + 16} text-anchor="middle">
+      <text class="label" y={4} text-anchor="middle">
         {name}
       </text>
     </g>
@@ -80,8 +82,22 @@ export function Graph(props: GraphProps) {
   /** The elements of nodes by id, and of paths by key. */
   const elements = useMemo(() => new Map<string, SVGElement>(), []);
 
+  const labels = useRef(new Map<string, Label>());
+
+  /** Moves the labels out of the way of the edges, and returns the boxes of those that are visible. */
+  const arrangeLabels = (): Box[] => {
+    if (camera.isFar) return [];
+    // While the nodes move, labels stay on their side, or they would jump in every frame.
+    if (layout.isAtRest) labels.current = placeLabels(labels.current, places, paths.curves(places));
+    return [...labels.current].flatMap(([id, label]) => {
+      put(elements.get(id)?.querySelector(".label"), label.offset);
+      const place = places.get(id);
+      return place === undefined ? [] : [boxOf(place, label)];
+    });
+  };
+
   const drawEdges = (moved: ReadonlySet<string>): void => {
-    for (const [key, line] of paths.draw(places, moved, !camera.isFar))
+    for (const [key, line] of paths.draw(places, moved, !camera.isFar, arrangeLabels()))
       elements.get(key)?.setAttribute("d", line);
   };
 
@@ -159,6 +175,17 @@ export function Graph(props: GraphProps) {
       put(element, places.get(id));
     }
   }, [nodes, lines]);
+  useLayoutEffect(() => {
+    const widthOf = measureLabels(world.current);
+    const before = labels.current;
+    labels.current = new Map();
+    for (const { id, name } of marks) {
+      const [width, known] = [widthOf(name), before.get(id)];
+      const label = known?.width === width ? known : labelBelow(width);
+      labels.current.set(id, label);
+      put(elements.get(id)?.querySelector(".label"), label.offset);
+    }
+  }, [nodes]);
   const laidOut = useRef<typeof nodes | undefined>(undefined);
   useEffect(() => {
     const hasOtherNodes = laidOut.current !== nodes;
@@ -184,8 +211,18 @@ export function Graph(props: GraphProps) {
   );
 }
 
-/** Moves the element of a node to its place. */
-function put(element: SVGElement | undefined, place: Place | undefined): void {
+/** Returns a function that measures a name in the font of the labels. The labels themselves may be hidden. */
+function measureLabels(world: Element | null): (name: string) => number {
+  const label = world?.querySelector(".label");
+  const context = document.createElement("canvas").getContext("2d");
+  if (!label || context === null) return () => 0;
+  const { fontSize, fontFamily } = getComputedStyle(label);
+  context.font = `${fontSize} ${fontFamily}`;
+  return (name) => context.measureText(name).width;
+}
+
+/** Moves an element to its place. */
+function put(element: Element | null | undefined, place: Place | undefined): void {
   if (place === undefined) return;
   element?.setAttribute("transform", `translate(${place.x.toFixed(1)},${place.y.toFixed(1)})`);
 }
