@@ -374,6 +374,12 @@ importers:
       mosaik:
         specifier: workspace:^
         version: link:../mosaik
+      valibot:
+        specifier: ^1.5.0
+        version: 1.6.0(typescript@6.0.3)
+      ws:
+        specifier: ^8.23.0
+        version: 8.23.0
     devDependencies:
       '@lydell/node-pty':
         specifier: 1.1.0
@@ -381,6 +387,9 @@ importers:
       '@mosaik/testing':
         specifier: workspace:^
         version: link:../testing
+      '@types/ws':
+        specifier: 8.18.2
+        version: 8.18.2
       '@xterm/headless':
         specifier: 6.0.0
         version: 6.0.0
@@ -2424,6 +2433,9 @@ packages:
 
   '@types/web-bluetooth@0.0.22':
     resolution: {integrity: sha512-4O7kU0Ut0irZvFyk3EvgDrzFYBQI80Puhkb65I7eV6WTZX4iOo5zoDrEfjDBRB7x5Stz31csoHO4hAjSiRTALw==}
+
+  '@types/ws@8.18.2':
+    resolution: {integrity: sha512-67MQl+fpWKVTT1NYdnmo3U4sc/xPo/zQBncVnI74qmQa0z/b+1g6iYqNmGCPbxO+zz2aklb08a0oHfegiVd0/w==}
 
   '@typescript/typescript-aix-ppc64@7.0.2':
     resolution: {integrity: sha512-MTKKkWB7p/0E9xi1d1tHtZ5PiLkGEMIq88pK2CubZjOsLtYTLqhgIgi6zepFa+9GHZ6h05NMCkQxGKiPXMxXtQ==}
@@ -6366,6 +6378,10 @@ snapshots:
   '@types/unist@3.0.3': {}
 
   '@types/web-bluetooth@0.0.22': {}
+
+  '@types/ws@8.18.2':
+    dependencies:
+      '@types/node': 26.6.6
 
   '@typescript/typescript-aix-ppc64@7.0.2':
     optional: true

@@ -6,8 +6,8 @@ import { buildTypes, listBundled } from "../../tsup.shared.ts";
 /** The inspector's page, built before this package: it is served from here. */
 const page = new URL("../../apps/inspector/dist", import.meta.url);
 
-/** The only module that can be imported. The demo draws its dashboard with it. */
-const modules = { terminal: "src/terminal/index.ts" };
+/** The only modules that can be imported. The demo draws its dashboard and serves the inspector with them. */
+const modules = { inspector: "src/inspector/index.ts", terminal: "src/terminal/index.ts" };
 
 export default defineConfig({
   entry: { bin: "src/bin.ts", ...modules },

@@ -1,10 +1,11 @@
 import { spawn } from "node:child_process";
-import { servePage } from "@mosaik/inspector/page";
+import { serveInspector } from "@mosaik/cli/inspector";
+import { builtPage } from "@mosaik/inspector/build";
 import type { Cluster } from "./cluster.ts";
 
 /** Where the inspector of a cluster is. */
 export interface InspectorPage {
-  /** Leads to the page with an invite in its fragment. */
+  /** The secret URL of the page. */
   readonly link: string;
   /** Opens it in the default browser of this machine, if there is one. */
   open(): void;
@@ -16,11 +17,10 @@ const openers: Readonly<Record<string, readonly string[]>> = {
   linux: ["xdg-open"],
 };
 
-/** Serves the inspector, with an invite to a cluster. It is built at the first request. */
+/** Serves the inspector through the dashboard's node, until that closes. The page is built at the first request. */
 export async function offerInspector({ observer }: Cluster): Promise<InspectorPage> {
-  const { linkTo } = await servePage();
-  const link = linkTo(observer.node.invite());
-  return { link, open: () => openInBrowser(link) };
+  const server = await serveInspector(observer.node, { folder: builtPage });
+  return { link: server.url, open: () => openInBrowser(server.oneTimeUrl()) };
 }
 
 function openInBrowser(link: string): void {

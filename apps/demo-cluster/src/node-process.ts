@@ -28,9 +28,6 @@ const { values } = parseArgs({
   },
 });
 
-/** Pages dial WebSockets: the inspector looks into every node. */
-const forPages = "ws://127.0.0.1:0";
-
 const tell = (notice: Notice): void => void process.send?.(notice);
 const partition = new Partition();
 
@@ -45,7 +42,7 @@ async function run(): Promise<void> {
     ...(values.data === undefined ? {} : { dir: values.data }),
     // Aggregators are the data nodes. Recorders have a folder only for their identity and their history.
     ...(role === "aggregator" ? { founders: dataFounders } : { data: false }),
-    transport: partition.wrap(libp2pTransport({ listen: [values.listen, forPages] })),
+    transport: partition.wrap(libp2pTransport({ listen: [values.listen] })),
     log: stderrLog(values.log),
   });
   if (values.metrics !== undefined) {

@@ -37,7 +37,7 @@ export async function createObserver(init: {
     network: init.network,
     seeds: [init.seed],
     tags: tagsOf("dashboard", observerName),
-    listen: ["127.0.0.1:0", "ws://127.0.0.1:0"],
+    listen: ["127.0.0.1:0"],
     log: init.log,
   });
   const view = new ClusterView();

@@ -19,7 +19,7 @@ test("in 80 columns and 24 rows, a killed node stays selected until it is restar
   running.push(demo);
   const selected = (): string => demo.lines().find((line) => line.startsWith(" ▸ ")) ?? "";
   const showsAlways = async (): Promise<void> => {
-    await demo.shows(/ aggregator-\d leads {3}inspector: http:\/\/127\.0\.0\.1:\d+\/\w+$/);
+    await demo.shows(/ aggregator-\d leads {3}inspector: http:\/\/127\.0\.0\.1:\d+\/[\w-]{22}\/$/);
     await demo.shows(/mosaik top -n \S+ --seed [\d.:]+$/);
     await demo.shows(/q quit$/);
   };

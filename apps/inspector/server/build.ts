@@ -6,9 +6,23 @@ import { constants, setPriority } from "node:os";
 import { dirname, join } from "node:path";
 
 const root = join(import.meta.dirname, "..");
+const folder = join(root, "dist");
+
+let building: Promise<void> | undefined;
+
+/**
+ * Returns the folder of the built page. The first call builds the page if it is older than its sources.
+ *
+ * @throws `Error` with the output of the build.
+ */
+export async function builtPage(): Promise<string> {
+  building ??= isBuilt() ? Promise.resolve() : buildPage();
+  await building;
+  return folder;
+}
 
 /** True if the built page is newer than the sources of the inspector and the packages. */
-export function isBuilt(folder: string): boolean {
+function isBuilt(): boolean {
   const page = join(folder, "index.html");
   if (!existsSync(page)) return false;
   const builtAt = statSync(page).mtimeMs;
@@ -26,7 +40,7 @@ export function isBuilt(folder: string): boolean {
  *
  * @throws `Error` with the output of the build.
  */
-export async function buildPage(): Promise<void> {
+async function buildPage(): Promise<void> {
   const manifest = createRequire(import.meta.url).resolve("vite/package.json");
   const vite = join(dirname(manifest), "bin", "vite.js");
   const args = [vite, "build", "--logLevel", "error"];

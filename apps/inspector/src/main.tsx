@@ -1,8 +1,8 @@
 import { render } from "preact";
 import { Frame } from "./chrome/frame.tsx";
-import { join, startClock } from "./shell/app.ts";
+import { connect, startClock } from "./shell/app.ts";
 import { showTheme } from "./shell/preferences.ts";
-import { followHistory, inviteOfFragment } from "./shell/route.ts";
+import { followHistory } from "./shell/route.ts";
 import { startTrends } from "./shell/trends.ts";
 import "./styles/index.css";
 
@@ -13,11 +13,5 @@ showTheme();
 followHistory();
 startClock();
 startTrends();
+connect();
 render(<Frame />, root);
-
-const invite = inviteOfFragment();
-if (invite !== "") void join(invite);
-addEventListener("hashchange", () => {
-  const next = inviteOfFragment();
-  if (next !== "") void join(next);
-});

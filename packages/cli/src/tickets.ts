@@ -162,8 +162,8 @@ export async function inspectTicket(
 ): Promise<void> {
   const token = await tokenOf(environment, given);
   if (isInvite(token)) {
-    const { network, seeds, secret, readKey, visitor } = parseInvite(token);
-    const carries = Object.entries({ secret, readKey, visitor })
+    const { network, seeds, secret, readKey } = parseInvite(token);
+    const carries = Object.entries({ secret, readKey })
       .filter(([, value]) => value !== undefined)
       .map(([name]) => name);
     return print(environment, options, { kind: "invite", network, seeds, carries });

@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { issueRevocation, issueTicket, jwtTickets } from "@mosaik/discovery/tickets";
 import { encodeHex } from "@mosaik/primitives";
 import { ed25519, systemRandom } from "@mosaik/primitives/system";
-import { parseInvite } from "@mosaik/transport";
 import { createNode, defineFunction } from "mosaik";
 import { expect, onTestFinished, test } from "vitest";
 import { emptyFolder, invoke } from "./invoke.ts";
+import { openPage } from "./page.ts";
 
 const network = "admission";
 const issuerKey = systemRandom.bytes(32);
@@ -89,14 +89,13 @@ test("a command that listens with a ticket for joining warns if it asks for none
   expect(err).toContain(`admits peers that have none: add --admit ${issuer}`);
 });
 
-test("the inspector's page gets a key and a ticket of its own, with which it joins and may act", async () => {
+test("the inspector's page acts with the ticket of the command, and never sees it", async () => {
   const authorities = [issuer];
   const admit = jwtTickets({ issuer, class: "join" });
   await using seed = await createNode({ ...local, ...(await ticketHolder()), admit, authorities });
   const file = join(emptyFolder, "issuer");
   writeFileSync(file, encodeHex(issuerKey));
   const args = `inspect --network ${network} --seed ${seed.addresses[0]} --admit ${issuer} --port 0 --page . --json`;
-  expect((await invoke(args.split(" "))).err).toContain("the page has none");
 
   const stop = new AbortController();
   onTestFinished(() => stop.abort());
@@ -110,19 +109,12 @@ test("the inspector's page gets a key and a ticket of its own, with which it joi
     serving.then(({ err }) => Promise.reject(new Error(err))),
   ]);
   const { headers } = await fetch(JSON.parse(line).url, { redirect: "manual" });
-  const invite = decodeURIComponent(headers.get("location")?.split("#join=")[1] ?? "");
-  const { visitor } = parseInvite(invite);
-  expect(visitor?.secretKey).not.toEqual(issuerKey);
+  expect(headers.get("location")).toMatch(/^\/[\w-]{22}\/$/);
 
-  await using page = await createNode({
-    ...local,
-    ...visitor,
-    seeds: [invite],
-    joinWithinMs: 60_000,
-  });
-  await page.connect(seed.addresses[0] ?? "");
-  await using inspection = await page.diagnostics.inspect(seed.peer);
-  expect(inspection.mayAct).toBe(true);
+  using page = await openPage(new URL(headers.get("location") ?? "", JSON.parse(line).url).href);
+  const opened = await page.ask({ kind: "open", id: 1, peer: seed.peer });
+  expect(opened).toMatchObject({ kind: "value", value: { mayAct: true } });
+  expect(JSON.stringify(page.heard)).not.toContain("eyJ"); // how every JWT begins
   stop.abort();
   await serving;
 });

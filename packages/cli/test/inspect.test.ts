@@ -3,7 +3,6 @@ import { request } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createNode, type Node } from "mosaik";
-import { parseInvite } from "mosaik/advanced";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { openTerminal } from "./open-terminal.ts";
 
@@ -52,11 +51,8 @@ test("inspect serves its page under a secret URL and stops cleanly on Ctrl-C", a
   await screen.shows(/open this URL \(valid once\): http/);
   const [, link = ""] = /open this URL \(valid once\): (\S+)/.exec(screen.lines().join("\n")) ?? [];
   const { origin, host } = new URL(link);
-  const { status, location } = await ask(link);
+  const { status, location: path } = await ask(link);
   expect(status).toBe(302);
-  const [path = "", fragment = ""] = location.split("#join=");
-  const invite = parseInvite(decodeURIComponent(fragment));
-  expect(invite).toMatchObject({ network: "inspected", seeds: [expect.stringMatching(/\/ws/)] });
   expect(await ask(origin + path)).toMatchObject({ status: 200, body: "the page" });
   expect(await ask(link)).toMatchObject({ status: 403 });
   expect(await ask(`${origin}/`)).toMatchObject({ status: 403, body: "" });

@@ -17,12 +17,9 @@ describe("an invite", () => {
     expect(parseInvite(` ${text}\n`)).toEqual(invite);
   });
 
-  it("carries the keys to look into nodes, where it should", () => {
-    const keys = {
-      readKey: "68fb0c55b0d37de08a6ccb93ae2fa4ca",
-      visitor: { secretKey: new Uint8Array(32).fill(7), tickets: ["a.b.c"] },
-    };
-    const invite = { network: "n", seeds: ["localhost:1"], ...keys };
+  it("carries the key to look into nodes, where it should", () => {
+    const readKey = "68fb0c55b0d37de08a6ccb93ae2fa4ca";
+    const invite = { network: "n", seeds: ["localhost:1"], readKey };
     expect(parseInvite(formatInvite(invite))).toEqual(invite);
   });
 

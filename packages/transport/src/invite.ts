@@ -1,7 +1,7 @@
 import { checkOptions, defineMessage, MosaikError, type OptionNames } from "@mosaik/primitives";
 import * as v from "valibot";
 import { fromBase64Url, toBase64Url } from "./base64url.ts";
-import { secretsMax, ticketLimits } from "./config.ts";
+import { secretsMax } from "./config.ts";
 import { checkSecrets } from "./secrets.ts";
 
 /** An invite: all that a new node needs to join a network. */
@@ -14,13 +14,6 @@ export interface Invite {
   readonly secret?: string | undefined;
   /** The read key of the nodes' diagnostics, if the invite carries it. */
   readonly readKey?: string | undefined;
-  /**
-   * The 32-byte secret key and the tickets with which the inspector's page joins, since it has no files to read them
-   * from. A node that has the invite among its `seeds` ignores them: two nodes must never share an identity.
-   */
-  readonly visitor?:
-    | { readonly secretKey: Uint8Array; readonly tickets: readonly string[] }
-    | undefined;
 }
 
 const inviteNames: OptionNames<Invite> = {
@@ -28,7 +21,6 @@ const inviteNames: OptionNames<Invite> = {
   seeds: true,
   secret: true,
   readKey: true,
-  visitor: true,
 };
 
 const prefix = "mosaik:";
@@ -42,12 +34,6 @@ const InviteMessage = defineMessage<Invite>("mosaik/invite", {
     seeds: v.pipe(v.array(v.pipe(v.string(), v.maxLength(512))), v.minLength(1), v.maxLength(16)),
     secret: v.optional(v.pipe(v.string(), v.maxLength(secretsMax * (keyLengthMax + 1)))),
     readKey: v.optional(keyText),
-    visitor: v.optional(
-      v.object({
-        secretKey: v.pipe(v.instance(Uint8Array), v.length(32)),
-        tickets: v.pipe(v.array(v.string()), v.maxLength(ticketLimits.countMax)),
-      }),
-    ),
   }),
 });
 
@@ -58,7 +44,7 @@ export function isInvite(text: string): boolean {
 
 /**
  * Formats an invite as one line of text: `mosaik:` and base64url. **Everyone who reads it has the
- * secret and the keys that it carries.**
+ * secret and the key that it carries.**
  *
  * @throws `TOO_LARGE`.
  */

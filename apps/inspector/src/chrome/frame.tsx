@@ -1,8 +1,9 @@
 import { useEffect, useLayoutEffect } from "preact/hooks";
 import { Link } from "../parts/peer.tsx";
+import { Skeleton } from "../parts/states.tsx";
 import { type Screen, screens } from "../screens/index.ts";
-import { progress, source, view } from "../shell/app.ts";
-import { go, route } from "../shell/route.ts";
+import { serverTrouble, source, view } from "../shell/app.ts";
+import { route } from "../shell/route.ts";
 import { Help, onKey } from "./help.tsx";
 import { TimeBar } from "./time-bar.tsx";
 import { TopBar } from "./top-bar.tsx";
@@ -59,12 +60,9 @@ export function Frame() {
     addEventListener("resize", showChosen);
     return () => removeEventListener("resize", showChosen);
   }, [screen.id]);
-  // Leaves the connect screen once the network has been joined.
-  const isIn = progress.value?.step === 5 && view.value.snapshot.peers.size > 1;
-  useEffect(() => {
-    if (isIn && ["", "connect"].includes(route.value.screen)) go("overview");
-  }, [isIn]);
-  const Shown = screen.component;
+  // The first attempt to connect takes a moment, in which the connect screen would only flash.
+  const isStarting = source.value.kind === "none" && serverTrouble.value === "";
+  const Shown = isStarting && screen.id === "connect" ? Skeleton : screen.component;
   return (
     <>
       <a class="skip" href="#main">
@@ -87,8 +85,8 @@ export function Frame() {
 function screenOf(id: string): Screen {
   const [first] = screens;
   if (first === undefined) throw new Error("expected at least one screen");
-  const isEmpty = source.value.kind === "none" || (progress.value && progress.value.step < 4);
-  const fallback = source.value.kind === "none" || isEmpty ? first : screens[1];
+  const isEmpty = source.value.kind === "none";
+  const fallback = isEmpty ? first : screens[1];
   const wanted = screens.find((screen) => screen.id === id) ?? fallback ?? first;
   return isEmpty && !wanted.standsAlone ? first : wanted;
 }

@@ -1,7 +1,7 @@
 import { SafeText } from "../parts/text.tsx";
-import { leave, paused, source, view } from "../shell/app.ts";
+import { connect, paused, source, view } from "../shell/app.ts";
 import { setTheme, type Theme, theme } from "../shell/preferences.ts";
-import { go, route, updateRoute } from "../shell/route.ts";
+import { route, updateRoute } from "../shell/route.ts";
 import { helpOpen } from "./help.tsx";
 
 const themes: readonly (readonly [Theme, string])[] = [
@@ -37,12 +37,9 @@ export function TopBar() {
           {paused.value ? "Resume" : "Pause"}
         </button>
       )}
-      {kind !== "none" && (
-        <button
-          type="button"
-          onClick={() => void leave().then(() => go("connect", { at: undefined }))}
-        >
-          Leave
+      {kind === "recording" && (
+        <button type="button" onClick={closeRecording}>
+          Close recording
         </button>
       )}
       <label class="unseen" for="theme">
@@ -66,6 +63,11 @@ export function TopBar() {
   );
 }
 
+function closeRecording(): void {
+  updateRoute({ at: undefined });
+  connect();
+}
+
 function togglePause(): void {
   paused.value = !paused.value;
 }
@@ -74,18 +76,24 @@ function openHelp(): void {
   helpOpen.value = true;
 }
 
+const stateWords = {
+  recorded: "recording",
+  connected: "connected",
+  "no-nodes": "no node reachable",
+  "no-server": "server lost",
+} as const;
+
 function Where() {
   const { snapshot } = view.value;
   const isLive = source.value.kind === "network";
-  const state = !isLive ? "recorded" : snapshot.connections > 0 ? "connected" : "alone";
-  const words = { recorded: "recording", connected: "connected", alone: "no connection" }[state];
+  const state = isLive ? snapshot.reach : "recorded";
   const name = source.value.kind === "recording" ? source.value.name : snapshot.network;
   return (
     <span class="where">
       <SafeText text={name} max={40} />
       <span class={`state ${state}`} role="status">
         <span class="dot" aria-hidden="true" />
-        {words}
+        {stateWords[state]}
       </span>
     </span>
   );

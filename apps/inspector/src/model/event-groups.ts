@@ -96,7 +96,7 @@ export function isRoutine({ name, facts }: NodeEvent): boolean {
 }
 
 /**
- * True if an event is only about this page: its connections, and the peers that it met or lost. Other
+ * True if an event is only about the inspector's node: its connections, and the peers that it met or lost. Other
  * nodes report those that joined or disappeared too.
  */
 export function isOwnEvent({ name, peer, facts }: NodeEvent, me: string): boolean {

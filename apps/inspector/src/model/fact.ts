@@ -12,6 +12,14 @@ export type Access =
   /** The inspection failed, with the reason. */
   | { readonly state: "failed"; readonly code: string; readonly why: string };
 
+const reaches = ["connected", "no-nodes", "no-server"] as const;
+
+/**
+ * How far the inspector gets: to the network, only to its server (`no-nodes`), or not even there (`no-server`). Unless
+ * it is connected, all other data is the last known state, and says nothing about the network as it is now.
+ */
+export type Reach = (typeof reaches)[number];
+
 /** The part of a catalog entry that is recorded. */
 export type Entry = Pick<CatalogEntry, "tags" | "addresses" | "offers" | "signedAt">;
 
@@ -21,8 +29,7 @@ export type Entry = Pick<CatalogEntry, "tags" | "addresses" | "offers" | "signed
  */
 export type Fact = { readonly at: number } & (
   | { readonly kind: "began"; readonly network: string; readonly me: string }
-  /** Number of connections of the inspector itself. Without any, all other data is stale. */
-  | { readonly kind: "reach"; readonly connections: number }
+  | { readonly kind: "reach"; readonly reach: Reach }
   | { readonly kind: "entry"; readonly peer: string; readonly entry: Entry }
   | { readonly kind: "left"; readonly peer: string; readonly reason: string }
   | { readonly kind: "access"; readonly peer: string; readonly access: Access }
@@ -77,7 +84,7 @@ const entry = v.object({
 /** The schema of a line of a recording. */
 export const FactSchema: v.GenericSchema<unknown, Fact> = v.variant("kind", [
   v.object({ ...at, kind: v.literal("began"), network: text, me: text }),
-  v.object({ ...at, kind: v.literal("reach"), connections: v.number() }),
+  v.object({ ...at, kind: v.literal("reach"), reach: v.picklist(reaches) }),
   v.object({ ...at, kind: v.literal("entry"), peer: text, entry }),
   v.object({ ...at, kind: v.literal("left"), peer: text, reason: text }),
   v.object({ ...at, kind: v.literal("access"), peer: text, access }),

@@ -1,11 +1,8 @@
 import { DisappearedSection } from "@mosaik/discovery";
-import type { DisappearedNode } from "@mosaik/operations";
+import { type DisappearedNode, isObserver } from "@mosaik/operations";
 import { NodeSection } from "@mosaik/transport/advanced";
 import { sanitize } from "./sanitize.ts";
 import { type Peer, type Snapshot, sectionOf } from "./snapshot.ts";
-
-/** The tag of inspectors, which only observe. */
-export const inspectorTag = "inspector";
 
 /** Number of digits in a shortened id. */
 const idLetters = 8;
@@ -33,8 +30,8 @@ export function nameOf(peer: Peer | undefined, id = peer?.id ?? ""): string {
 
 /** The name of a peer, which may have left. */
 export function nameIn(snapshot: Snapshot, id: string): string {
-  if (id === snapshot.me) return "this page";
-  return nameOf(peerIn(snapshot, id), id);
+  const peer = peerIn(snapshot, id);
+  return id === snapshot.me && peer && isInspector(peer) ? "this inspector" : nameOf(peer, id);
 }
 
 const order = new Intl.Collator("en", { numeric: true }).compare;
@@ -56,9 +53,9 @@ function inOrder({ peers }: Snapshot): Peer[] {
   return keyed.map(({ peer }) => peer);
 }
 
-/** True if a peer is an inspector. */
+/** True for inspectors and commands, which only look at the network. The verdict leaves out the same peers. */
 function isInspector(peer: Peer): boolean {
-  return tagsOf(peer).includes(inspectorTag);
+  return isObserver({ tags: tagsOf(peer) });
 }
 
 const rolesKnown = new WeakMap<Snapshot, readonly string[]>();

@@ -155,10 +155,10 @@ function upTo(facts: readonly { readonly at: number }[], moment: number): number
 
 /** Facts that recreate a snapshot. */
 function* factsOf(snapshot: Snapshot, at: number): Generator<Fact> {
-  const { network, me, connections } = snapshot;
+  const { network, me, reach } = snapshot;
   if (network === "") return;
   yield { at, kind: "began", network, me };
-  yield { at, kind: "reach", connections };
+  yield { at, kind: "reach", reach };
   for (const { id: peer, entry, access, sections } of snapshot.peers.values()) {
     if (entry) yield { at, kind: "entry", peer, entry };
     if (access) yield { at, kind: "access", peer, access };

@@ -1,6 +1,6 @@
 import { type Infer, validate } from "@mosaik/primitives";
 import { applyDelta, type Plain, type Section } from "@mosaik/transport/advanced";
-import type { Access, Entry, Fact } from "./fact.ts";
+import type { Access, Entry, Fact, Reach } from "./fact.ts";
 
 /** The value of a section, with an earlier one for computing rates. */
 interface SectionValue {
@@ -31,9 +31,9 @@ export interface Snapshot {
   /** Time of the last fact, ms; 0 without facts. */
   readonly at: number;
   readonly network: string;
+  /** The node through which the inspector looks. */
   readonly me: string;
-  /** Connections of the inspector itself. */
-  readonly connections: number;
+  readonly reach: Reach;
   readonly peers: ReadonlyMap<string, Peer>;
   /** The newest last, at most {@link departedMax}. */
   readonly departed: readonly Departed[];
@@ -49,7 +49,7 @@ export const emptySnapshot: Snapshot = {
   at: 0,
   network: "",
   me: "",
-  connections: 0,
+  reach: "connected",
   peers: new Map(),
   departed: [],
 };
@@ -74,7 +74,7 @@ function applyFact(draft: Draft, fact: Fact): void {
       draft.me = fact.me;
       return;
     case "reach":
-      draft.connections = fact.connections;
+      draft.reach = fact.reach;
       return;
     case "left":
       return removePeer(draft, fact);

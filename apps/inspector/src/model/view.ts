@@ -77,15 +77,18 @@ export class View {
   }
 
   #assess(): Assessment {
-    const { at } = this.snapshot;
+    const { at, reach } = this.snapshot;
     const before = (this.#before?.at ?? at) <= at ? this.#before : undefined; // not after a step back
-    if (before !== undefined && at - before.at < assessEveryMs) return before;
+    // Stale data would let problems begin and end that never did.
+    const isStale = reach !== "connected";
+    if (before !== undefined && (isStale || at - before.at < assessEveryMs)) return before;
     const health = assessNetwork(networkStateOf(this.snapshot, this.events), before?.health);
     return { at, health };
   }
 
-  /** The problems with sanitized texts, errors first. */
+  /** The problems with sanitized texts, errors first. There are none while the inspector cannot see the network. */
   get problems(): readonly Problem[] {
+    if (this.snapshot.reach !== "connected") return [];
     this.#problems ??= this.health.problems.map(sanitized);
     return this.#problems;
   }

@@ -5,7 +5,7 @@ import { useEffect, useRef } from "preact/hooks";
 import { inspectionOf } from "../shell/app.ts";
 import { route } from "../shell/route.ts";
 
-/** A button that runs an action on a node after a confirmation. Disabled unless the page is an operator of that node. */
+/** A button that runs an action on a node after a confirmation. Disabled unless the inspector is an operator of that node. */
 export function ActionButton<Input, Output>(props: {
   readonly peer: string;
   readonly action: Action<Input, Output>;

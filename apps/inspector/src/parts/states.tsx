@@ -2,7 +2,7 @@ import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
 import { peersOf } from "../model/identity.ts";
-import { asOf, progress, source, view } from "../shell/app.ts";
+import { asOf, serverTrouble, source, view } from "../shell/app.ts";
 import { route } from "../shell/route.ts";
 import { formatSpan } from "./format.ts";
 import type { SectionState } from "./use-section.ts";
@@ -93,11 +93,10 @@ export function ScreenFrame({
 }
 
 function OnlyNode() {
-  if (progress.value !== undefined && progress.value.step < 5) return <Skeleton />;
   return (
-    <Empty title="You are the only node">
-      There are no other nodes in the network. Start a node with the same network name and a seed of
-      this network; it will appear here automatically.
+    <Empty title="No nodes to show">
+      The inspector knows of no other node in this network. Nodes appear here as soon as it finds
+      them.
     </Empty>
   );
 }
@@ -113,15 +112,21 @@ function Notices() {
   ).length;
   const heard = Math.max(0, ...peers.map(({ heardAt }) => heardAt));
   const ageMs = asOf.value - heard;
-  const isAlone = isLive && snapshot.connections === 0 && peers.length > 0;
+  if (snapshot.reach !== "connected") {
+    return (
+      <div class="notices">
+        <p class="notice warning">
+          {snapshot.reach === "no-server"
+            ? `This page has lost its server. The network may be fine. ${isLive ? serverTrouble.value : ""}`
+            : "The inspector reaches no node. Either its machine is cut off, or every node is down."}{" "}
+          {peers.length > 0 && "Showing the last known state."}
+        </p>
+      </div>
+    );
+  }
   return (
     <div class="notices">
-      {isAlone && (
-        <p class="notice error">
-          Disconnected. Showing the last known state; reconnecting automatically.
-        </p>
-      )}
-      {isLive && !isAlone && heard > 0 && ageMs > staleMs && (
+      {isLive && heard > 0 && ageMs > staleMs && (
         <p class="notice warning">No data for {formatSpan(ageMs)}: the display may be stale.</p>
       )}
       {failed > 0 && (

@@ -60,7 +60,7 @@ function areaOf({ name }: NodeEvent): string {
 function Tools({ areas }: { readonly areas: readonly string[] }) {
   const load = async (input: HTMLInputElement): Promise<void> => {
     const file = input.files?.[0];
-    if (file !== undefined) await openRecording(file.name, await file.text());
+    if (file !== undefined) openRecording(file.name, await file.text());
   };
   return (
     <>

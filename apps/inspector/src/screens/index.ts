@@ -25,10 +25,10 @@ export interface Screen {
   readonly component: ComponentType;
 }
 
-/** Joins a network or opens a recording. */
+/** The way from this page to the network, and recordings. */
 const connectScreen: Screen = {
   id: "connect",
-  title: "Connect",
+  title: "Connection",
   key: "c",
   icon: "M6 3v4M10 3v4M4 7h8v2a4 4 0 0 1-8 0zM8 13v2",
   standsAlone: true,

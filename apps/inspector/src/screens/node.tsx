@@ -1,5 +1,6 @@
 import { CatalogEntrySection } from "@mosaik/discovery";
 import { GroupsSection } from "@mosaik/groups";
+import { isId } from "@mosaik/primitives";
 import { StreamsSection } from "@mosaik/streams";
 import {
   ConnectionsSection,
@@ -112,7 +113,7 @@ function Identity({ peer }: { readonly peer: Peer }) {
   );
 }
 
-/** The catalog entry in this page's own node, with its verified signature. */
+/** The catalog entry in the inspector's own node, with its verified signature. */
 function SignedEntry({ peer }: { readonly peer: Peer }) {
   const { me } = view.value.snapshot;
   const section = useSection(me, CatalogEntrySection, { peer: peer.id }, 5_000);
@@ -330,7 +331,11 @@ function Dials({ peer }: { readonly peer: Peer }) {
             <time>{formatClock(at)}</time>
             <span>
               {ok ? "connected to" : "failed to connect to"}{" "}
-              <SafeText text={nameIn(view.value.snapshot, target)} max={60} />
+              {/* A seed is dialled by its address, before its id is known. */}
+              <SafeText
+                text={isId(target) ? nameIn(view.value.snapshot, target) : target}
+                max={60}
+              />
               {ok ? ` in ${Math.round(tookMs)} ms` : ": "}
               {!ok && <SafeText text={tried[0]?.reason ?? (reason || code || "")} />}
             </span>

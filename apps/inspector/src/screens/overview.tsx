@@ -21,13 +21,14 @@ const eventsShown = 20;
 export function Overview() {
   const { problems, health, events, snapshot } = view.value;
   const hasOthers = events.some(({ peer }) => peer !== snapshot.me);
-  const worst = problems[0]?.severity ?? "well";
+  const { reach } = snapshot;
+  const worst = reach === "connected" ? (problems[0]?.severity ?? "well") : "unknown";
   const starts = problems.flatMap(({ since }) => (since === undefined ? [] : [since]));
   return (
     <ScreenFrame title="Overview">
       <p class={`verdict ${worst}`} data-testid="verdict">
         <span class="dot" aria-hidden="true" />
-        {health.summary}
+        {reach === "connected" ? health.summary : "The state of the network is unknown"}
         {starts.length > 0 && <small>for {formatSpan(asOf.value - Math.min(...starts))}</small>}
       </p>
       <Problems problems={problems} />
@@ -76,7 +77,7 @@ function Problems({ problems }: { readonly problems: readonly Problem[] }) {
               <span>{evidence}</span>
               {since !== undefined && <span class="since">since {formatSecond(since)}</span>}
               {endedAt !== undefined && <span class="since">over at {formatSecond(endedAt)}</span>}
-              <span class="remedy">→ {remedy}</span>
+              <span class="remedy">→ {withCode(remedy)}</span>
             </Link>
             <div class="deeds">
               <Moment at={since} />
@@ -235,4 +236,11 @@ function LastHour() {
       </ul>
     </section>
   );
+}
+
+/** Shows the commands that a text quotes in backticks as code. */
+function withCode(text: string) {
+  return text
+    .split(/`([^`]+)`/)
+    .map((part, at) => (at % 2 === 0 ? part : <code key={at}>{part}</code>));
 }

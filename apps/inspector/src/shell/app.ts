@@ -1,27 +1,26 @@
-import { parseInvite } from "@mosaik/transport";
 import { computed, type ReadonlySignal, signal } from "@preact/signals";
 import { Recording } from "../model/recording.ts";
 import { formatRecording, parseRecording } from "../model/recording-file.ts";
 import { emptySnapshot, type Snapshot } from "../model/snapshot.ts";
 import { type Assessment, View } from "../model/view.ts";
 import { FactQueue } from "./fact-queue.ts";
-import { remember } from "./preferences.ts";
-import { keepInvite, route } from "./route.ts";
-import { openSession, type Session } from "./session.ts";
-import type { Progress } from "./steps.ts";
+import { route } from "./route.ts";
+import type { Inspection } from "./server-link.ts";
+import { Session } from "./session.ts";
 
 /** The source of the displayed data. */
 export type Source =
+  /** The page has not heard from its server yet. */
   | { readonly kind: "none" }
-  | { readonly kind: "network"; readonly network: string }
+  | { readonly kind: "network" }
   | { readonly kind: "recording"; readonly name: string };
 
 const empty = new View(emptySnapshot, []);
 
 /** The source of the displayed data. */
 export const source = signal<Source>({ kind: "none" });
-/** The progress of joining; `undefined` without a network. */
-export const progress = signal<Progress | undefined>(undefined);
+/** Why the page is not connected to its server; empty while it is, and during the first attempt. */
+export const serverTrouble = signal("");
 /** The error message of the last failed operation. */
 export const failure = signal("");
 /** True while the display is paused. Data is still collected. */
@@ -42,7 +41,6 @@ const pastMs = 5 * 60_000;
 let recording = new Recording();
 let session: Session | undefined;
 let facts: FactQueue | undefined;
-let attempt = 0;
 const grown = signal(0);
 
 /** The displayed state: live, or at the time in the route. */
@@ -77,60 +75,42 @@ export function pastViews(count: number): readonly Snapshot[] {
   return Array.from({ length: count + 1 }, (_, place) => recording.at(begin + place * step));
 }
 
-/** Joins the network of an invite and replaces the displayed data. */
-export async function join(invite: string): Promise<void> {
-  await leave();
-  const mine = ++attempt;
-  failure.value = "";
-  const own = new Recording();
-  recording = own;
-  facts = new FactQueue(own, () => {
-    if (recording === own) show();
+/** Connects to the server of this page, and shows its network in place of any recording. */
+export function connect(): void {
+  reset();
+  facts = new FactQueue(recording, () => {
+    const hasBegun = source.value.kind === "none" && recording.now.network !== "";
+    if (hasBegun) source.value = { kind: "network" };
+    show();
   });
-  try {
-    const { network, seeds } = parseInvite(invite);
-    source.value = { kind: "network", network };
-    keepInvite(invite.trim());
-    const opened = await openSession(invite, facts, (now) => {
-      if (mine === attempt) progress.value = now;
-    });
-    if (mine !== attempt) return await opened.close();
-    session = opened;
-    remember({ network, seeds });
-  } catch (error) {
-    if (mine !== attempt) return;
-    failure.value = error instanceof Error ? error.message : String(error);
-    source.value = { kind: "none" };
-    progress.value = undefined;
-    keepInvite("");
-  }
+  session = new Session(facts, (trouble) => {
+    serverTrouble.value = trouble;
+  });
 }
 
-/** Leaves the network or closes the recording. */
-export async function leave(): Promise<void> {
-  attempt += 1;
+/** Disconnects from the server, or closes the recording. */
+function reset(): void {
   played = undefined;
-  const old = session;
+  session?.close();
   session = undefined;
   facts?.close();
   facts = undefined;
   recording = new Recording();
   source.value = { kind: "none" };
-  progress.value = undefined;
+  serverTrouble.value = "";
+  failure.value = "";
+  paused.value = false;
   live.value = empty;
-  keepInvite("");
-  await old?.close();
 }
 
 /** Opens a recording. */
-export async function openRecording(name: string, text: string): Promise<void> {
+export function openRecording(name: string, text: string): void {
   const parsed = parseRecording(text);
   if (!parsed.ok) {
     failure.value = `${name}: ${parsed.why}`;
     return;
   }
-  await leave();
-  failure.value = "";
+  reset();
   recording = parsed.recording;
   source.value = { kind: "recording", name };
   show();
@@ -141,8 +121,8 @@ export function exportRecording(): string {
   return formatRecording(recording);
 }
 
-/** The diagnostics client of a peer, if the network is live and the peer can be inspected. */
-export function inspectionOf(peer: string): ReturnType<Session["inspectionOf"]> {
+/** The inspection of a peer, if the network is live and the peer can be inspected. */
+export function inspectionOf(peer: string): Inspection | undefined {
   return session?.inspectionOf(peer);
 }
 

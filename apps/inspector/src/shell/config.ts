@@ -19,15 +19,17 @@ import {
 export const inspectorLimits = {
   /** Time between updates of the display, ms. Facts in between are applied together. */
   paintMs: 100,
-  /**
-   * Inspections that are opened concurrently, and that are open: browsers allow about 250 sockets.
-   */
+  /** Inspections that are being opened at once, and that are open. */
   openingMax: 8,
   openMax: 200,
   /** Time limit for opening an inspection, ms. */
   openTimeoutMs: 8_000,
   /** The delays between attempts to inspect a node. */
   backoff: { firstMs: 1_000, longestMs: 30_000 },
+  /** The delays between attempts to connect to the server. */
+  reconnect: { firstMs: 250, longestMs: 3_000 },
+  /** Seconds without a message after which the server counts as lost. It sends two messages a second. */
+  silentSecondsMax: 5,
   /** With more inspections than this, each is updated proportionally less often. */
   inspectionsAtFullRate: 25,
 } as const;

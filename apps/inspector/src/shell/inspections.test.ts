@@ -26,7 +26,7 @@ it("records nothing about a peer that left while it waited for its turn to be in
   inspections.follow([...slow, last]);
   answer.reject(new Error("the node is unreachable"));
   await lastIsAsked.promise;
-  inspections.close();
+  inspections.pause();
   const peers = facts.flatMap((fact) => (fact.kind === "access" ? [fact.peer] : []));
   expect(new Set(peers)).toEqual(new Set([...slow, last]));
 });

@@ -1,42 +1,43 @@
 import { backoffMs, Deadline, isMosaikError, type PeerId, sleep } from "@mosaik/primitives";
 import { systemClock, systemRandom } from "@mosaik/primitives/system";
-import {
-  type DiagnosticsClient,
-  type DiagnosticsService,
-  difference,
-  NodeSection,
-  type Plain,
-} from "@mosaik/transport/advanced";
+import { difference, NodeSection, type Plain } from "@mosaik/transport/advanced";
 import { followed, inspectorLimits } from "./config.ts";
 import type { FactQueue, NewFact } from "./fact-queue.ts";
+import type { Inspection, ServerLink } from "./server-link.ts";
+
+/** The sequence number of a node's last event, and the start of the process that numbered it. */
+interface EventCursor {
+  lastEvent: number;
+  startedAt: number;
+}
 
 interface Watched {
   readonly stop: AbortController;
   /** The client, once the inspection is open. */
-  inspection: DiagnosticsClient | undefined;
-  /** Sequence number of the last received event, and the start of the process that numbered it. */
-  lastEvent: number;
-  startedAt: number;
+  inspection: Inspection | undefined;
+  readonly cursor: EventCursor;
   /** The last values of its sections. */
   readonly values: Map<string, Plain>;
 }
 
 /** Keeps an inspection open for every peer, and opens only a few concurrently. */
 export class Inspections {
-  readonly #diagnostics: Pick<DiagnosticsService, "inspect">;
+  readonly #server: Pick<ServerLink, "inspect">;
   readonly #facts: Pick<FactQueue, "push">;
   readonly #watched = new Map<PeerId, Watched>();
+  /** These outlast a pause, so that no event is recorded twice. */
+  readonly #cursors = new Map<PeerId, EventCursor>();
   readonly #queue: (() => void)[] = [];
   #opening = 0;
   #open = 0;
 
-  constructor(diagnostics: Pick<DiagnosticsService, "inspect">, facts: Pick<FactQueue, "push">) {
-    this.#diagnostics = diagnostics;
+  constructor(server: Pick<ServerLink, "inspect">, facts: Pick<FactQueue, "push">) {
+    this.#server = server;
     this.#facts = facts;
   }
 
-  /** The diagnostics client of a peer, if its inspection is open. */
-  of(peer: string): DiagnosticsClient | undefined {
+  /** The inspection of a peer, if it is open. */
+  of(peer: string): Inspection | undefined {
     return this.#watched.get(peer as PeerId)?.inspection; // unknown texts are not in the map
   }
 
@@ -44,19 +45,20 @@ export class Inspections {
   follow(peers: Iterable<PeerId>): void {
     const present = new Set(peers);
     for (const peer of this.#watched.keys()) if (!present.has(peer)) this.#drop(peer);
+    for (const peer of this.#cursors.keys()) if (!present.has(peer)) this.#cursors.delete(peer);
     for (const peer of present) {
       if (this.#watched.has(peer)) continue;
+      const cursor = this.#cursors.get(peer) ?? { lastEvent: 0, startedAt: 0 };
+      this.#cursors.set(peer, cursor);
       const stop = new AbortController();
-      const watched: Watched = {
-        ...{ stop, inspection: undefined, lastEvent: 0, startedAt: 0, values: new Map() },
-      };
+      const watched: Watched = { stop, inspection: undefined, cursor, values: new Map() };
       this.#watched.set(peer, watched);
       void this.#watch(peer, watched);
     }
   }
 
-  /** Closes everything. */
-  close(): void {
+  /** Closes all inspections until the next call of {@link follow}, without recording that as a failure of the nodes. */
+  pause(): void {
     for (const peer of this.#watched.keys()) this.#drop(peer);
   }
 
@@ -76,7 +78,7 @@ export class Inspections {
         watched.inspection = inspection;
         this.#open += 1;
         const { sections } = inspection;
-        const access = { state: "open", sections: [...sections.keys()] } as const;
+        const access = { state: "open", sections: [...sections] } as const;
         this.#record(watched, { kind: "access", peer, access });
         await this.#followSections(inspection, watched).finally(() => {
           this.#open -= 1;
@@ -97,7 +99,7 @@ export class Inspections {
   }
 
   /** Opens an inspection within the limit of concurrent ones. */
-  async #openInspection(peer: PeerId, watched: Watched): Promise<DiagnosticsClient> {
+  async #openInspection(peer: PeerId, watched: Watched): Promise<Inspection> {
     const { signal } = watched.stop;
     if (this.#open >= inspectorLimits.openMax) {
       throw new Error(`the inspector has reached its limit of ${inspectorLimits.openMax} nodes`);
@@ -109,7 +111,7 @@ export class Inspections {
     try {
       this.#record(watched, { kind: "access", peer, access: { state: "opening" } });
       using deadline = new Deadline(systemClock, inspectorLimits.openTimeoutMs, { signal });
-      return await this.#diagnostics.inspect(peer, { signal: deadline.signal });
+      return await this.#server.inspect(peer, { signal: deadline.signal });
     } finally {
       this.#opening -= 1;
       this.#queue.shift()?.();
@@ -117,7 +119,7 @@ export class Inspections {
   }
 
   /** Follows sections and events until the inspection ends. */
-  async #followSections(inspection: DiagnosticsClient, watched: Watched): Promise<void> {
+  async #followSections(inspection: Inspection, watched: Watched): Promise<void> {
     const { signal } = watched.stop;
     const sections = followed.filter(({ section }) => inspection.sections.has(section.name));
     const pace = Math.max(1, this.#watched.size / inspectorLimits.inspectionsAtFullRate);
@@ -148,16 +150,16 @@ export class Inspections {
     if (!stop.signal.aborted) this.#facts.push(fact);
   }
 
-  async #followEvents(inspection: DiagnosticsClient, watched: Watched): Promise<void> {
+  async #followEvents(inspection: Inspection, watched: Watched): Promise<void> {
     const { peer } = inspection;
     const { signal } = watched.stop;
     const { startedAt } = await inspection.read(NodeSection, { signal });
-    if (startedAt !== watched.startedAt) watched.lastEvent = 0; // a new process counts anew
-    watched.startedAt = startedAt;
-    for await (const event of inspection.events({ after: watched.lastEvent, signal })) {
+    if (startedAt !== watched.cursor.startedAt) watched.cursor.lastEvent = 0; // a new process counts anew
+    watched.cursor.startedAt = startedAt;
+    for await (const event of inspection.events({ after: watched.cursor.lastEvent, signal })) {
       if (event.kind === "missed") continue; // the gap is visible in the sequence numbers
       const { sequence, at: happenedAt, name, facts } = event;
-      watched.lastEvent = sequence;
+      watched.cursor.lastEvent = sequence;
       const at = Math.min(Date.now(), happenedAt);
       this.#facts.push({ kind: "event", peer, sequence, happenedAt, name, facts }, at);
     }

@@ -72,14 +72,14 @@ export function setScreenState(
   updateRoute({ screenState: { ...route.value.screenState, [name]: value } }, how);
 }
 
-/** The URL of a route, for links. It does not include the fragment, which may contain an invite. */
+/** The URL of a route, for links. */
 export function hrefOf(screen: string, to: Partial<Route> = {}): string {
   const { at } = route.value;
   return `${location.pathname}${formatRoute({ screen, selected: "", query: "", screenState: {}, at, ...to })}`;
 }
 
 function move(to: Route, how: "push" | "replace"): void {
-  const address = `${location.pathname}${formatRoute(to)}${location.hash}`;
+  const address = `${location.pathname}${formatRoute(to)}`;
   if (how === "push") history.pushState(null, "", address);
   else history.replaceState(null, "", address);
   route.value = to;
@@ -90,15 +90,4 @@ export function followHistory(): void {
   addEventListener("popstate", () => {
     route.value = readRoute(location.search);
   });
-}
-
-/** The invite in the fragment of the URL. Browsers do not send it to servers. */
-export function inviteOfFragment(): string {
-  return new URLSearchParams(location.hash.slice(1)).get("join") ?? "";
-}
-
-/** Stores the invite in the fragment, so that a reload joins again. An empty text removes it. */
-export function keepInvite(invite: string): void {
-  const hash = invite === "" ? "" : `#join=${encodeURIComponent(invite)}`;
-  history.replaceState(null, "", `${location.pathname}${location.search}${hash}`);
 }

@@ -26,6 +26,8 @@ const shows = (where: Page, verdict: string): Promise<void> =>
 const state = (where: Page, text: string): Promise<void> =>
   where.locator(".where .state").filter({ hasText: text }).waitFor({ timeout: 120_000 });
 
+const lost = "This page has lost its server.";
+
 describe("a page that looks into a network", () => {
   it("that is cut off says so, and keeps what it knew; in another network it catches up, as one does that was frozen", async () => {
     const frozen = await network.join("?s=overview");
@@ -44,14 +46,14 @@ describe("a page that looks into a network", () => {
     await visit("o");
     await cdp.send("Network.enable");
     await cdp.send("Network.emulateNetworkConditions", { ...fast, offline: true });
-    await page.getByText("Disconnected.").waitFor({ timeout: 120_000 }); // after five seconds without a word
-    await state(page, "no connection");
+    await page.getByText(lost).waitFor({ timeout: 120_000 }); // after five seconds without a word
+    await state(page, "server lost");
     await network.tell("close sensor-3");
-    await page.waitForTimeout(4_000); // by then its node holds everybody for unreachable
-    await shows(page, "9 nodes");
+    await shows(page, "unknown");
+    await page.locator(".roles li", { hasText: "sensor" }).getByText("3 / 3").waitFor();
     for (const letter of ["t", "n", "g", "s", "k", "e", "l", "m", "o"]) {
       await visit(letter);
-      await page.locator("main").getByText("Disconnected.").waitFor();
+      await page.locator("main").getByText(lost).waitFor();
     }
     const mobile = { latency: 120, downloadThroughput: 200_000, uploadThroughput: 100_000 };
     const connectionType = "cellular4g";
@@ -65,35 +67,26 @@ describe("a page that looks into a network", () => {
       await state(each, "connected");
       await shows(each, "8 nodes");
     }
-    await page.getByText("Disconnected.").waitFor({ state: "detached" });
+    await page.getByText(lost).waitFor({ state: "detached" });
     await network.tell("start sensor-3");
     for (const each of [page, frozen.page]) await shows(each, "9 nodes");
     expect(frozen.faults).toEqual([]);
     await frozen.page.context().close();
   });
 
-  it("is there again after a reload, by the invite of its address", async () => {
+  it("is there again after a reload", async () => {
     await page.reload();
     await shows(page, "9 nodes");
     await page.locator("main").getByText("aggregator").first().waitFor();
   });
 
-  it("has a duplicate tab beside it: both are peers of their own", async () => {
-    const inspectors = (where: Page, count: number): Promise<void> =>
-      expect
-        .poll(() => where.getByRole("button", { name: ", inspector" }).count(), {
-          timeout: 120_000,
-        })
-        .toBe(count);
-    await page.keyboard.press("g");
-    await page.keyboard.press("t");
-    await page.getByLabel("Inspectors").check();
-    await inspectors(page, 1); // the pages of the tests before are gone
+  it("works beside a duplicate tab, and after that has closed", async () => {
     const twin = await page.context().newPage();
     await twin.goto(page.url());
-    for (const each of [page, twin]) await inspectors(each, 2);
+    await shows(twin, "9 nodes, 2 groups healthy");
     await twin.close();
-    await inspectors(page, 1);
-    await state(page, "connected");
+    await network.tell("close sensor-3");
+    await shows(page, "8 nodes, 2 groups healthy");
+    await network.tell("start sensor-3");
   });
 });

@@ -68,7 +68,7 @@ async function start(name: string): Promise<void> {
   const node = await createNode({
     network,
     tags: [roleOf(name), `name=${name}`],
-    listen: ["127.0.0.1:0", "ws://127.0.0.1:0"],
+    listen: ["127.0.0.1:0"],
     seeds: seed === undefined ? [] : [seed.invite()],
     authorities,
     ...(roleOf(name) === "aggregator" && { data: "memory", founders: 3 }),

@@ -1,11 +1,10 @@
-import { formatInvite } from "@mosaik/transport";
 import { describe, expect, it } from "vitest";
 import { useNetwork } from "./rig.ts";
 
 const network = useNetwork();
 
-describe("a page with an invite in its fragment", () => {
-  it("joins, and shows all nodes within three seconds", async () => {
+describe("the page of mosaik inspect", () => {
+  it("shows all nodes within three seconds", async () => {
     const limitMs = 3_000 * Number(process.env["MOSAIK_SLACK"] ?? 1);
     const took: number[] = [];
     // A machine with other work is given another chance, or more time.
@@ -21,12 +20,10 @@ describe("a page with an invite in its fragment", () => {
     expect(Math.min(...took)).toBeLessThan(limitMs);
   });
 
-  it("is told why, where the invite leads nowhere", async () => {
-    const invite = formatInvite({ network: "weather", seeds: ["/ip4/127.0.0.1/tcp/9/ws"] });
-    const { page, faults } = await network.open(`#join=${encodeURIComponent(invite)}`);
-    await page.getByRole("alert").filter({ hasText: "No address answers" }).waitFor();
-    const failed = page.getByRole("listitem").filter({ hasText: "Connect to a node" });
-    expect(await failed.getAttribute("class")).toBe("trouble");
+  it("says what to do if it has no server", async () => {
+    const { page, faults } = await network.open();
+    const failed = page.getByRole("listitem").filter({ hasText: "to its server: not connected" });
+    await failed.getByText("run it again and open its new URL").waitFor();
     expect(faults).toEqual([]);
     await page.context().close();
   });

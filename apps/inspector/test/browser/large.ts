@@ -23,7 +23,7 @@ export function largeRecording({ nodes, edges, seconds, updatesPerSecond }: Size
   const recording = new Recording();
   const links = linksOf(nodes, edges);
   const facts: Fact[] = [{ at: beginsAt, kind: "began", network: "large", me: "" }];
-  facts.push({ at: beginsAt, kind: "reach", connections: 1 });
+  facts.push({ at: beginsAt, kind: "reach", reach: "connected" });
   for (let node = 0; node < nodes; node++) facts.push(...arrival(node, links));
   for (let update = 1; update <= seconds * updatesPerSecond; update++) {
     const at = beginsAt + Math.round((update * 1_000) / updatesPerSecond);

@@ -1,22 +1,58 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface, type Interface } from "node:readline";
-import { issueTicket } from "@mosaik/discovery/tickets";
-import { ed25519 } from "@mosaik/primitives/system";
-import { formatInvite } from "@mosaik/transport";
+import { encodeHex } from "@mosaik/primitives";
 import { chromium, type Page } from "playwright";
 import { beforeAll, onTestFailed } from "vitest";
 import { chromiumFlags, findChromium } from "../../../../scripts/browser/chromium.ts";
-import { servePage } from "../../server/page.ts";
+import { builtPage } from "../../server/build.ts";
+
+/** The working directory of the commands, and their folder for settings. */
+export const home: string = mkdtempSync(join(tmpdir(), "mosaik-inspector-"));
+
+/** Runs a program from the sources. It is killed when this process ends, at the latest. */
+export function startProgram(file: string, args: readonly string[], env: object = {}) {
+  const child = spawn(
+    process.execPath,
+    [`--import=${tether}`, "--conditions=mosaik-source", file, ...args],
+    {
+      cwd: home,
+      env: { ...process.env, XDG_CONFIG_HOME: home, ...env },
+      stdio: ["pipe", "pipe", "inherit"],
+    },
+  );
+  return { child, lines: createInterface(child.stdout) };
+}
+
+/** Ends a process when its standard input closes, as it does even if the tests are killed. */
+const tether = "data:text/javascript,process.stdin.on('end',()=>process.exit()).resume().unref()";
+process.once("exit", () => rmSync(home, { recursive: true, force: true }));
+
+/** A running `mosaik inspect`. */
+export interface Server {
+  readonly child: ChildProcess;
+  /** The secret URL of its page. */
+  readonly url: string;
+}
+
+/** Runs the real `mosaik inspect` with the page of this repository. */
+export async function startServer(args: readonly string[], env: object = {}): Promise<Server> {
+  const bin = join(import.meta.dirname, "../../../../packages/cli/src/bin.ts");
+  const serving = ["--page", await builtPage(), "--port", "0", "--json", "--timeout", "2m"];
+  const { child, lines } = startProgram(bin, ["inspect", ...args, ...serving], env);
+  const { url } = JSON.parse(await nextLine(lines, child));
+  return { child, url: (await fetch(url)).url };
+}
 
 type Role = "operator" | "onlooker";
 
 /** A network in a process of its own, and how to have it do something. */
 interface Cluster {
-  /** Makes an invite. That of an operator contains a key, so each page needs one of its own. */
-  invite(role: Role): Promise<string>;
+  /** The `mosaik inspect` that looks into it with this role. */
+  server(role: Role): Promise<Server>;
   /** Peer ids by name. */
   readonly names: Readonly<Record<string, string>>;
   /** Says a line to it, and waits until it is done. */
@@ -26,22 +62,16 @@ interface Cluster {
 /** Starts the network of `cluster.ts`. */
 async function startCluster(network: string): Promise<Cluster> {
   const program = join(import.meta.dirname, "cluster.ts");
-  const args = ["--conditions=mosaik-source", program, network];
-  const child = spawn(process.execPath, args, { stdio: ["pipe", "pipe", "inherit"] });
-  const lines = createInterface(child.stdout);
+  const { child, lines } = startProgram(program, [network]);
   const { seeds, authorityKey, names } = JSON.parse(await nextLine(lines, child));
+  writeFileSync(join(home, "authority.key"), encodeHex(Uint8Array.from(authorityKey)));
+  const joining = ["--network", network, "--seed", seeds[0]];
+  const servers = {
+    operator: keep(() => startServer([...joining, "--authority-key", "authority.key"])),
+    onlooker: keep(() => startServer(joining)),
+  };
   return {
-    async invite(role) {
-      if (role === "onlooker") return formatInvite({ network, seeds });
-      const secretKey = crypto.getRandomValues(new Uint8Array(32));
-      const { ticket } = await issueTicket({
-        secretKey: Uint8Array.from(authorityKey),
-        peer: ed25519.identity(secretKey).peer,
-        network,
-        grants: ["operate:node"],
-      });
-      return formatInvite({ network, seeds, visitor: { secretKey, tickets: [ticket] } });
-    },
+    server: (role) => servers[role](),
     names,
     async tell(line) {
       const done = nextLine(lines, child);
@@ -52,7 +82,7 @@ async function startCluster(network: string): Promise<Cluster> {
 }
 
 async function nextLine(lines: Interface, child: ChildProcess): Promise<string> {
-  const ended = once(child, "exit").then(() => Promise.reject(new Error("the cluster ended")));
+  const ended = once(child, "exit").then(() => Promise.reject(new Error("the process ended")));
   ended.catch(() => {});
   const [line] = await Promise.race([once(lines, "line"), ended]);
   return String(line);
@@ -60,7 +90,7 @@ async function nextLine(lines: Interface, child: ChildProcess): Promise<string> 
 
 /** The built page, served, and a browser to see it with. */
 interface Rig {
-  /** Opens the page, at a query and a fragment. Whatever breaks in it is in `faults`. */
+  /** Opens a URL, or a query of the page as static files without a server. Whatever breaks in it is in `faults`. */
   open(address?: string): Promise<OpenPage>;
 }
 
@@ -70,10 +100,12 @@ export interface OpenPage {
   readonly faults: readonly string[];
 }
 
-/** Serves the page and starts a browser. */
+/** Where the browser finds the files of the page without a server. Nothing listens there. */
+const staticUrl = "http://127.0.0.1:4179/";
+
+/** Builds the page and starts a browser. */
 async function createRig(): Promise<Rig> {
-  const served = await servePage();
-  await served.ready();
+  const folder = await builtPage();
   const executablePath = findChromium();
   const browser = await chromium.launch({
     args: chromiumFlags,
@@ -86,6 +118,13 @@ async function createRig(): Promise<Rig> {
         reducedMotion: "reduce",
       });
       context.setDefaultTimeout(120_000); // only stops what hangs: machines are busy
+      const url = new URL(address, staticUrl);
+      if (url.href.startsWith(staticUrl)) {
+        await context.route("**", (route) => {
+          const file = new URL(route.request().url()).pathname.slice(1) || "index.html";
+          return route.fulfill({ path: join(folder, file) });
+        });
+      }
       const page = await context.newPage();
       const faults: string[] = [];
       page.on("pageerror", (error) => void faults.push(String(error)));
@@ -94,9 +133,9 @@ async function createRig(): Promise<Rig> {
           faults.push(message.text());
       });
       page.on("request", (request) => {
-        if (!request.url().startsWith(served.url)) faults.push(`it asked for ${request.url()}`);
+        if (!request.url().startsWith(url.origin)) faults.push(`it asked for ${request.url()}`);
       });
-      await page.goto(new URL(address, served.url).href);
+      await page.goto(url.href);
       return { page, faults };
     },
   };
@@ -122,9 +161,9 @@ export function useNetwork(): UsedNetwork {
     tell,
     open,
     async join(query = "", role = "operator") {
-      const invite = await (await theCluster()).invite(role);
-      const opened = await open(`${query}#join=${encodeURIComponent(invite)}`);
-      onTestFailed(() => opened.page.context().close()); // later tests would see it in the network
+      const { url } = await (await theCluster()).server(role);
+      const opened = await open(url + query);
+      onTestFailed(() => opened.page.context().close()); // a server takes only a few pages
       return opened;
     },
   };
@@ -132,7 +171,7 @@ export function useNetwork(): UsedNetwork {
 
 /** A network for all tests of a file, and pages. */
 export interface UsedNetwork extends Pick<Cluster, "tell">, Rig {
-  /** Opens the page at a query, with an invite to the network. */
+  /** Opens the page at a query, through a `mosaik inspect` with this role. */
   join(query?: string, role?: Role): Promise<OpenPage>;
 }
 

@@ -54,7 +54,7 @@ describe("every screen of a network", () => {
     const { page, faults } = await show(began);
     for (const { letter } of screens) {
       await goTo(page, letter);
-      await says(page, "You are the only node");
+      await says(page, "No nodes to show");
     }
     expect(faults).toEqual([]);
     await page.context().close();
@@ -133,7 +133,7 @@ describe("a screen whose code is not there yet", () => {
     });
     await page.route("**/*.js", async (route) => {
       await arrived;
-      await route.continue();
+      await route.fallback();
     });
     await page.keyboard.press("g");
     await page.keyboard.press("p");

@@ -43,7 +43,7 @@ const stops: readonly Stop[] = [
   at("l", "latency", "Round trip", "slow-reader"),
   at("m", "metrics", "Copy PromQL", "by node"),
   at("p", "playground", "node-1", "leads in term", "Kill"),
-  at("c", "connect", "Joining weather", "Receive the catalog"),
+  at("c", "connect", "to its server: connected", "weather"),
 ];
 
 const network = useNetwork();

@@ -60,8 +60,6 @@ export function inspectCommand(environment: Environment) {
     .description("open the inspector in a browser")
     .option("--port <address>", "local address to serve it on (default: 127.0.0.1:4181)")
     .option("--page <folder>", "folder with another build of the inspector")
-    .option("--page-key-file <path>", "file with a key for the page, which is a node of its own")
-    .option("--page-ticket-file <path>", "file with the tickets of that key, one a line")
     .option("--no-open", "only print the URL, do not open a browser")
     .action(async (options) => {
       const { inspect } = await import("../inspector/inspect.ts");

@@ -278,8 +278,8 @@ async function hasSecretInvite(command: Command, given: readonly Option[]): Prom
   const { parseInvite } = await import("@mosaik/transport");
   return invites.some((text) => {
     try {
-      const { secret, readKey, visitor } = parseInvite(text);
-      return [secret, readKey, visitor].some((one) => one !== undefined);
+      const { secret, readKey } = parseInvite(text);
+      return secret !== undefined || readKey !== undefined;
     } catch {
       return false; // the command that uses it reports the error
     }

@@ -1,21 +1,33 @@
+import { once } from "node:events";
 import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import { request } from "node:http";
+import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, expect, test } from "vitest";
-import { servePage } from "./serve.ts";
+import { DismissAction } from "@mosaik/discovery";
+import { encodeUtf8 } from "@mosaik/primitives";
+import { createNode } from "mosaik";
+import { afterAll, expect, onTestFinished, test, vi } from "vitest";
+import { WebSocket } from "ws";
+import { openPage } from "../../test/page.ts";
+import { pageLimits } from "./forward.ts";
+import { pagesMax, serveInspector } from "./serve.ts";
 
 const home = mkdtempSync(join(tmpdir(), "mosaik-page-"));
 const folder = join(home, "page");
 mkdirSync(folder);
 writeFileSync(join(folder, "index.html"), "the page");
 writeFileSync(join(home, "outside.html"), "a secret");
-const page = await servePage(folder, "127.0.0.1:0");
-afterAll(() => page[Symbol.asyncDispose]());
+const local = { network: "served", listen: ["127.0.0.1:0"], mdns: false };
+const station = await createNode({ ...local, tags: ["station"] });
+const node = await createNode({ ...local, listen: [], seeds: [station.invite()] });
+await node.discovery.when.discovered({ atLeast: 1 });
+const server = await serveInspector(node, { folder: () => folder });
+afterAll(() => Promise.all([node.close(), station.close()]));
 
-const link = new URL(page.linkTo("#join=mosaik%3Ax"));
+const link = new URL(server.oneTimeUrl());
 const first = await ask(link.pathname);
-const path = (first.location ?? "").replace(/#.*/, "");
+const path = first.location ?? "";
 
 interface Answer {
   readonly status: number | undefined;
@@ -41,9 +53,9 @@ function ask(asked: string, headers: Record<string, string> = {}, method = "GET"
   });
 }
 
-test("the link works once and passes the invite in the fragment", async () => {
+test("the link works once, and leads to the page", async () => {
   expect(first).toMatchObject({ status: 302 });
-  expect(first.location).toMatch(/^\/[0-9a-f]{32}\/#join=mosaik%3Ax$/);
+  expect(link.origin + path).toBe(server.url);
   expect(await ask(link.pathname)).toMatchObject({ status: 403 });
   const served = await ask(path);
   expect(served).toMatchObject({ status: 200, body: "the page" });
@@ -51,7 +63,7 @@ test("the link works once and passes the invite in the fragment", async () => {
 });
 
 test("without the path, or with a guess at it, nothing is served", async () => {
-  for (const guess of ["/", "/index.html", `/${"0".repeat(32)}/`, path.slice(0, -3)]) {
+  for (const guess of ["/", "/index.html", `/${"0".repeat(22)}/`, path.slice(0, -3)]) {
     expect(await ask(guess)).toMatchObject({ status: 403, body: "" });
   }
 });
@@ -80,4 +92,91 @@ test("nothing outside of the folder is served", async () => {
     expect([403, 404]).toContain(status);
     expect(body).toBe("");
   }
+});
+
+const open = { kind: "open", id: 1, peer: station.peer } as const;
+const readNode = { kind: "read", id: 2, inspection: 1, name: "node", version: 1 } as const;
+
+test("a page learns the catalog, and reads a node that listens only on TCP", async () => {
+  using page = await openPage(server.url);
+  expect(await page.ask(open)).toMatchObject({ kind: "value", value: { mayAct: false } });
+  expect(await page.ask(readNode)).toMatchObject({ value: { tags: ["station"] } });
+  expect(page.heard.slice(0, 4)).toMatchObject([
+    { kind: "began", network: "served", me: node.peer },
+    { kind: "entry", peer: node.peer },
+    { kind: "entry", peer: station.peer },
+    { kind: "reach" },
+  ]);
+});
+
+test("a page may do no more than the node of its server, and a failed request harms no other", async () => {
+  using page = await openPage(server.url);
+  expect(await page.ask(readNode)).toMatchObject({ kind: "failed", code: "UNAVAILABLE" });
+  await page.ask(open);
+  const { name, version } = DismissAction;
+  const input = { peer: node.peer };
+  const acted = await page.ask({ kind: "act", id: 3, inspection: 1, name, version, input });
+  expect(acted).toMatchObject({ kind: "failed", code: "NOT_ALLOWED" });
+  const unknown = await page.ask({ ...readNode, id: 4, name: "nothing" });
+  expect(unknown).toMatchObject({ kind: "failed", code: "UNSUPPORTED" });
+  expect(await page.ask({ ...readNode, id: 5 })).toMatchObject({ kind: "value" });
+});
+
+test("a socket is refused without the token, without an origin, and for another origin or host", async () => {
+  const refused = (url: string, headers: Record<string, string> | undefined, status: number) =>
+    expect(openPage(url, headers)).rejects.toThrow(`Unexpected server response: ${status}`);
+  await refused(`${link.origin}/${"0".repeat(22)}/`, undefined, 403);
+  await refused(server.url, {}, 403);
+  await refused(server.url, { origin: "https://evil.example" }, 403);
+  await refused(server.url, { origin: "http://127.0.0.1:1" }, 403);
+  await refused(server.url, { origin: "http://evil.example", host: "evil.example" }, 421);
+});
+
+test("malformed and oversized messages close only the socket that sent them", async () => {
+  using bystander = await openPage(server.url);
+  const messages = [
+    [encodeUtf8("rubbish"), 1_008],
+    [new Uint8Array(2 * 1_024 * 1_024), 1_009],
+  ] as const;
+  for (const [message, expected] of messages) {
+    using page = await openPage(server.url);
+    page.socket.send(message);
+    expect(await page.closed).toBe(expected);
+  }
+  const raw = connect(Number(link.port), "127.0.0.1");
+  await once(raw, "connect");
+  raw.write(
+    "GET // HTTP/1.1\r\nhost: localhost\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n",
+  );
+  raw.resetAndDestroy();
+  expect(await bystander.ask(open)).toMatchObject({ kind: "value" });
+});
+
+test("a page that is gone frees its place, here and on the nodes that it inspected", async () => {
+  await using own = await serveInspector(node, { folder: () => folder });
+  const pages = await Promise.all(Array.from({ length: pagesMax }, () => openPage(own.url)));
+  using refused = await openPage(own.url);
+  expect(await refused.closed).toBe(1_013);
+  for (const page of pages) page.socket.close();
+  await Promise.all(pages.map(({ closed }) => closed));
+  // A node accepts only eight clients from one peer.
+  for (let visit = 0; visit < 10; visit++) {
+    using page = await openPage(own.url);
+    expect(await page.ask(open)).toMatchObject({ kind: "value" });
+    page.socket.close();
+    await page.closed;
+  }
+});
+
+test("a page that does not read its answers is disconnected", async () => {
+  const unread = vi.spyOn(WebSocket.prototype, "bufferedAmount", "get");
+  onTestFinished(() => unread.mockRestore());
+  using page = await openPage(server.url);
+  unread.mockReturnValue(pageLimits.unreadBytesMax);
+  expect(await page.closed).toBe(1_006);
+});
+
+test("a port that is in use is reported", async () => {
+  const serving = serveInspector(node, { folder: () => folder, port: Number(link.port) });
+  await expect(serving).rejects.toMatchObject({ code: "LISTEN_FAILED" });
 });

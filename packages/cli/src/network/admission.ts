@@ -85,7 +85,7 @@ const operatorTicketMs = 12 * 3_600_000;
  *
  * @throws `FILE_ERROR` or `USAGE` if a file cannot be read.
  */
-export async function credentialsOf(
+async function credentialsOf(
   environment: Environment,
   { keyFile, ticketFile, authorityKey }: CredentialFiles,
   network: string,

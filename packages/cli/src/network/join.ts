@@ -36,12 +36,7 @@ export type BaseInit = Omit<ComposeNodeOptions<object>, "services"> & {
  * Commands name a purpose instead of addresses. The transport takes addresses for the user's explicit wish, and
  * would open a node without a secret to other machines.
  */
-type Listening =
-  | "nowhere"
-  | "for-peers"
-  | "for-peers-and-pages"
-  | "for-this-machine"
-  | "for-local-pages";
+type Listening = "nowhere" | "for-peers" | "for-peers-and-pages" | "for-this-machine";
 
 /** Defaults of a command for its node. */
 export interface NodeDefaults {
@@ -50,7 +45,7 @@ export interface NodeDefaults {
    *
    * - `"for-peers"`: on all interfaces if the network has a secret or asks for tickets, otherwise on this machine only.
    * - `"for-peers-and-pages"`: the same, and for the WebSockets of browsers too.
-   * - `"for-this-machine"` and `"for-local-pages"`: on the loopback interface, for TCP or for WebSockets.
+   * - `"for-this-machine"`: on the loopback interface.
    */
   readonly listen?: Listening;
   /** Options of the relay, if the node is one. Default: it is not. */
@@ -118,8 +113,6 @@ function transportFor(listening: Listening, options: Libp2pTransportOptions): Tr
       return on();
     case "for-this-machine":
       return on(localTcp);
-    case "for-local-pages":
-      return on(localWebSockets);
     case "for-peers":
       return libp2pTransport(options); // its default depends on the secret
     case "for-peers-and-pages": {

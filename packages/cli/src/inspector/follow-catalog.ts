@@ -1,0 +1,74 @@
+import type { PeerEntry } from "@mosaik/discovery";
+import { every, type PeerId } from "@mosaik/primitives";
+import { systemClock } from "@mosaik/primitives/system";
+import type { CliNode } from "../network/join.ts";
+import type { NodeNews } from "./wire.ts";
+
+/**
+ * How long an unreachable peer stays visible, in milliseconds. This node itself may be the one that is cut off, and its
+ * connections do not all close at the same time.
+ */
+const heldMs = 3_000;
+/** A node that has heard no peer for this many milliseconds counts as cut off. Its connections may last longer. */
+const silentMaxMs = 3_000;
+const checkEveryMs = 500;
+
+/**
+ * Reports the catalog of a node, its changes, and whether the node reaches any other, until `signal` aborts. A peer
+ * that says goodbye is reported as gone at once. An unreachable peer is reported only while this node hears others,
+ * because a node that is cut off finds everybody unreachable.
+ */
+export async function followCatalog(
+  node: CliNode,
+  tell: (news: NodeNews) => void,
+  signal: AbortSignal,
+): Promise<void> {
+  const known = new Set<PeerId>();
+  const missing = new Map<PeerId, { readonly reason: string; readonly since: number }>();
+  let aloneAt = Number.NEGATIVE_INFINITY;
+
+  const enter = ({ peer, tags, addresses, offers, at }: PeerEntry): void => {
+    known.add(peer);
+    missing.delete(peer);
+    const offered = Object.fromEntries([...offers].map(([kind, ids]) => [kind, [...ids]]));
+    const entry = { tags: [...tags], addresses: [...addresses], offers: offered, signedAt: at };
+    tell({ kind: "entry", peer, entry });
+  };
+  const depart = (peer: PeerId, reason: string): void => {
+    known.delete(peer);
+    if (reason === "left") tell({ kind: "left", peer, reason });
+    else missing.set(peer, { reason, since: systemClock.monotonic() });
+  };
+  const readAll = (): void => {
+    const { peers, me } = node.discovery.catalog.value;
+    for (const peer of known) if (peer !== me.peer && !peers.has(peer)) depart(peer, "unnoticed");
+    for (const entry of [me, ...peers.values()]) enter(entry);
+  };
+  const check = (): void => {
+    const now = systemClock.monotonic();
+    const connections = [...node.connections.value.values()];
+    const isAlone = !connections.some(({ silentMs }) => silentMs < silentMaxMs);
+    if (isAlone) aloneAt = now;
+    tell({ kind: "reach", reach: isAlone ? "no-nodes" : "connected" });
+    for (const [peer, { reason, since }] of missing) {
+      if (now - Math.max(since, aloneAt) < heldMs) continue;
+      missing.delete(peer);
+      tell({ kind: "left", peer, reason });
+    }
+  };
+
+  const events = node.discovery.events({ signal });
+  tell({ kind: "began", network: node.name, me: node.peer });
+  readAll();
+  check();
+  const stopChecking = every(systemClock, checkEveryMs, check);
+  try {
+    for await (const event of events) {
+      if (event.kind === "lagged") readAll();
+      else if (event.kind === "departed") depart(event.entry.peer, event.reason);
+      else enter(event.entry);
+    }
+  } finally {
+    stopChecking();
+  }
+}
