@@ -56,7 +56,10 @@ export function Chart({
           { ...axis, values: clocks, incrs: wholeSeconds, space: 80 },
           { ...axis, size: 64 },
         ],
-        legend: { live: false },
+        legend: {
+          live: false,
+          markers: { dash: (_, place) => (place > colors ? "dashed" : "solid") },
+        },
       },
       data,
       element,
