@@ -1,0 +1,151 @@
+import type { ChildProcess } from "node:child_process";
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { issueTicket, jwtTickets } from "@mosaik/discovery/tickets";
+import { encodeHex } from "@mosaik/primitives";
+import { ed25519, systemRandom } from "@mosaik/primitives/system";
+import type { Grant } from "@mosaik/transport";
+import { createNode, defineMap } from "mosaik";
+import type { Page } from "playwright";
+import * as v from "valibot";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { home, type OpenPage, picture, startProgram, startServer, useRig } from "./rig.ts";
+
+const rig = useRig();
+
+const verdict = (page: Page, text: string): Promise<void> =>
+  page.getByTestId("verdict").filter({ hasText: text }).waitFor({ timeout: 60_000 });
+
+const killAfterTest = (child: ChildProcess): void =>
+  onTestFinished(() => void child.kill("SIGKILL"));
+
+async function inspect(
+  args: readonly string[],
+  env = {},
+): Promise<OpenPage & { server: ChildProcess }> {
+  const { child, url } = await startServer(args, env);
+  killAfterTest(child);
+  const opened = await rig.open(url);
+  onTestFinished(() => opened.page.context().close());
+  return { ...opened, server: child };
+}
+
+describe("mosaik inspect on the unchanged quickstart", () => {
+  // Another test checks that this file is the program in the README, letter for letter.
+  const quickstart = join(import.meta.dirname, "../../../../examples/hello-stream.ts");
+  const env = { MOSAIK_MDNS: "45361" }; // a port of its own, since other tests run the same program
+
+  async function startQuickstart(count: number): Promise<ChildProcess[]> {
+    const programs = Array.from({ length: count }, () => startProgram(quickstart, [], env));
+    for (const { child } of programs) killAfterTest(child);
+    await Promise.all(programs.map(({ lines }) => once(lines, "line")));
+    return programs.map(({ child }) => child);
+  }
+
+  it("finds it by its name alone, and shows a healthy network with its stream", async () => {
+    await startQuickstart(2);
+    const { page, faults } = await inspect(["--network", "quickstart"], env);
+    await verdict(page, "2 nodes, 1 stream active, no problems");
+    await picture(page, "quickstart-light");
+    await page.getByRole("navigation").getByRole("link", { name: "Streams" }).click();
+    await page.getByRole("link", { name: "hello" }).waitFor();
+    expect(await page.locator(".notice").allTextContents()).toEqual([]);
+    expect(faults).toEqual([]);
+  });
+
+  it("tells apart a lost server, a server that reaches no node, and a node that is down", async () => {
+    const nodes = await startQuickstart(3);
+    const { page, faults, server } = await inspect(["--network", "quickstart"], env);
+    const problems = page.locator(".problems li");
+    const healthy = "3 nodes, 1 stream active, no problems";
+    await verdict(page, healthy);
+
+    server.kill("SIGSTOP");
+    await page.getByText("This page has lost its server. The network may be fine.").waitFor();
+    await verdict(page, "unknown");
+    expect(await problems.count()).toBe(0);
+    server.kill("SIGCONT");
+    await verdict(page, healthy);
+
+    // To the inspector, this looks the same as a cable that was pulled out of its own machine.
+    for (const node of nodes) node.kill("SIGSTOP");
+    await page.getByText("The inspector reaches no node.").waitFor();
+    await verdict(page, "unknown");
+    expect(await problems.count()).toBe(0);
+    await picture(page, "no-nodes-light");
+    for (const node of nodes) node.kill("SIGCONT");
+    await verdict(page, healthy);
+
+    nodes[0]?.kill("SIGKILL");
+    await problems.filter({ hasText: "disappeared" }).waitFor();
+    await verdict(page, "2 nodes");
+    expect(faults).toEqual([]);
+  });
+});
+
+describe("mosaik inspect where a secret and tickets are required", () => {
+  const network = "guarded";
+  const issuerKey = systemRandom.bytes(32);
+  const issuer = ed25519.identity(issuerKey).peer;
+  const secret = encodeHex(systemRandom.bytes(32));
+
+  async function credentials(grants: readonly Grant[]) {
+    const secretKey = systemRandom.bytes(32);
+    const { peer } = ed25519.identity(secretKey);
+    const claims = { secretKey: issuerKey, network, peer, class: "join", grants };
+    return { secretKey, tickets: [(await issueTicket(claims)).ticket] };
+  }
+
+  it("reads and acts with the key and the ticket of the command, which never reach the browser", async () => {
+    const admit = jwtTickets({ issuer, class: "join" });
+    const guarded = { network, secret, admit, listen: ["127.0.0.1:0"], mdns: false };
+    await using data = await createNode({
+      ...guarded,
+      ...(await credentials(["*"])),
+      data: "memory",
+      founders: 1,
+    });
+    const seeds = data.addresses;
+    await using client = await createNode({ ...guarded, ...(await credentials(["*"])), seeds });
+    const prices = await client.open(defineMap("prices", { schema: v.number() }));
+    await prices.set("nail", 7);
+
+    const { secretKey, tickets } = await credentials(["operate:node"]);
+    const files = { key: encodeHex(secretKey), ticket: tickets.join("\n"), secret };
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(home, name), text);
+    const { page, faults } = await inspect([
+      ...["--network", network, "--seed", seeds[0] ?? "", "--admit", issuer],
+      ...Object.keys(files).flatMap((name) => [`--${name}-file`, name]),
+    ]);
+    const received: Buffer[] = [];
+    page.on("websocket", (socket) =>
+      socket.on("framereceived", ({ payload }) => received.push(Buffer.from(payload))),
+    );
+    await page.reload();
+    await verdict(page, "2 nodes, 1 group healthy");
+
+    await page.getByRole("navigation").getByRole("link", { name: "Data" }).click();
+    await page.getByRole("link", { name: "prices" }).click();
+    const row = page.getByRole("row", { name: /"nail" 7/ });
+    await row.waitFor();
+    await page.getByRole("textbox", { name: "Key", exact: true }).fill("nail");
+    await page.getByRole("button", { name: "Delete", exact: true }).first().click();
+    await page.getByRole("dialog").getByRole("button", { name: "Delete", exact: true }).click();
+    await row.waitFor({ state: "detached" });
+    expect(await prices.get("nail")).toBeUndefined();
+
+    await page.getByRole("navigation").getByRole("link", { name: "Nodes" }).click();
+    await page
+      .locator("main")
+      .getByRole("link", { name: data.peer.slice(0, 8) })
+      .first()
+      .click();
+    await page.getByText("Signed entry").waitFor();
+    const seen = Buffer.concat([...received, Buffer.from(page.url())]);
+    expect(seen.includes("nail")).toBe(true);
+    const secrets = [...Object.values(files), Buffer.from(secretKey)];
+    expect(secrets.filter((each) => seen.includes(each))).toEqual([]);
+    expect(faults).toEqual([]);
+  });
+});
