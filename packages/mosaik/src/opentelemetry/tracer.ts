@@ -27,7 +27,7 @@ const kinds: Readonly<Record<SpanDescription["kind"], api.SpanKind>> = {
  * Records spans with OpenTelemetry.
  *
  * The sampler is not asked again within a trace that was not sampled at its start. The default sampler would give the
- * same answer, and asking costs about as much as a third of a call.
+ * same answer, and asking is the largest part of the cost of a span that records nothing.
  */
 export class OpenTelemetryTracer implements Tracer {
   readonly #tracer: api.Tracer;
