@@ -21,7 +21,7 @@ import type { JobOptions, JobRetry } from "./job.ts";
 import { decodeJobId, JobFormat, jobOptions } from "./job-format.ts";
 import { Queue, type WorkerRules } from "./queue.ts";
 import { orEndless, readSettings } from "./settings.ts";
-import { jobIdAttribute, withTrace } from "./spans.ts";
+import { jobIdAttribute, tracedJob } from "./spans.ts";
 
 /** A rate limit: within any period of `perMs` milliseconds, at most `jobs` runs start on all workers together. */
 export interface JobRate {
@@ -161,7 +161,7 @@ export function defineQueue<Value, Result = unknown, Input = Value, Returned = R
         const id = decodeJobId(added.id);
         const span = client.context.tracer?.start(format.spans.addInTransaction);
         span?.set(jobIdAttribute, id);
-        inSpan(span, () => transaction.defer(call(queue, addJobs, [withTrace(added, span)])));
+        inSpan(span, () => transaction.defer(call(queue, addJobs, [tracedJob(added, span)])));
         return { id };
       },
     }),

@@ -45,7 +45,7 @@ import {
   type JobFormat,
   jobOptions,
 } from "./job-format.ts";
-import { jobIdAttribute, withTrace } from "./spans.ts";
+import { jobIdAttribute, tracedJob } from "./spans.ts";
 import { type AwaitedJob, waitForOutput } from "./wait-for.ts";
 import { type QueueEvent, QueueWatch, type QueueWatchOptions } from "./watch.ts";
 import { Worker, type WorkerInit } from "./worker.ts";
@@ -124,7 +124,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
       options?.id === undefined && options?.signal === undefined && job.capacity === undefined;
     const span = this.#client.context.tracer?.start(this.#format.spans.add);
     span?.set(jobIdAttribute, decodeJobId(job.id));
-    const sent = withTrace(job, span);
+    const sent = tracedJob(job, span);
     try {
       const shared = canShare
         ? await this.#client.runGathered(this.#queue, addJobs, sent, sizeOf(sent))
@@ -160,7 +160,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     });
     const span = this.#client.context.tracer?.start(this.#format.spans.add);
     span?.set("messaging.batch.message_count", encoded.length);
-    const sent = span === undefined ? encoded : encoded.map((job) => withTrace(job, span));
+    const sent = span === undefined ? encoded : encoded.map((job) => tracedJob(job, span));
     const calls = [...inBatches(sent, sizeOf)].map((batch) => call(this.#queue, addJobs, batch));
     let added = 0;
     await inSpan(span, () =>

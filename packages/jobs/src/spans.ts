@@ -23,7 +23,7 @@ export function queueSpans(destination: string): QueueSpans {
 export const jobIdAttribute = "messaging.message.id";
 
 /** A job with the context of the span that adds it. Without one the job is unchanged, and stores no further byte. */
-export function withTrace(job: NewJob, span: Span | undefined): NewJob {
+export function tracedJob(job: NewJob, span: Span | undefined): NewJob {
   const trace = span?.context;
   return trace === undefined ? job : { ...job, trace };
 }

@@ -33,11 +33,11 @@ it("the relays of a tree pass trace contexts on, even if they have no tracer", (
     const source = await cluster.nodeWith({ tracer });
     const producer = source.streams.produce(Orders, { fanout: "tree" });
     const nodes = [];
-    for (let index = 0; index < 8; index++) {
-      nodes.push(await cluster.nodeWith(index < 4 ? {} : { tracer }));
+    for (let index = 0; index < 12; index++) {
+      nodes.push(await cluster.nodeWith(index < 8 ? {} : { tracer }));
     }
     const consumers = nodes.map((node) => node.streams.consume(Orders));
-    await cluster.until(() => producer.consumers.length === 8);
+    await cluster.until(() => producer.consumers.length === 12);
     await producer.send({ id: 1 });
     await Promise.all(consumers.map((consumer) => consumer.receive()));
     await cluster.sleep(20_000);
@@ -45,7 +45,7 @@ it("the relays of a tree pass trace contexts on, even if they have no tracer", (
     const before = sentDirectly();
     await tracer.within("request", () => producer.send({ id: 2 }));
     for (const consumer of consumers) expect(await consumer.receive()).toEqual({ id: 2 });
-    expect(sentDirectly() - before).toBeLessThan(4);
+    expect(sentDirectly() - before).toBe(8);
     const received = Array(4).fill("request > send orders > receive orders");
     expect(tracer.ended).toEqual(["request > send orders", ...received]);
   }));

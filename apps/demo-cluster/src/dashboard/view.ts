@@ -2,8 +2,8 @@ import {
   cell,
   type Line,
   paint,
-  type Span,
   type Style,
+  type TextSpan,
   verdictLine,
   widthOf,
 } from "@mosaik/cli/terminal";
@@ -65,13 +65,13 @@ export function drawFrame(frame: Frame, size: Size): string[] {
 
 function header(frame: Frame, now: number, columns: number): Line[] {
   const { settled, group, health, inspector, command, isStarting } = frame;
-  const state: Span =
+  const state: TextSpan =
     settled.kind === "yes"
       ? { text: `settled in ${duration(settled.afterMs)}`, style: "green" }
       : { text: `converging: ${settled.lacks}`, style: "yellow" };
   const cluster = `${frame.nodeCount} nodes   ${frame.linkCount} subscriptions`;
   const flow = `${rate(frame.perSecond)} items/s   ${frame.items} items`;
-  const leader: Span =
+  const leader: TextSpan =
     group?.leader === undefined
       ? { text: "no leader", style: "red" }
       : { text: `${group.leader} leads`, style: "green" };
@@ -96,7 +96,7 @@ function header(frame: Frame, now: number, columns: number): Line[] {
 
 /** A problem with its remedy, which has a line of its own where both do not fit into one. */
 function problemLines({ title, remedy, severity }: Problem, columns: number): Line[] {
-  const mark: Span = { text: " ▌ ", style: severity === "error" ? "red" : "yellow" };
+  const mark: TextSpan = { text: " ▌ ", style: severity === "error" ? "red" : "yellow" };
   const action = `→ ${remedy}`;
   const isShort = widthOf(title) + widthOf(action) + 5 <= columns;
   const named: Line = [mark, { text: title, style: "bold" }];
@@ -140,7 +140,7 @@ function nodeLine(node: NodeRow): Line {
     ` ${cell(String(node.knows ?? ""), 5, "right")}` +
     ` ${cell(rate(node.inPerSecond), 6, "right")} ${cell(rate(node.outPerSecond), 6, "right")}`;
   const name = cell(node.name, 13);
-  const marked: Span[] = node.selected
+  const marked: TextSpan[] = node.selected
     ? [{ text: " ▸ " }, { text: name, style: "selected" }]
     : [{ text: `   ${name}` }];
   return [
@@ -195,7 +195,7 @@ function linkLine(link: LinkRow): Line {
   const arrow = link.way === "from" ? "◀─" : "─▶";
   const graph = `${arrow} ${cell(link.other, 16)} ${link.stream}`;
   const figures = `${cell(`${link.items} items`, 14, "right")} ${cell(`${rate(link.perSecond)}/s`, 9, "right")} ${cell(lag(link.lagMs), 8, "right")}`;
-  const dropped: Span =
+  const dropped: TextSpan =
     link.dropped > 0 ? { text: `  ${link.dropped} dropped`, style: "yellow" } : { text: "" };
   return [{ text: `   ${cell(graph, 42)} ${figures}` }, dropped];
 }
@@ -210,7 +210,7 @@ function groupLines({ group }: Frame, gap: readonly Line[]): Line[] {
 }
 
 function groupRows(group: GroupRow): Line[] {
-  const leader: Span =
+  const leader: TextSpan =
     group.leader === undefined
       ? { text: "no leader", style: "yellow" }
       : { text: `${group.leader} leads`, style: "green" };

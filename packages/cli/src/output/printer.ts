@@ -1,7 +1,7 @@
 import { isBinary, sanitizeJson, sanitizeText, viewBytes } from "@mosaik/primitives";
 import type { formats, PrintFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
-import { cell, type Line, paint, type Span, type Style, widthOf } from "../terminal/text.ts";
+import { cell, type Line, paint, type Style, type TextSpan, widthOf } from "../terminal/text.ts";
 
 /** The first eight digits of an id with an ellipsis. */
 export function shortenId(id: string): string {
@@ -50,7 +50,7 @@ export function layOut<Row>(
   );
   shrink(widths, terminal - gap.length * (columns.length - 1));
   const lineOf = (cells: readonly string[], style: (at: number) => Style | undefined): Line =>
-    cells.flatMap((text, at): Span[] => {
+    cells.flatMap((text, at): TextSpan[] => {
       const shown = style(at);
       const span = { text: cell(text, widths[at] ?? 0, columns[at]?.align) };
       return [

@@ -1,13 +1,13 @@
 import { sanitizeText } from "@mosaik/primitives";
 
 /** A part of a line with one style. */
-export interface Span {
+export interface TextSpan {
   readonly text: string;
   readonly style?: Style;
 }
 
 /** A line of the screen. */
-export type Line = readonly Span[];
+export type Line = readonly TextSpan[];
 
 /** Text styles. Colours are from the terminal's palette. */
 export type Style = "bold" | "dim" | "red" | "green" | "yellow" | "blue" | "cyan" | "selected";

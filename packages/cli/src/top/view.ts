@@ -3,7 +3,7 @@ import { formatBytes } from "@mosaik/primitives";
 import { type Column, formatCount, formatDuration, layOut } from "../output/printer.ts";
 import type { StreamRow } from "../streams/list.ts";
 import { marginStyle, overviewLines, stateStyles } from "../terminal/overview.ts";
-import type { Line, Span } from "../terminal/text.ts";
+import type { Line, TextSpan } from "../terminal/text.ts";
 import {
   type Tab,
   type TopGroupRow,
@@ -157,7 +157,7 @@ export function renderTop(
 }
 
 function header(network: string, rows: TopRows | undefined, tab: Tab): Line[] {
-  const facts: Span[] = [{ text: "mosaik top ", style: "bold" }, { text: network }];
+  const facts: TextSpan[] = [{ text: "mosaik top ", style: "bold" }, { text: network }];
   if (rows !== undefined) {
     const { state, problems, groups } = rows.health;
     const weakest = [...groups].sort((a, b) => a.mayLose - b.mayLose)[0];
@@ -167,7 +167,7 @@ function header(network: string, rows: TopRows | undefined, tab: Tab): Line[] {
     if (weakest !== undefined)
       facts.push({ text: `  ${formatMargin(weakest)}`, style: marginStyle(weakest) });
   }
-  const names = tabs.map((name, at): Span => {
+  const names = tabs.map((name, at): TextSpan => {
     const text = ` ${at} ${name} `;
     return name === tab ? { text, style: "selected" } : { text };
   });
