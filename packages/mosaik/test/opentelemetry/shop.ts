@@ -1,5 +1,6 @@
 // One process of a shop: `api`, `orders` or `worker`. The SDK reads its settings from the environment.
 import { once } from "node:events";
+import { createServer } from "node:http";
 import { createRequire } from "node:module";
 import type { AddressInfo } from "node:net";
 import { OTLPTraceExporter } from "@opentelemetry/exporter-trace-otlp-http";
@@ -20,6 +21,8 @@ const sdk = new NodeSDK({
   instrumentations: [new HttpInstrumentation()],
 });
 sdk.start();
+// The instrumentation patches node:http only when it is loaded with require(), not with import.
+createRequire(import.meta.url)("node:http");
 
 const PlaceOrder = defineFunction("place-order", { input: z.string(), output: z.string() });
 const Payments = defineQueue("payments", { schema: z.string(), retry: { backoffMs: 10 } });
@@ -55,8 +58,6 @@ async function startWorker(): Promise<string> {
 /** Answers a request when its order has been paid. */
 async function startApi(): Promise<string> {
   const paid = node.streams.consume(Paid);
-  // The instrumentation sees only what is required, unless its loader for ES modules is registered.
-  const { createServer }: typeof import("node:http") = createRequire(import.meta.url)("node:http");
   const server = createServer(async (_, response) => {
     await node.functions.call(PlaceOrder, "order-1");
     for await (const delivery of paid.deliveries()) {
