@@ -3,6 +3,7 @@ export type { HandlerRefusal } from "./caller/known-handlers.ts";
 export type { FunctionsOptions, FunctionsTuning } from "./config.ts";
 export type { FunctionPolicy } from "./define-function.ts";
 export {
+  type AnyFunction,
   type DeclaredErrors,
   defineFunction,
   type FunctionDefinition,
@@ -21,4 +22,4 @@ export type { CallRefusal } from "./frames.ts";
 export { type FunctionConditions, type Functions, functions } from "./functions.ts";
 export type { CallContext } from "./handler/running-call.ts";
 export type { Handler, ServedFunction, ServeOptions } from "./handler/served-function.ts";
-export { type ItemsSchema, itemsOf } from "./items.ts";
+export { type ItemsSchema, itemSchemaOf, itemsOf } from "./items.ts";

@@ -153,6 +153,7 @@ export function defineQueue<Value, Result = unknown, Input = Value, Returned = R
   const queue = { name, kind: "queue", codec: format.codecId };
   return {
     ...queue,
+    schemas: { value: schema, result },
     createHandle: (client: KeyspaceClient) => new Queue(client, queue, format, rules),
     createTransactionHandle: (transaction, client) => ({
       add: async (value, job) => {

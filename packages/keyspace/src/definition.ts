@@ -1,4 +1,4 @@
-import { checkType } from "@mosaik/primitives";
+import { checkType, type Schema } from "@mosaik/primitives";
 import type { Executor, KeyspaceClient } from "./client/client.ts";
 import { collectionNameMax, reservedPrefix } from "./config.ts";
 import type { Call, CollectionRef } from "./operation.ts";
@@ -17,6 +17,14 @@ export interface TransactionExecutor extends Executor {
  * `node.open`, or to `tx.open` in a transaction.
  */
 export interface CollectionDefinition<Handle, InTransaction = unknown> extends CollectionRef {
+  /** The schemas of a map or a queue, for tools that describe it, such as the HTTP gateway. */
+  readonly schemas?: {
+    readonly value: Schema;
+    /** The schema of a map's keys, if it has one. */
+    readonly key?: Schema | undefined;
+    /** The schema of a queue's results, if it has one. */
+    readonly result?: Schema | undefined;
+  };
   /** Creates the handle that `node.open` returns. */
   createHandle(client: KeyspaceClient): Handle;
   /** Creates the handle that `tx.open` returns. */

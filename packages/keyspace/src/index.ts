@@ -2,6 +2,7 @@ export type { Executor, KeyspaceClient, WaitOptions, Written } from "./client/cl
 export type { Lease } from "./client/leases.ts";
 export type { ChangeListener, SubscribeOptions } from "./client/subscriptions.ts";
 export {
+  encodedKeyBytesMax,
   pageBytesMax,
   pageEntriesMax,
   quotaBytesDefault,

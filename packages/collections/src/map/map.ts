@@ -124,6 +124,7 @@ export function defineMap<K extends CollectionKey = string, Value = unknown, Inp
   const parts = { collection, schema, keys, values, tracking };
   return {
     ...collection,
+    schemas: { value: schema, key: options.key },
     createHandle: (client) => new SharedMap(client, parts),
     createTransactionHandle: (transaction) => new MapHandle(transaction, parts),
   };
