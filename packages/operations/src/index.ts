@@ -40,7 +40,13 @@ export {
   type ServeHealthOptions,
   serveHealth,
 } from "./serve/health.ts";
-export { type HttpRequest, type HttpResponse, type HttpServer, serveHttp } from "./serve/http.ts";
+export {
+  type HttpRequest,
+  type HttpResponse,
+  type HttpServer,
+  listenOn,
+  serveHttp,
+} from "./serve/http.ts";
 export {
   type MeasuredNode,
   metricsHandler,

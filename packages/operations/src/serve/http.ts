@@ -39,14 +39,11 @@ export async function serveHttp(
   listen: string,
   answer: (request: HttpRequest) => HttpResponse | Promise<HttpResponse>,
 ): Promise<HttpServer> {
-  const { host, port } = parseAddress(listen);
-  const failure = (reason: string, cause?: unknown): MosaikError =>
-    new MosaikError("LISTEN_FAILED", `cannot listen on ${host}:${port}: ${reason}`, {
-      cause,
-    });
   // An import of node:http would keep browser pages from bundling the rest of this package.
   const http = globalThis.process?.getBuiltinModule?.("node:http");
-  if (http === undefined) throw failure("this runtime has no HTTP server; Node.js has one");
+  if (http === undefined) {
+    throw listenFailure(listen, "this runtime has no HTTP server; Node.js has one");
+  }
 
   const server = http.createServer(async ({ method = "", url = "", headers }, response) => {
     const send = ({ status, headers: own, body }: HttpResponse): void => {
@@ -64,27 +61,48 @@ export async function serveHttp(
       send({ status: 500, body: `${error instanceof Error ? error.message : String(error)}\n` });
     }
   });
-  await new Promise<void>((resolve, reject) => {
-    // The listener stays: a later failure to accept one connection must not end the process.
-    server.on("error", (cause: NodeJS.ErrnoException) =>
-      reject(failure(listenFailures[cause.code ?? ""] ?? cause.message, cause)),
-    );
-    server.listen(port, host.replace(/^\[|\]$/g, ""), resolve);
-  });
-
-  const bound = server.address();
-  const boundPort = typeof bound === "object" && bound !== null ? bound.port : port;
+  const { url, port } = await listenOn(server, listen);
   const close = (): Promise<void> =>
     new Promise((resolve) => {
       server.close(() => resolve());
       server.closeAllConnections();
     });
-  return {
-    url: `http://${host}:${boundPort}`,
-    port: boundPort,
-    close,
-    [Symbol.asyncDispose]: close,
-  };
+  return { url, port, close, [Symbol.asyncDispose]: close };
+}
+
+/** What {@link listenOn} uses of a server of `node:http`. */
+interface ListeningServer {
+  on(event: "error", listener: (error: Error & { readonly code?: string }) => void): unknown;
+  listen(port: number, host: string, listening: () => void): unknown;
+  address(): { readonly port: number } | string | null;
+}
+
+/**
+ * Lets a server of `node:http` listen, and returns its origin and its port. It is for tools.
+ *
+ * @param listen - `host:port`, or `:port` for this machine only. Port 0 picks a free port.
+ * @throws `INVALID_CONFIG` if `listen` is not such an address, and `LISTEN_FAILED` if it cannot be used.
+ */
+export async function listenOn(
+  server: ListeningServer,
+  listen: string,
+): Promise<Pick<HttpServer, "url" | "port">> {
+  const { host, port } = parseAddress(listen);
+  await new Promise<void>((resolve, reject) => {
+    // The listener stays: a later failure to accept one connection must not end the process.
+    server.on("error", (cause) =>
+      reject(listenFailure(listen, listenFailures[cause.code ?? ""] ?? cause.message, cause)),
+    );
+    server.listen(port, host.replace(/^\[|\]$/g, ""), resolve);
+  });
+  const bound = server.address();
+  const boundPort = typeof bound === "object" && bound !== null ? bound.port : port;
+  return { url: `http://${host}:${boundPort}`, port: boundPort };
+}
+
+function listenFailure(listen: string, reason: string, cause?: unknown): MosaikError {
+  const { host, port } = parseAddress(listen);
+  return new MosaikError("LISTEN_FAILED", `cannot listen on ${host}:${port}: ${reason}`, { cause });
 }
 
 /** The headers of every answer, unless it has its own. */
