@@ -332,12 +332,18 @@ importers:
       '@commander-js/extra-typings':
         specifier: ^15.1.0
         version: 15.1.0(commander@15.1.0)
+      '@hono/node-server':
+        specifier: ^2.1.13
+        version: 2.1.13(hono@5.0.3)
       '@mosaik/discovery':
         specifier: workspace:^
         version: link:../discovery
       '@mosaik/functions':
         specifier: workspace:^
         version: link:../functions
+      '@mosaik/gateway':
+        specifier: workspace:^
+        version: link:../gateway
       '@mosaik/groups':
         specifier: workspace:^
         version: link:../groups
@@ -474,6 +480,46 @@ importers:
       '@mosaik/testing':
         specifier: workspace:^
         version: link:../testing
+      zod:
+        specifier: 4.6.7
+        version: 4.6.7
+
+  packages/gateway:
+    dependencies:
+      '@mosaik/collections':
+        specifier: workspace:^
+        version: link:../collections
+      '@mosaik/functions':
+        specifier: workspace:^
+        version: link:../functions
+      '@mosaik/jobs':
+        specifier: workspace:^
+        version: link:../jobs
+      '@mosaik/keyspace':
+        specifier: workspace:^
+        version: link:../keyspace
+      '@mosaik/primitives':
+        specifier: workspace:^
+        version: link:../primitives
+      '@mosaik/streams':
+        specifier: workspace:^
+        version: link:../streams
+      '@valibot/to-json-schema':
+        specifier: ^1.8.1
+        version: 1.8.1(valibot@1.6.0(typescript@6.0.3))
+      hono:
+        specifier: ^5.0.3
+        version: 5.0.3
+      valibot:
+        specifier: ^1.5.0
+        version: 1.6.0(typescript@6.0.3)
+    devDependencies:
+      arktype:
+        specifier: 3.0.7
+        version: 3.0.7
+      mosaik:
+        specifier: workspace:^
+        version: link:../mosaik
       zod:
         specifier: 4.6.7
         version: 4.6.7
@@ -988,6 +1034,9 @@ importers:
       '@mosaik/functions':
         specifier: workspace:*
         version: link:../../packages/functions
+      '@mosaik/gateway':
+        specifier: workspace:*
+        version: link:../../packages/gateway
       '@mosaik/groups':
         specifier: workspace:*
         version: link:../../packages/groups
@@ -1033,6 +1082,9 @@ importers:
       '@phala/dcap-qvl':
         specifier: 0.3.9
         version: 0.3.9
+      hono:
+        specifier: 5.0.3
+        version: 5.0.3
       mosaik:
         specifier: workspace:*
         version: link:../../packages/mosaik
@@ -2559,6 +2611,11 @@ packages:
 
   '@ungap/structured-clone@1.4.0':
     resolution: {integrity: sha512-1mEZtMKPM09vDmQt5y7YvmN2+DFTP7Tg0EWXdic8/C6VRnpb33e4ghisCIE3WZjsE2N8mf+QV1Zqh7ZFYLWInQ==}
+
+  '@valibot/to-json-schema@1.8.1':
+    resolution: {integrity: sha512-7/3ZZ22mE29z7Y+TPg0xW5/KhvZtTEhgRDBwA4PfxUKRaJBXH+01UO5yJci7YdSlN4Pkej4sehQPaZgEnoDq+A==}
+    peerDependencies:
+      valibot: ^1.5.0
 
   '@vitejs/plugin-vue@6.1.2':
     resolution: {integrity: sha512-y8jggAgWIHNKA9/L15iEosqYrxIev4pj2akrYMfJ2VSLpLjRSJOakEj36g/QF1pxwN+I68B1PfayJ6kPREBdAA==}
@@ -6444,6 +6501,10 @@ snapshots:
     optional: true
 
   '@ungap/structured-clone@1.4.0': {}
+
+  '@valibot/to-json-schema@1.8.1(valibot@1.6.0(typescript@6.0.3))':
+    dependencies:
+      valibot: 1.6.0(typescript@6.0.3)
 
   '@vitejs/plugin-vue@6.1.2(vite@8.3.8(@types/node@24.10.1)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))(vue@3.5.48(typescript@6.0.3))':
     dependencies:

@@ -31,6 +31,7 @@ const packages = [
   "keyspace",
   "groups",
   "store",
+  "gateway",
 ];
 const more = ["discovery", "transport", "storage", "primitives", "testing", "cli"];
 

@@ -79,6 +79,23 @@ export const arrows: Readonly<Record<string, readonly string[]>> = {
     "@mosaik/zones",
     "@mosaik/operations",
   ],
+  // Only its tests use `mosaik` itself.
+  "@mosaik/gateway": [
+    "@mosaik/primitives",
+    "@mosaik/storage",
+    "@mosaik/transport",
+    "@mosaik/discovery",
+    "@mosaik/functions",
+    "@mosaik/streams",
+    "@mosaik/groups",
+    "@mosaik/keyspace",
+    "@mosaik/collections",
+    "@mosaik/jobs",
+    "@mosaik/store",
+    "@mosaik/zones",
+    "@mosaik/operations",
+    "mosaik",
+  ],
   "@mosaik/cli": [
     "@mosaik/primitives",
     "@mosaik/testing",
@@ -94,6 +111,7 @@ export const arrows: Readonly<Record<string, readonly string[]>> = {
     "@mosaik/store",
     "@mosaik/zones",
     "@mosaik/operations",
+    "@mosaik/gateway",
     "mosaik",
   ],
 };

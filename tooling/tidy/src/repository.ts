@@ -129,7 +129,8 @@ function importsOf(ast: ts.SourceFile): ImportLine[] {
     } else if (ts.isCallExpression(node) && node.expression.kind === ts.SyntaxKind.ImportKeyword) {
       const [argument] = node.arguments;
       const specifier = argument === undefined ? "" : textOf(argument);
-      found.push({ specifier, line, typeOnly: false, names: ["*"] });
+      // A computed specifier names a file of the user, which no rule is about.
+      if (specifier !== "") found.push({ specifier, line, typeOnly: false, names: ["*"] });
     } else if (ts.isImportTypeNode(node) && ts.isLiteralTypeNode(node.argument)) {
       const specifier = textOf(node.argument.literal);
       found.push({ specifier, line, typeOnly: true, names: ["*"] });

@@ -1,0 +1,70 @@
+import { onAbort } from "@mosaik/primitives";
+import { HttpProblem } from "./problem.ts";
+
+/** A request that counts against the limits until it ends. */
+export interface OpenRequest {
+  /** Aborts when the client has gone, when the request has ended, and for a stream when the gateway closes. */
+  readonly signal: AbortSignal;
+  /** Frees its place. Calling it again does no harm. */
+  end(): void;
+}
+
+type Kind = "requests" | "streams";
+
+/** The requests that a gateway is working on. It limits their number, and lets them drain. */
+export class OpenRequests {
+  readonly #limits: Readonly<Record<Kind, number>>;
+  /** The requests are kept too: in Node.js, the signal of a request stops working once the request is collected. */
+  readonly #open = {
+    requests: new Map<AbortController, Request>(),
+    streams: new Map<AbortController, Request>(),
+  };
+  #refusesStreams = false;
+  #drained: PromiseWithResolvers<void> | undefined;
+
+  constructor(limits: Readonly<Record<Kind, number>>) {
+    this.#limits = limits;
+  }
+
+  /** @throws a problem if the limit is reached, or the gateway is closing. */
+  begin(kind: Kind, request: Request): OpenRequest {
+    const isRefused = kind === "streams" ? this.#refusesStreams : this.#drained !== undefined;
+    if (isRefused) throw new HttpProblem("CLOSED");
+    const open = this.#open[kind];
+    if (open.size >= this.#limits[kind]) throw new HttpProblem("OVERLOADED");
+    const controller = new AbortController();
+    open.set(controller, request);
+    const abort = (): void => controller.abort(ended);
+    const listening = onAbort(request.signal, abort);
+    return {
+      signal: controller.signal,
+      end: () => {
+        listening[Symbol.dispose]();
+        open.delete(controller);
+        abort();
+        this.#checkDrained();
+      },
+    };
+  }
+
+  /** Ends the streams, and refuses new ones. Other requests are still accepted. */
+  endStreams(): void {
+    this.#refusesStreams = true;
+    for (const controller of this.#open.streams.keys()) controller.abort(new HttpProblem("CLOSED"));
+  }
+
+  /** Refuses new requests and ends the streams. Resolves when the other requests have been answered. */
+  drain(): Promise<void> {
+    this.#drained ??= Promise.withResolvers();
+    this.endStreams();
+    this.#checkDrained();
+    return this.#drained.promise;
+  }
+
+  #checkDrained(): void {
+    if (this.#open.requests.size + this.#open.streams.size === 0) this.#drained?.resolve();
+  }
+}
+
+/** The abort reason of a request that nobody waits for any more. */
+const ended = new HttpProblem("UNKNOWN_OUTCOME", { detail: "The request was cancelled." });

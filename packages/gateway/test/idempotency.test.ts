@@ -1,0 +1,124 @@
+import { defineFunction, defineQueue } from "mosaik";
+import { createTestCluster, createTestNode } from "mosaik/testing";
+import { expect, test } from "vitest";
+import { z } from "zod";
+import { connect } from "./client.ts";
+import { Stock } from "./shop.ts";
+
+const Charge = defineFunction("charge", {
+  input: z.object({ cents: z.int(), card: z.string() }),
+  output: z.int(),
+});
+const charge = "POST /functions/charge";
+const headers = { "idempotency-key": "order-1" };
+const sent = { json: { cents: 5, card: "visa" }, headers };
+
+test("a call runs once for its key, through any gateway, until the key expires", async () => {
+  await using node = await createTestNode();
+  let runs = 0;
+  node.functions.serve(Charge, () => ++runs);
+  const options = { functions: [Charge], idempotency: { ttlMs: 60_000 } };
+  const [first, second] = [connect(node, options), connect(node, options)];
+
+  expect((await first.send(charge, sent)).body).toBe(1);
+  const again = await second.send(charge, { json: { card: "visa", cents: 5 }, headers });
+  expect([again.body, again.headers.get("idempotent-replayed")]).toEqual([1, "true"]);
+  const other = await second.send(charge, { json: { cents: 6, card: "visa" }, headers });
+  expect(other.body).toMatchObject({ status: 422, code: "IDEMPOTENCY_KEY_REUSED" });
+  await node.advance(61_000);
+  expect((await first.send(charge, sent)).body).toBe(2);
+});
+
+test("a call with a key outlives its client, and a retry meanwhile gets 409", async () => {
+  await using node = await createTestNode();
+  let runs = 0;
+  node.functions.serve(Charge, async (_, { signal }) => {
+    runs++;
+    await node.sleep(2_000, signal);
+    return runs;
+  });
+  const { start, send } = connect(node, { functions: [Charge] });
+  const client = new AbortController();
+  void start(charge, { ...sent, signal: client.signal });
+  await node.advanceUntil(() => runs === 1);
+  client.abort();
+
+  expect((await send(charge, sent)).body).toMatchObject({
+    status: 409,
+    code: "IN_PROGRESS",
+    retryable: true,
+  });
+  await node.advance(3_000);
+  expect(await send(charge, sent)).toMatchObject({ status: 200, body: 1 });
+});
+
+test("a key stays free if no handler ran, and keeps the failure if a handler ran", async () => {
+  await using node = await createTestNode();
+  const { send } = connect(node, { functions: [Charge] });
+  expect((await send(`${charge}?timeoutMs=100`, sent)).status).toBe(503);
+  let runs = 0;
+  node.functions.serve(Charge, () => {
+    throw new Error(`failure ${++runs}`);
+  });
+  expect([(await send(charge, sent)).status, (await send(charge, sent)).status, runs]).toEqual([
+    502, 502, 1,
+  ]);
+});
+
+test.each([
+  { idempotent: false, status: 504, runs: 1 },
+  { idempotent: true, status: 200, runs: 2 },
+])(
+  "after a gateway has crashed during a call, a retry gets $status if idempotent is $idempotent",
+  async (expected) => {
+    const Pay = defineFunction("pay", { idempotent: expected.idempotent });
+    await using cluster = await createTestCluster({ dataNodes: 1 });
+    const [lost, survivor] = [await cluster.addNode(), await cluster.addNode()];
+    let runs = 0;
+    survivor.functions.serve(Pay, async () => {
+      runs++;
+      await survivor.sleep(1_000);
+    });
+    void connect(lost, { functions: [Pay] }).start("POST /functions/pay", { headers });
+    await cluster.advanceUntil(() => runs === 1);
+    cluster.crash(lost);
+    await cluster.advance(30_000);
+
+    const { status } = await connect(survivor, { functions: [Pay] }).send("POST /functions/pay", {
+      headers,
+    });
+    expect({ ...expected, status, runs }).toEqual(expected);
+  },
+);
+
+test("requests that race with one key add one job", async () => {
+  await using node = await createTestNode();
+  const Orders = defineQueue("orders", { schema: z.string() });
+  const { start, finish } = connect(node, { queues: [Orders] });
+  const racing = [1, 2, 3].map(() =>
+    start("POST /queues/orders/jobs", { json: { value: "nails" }, headers }),
+  );
+  const ids = new Set<string>();
+  for (const each of racing) ids.add((await finish(each)).body.id);
+
+  const orders = await node.open(Orders);
+  expect(await orders.counts()).toMatchObject({ waiting: 1 });
+  expect(await Promise.all([...ids].map((id) => orders.get(id)))).toMatchObject([
+    { value: "nails" },
+  ]);
+});
+
+test("a repeated write does not undo a later write", async () => {
+  await using node = await createTestNode();
+  const { send } = connect(node, { maps: [Stock] });
+  const put = () => send("PUT /maps/stock/entries/nail", { json: { count: 1 }, headers });
+  await put();
+  const stock = await node.open(Stock);
+  await stock.set("nail", { count: 2 });
+
+  expect((await put()).status).toBe(204);
+  expect(await stock.get("nail")).toEqual({ count: 2 });
+  expect((await send("PUT /maps/stock/entries/bolt", { json: { count: 1 }, headers })).status).toBe(
+    422,
+  );
+});
