@@ -18,6 +18,7 @@ import {
 } from "./commands/diagnostics.ts";
 import { examples } from "./commands/examples.ts";
 import { functionsCommand } from "./commands/functions.ts";
+import { gatewayCommand } from "./commands/gateway.ts";
 import { groupsCommand } from "./commands/groups.ts";
 import { idCommand, keygenCommand, ticketCommand } from "./commands/keys.ts";
 import { joinCommand, nodeCommand, relayCommand } from "./commands/node.ts";
@@ -49,6 +50,7 @@ export function createProgram(environment: Environment): AnyCommand {
     initCommand,
     nodeCommand,
     relayCommand,
+    gatewayCommand,
     joinCommand,
     keygenCommand,
     idCommand,

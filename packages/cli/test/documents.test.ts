@@ -10,7 +10,7 @@ const program = createProgram(processEnvironment(new AbortController().signal));
 
 test("the commands and options in all documents exist", () => {
   const files = globSync(
-    ["README.md", "packages/*/README.md", "docs/security.md", "docs/operations/*.md"],
+    ["README.md", "packages/*/README.md", "docs/security.md", "docs/{guides,operations}/*.md"],
     {
       cwd: root,
     },

@@ -1,5 +1,6 @@
-import { mkdirSync, readdirSync, readFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { readSnapshot } from "@mosaik/groups";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { KeptNodes } from "../src/network/kept-nodes.ts";
@@ -340,6 +341,23 @@ describe("groups step-down", () => {
     await vi.waitFor(async () => expect((await invoke(leader)).out).toBe(`${peer}\n`), 20_000);
     await golden("groups-step-down-json", [...stepDown, ...to(0), ...writing, "--json"]);
   });
+});
+
+test("gateway", () => {
+  const shop = join(import.meta.dirname, "../../gateway/test/shop.ts");
+  writeFileSync(join(emptyFolder, "shop.mjs"), `export * from "${pathToFileURL(shop)}";`);
+  writeFileSync(join(emptyFolder, "no-lists.mjs"), "export const Mails = {};");
+  writeFileSync(join(emptyFolder, "tokens.txt"), "0123456789abcdef\nfedcba9876543210\n");
+  const token = ["--token-file", "tokens.txt"];
+  return golden(
+    "gateway",
+    { args: ["gateway", "shop.mjs", ...token, "--http", ":0"], until: /openapi\.json/ },
+    ["gateway", "shop.mjs"],
+    ["gateway", "shop.mjs", "--token", "short"],
+    ["gateway", "shop.mjs", ...token, "--http", "8080"],
+    ["gateway", "no-lists.mjs", ...token],
+    ["gateway", "missing.mjs", ...token],
+  );
 });
 
 /** Options for another network, with a seed of the cluster. */

@@ -14,6 +14,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   "streams pub": ['mosaik streams pub sensor.command \'{"do":"reset"}\''],
   "functions call": ['mosaik functions call pricing.quote \'{"sku":"A1"}\''],
   "functions serve": ["mosaik functions serve text.length -- wc -c"],
+  gateway: ["mosaik gateway exposed.ts --token-file token.txt --http 127.0.0.1:8080"],
   "groups status": ["mosaik groups status ledger --watch"],
   "groups log": ["mosaik groups log ledger --limit 10"],
   "data backup": ["mosaik data backup shop-2026-01-31.backup"],

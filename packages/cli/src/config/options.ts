@@ -219,7 +219,7 @@ export function collect(text: string, before: readonly string[] | undefined): st
  * Secrets that options can give. Each has three options: the text, a file and an environment
  * variable.
  */
-const secretNames = ["secret", "read-key"] as const;
+const secretNames = ["secret", "read-key", "token"] as const;
 
 /** The name of such a secret. */
 export type SecretName = (typeof secretNames)[number];
