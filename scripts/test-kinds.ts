@@ -21,6 +21,7 @@ export const longTests: readonly string[] = globSync(
     "apps/demo-cluster/test/{dashboard,story}.test.ts",
     "examples/*.test.ts",
     "packages/cli/test/{acting,backup,doctor,listening,live,operations,recover,security-guide,split-brain}.test.ts",
+    "packages/gateway/test/clients.test.ts",
     "packages/groups/test/{processes/disk-full,storage/kill}.test.ts",
     "packages/mosaik/test/{problems,reach}.test.ts",
     "packages/mosaik/test/disk/disk.test.ts",
