@@ -3,7 +3,7 @@ import { checkOptions, checkType, type Logger, type OptionNames } from "@mosaik/
 import { libp2pLog } from "@mosaik/transport/libp2p";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import type { ServiceFactories, ServicesOf } from "mosaik/advanced";
-import { announceMs, disturbance, joinMs, startUpMs, waitLimitsMs } from "./config.ts";
+import { announceMs, disturbance, joinMs, skipping, startUpMs, waitLimitsMs } from "./config.ts";
 import { Driver, describeMs } from "./driver.ts";
 import {
   Machine,
@@ -170,7 +170,6 @@ class Cluster implements TestCluster {
         await cluster.#addMachine({ name: nameOf(number), options });
       const ready = cluster.#machines.map(({ node }) => node.data.list());
       await cluster.#finish("the start of the data nodes", Promise.all(ready));
-      driver.allowSkip();
       await driver.advance("the start", Math.max(0, settings.startMs - cluster.now()));
       return cluster;
     } catch (error) {
@@ -184,6 +183,7 @@ class Cluster implements TestCluster {
       seed: settings.seed,
       startMs: settings.startMs - startUpMs,
       patienceMs: settings.patienceMs,
+      leadMs: skipping.leadMs[settings.dataNodes === 1 ? "soleDataNode" : "cluster"],
       outlooks: () =>
         this.#running().flatMap(({ node }) => (node.dataNode && outlookOf(node.dataNode)) ?? []),
     });

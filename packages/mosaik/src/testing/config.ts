@@ -24,10 +24,14 @@ export const ticksPerPatience = 20;
 
 /** When idle time is skipped, in virtual milliseconds. */
 export const skipping = {
-  /** Timers up to this length count as heartbeats. So no time is skipped for this long after the application has acted. */
+  /** Timers up to this length count as heartbeats, unless the application has just acted. */
   shortMs: 5_000,
+  /** Timers up to this length that set themselves again count as chores, such as closing idle links. */
+  choreMs: 60_000,
+  /** No time is skipped for this long after the application has acted, so that its messages arrive. */
+  afterActionMs: 1_000,
   /** A skip ends this long before anything is due: the data nodes must agree on the time, and their clients learn it. */
-  leadMs: 3_000,
+  leadMs: { soleDataNode: 1_000, cluster: 3_000 },
   /** After a fault, every heartbeat is simulated for this long and for one lease, so that all nodes notice it. */
   afterFaultMs: 30_000,
   /** Skips are multiples of this, so that they do not shift the rounds in which data nodes compare their clocks. */

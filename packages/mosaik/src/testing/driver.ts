@@ -49,6 +49,8 @@ export interface DriverInit {
   readonly seed: number;
   readonly startMs: number;
   readonly patienceMs: number;
+  /** How long before anything is due a skip ends. */
+  readonly leadMs: number;
   /** What the data nodes that lead see ahead. */
   readonly outlooks: () => readonly Outlook[];
 }
@@ -200,12 +202,7 @@ export class Driver {
 
   /** The application has done something, which may have set short timers. */
   acted(): void {
-    this.#noSkipBeforeMs = this.timeline.world.elapsedMs + skipping.shortMs;
-  }
-
-  /** The cluster is ready, and nothing of the application has run yet. */
-  allowSkip(): void {
-    this.#noSkipBeforeMs = 0;
+    this.timeline.acted();
   }
 
   /** A fault has begun or ended. */
@@ -320,10 +317,12 @@ export class Driver {
   /** Skips time up to shortly before the next thing that is due, and returns how much. */
   #skip(leftMs: number): number {
     const { timeline } = this;
-    const { leadMs, unitMs, afterFaultMs } = skipping;
+    const { unitMs, afterFaultMs } = skipping;
+    const { leadMs } = this.#init;
     const worldMs = timeline.world.elapsedMs;
-    if (worldMs < this.#noSkipBeforeMs || leftMs < leadMs + unitMs) return 0;
+    if (worldMs < this.#noSkipBeforeMs || timeline.isAfterAction) return 0;
     let idleMs = Math.min(leftMs, timeline.nextAlarmMs - timeline.elapsedMs);
+    if (idleMs < leadMs + unitMs) return 0;
     let calmAtMs = this.#faultAtMs + afterFaultMs;
     for (const { dueMs, longestLeaseMs } of this.#init.outlooks()) {
       idleMs = Math.min(idleMs, dueMs - timeline.now());
@@ -334,7 +333,7 @@ export class Driver {
     const skipMs = Math.floor((idleMs - leadMs) / unitMs) * unitMs;
     if (worldMs < calmAtMs || skipMs <= 0) return 0;
     timeline.skip(skipMs);
-    this.#noSkipBeforeMs = worldMs + leadMs + unitMs;
+    this.#noSkipBeforeMs = worldMs + leadMs;
     return skipMs;
   }
 

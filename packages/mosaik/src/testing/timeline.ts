@@ -19,7 +19,9 @@ export class Timeline {
   readonly #alarms = new Set<Alarm>();
   readonly #skewMs: number;
   #skippedMs = 0;
-  #isInTimer = false;
+  /** The duration of the timer that is firing now, if one is. */
+  #firingMs: number | undefined;
+  #actedAtMs = Number.NEGATIVE_INFINITY;
   readonly #wall: Clock;
 
   constructor(seed: number, startMs: number, onScheduled: () => void) {
@@ -45,6 +47,15 @@ export class Timeline {
     return nextMs;
   }
 
+  /** Whether the application has just done something. A short timer that is set now may be a consequence of that. */
+  get isAfterAction(): boolean {
+    return this.world.elapsedMs < this.#actedAtMs + skipping.afterActionMs;
+  }
+
+  acted(): void {
+    this.#actedAtMs = this.world.elapsedMs;
+  }
+
   skip(ms: number): void {
     this.#skippedMs += ms;
     for (const alarm of this.#alarms) alarm.set();
@@ -62,31 +73,33 @@ export class Timeline {
       monotonic: () => machine.monotonic(),
       soon: (run) => machine.soon(run),
       // A timer that another timer sets is a repetition, such as the renewal of a lease, however long it is.
-      after: (ms, run) => {
-        const marked = (): void => {
-          this.#isInTimer = true;
-          try {
-            run();
-          } finally {
-            this.#isInTimer = false;
-          }
-        };
-        return ms <= skipping.shortMs || this.#isInTimer
-          ? machine.after(ms, marked)
-          : this.alarm(machine, ms, marked);
-      },
+      after: (ms, run) => this.#after(machine, ms, run, this.#firingMs !== undefined),
     };
   }
 
-  /** For services without leases. Skipped time has passed for them, but their short timers do not prevent a skip. */
+  /** For services without leases. Skipped time has passed for them, but their heartbeats do not prevent a skip. */
   serviceClock(machine: Clock): Clock {
     return {
       now: () => machine.now() + this.#skippedMs,
       monotonic: () => machine.monotonic() + this.#skippedMs,
       soon: (run) => machine.soon(run),
       after: (ms, run) =>
-        ms <= skipping.shortMs ? machine.after(ms, run) : this.alarm(machine, ms, run),
+        this.#after(machine, ms, run, ms === this.#firingMs && ms <= skipping.choreMs),
     };
+  }
+
+  /** Sets a timer of a service. Heartbeats and repeated chores ignore skips, or there would never be one. */
+  #after(machine: Clock, ms: number, run: () => void, isRepetition: boolean): Timer {
+    const fire = (): void => {
+      this.#firingMs = ms;
+      try {
+        run();
+      } finally {
+        this.#firingMs = undefined;
+      }
+    };
+    const isHeartbeat = ms <= skipping.shortMs && !this.isAfterAction;
+    return isRepetition || isHeartbeat ? machine.after(ms, fire) : this.alarm(machine, ms, fire);
   }
 
   /** Sets a timer that counts skipped time, and that no skip passes over. */

@@ -19,7 +19,7 @@ test("nodes call each other and receive items without any help", async () => {
   await producer.when.subscribed();
   await producer.send(await other.functions.call(Double, 2));
   expect(await numbers.receive()).toBe(4);
-  await cluster.advance(minute);
+  await cluster.advance(30 * day);
   await producer.send(await other.functions.call(Double, 3));
   expect(await numbers.receive()).toBe(6);
 });

@@ -114,10 +114,10 @@ describe("time", () => {
     expect(node.now()).toBe(start + hour + day);
   });
 
-  test("skipped time counts for the retries of a stream's worker", async () => {
+  test.each([4_000, hour])("no skip passes over a stream's retry after %d ms", async (ms) => {
     await using node = await createTestNode();
     const times: number[] = [];
-    const retry = { firstMs: hour, longestMs: hour };
+    const retry = { firstMs: ms, longestMs: ms };
     const handler = (): void => {
       if (times.push(node.now()) < 2) throw new Error("not yet");
     };
@@ -125,8 +125,8 @@ describe("time", () => {
     await node.streams.produce(Numbers).send(1);
     await node.advance(day);
     expect(times).toHaveLength(2);
-    expect(times[1]).toBeGreaterThan(start + hour / 4);
-    expect(times[1]).toBeLessThan(start + 2 * hour);
+    expect(times[1]).toBeGreaterThan(start + ms / 4);
+    expect(times[1]).toBeLessThan(start + 2 * ms);
   });
 
   test("advanceUntil() takes a promise or a condition, and gives up after withinMs", async () => {
