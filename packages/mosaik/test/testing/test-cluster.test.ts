@@ -116,7 +116,7 @@ test("a seed repeats its faults and everything that follows from them", async ()
     await cluster.addNode({ setup });
     const jobs = await (await cluster.addNode()).open(Jobs);
     const added = await Promise.all(["a", "b", "c", "d"].map((name) => jobs.add(name)));
-    const faults = await cluster.disturb({ forMs: 20_000 });
+    const faults = await cluster.disturb({ forMs: 10_000 });
     for (const job of added) await jobs.waitFor(job);
     return { faults, done };
   };

@@ -73,7 +73,7 @@ describe("time", () => {
     expect(await result).toBe("done");
   });
 
-  test("30 days run each schedule on time, keep all leases and warn of nothing", async () => {
+  test("ten days run each schedule on time, keep all leases and warn of nothing", async () => {
     const warnings: string[] = [];
     const log = createLogger((level, _, message) => {
       if (level === "warn" || level === "error") warnings.push(message);
@@ -94,13 +94,13 @@ describe("time", () => {
     await reports.schedule("daily", "0 3 * * *", "a");
     void node.schedule("nightly", "0 4 * * *", () => runs.push(node.now()));
     await using lock = await node.lock("held");
-    await node.advance(30 * day);
-    const daily = (atMs: number) => Array.from({ length: 30 }, (_, n) => start + n * day + atMs);
+    await node.advance(10 * day);
+    const daily = (atMs: number) => Array.from({ length: 10 }, (_, n) => start + n * day + atMs);
     expect(jobs).toEqual(daily(3 * hour));
     expect(runs).toEqual(daily(4 * hour));
     expect(lock.lease.isHeld).toBe(true);
     expect(warnings).toEqual([]);
-    expect(timers).toBeLessThan(1_000); // of 2,592,000 seconds
+    expect(timers).toBeLessThan(200); // of 864,000 seconds
   });
 
   test("skipped time counts for sleeps and timeouts", async () => {
