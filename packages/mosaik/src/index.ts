@@ -27,7 +27,8 @@
  *
  * This module has what applications write. The rest is in `mosaik/advanced` (nodes from chosen parts, your own
  * services and protocols, storages), `mosaik/operations` (health checks and metrics), `mosaik/opentelemetry`
- * (traces), `mosaik/tickets` (who may do what) and `mosaik/zones` (private parts of a network).
+ * (traces), `mosaik/testing` (nodes for your tests), `mosaik/tickets` (who may do what) and `mosaik/zones` (private
+ * parts of a network).
  *
  * @module
  */

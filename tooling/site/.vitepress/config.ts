@@ -77,6 +77,7 @@ export default defineConfig({
     nav: [
       { text: "Start", link: "/start" },
       { text: "Learn", link: "/learn/" },
+      { text: "Guides", link: "/guides/" },
       { text: "Understand", link: "/understand/" },
       { text: "Operate", link: "/operations/" },
       { text: "Reference", link: "/reference/" },
@@ -86,6 +87,7 @@ export default defineConfig({
       "/": [
         { text: "Start", link: "/start" },
         { text: "Learn", link: "/learn/", items: pagesOf("learn") },
+        { text: "Guides", link: "/guides/", items: pagesOf("guides") },
         { text: "Understand", link: "/understand/", items: pagesOf("understand") },
         { text: "Compare", link: "/compare" },
       ],

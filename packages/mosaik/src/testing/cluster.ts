@@ -1,5 +1,7 @@
 import { outlookOf } from "@mosaik/keyspace";
 import { checkOptions, checkType, type Logger, type OptionNames } from "@mosaik/primitives";
+import type { CloseOptions } from "@mosaik/transport";
+import { closeTimeoutOf } from "@mosaik/transport/advanced";
 import { libp2pLog } from "@mosaik/transport/libp2p";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import type { ServiceFactories, ServicesOf } from "mosaik/advanced";
@@ -17,7 +19,7 @@ import {
   addNodeNames,
   type ClusterSettings,
   type OwnNodeOptions,
-  readSettings,
+  readClusterSettings,
   type TestClusterOptions,
   type TestNodeOptions,
   testClusterNames,
@@ -50,10 +52,10 @@ export async function createTestNode<const Added extends ServiceFactories = Reco
 ): Promise<TestNode & ServicesOf<Added>> {
   checkOptions("createTestNode()", options, testNodeNames);
   const { seed, now, patienceMs, log, quotaBytes, ...own } = options;
-  const settings = readSettings({ ...options, dataNodes: 1 });
+  const settings = readClusterSettings({ ...options, dataNodes: 1 });
   const cluster = await Cluster.start(settings, own, () => "node");
   const [node] = cluster.dataNodes;
-  const close = { value: () => cluster.close() };
+  const close = { value: (closeOptions?: CloseOptions) => cluster.close(closeOptions) };
   Object.defineProperties(node, { close, [Symbol.asyncDispose]: close });
   return node as TestNode & ServicesOf<Added>; // it was started with these services
 }
@@ -80,7 +82,7 @@ export async function createTestNode<const Added extends ServiceFactories = Reco
  */
 export async function createTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   checkOptions("createTestCluster()", options, testClusterNames);
-  return Cluster.start(readSettings(options), {}, (number) => `data-${number}`);
+  return Cluster.start(readClusterSettings(options), {}, (number) => `data-${number}`);
 }
 
 /** Options of {@link TestCluster.disturb}. */
@@ -141,8 +143,8 @@ export interface TestCluster extends TestTime, AsyncDisposable {
    * @returns What happened, one line for each fault.
    */
   disturb(options: DisturbOptions): Promise<string[]>;
-  /** Ends all faults and closes all nodes. Idempotent. */
-  close(): Promise<void>;
+  /** Ends all faults and closes all nodes as `node.close()` does. Time advances meanwhile. Idempotent. */
+  close(options?: CloseOptions): Promise<void>;
 }
 
 const disturbNames: OptionNames<DisturbOptions> = { forMs: true, nodes: true };
@@ -294,8 +296,9 @@ class Cluster implements TestCluster {
     return story;
   }
 
-  close(): Promise<void> {
-    this.#closing ??= this.#close();
+  async close(options: CloseOptions = {}): Promise<void> {
+    const timeoutMs = closeTimeoutOf("close()", options);
+    this.#closing ??= this.#close(timeoutMs);
     return this.#closing;
   }
 
@@ -303,7 +306,7 @@ class Cluster implements TestCluster {
     return this.close();
   }
 
-  async #close(): Promise<void> {
+  async #close(timeoutMs: number): Promise<void> {
     this.#surroundings.network.heal();
     for (const machine of this.#machines) if (machine.state === "paused") machine.resume();
     try {
@@ -311,8 +314,8 @@ class Cluster implements TestCluster {
       for (const ofDataNodes of [false, true]) {
         const closing = this.#machines
           .filter(({ isDataNode, state }) => isDataNode === ofDataNodes && state !== "crashed")
-          .map(({ node }) => node.close());
-        await this.#finish("close()", Promise.all(closing));
+          .map(({ node }) => node.close({ timeoutMs }));
+        await this.#finish("close()", Promise.all(closing), Math.min(timeoutMs, waitLimitsMs.long) + waitLimitsMs.call);
       }
     } finally {
       this.#driver.close();
@@ -341,12 +344,14 @@ class Cluster implements TestCluster {
   }
 
   /** Advances time until some work of the cluster has finished. */
-  async #finish(what: string, work: Promise<unknown>): Promise<void> {
+  async #finish(
+    what: string,
+    work: Promise<unknown>,
+    withinMs: number = waitLimitsMs.call,
+  ): Promise<void> {
     this.#driver.acted();
-    if (await this.#driver.settle(what, waitLimitsMs.call, work)) return void (await work);
-    throw new Error(
-      `${what} did not finish within ${describeMs(waitLimitsMs.call)} of virtual time`,
-    );
+    if (await this.#driver.settle(what, withinMs, work)) return void (await work);
+    throw new Error(`${what} did not finish within ${describeMs(withinMs)} of virtual time`);
   }
 
   #running(): Machine[] {

@@ -1,7 +1,7 @@
 import type { Outlook } from "@mosaik/keyspace";
 import { detached } from "@mosaik/primitives";
 import { skipping, ticksPerPatience, waitLimitsMs } from "./config.ts";
-import { everyRealMs, explain, RealWork, RealWorkWatch } from "./real-work.ts";
+import { everyRealMs, tellAuthor, RealWork, RealWorkWatch } from "./real-work.ts";
 import { Timeline } from "./timeline.ts";
 
 /** One run of a node, from its start to its end. */
@@ -45,7 +45,7 @@ interface Run {
 }
 
 /** Options of a {@link Driver}. */
-export interface DriverInit {
+export interface TimeDriverInit {
   readonly seed: number;
   readonly startMs: number;
   readonly patienceMs: number;
@@ -61,7 +61,7 @@ export interface DriverInit {
  */
 export class Driver {
   readonly timeline: Timeline;
-  readonly #init: DriverInit;
+  readonly #init: TimeDriverInit;
   readonly #waits = new Set<Wait>();
   /** The runs that time waits for, unless they await a call themselves. */
   readonly #working = new Set<Run>();
@@ -82,7 +82,7 @@ export class Driver {
   /** How far time may follow real time beside handlers that work for long. */
   #pacedUntilMs = 0;
 
-  constructor(init: DriverInit) {
+  constructor(init: TimeDriverInit) {
     this.#init = init;
     this.timeline = new Timeline(init.seed, init.startMs, () => this.#wake());
   }
@@ -371,7 +371,7 @@ export class Driver {
     this.#waiters.add(callback);
     this.#ticksSinceProgress = 0;
     if (isKnown) return;
-    explain(
+    tellAuthor(
       `${run.what} on ${run.life.name} has shown no sign of work for ${this.#init.patienceMs} ms, so virtual time goes on ` +
         "without it. If it is meant to be slow or to hang, let it await node.sleep(ms). If it waits for a fake timer, " +
         "advance that timer. If it waits for a slow server, raise patienceMs.",
@@ -395,7 +395,7 @@ export class Driver {
     if (lines.length === 0 && this.#hasExplainedIdleness) return;
     this.#hasExplainedIdleness ||= lines.length === 0;
     const date = new Date(this.timeline.now()).toISOString();
-    explain(
+    tellAuthor(
       [
         `the test has made no progress for ${2 * this.#init.patienceMs} ms. Virtual time is at ${date} (seed ${this.#init.seed}).`,
         ...lines,

@@ -1,4 +1,11 @@
-import { checkInteger, checkType, type Logger, type OptionNames } from "@mosaik/primitives";
+import {
+  adaptLogger,
+  checkInteger,
+  checkType,
+  type LogDestination,
+  type Logger,
+  type OptionNames,
+} from "@mosaik/primitives";
 import type { ServiceFactories } from "mosaik/advanced";
 import type { NodeOptions } from "../node.ts";
 import { patienceMsDefault, startMsDefault } from "./config.ts";
@@ -15,12 +22,13 @@ interface SimulationOptions {
    * milliseconds. A test that hangs is explained after twice this time. Default: 1,000.
    */
   readonly patienceMs?: number | undefined;
-  /** Where the nodes log. Default: errors go to stderr, and `DEBUG=mosaik:*` shows more. */
-  readonly log?: Logger | undefined;
+  /** Where the nodes log, such as `console`. Default: errors go to stderr, and `DEBUG=mosaik:*` shows more. */
+  readonly log?: LogDestination | undefined;
 }
 
 /** The options of `createNode` that mean something in a simulation. */
-export interface OwnNodeOptions<Added = ServiceFactories> extends Pick<NodeOptions, "tags" | "telemetry"> {
+export interface OwnNodeOptions<Added = ServiceFactories>
+  extends Pick<NodeOptions, "tags" | "telemetry"> {
   /** Further services, as for `createNode`. */
   readonly services?: Added | undefined;
 }
@@ -84,9 +92,9 @@ export interface ClusterSettings {
 }
 
 /** @throws `TypeError` or `RangeError` if an option is not valid. */
-export function readSettings(options: TestClusterOptions): ClusterSettings {
+export function readClusterSettings(options: TestClusterOptions): ClusterSettings {
   const { seed = 1, now = startMsDefault, patienceMs = patienceMsDefault } = options;
-  const { dataNodes = 3, latencyMs = [0, 0], log, quotaBytes } = options;
+  const { dataNodes = 3, latencyMs = [0, 0], quotaBytes } = options;
   checkInteger("seed", seed, 0);
   checkInteger("patienceMs", patienceMs, 20);
   checkInteger("dataNodes", dataNodes, 1);
@@ -96,5 +104,6 @@ export function readSettings(options: TestClusterOptions): ClusterSettings {
   const [min = -1, max = -1] = Array.isArray(latencyMs) ? latencyMs : [];
   const isRange = min >= 0 && max >= min && Number.isFinite(max);
   checkType("latencyMs", "a range of milliseconds such as [1, 20]", latencyMs, isRange);
+  const log = options.log === undefined ? undefined : adaptLogger(options.log);
   return { seed, startMs, patienceMs, dataNodes, latencyMs, log, quotaBytes };
 }

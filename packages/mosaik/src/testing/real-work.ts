@@ -15,7 +15,7 @@ export function everyRealMs(ms: number, run: () => void): () => void {
 }
 
 /** Tells the author of a test something that the log of a node must not hide. */
-export function explain(text: string): void {
+export function tellAuthor(text: string): void {
   console.warn(`mosaik/testing: ${text}`);
 }
 

@@ -272,6 +272,23 @@ test("values of the application arrive as they are, and further services work", 
   expect(node.addresses).toEqual(["/memory/1"]);
 });
 
+test("close() waits for a running job until its timeoutMs, and the console can be the log", async () => {
+  const lines = explanations();
+  const node = await createTestNode({ log: console });
+  const reports = await node.open(Reports);
+  reports.work((name, { signal }) => {
+    if (name === "bad") throw new Error("out of paper");
+    return node.sleep(Infinity, signal);
+  });
+  await reports.add("bad");
+  await reports.add("stuck");
+  await node.advance(0);
+  expect(lines).not.toEqual([]);
+  await node.close({ timeoutMs: 8_000 });
+  expect(node.now() - start).toBeGreaterThan(4_000);
+  expect(node.now() - start).toBeLessThanOrEqual(8_000);
+});
+
 test("bad arguments are refused", async () => {
   await expect(createTestNode({ sed: 1 } as never)).rejects.toThrow('did you mean "seed"');
   await expect(createTestNode({ now: "today" as never })).rejects.toThrow("now must be a date");
