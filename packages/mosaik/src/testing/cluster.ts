@@ -18,7 +18,6 @@ import {
   type AddNodeOptions,
   addNodeNames,
   type ClusterSettings,
-  type OwnNodeOptions,
   readClusterSettings,
   type TestClusterOptions,
   type TestNodeOptions,
@@ -53,7 +52,11 @@ export async function createTestNode<const Added extends ServiceFactories = Reco
   checkOptions("createTestNode()", options, testNodeNames);
   const { seed, now, patienceMs, log, quotaBytes, ...own } = options;
   const settings = readClusterSettings({ ...options, dataNodes: 1 });
-  const cluster = await Cluster.start(settings, own, () => "node");
+  const cluster = await Cluster.start(settings, () => ({
+    name: "node",
+    hasDisk: false,
+    options: own,
+  }));
   const [node] = cluster.dataNodes;
   const close = { value: (closeOptions?: CloseOptions) => cluster.close(closeOptions) };
   Object.defineProperties(node, { close, [Symbol.asyncDispose]: close });
@@ -82,7 +85,11 @@ export async function createTestNode<const Added extends ServiceFactories = Reco
  */
 export async function createTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   checkOptions("createTestCluster()", options, testClusterNames);
-  return Cluster.start(readClusterSettings(options), {}, (number) => `data-${number}`);
+  return Cluster.start(readClusterSettings(options), (number) => ({
+    name: `data-${number}`,
+    hasDisk: true,
+    options: {},
+  }));
 }
 
 /** Options of {@link TestCluster.disturb}. */
@@ -162,14 +169,13 @@ class Cluster implements TestCluster {
 
   static async start(
     settings: ClusterSettings,
-    options: OwnNodeOptions,
-    nameOf: (number: number) => string,
+    dataNodeOf: (number: number) => Omit<MachineInit, "number">,
   ): Promise<Cluster> {
     const cluster = new Cluster(settings);
     const driver = cluster.#driver;
     try {
       for (let number = 1; number <= settings.dataNodes; number++)
-        await cluster.#addMachine({ name: nameOf(number), options });
+        await cluster.#addMachine(dataNodeOf(number));
       const ready = cluster.#machines.map(({ node }) => node.data.list());
       await cluster.#finish("the start of the data nodes", Promise.all(ready));
       await driver.advance("the start", Math.max(0, settings.startMs - cluster.now()));
@@ -212,11 +218,11 @@ class Cluster implements TestCluster {
     checkOptions("addNode()", options, addNodeNames);
     checkOpen(this.#driver, "addNode()");
     const clients = this.#lastNumber - this.#surroundings.settings.dataNodes;
-    const { name = `node-${clients + 1}`, setup, ...own } = options;
+    const { name = `node-${clients + 1}`, hasDisk = false, setup, ...own } = options;
     checkType("name", "a string", name, typeof name === "string");
     checkType("setup", "a function", setup, setup === undefined || typeof setup === "function");
     // The node is started with these services, so it has them.
-    const init = { name, options: own, setup: setup as MachineInit["setup"] };
+    const init = { name, hasDisk, options: own, setup: setup as MachineInit["setup"] };
     const machine = await this.#addMachine(init);
     await this.#join(machine);
     return machine.testNode as TestNode & ServicesOf<Added>;
@@ -315,7 +321,11 @@ class Cluster implements TestCluster {
         const closing = this.#machines
           .filter(({ isDataNode, state }) => isDataNode === ofDataNodes && state !== "crashed")
           .map(({ node }) => node.close({ timeoutMs }));
-        await this.#finish("close()", Promise.all(closing), Math.min(timeoutMs, waitLimitsMs.long) + waitLimitsMs.call);
+        await this.#finish(
+          "close()",
+          Promise.all(closing),
+          Math.min(timeoutMs, waitLimitsMs.long) + waitLimitsMs.call,
+        );
       }
     } finally {
       this.#driver.close();

@@ -1,7 +1,7 @@
 import type { Outlook } from "@mosaik/keyspace";
 import { detached } from "@mosaik/primitives";
 import { skipping, ticksPerPatience, waitLimitsMs } from "./config.ts";
-import { everyRealMs, tellAuthor, RealWork, RealWorkWatch } from "./real-work.ts";
+import { everyRealMs, RealWork, RealWorkWatch, tellAuthor } from "./real-work.ts";
 import { Timeline } from "./timeline.ts";
 
 /** One run of a node, from its start to its end. */

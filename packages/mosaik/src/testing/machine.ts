@@ -35,6 +35,7 @@ export interface MachineInit {
   /** Its number in the cluster, from 1. The data nodes come first. */
   readonly number: number;
   readonly name: string;
+  readonly hasDisk: boolean;
   readonly options: OwnNodeOptions;
   readonly setup?: ((node: TestNode) => unknown) | undefined;
 }
@@ -152,7 +153,9 @@ export class Machine {
     const { driver, settings } = this.#surroundings;
     const services: ServiceFactories = {
       ...standard,
-      groups: groups({ storage: memoryStorage({ disk: this.#disk }) }),
+      ...(this.init.hasDisk && {
+        groups: groups({ storage: memoryStorage({ disk: this.#disk }) }),
+      }),
       ...(this.isDataNode && {
         dataNode: dataNode({
           founders: settings.dataNodes === 1 ? "this-node" : settings.dataNodes,

@@ -55,6 +55,8 @@ export interface AddNodeOptions<Added = ServiceFactories, Services = unknown>
   extends OwnNodeOptions<Added> {
   /** The name of the node in logs and explanations. Default: `node-1`, `node-2` and so on. */
   readonly name?: string | undefined;
+  /** Keeps the logs of its groups on a simulated disk, as `dir` does in production, so they survive a crash. Default: false. */
+  readonly hasDisk?: boolean | undefined;
   /** What your process does when it starts, such as starting workers. It runs again after each restart. */
   readonly setup?: ((node: TestNode & Services) => unknown) | undefined;
 }
@@ -78,7 +80,12 @@ export const testClusterNames: OptionNames<TestClusterOptions> = {
   dataNodes: true,
   latencyMs: true,
 };
-export const addNodeNames: OptionNames<AddNodeOptions> = { ...ownNames, name: true, setup: true };
+export const addNodeNames: OptionNames<AddNodeOptions> = {
+  ...ownNames,
+  name: true,
+  hasDisk: "boolean",
+  setup: true,
+};
 
 /** The checked options of a cluster, with their defaults. */
 export interface ClusterSettings {

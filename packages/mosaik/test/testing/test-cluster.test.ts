@@ -1,7 +1,14 @@
 import { createLogger } from "@mosaik/primitives";
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { defineFunction, defineMap, defineQueue, defineStream } from "../../src/index.ts";
+import {
+  createGroupKey,
+  defineFunction,
+  defineMachine,
+  defineMap,
+  defineQueue,
+  defineStream,
+} from "../../src/index.ts";
 import { createTestCluster, type TestNode } from "../../src/testing.ts";
 
 const [minute, hour, day] = [60_000, 3_600_000, 86_400_000];
@@ -124,6 +131,18 @@ test("a seed repeats its faults and everything that follows from them", async ()
   expect(first.faults[0]).toMatch(/^2026-01-01T\S+ \S+ is (crashed|paused|isolated) for \d+ ms$/);
   expect(await play(1)).toEqual(first);
   expect((await play(2)).faults).not.toEqual(first.faults);
+});
+
+test("only a node with a disk joins groups as a durable member", async () => {
+  await using cluster = await createTestCluster({ dataNodes: 1 });
+  const [plain, durable] = [await cluster.addNode(), await cluster.addNode({ hasDisk: true })];
+  const machine = defineMachine("idle", {
+    create: () => ({ apply: () => {}, query: () => {}, snapshot: () => [], restore: () => {} }),
+  });
+  await plain.groups.join({ key: createGroupKey(), machine });
+  await expect(durable.groups.join({ key: createGroupKey(), machine })).rejects.toThrow(
+    "durable storage",
+  );
 });
 
 test("misuse is refused", async () => {
