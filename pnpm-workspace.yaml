@@ -4,6 +4,7 @@ packages:
   - tooling/*
   - bench
   - examples
+  - templates/*
 
 # `pnpm run x` installs the dependencies first where they are missing or out of date.
 verifyDepsBeforeRun: install

@@ -15,6 +15,7 @@ export function initCommand(environment: Environment) {
         "group",
         "collection",
         "browser",
+        "backend",
         ...tutorialNames,
       ] as const),
     )

@@ -34,6 +34,7 @@ export async function askChoices(environment: Environment, known: Known): Promis
           { value: "group", label: "group", hint: "three members that elect a leader" },
           { value: "collection", label: "collection", hint: "a map shared by all nodes" },
           { value: "browser", label: "browser", hint: "a web page that is a node" },
+          { value: "backend", label: "backend", hint: "an HTTP API, workers and data nodes" },
           ...tutorialNames.map((value) => ({
             value,
             label: value,

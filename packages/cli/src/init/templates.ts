@@ -1,8 +1,15 @@
 import { version } from "../version.ts";
+import backend from "./backend.json" with { type: "json" };
 import tutorials from "./tutorials.json" with { type: "json" };
 
 /** The names of the templates: larger ones of several files, and the tutorials of the site. */
-export type Template = "stream" | "group" | "collection" | "browser" | keyof typeof tutorials;
+export type Template =
+  | "stream"
+  | "group"
+  | "collection"
+  | "browser"
+  | "backend"
+  | keyof typeof tutorials;
 
 /** The names of the tutorials. */
 export const tutorialNames = Object.keys(tutorials) as readonly (keyof typeof tutorials)[]; // its keys
@@ -114,7 +121,21 @@ const templates = {
     },
     run: ["node server.ts   # prints the URL of the page", "npx vite"],
   }),
+  // The sources are in templates/backend. A test copies them to backend.json.
+  backend: (name: string): TemplateFiles => ({
+    files: {
+      ...backend,
+      "package.json": backend["package.json"]
+        .replace("@mosaik/backend-template", packageName(name))
+        .replaceAll("workspace:^", `^${version}`),
+    },
+    run: ["npm test", "npm run dev"],
+  }),
 };
+
+function packageName(folder: string): string {
+  return folder.toLowerCase().replaceAll(/[^a-z0-9._-]/g, "-");
+}
 
 function projectFiles(
   name: string,
@@ -123,7 +144,7 @@ function projectFiles(
   dependencies: Readonly<Record<string, string>> = { zod: "^4.6.7" },
 ) {
   const manifest = {
-    name: name.toLowerCase().replaceAll(/[^a-z0-9._-]/g, "-"),
+    name: packageName(name),
     private: true,
     type: "module",
     scripts: { test: "node --test" },
