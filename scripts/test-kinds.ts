@@ -39,6 +39,8 @@ export const longTests: readonly string[] = globSync(
     "packages/groups/test/{sim/shrinking,storage/crash-group}.test.ts",
     "packages/store/test/views/hostile.test.ts",
     "packages/streams/test/{tree,processes/tree,simulation/no-silent-loss}.test.ts",
+    // checks by outside tools
+    "tooling/release/backend/manifests.test.ts",
     // an upgrade of real processes, the sizes of bundles, and the build of the site
     "tooling/bundle/bundle.test.ts",
     "tooling/release/upgrade/upgrade.test.ts",
@@ -48,13 +50,15 @@ export const longTests: readonly string[] = globSync(
 );
 
 /**
- * The long tests that build, pack and install the packages, and run them in tsx, esbuild, Next.js, NestJS and jest.
+ * The long tests that build, pack and install the packages, and run them in tsx, esbuild, Next.js, NestJS, jest and
+ * the backend template.
  * Their builds take every processor, so they run after the clusters of real processes and not beside them. They also
  * run one after the other, because they write the same folders and the second can then use the build of the first.
  */
 export const releaseTests: readonly string[] = [
   "tooling/release/release.test.ts",
   "tooling/release/loading.test.ts",
+  "tooling/release/backend/project.test.ts",
 ];
 
 /** The long tests in a browser: they wait until connections time out, or go through all of the inspector. */
