@@ -117,6 +117,8 @@ export interface MachineDefinition<
   open?(files: MachineFiles): Promise<PersistentMachine<Command, Result, Query, Answer>>;
 }
 
+const rejectionBrand = /* @__PURE__ */ Symbol.for("mosaik.rejection");
+
 /** An error for `apply` to throw: refuses the command with a reason, on every member alike. */
 export class Rejection extends Error {
   override readonly name: string = "Rejection";
@@ -126,5 +128,12 @@ export class Rejection extends Error {
   constructor(reason: string) {
     super(reason);
     this.reason = reason.slice(0, 1_024);
+    Object.defineProperty(this, rejectionBrand, { value: true });
+  }
+
+  /** Also recognises a second copy of this class: after a hot reload, a machine may have another copy than its node. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    if (this !== Rejection) return super[Symbol.hasInstance](value);
+    return rejectionBrand in Object(value);
   }
 }

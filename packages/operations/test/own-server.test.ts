@@ -54,8 +54,13 @@ test("the fetch-style handlers answer below their base path, however many there 
   expect(await ask("/readyz")).toBe("404 not found: try /api/healthz or /api/readyz\n");
   expect(() => healthHandler(node, { basePath: "api" })).toThrow('a path such as "/api"');
 
-  // Each hot reload makes a handler, and a node has room for only a few diagnostics clients.
-  const handlers = Array.from({ length: 100 }, () => metricsHandler(node));
+  // Each hot reload makes a handler, with a new copy of its module, and a node has room for only a few diagnostics clients.
+  const handlers = [];
+  for (let reload = 0; reload < 20; reload++) {
+    const copy = new URL(`../src/serve/metrics.ts?reload=${reload}`, import.meta.url);
+    const reloaded: { metricsHandler: typeof metricsHandler } = await import(copy.href);
+    handlers.push(reloaded.metricsHandler(node));
+  }
   const answers = await Promise.all(
     handlers.map(({ fetch }) => fetch(new Request("http://x/metrics"))),
   );

@@ -5,8 +5,11 @@ import { z } from "zod";
 import { defineMachine } from "../define-machine.ts";
 import { encodeCommandFrames } from "../peers/frames.ts";
 import type { RaftEntry } from "../raft/log.ts";
-import { Rejection } from "../state-machine.ts";
 import { Replica } from "./replica.ts";
+
+// A bundler may give the application another copy of this class than the node has.
+const secondCopy = new URL("../state-machine.ts?copy", import.meta.url).href;
+const { Rejection }: typeof import("../state-machine.ts") = await import(secondCopy);
 
 const Register = defineMachine("register", {
   command: z.union([z.number(), z.string()]),

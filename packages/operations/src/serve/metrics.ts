@@ -59,8 +59,12 @@ export async function serveMetrics(
   return serveScrapes(node, options?.listen ?? defaultAddresses.metrics, read, close);
 }
 
-/** The reader that all handlers of a node share. It ends with the node. */
-const readers = new WeakMap<MeasuredNode, ReturnType<typeof openMetrics>>();
+/**
+ * The reader that all handlers of a node share, which ends with the node. The readers are kept outside this module,
+ * because webpack evaluates it again for each hot reload, and a node has room for only a few of them.
+ */
+const readersKey = Symbol.for("mosaik.metrics-readers");
+type Readers = WeakMap<MeasuredNode, ReturnType<typeof openMetrics>>;
 
 /**
  * The endpoint of {@link serveMetrics}, `/metrics`, for your own server.
@@ -82,6 +86,9 @@ const readers = new WeakMap<MeasuredNode, ReturnType<typeof openMetrics>>();
 export function metricsHandler(node: MeasuredNode, options?: HandlerOptions): HttpHandler {
   checkNode("metricsHandler()", node, ["diagnostics"]);
   checkOptions("metricsHandler()", options, { basePath: true });
+  const global = globalThis as { [readersKey]?: Readers }; // only this module uses the key
+  global[readersKey] ??= new WeakMap();
+  const readers = global[readersKey];
   const reader = () => {
     const opening = readers.get(node) ?? openMetrics(node);
     readers.set(node, opening);
