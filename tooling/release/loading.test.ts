@@ -2,7 +2,7 @@
 // None of the projects has any configuration for mosaik.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { copyFile, cp, mkdtemp, rm } from "node:fs/promises";
+import { copyFile, cp, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "@mosaik/testing/processes";
@@ -52,8 +52,8 @@ async function install(project: string, packages: readonly string[]): Promise<st
 
 const command = (cwd: string, name: string): string => join(cwd, "node_modules", ".bin", name);
 
-/** Starts a web server, which is told its port in `PORT`, and returns its answer to `GET /check`. */
-async function askServer(cwd: string, args: readonly string[]): Promise<string> {
+/** Starts a web server, which is told its port in `PORT`, and returns a function that gets the text at a path. */
+async function startServer(cwd: string, args: readonly string[]) {
   const port = await freePort();
   const server = spawn(process.execPath, args, {
     cwd,
@@ -69,9 +69,17 @@ async function askServer(cwd: string, args: readonly string[]): Promise<string> 
     await ended;
   });
   await expect.poll(() => output, { timeout: runMs }).toMatch(/Ready in|Listening on/);
-  const response = await fetch(`http://127.0.0.1:${port}/check`);
-  expect(response.status, output).toBe(200);
-  return response.text();
+  return async (path: string): Promise<string> => {
+    const response = await fetch(`http://127.0.0.1:${port}${path}`);
+    expect(response.status, output).toBe(200);
+    return response.text();
+  };
+}
+
+/** Starts a web server, and returns its answer to `GET /check`. */
+async function askServer(cwd: string, args: readonly string[]): Promise<string> {
+  const get = await startServer(cwd, args);
+  return get("/check");
 }
 
 it("runs with tsx in a CommonJS project", { timeout }, async () => {
@@ -112,6 +120,31 @@ describe("in a route handler of Next.js", () => {
   it("runs with next dev", { timeout }, async () => {
     expect(await askServer(cwd, [next, "dev", "--hostname", "127.0.0.1"])).toBe(expected);
   });
+
+  it.each(["--turbopack", "--webpack"])(
+    "keeps a shared node across the reloads of next dev %s, and runs only the new code",
+    { timeout },
+    async (bundler) => {
+      const file = join(cwd, "app", "reload", "route.ts");
+      const source = await readFile(file, "utf8");
+      onTestFinished(() => writeFile(file, source));
+      const get = await startServer(cwd, [next, "dev", bundler, "--hostname", "127.0.0.1"]);
+      const ask = async () => JSON.parse(await get("/reload"));
+      const { peer } = await ask();
+      for (const edition of [2, 3]) {
+        await writeFile(file, source.replace("edition = 1", `edition = ${edition}`));
+        await expect.poll(ask, { timeout: runMs }).toMatchObject({ edition });
+        const handledBy = Array.from({ length: 6 }, () => edition);
+        expect(await ask()).toEqual({
+          edition,
+          peer,
+          handledBy,
+          firstVisit: 1,
+          probes: [200, 200],
+        });
+      }
+    },
+  );
 
   it.each(["--turbopack", "--webpack"])(
     "runs after next build %s",

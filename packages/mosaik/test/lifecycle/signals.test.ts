@@ -1,5 +1,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 
@@ -19,7 +21,7 @@ const program = `
   const data = await createNode({ network: "signals", listen: ["127.0.0.1:0"], data: "memory", closeOnSignals: true });
   const node = await createNode({ network: "signals", listen: [], seeds: [data.invite()], closeOnSignals: { beforeExit } });
   const results = await node.open(defineMap("results", { schema: z.number() }));
-  const jobs = await node.open(defineQueue("jobs", {}));
+  const jobs = await node.open(defineQueue("jobs", { schema: z.null() }));
   const answered = Promise.withResolvers();
   const server = createServer(async (_, response) => {
     console.log("ready");
@@ -95,3 +97,33 @@ test("a failure of beforeExit is logged, and gives the exit code 1", async () =>
   expect(await exit).toEqual([1, null]);
   expect(output.stderr).toMatch(/beforeExit of closeOnSignals failed.*cannot flush/);
 }, 60_000);
+
+test("node --watch restarts a data node with its folder, and the new process need not wait for a lease", async () => {
+  const folder = mkdtempSync(join(import.meta.dirname, "watched-"));
+  const file = join(folder, "main.mjs");
+  writeFileSync(
+    file,
+    `import { createNode } from "mosaik";
+    const node = await createNode({ network: "watched", listen: ["127.0.0.1:0"], dir: "data", closeOnSignals: true });
+    node.elect("leader", ({ signal }) => {
+      console.log("elected " + node.peer);
+      return new Promise((resolve) => signal.addEventListener("abort", resolve));
+    }, { leaseMs: 600_000 });`,
+  );
+  const args = ["--conditions=mosaik-source", `--watch-path=${file}`, file];
+  const child = spawn(process.execPath, args, { cwd: folder, env: { ...process.env, DEBUG: "" } });
+  const ended = once(child, "close");
+  onTestFinished(async () => {
+    child.kill();
+    await ended;
+    rmSync(folder, { recursive: true });
+  });
+  const output = { stdout: "", stderr: "" };
+  child.stdout.on("data", (chunk) => (output.stdout += chunk));
+  child.stderr.on("data", (chunk) => (output.stderr += chunk));
+  const elections = () => output.stdout.match(/elected \w+/g) ?? [];
+  await expect.poll(elections, { timeout: 60_000 }).toHaveLength(1);
+  appendFileSync(file, "\n");
+  await expect.poll(elections, { timeout: 60_000 }).toHaveLength(2);
+  expect([new Set(elections()).size, output.stderr]).toEqual([1, ""]);
+});
