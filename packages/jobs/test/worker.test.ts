@@ -419,7 +419,7 @@ it("a worker that is closed gives back the jobs that do not finish in time", () 
     expect(await queue.status()).toMatchObject({ workers: 0, stuck: 0 });
   }));
 
-it("a closed worker finishes its runs first, and a closed node gives them back at once", () =>
+it("a closed worker finishes its runs first, and a closed node gives them back at its deadline", () =>
   withQueue({}, async (queue, cluster) => {
     const { log, lines } = recordingLogger();
     const node = await cluster.client({ log });
@@ -446,7 +446,12 @@ it("a closed worker finishes its runs first, and a closed node gives them back a
     expect(await queue.status()).toMatchObject({ workers: 0 });
     await busy.close();
     await own.work(hang).close();
-    expect(lines).toEqual([]);
+    expect(lines).toEqual([
+      [
+        "a worker has closed before its jobs had finished, so they will run again",
+        { queue: "jobs", jobs: 1, timeoutMs: 20_000 },
+      ],
+    ]);
   }));
 
 it("a run outlasts a change of leader, and workers close although the data nodes are gone", () =>

@@ -32,7 +32,7 @@ test("a log tells what is switched on, and only that", () => {
   expect(lines.map((line) => line.replace(/^\S+Z /, ""))).toEqual([
     "mosaik:part it happened peer=ab\n",
     "mosaik:part:warn it is odd\n",
-    "mosaik:part:error it broke error=why\n",
+    expect.stringMatching(/^mosaik:part:error it broke error=why\n +at .*log\.test\.ts/),
     "mosaik:part:100__of__2J_it %d %s\n",
     "mosaik:part:trace detail now\n",
   ]);
@@ -81,10 +81,10 @@ test("an inspector that may write switches it, and every event is a line", async
   });
   const inspection = await node.diagnostics.inspect(node.peer);
   expect(await inspection.read(LogsSection)).toEqual({ namespaces: "" });
-  await inspection.act(LogNamespacesAction, { namespaces: "mosaik:part" });
-  expect((await inspection.read(LogsSection)).namespaces).toBe("mosaik:part");
+  await inspection.act(LogNamespacesAction, { namespaces: "mosaik:part:trace" });
+  expect((await inspection.read(LogsSection)).namespaces).toBe("mosaik:part:trace");
   node.part.note();
-  expect(lines.at(-1)).toMatch(/mosaik:part part.changed to=5\n$/);
+  expect(lines.at(-1)).toMatch(/mosaik:part:trace part.changed to=5\n$/);
   await expect(inspection.act(LogNamespacesAction, { namespaces: "[" })).rejects.toMatchObject({
     code: "INVALID_VALUE",
   });
