@@ -186,6 +186,7 @@ export {
 } from "@mosaik/streams";
 export {
   type CheckedServices,
+  type CloseHook,
   type CloseOptions,
   type CloseReason,
   type ComposeNodeOptions,
@@ -226,5 +227,5 @@ export {
 export { createMemoryNetwork } from "@mosaik/transport/memory";
 export { blockFiles, checkpointFiles, fileStorage, openDataFolder, sqliteEngine } from "#platform";
 export type { DataTuning } from "./data-node.ts";
-export type { NodeTuning } from "./node.ts";
+export type { CloseOnSignalsOptions, NodeTuning } from "./node.ts";
 export type { DataFolder, StandardServices } from "./standard-services.ts";

@@ -67,7 +67,7 @@ export const joinedFramesBytesMax = 8 * 1024;
 export const linkBacklogBytesMax = 16 * 1024 * 1024;
 
 /** Default of `timeoutMs` in `node.close()`. Kubernetes kills a process 30 seconds after SIGTERM. */
-export const closeTimeoutMsDefault = 25_000;
+export const nodeCloseMsDefault = 25_000;
 
 /**
  * When each step of `node.close()` must have ended, as a share of `timeoutMs`. A step that hangs still leaves time to

@@ -5,7 +5,7 @@ export type { ConnectionTuning } from "./config.ts";
 export type { NodeProblem, NodeStatus } from "./diagnostics/diagnostics.ts";
 export { type DiagnosticsOptions, diagnostics } from "./diagnostics/service.ts";
 export { formatInvite, type Invite, isInvite, parseInvite } from "./invite.ts";
-export type { CloseOptions, Lifecycle } from "./lifecycle.ts";
+export type { CloseHook, CloseOptions, Lifecycle } from "./lifecycle.ts";
 export {
   type ComposeNodeOptions,
   type ComposeNodeTuning,

@@ -9,7 +9,7 @@ import {
   type OptionNames,
   waitAtMost,
 } from "@mosaik/primitives";
-import { closeShares, closeStorageMs, closeTimeoutMsDefault } from "./config.ts";
+import { closeShares, closeStorageMs, nodeCloseMsDefault } from "./config.ts";
 
 /** Options of `node.close()`. */
 export interface CloseOptions {
@@ -57,7 +57,7 @@ const optionNames: OptionNames<CloseOptions> = { timeoutMs: true };
  */
 export function closeTimeoutOf(owner: string, options: CloseOptions | undefined): number {
   checkOptions(owner, options, optionNames);
-  const { timeoutMs = closeTimeoutMsDefault } = options ?? {};
+  const { timeoutMs = nodeCloseMsDefault } = options ?? {};
   if (typeof timeoutMs === "number" && timeoutMs >= 0) return timeoutMs;
   throw new RangeError(`timeoutMs of ${owner} must be a number of at least 0, got ${timeoutMs}`);
 }
@@ -92,7 +92,7 @@ export class NodeLifecycle implements Lifecycle {
   addWork(finish: Work["finish"], name?: string): Disposable {
     if (this.hasHotReloads && name !== undefined) {
       for (const earlier of this.#work) {
-        if (earlier.name === name) void this.#finish(earlier, closeTimeoutMsDefault);
+        if (earlier.name === name) void this.#finish(earlier, nodeCloseMsDefault);
       }
     }
     const work = { finish, name };
