@@ -294,7 +294,7 @@ export async function withCustomNode<Node extends CliNode>(
 }
 
 /** The key that the programs of this user share on this machine, read when a node needs it. */
-export async function findLocalKey(): Promise<string | undefined> {
+async function findLocalKey(): Promise<string | undefined> {
   return (await import("@mosaik/storage/node")).localKey();
 }
 
