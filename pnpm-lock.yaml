@@ -324,6 +324,22 @@ importers:
         specifier: 4.6.7
         version: 4.6.7
 
+  packages/adapters:
+    dependencies:
+      '@mosaik/collections':
+        specifier: workspace:^
+        version: link:../collections
+      '@mosaik/keyspace':
+        specifier: workspace:^
+        version: link:../keyspace
+      '@mosaik/primitives':
+        specifier: workspace:^
+        version: link:../primitives
+    devDependencies:
+      mosaik:
+        specifier: workspace:^
+        version: link:../mosaik
+
   packages/cli:
     dependencies:
       '@clack/prompts':
@@ -1062,6 +1078,9 @@ importers:
 
   tooling/doctest:
     dependencies:
+      '@mosaik/adapters':
+        specifier: workspace:*
+        version: link:../../packages/adapters
       '@mosaik/cli':
         specifier: workspace:*
         version: link:../../packages/cli

@@ -96,6 +96,23 @@ export const arrows: Readonly<Record<string, readonly string[]>> = {
     "@mosaik/operations",
     "mosaik",
   ],
+  // Only its tests use `mosaik` itself.
+  "@mosaik/adapters": [
+    "@mosaik/primitives",
+    "@mosaik/storage",
+    "@mosaik/transport",
+    "@mosaik/discovery",
+    "@mosaik/functions",
+    "@mosaik/streams",
+    "@mosaik/groups",
+    "@mosaik/keyspace",
+    "@mosaik/collections",
+    "@mosaik/jobs",
+    "@mosaik/store",
+    "@mosaik/zones",
+    "@mosaik/operations",
+    "mosaik",
+  ],
   "@mosaik/cli": [
     "@mosaik/primitives",
     "@mosaik/testing",

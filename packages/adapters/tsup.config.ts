@@ -1,0 +1,7 @@
+import { library } from "../../tsup.shared.ts";
+
+export default library({
+  "express-rate-limit": "src/express-rate-limit/index.ts",
+  "express-session": "src/express-session/index.ts",
+  keyv: "src/keyv/index.ts",
+});
