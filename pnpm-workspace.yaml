@@ -23,3 +23,7 @@ nodeVersion: 24.21.0
 pmOnFail: ignore
 overrides:
   react-native-webrtc: "-"
+  # The suite imports none of these, and our own vitest runs it.
+  "@keyv/test-suite>@vitest/coverage-v8": "-"
+  "@keyv/test-suite>sqlite3": "-"
+  "@keyv/test-suite>vitest": "-"
