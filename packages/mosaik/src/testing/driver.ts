@@ -12,9 +12,9 @@ export interface Life {
 
 /**
  * How a call is awaited. A `call` ends by a timeout of its own, and so does a `lock`. An `item` or a `job` may never
- * come, and a `sleep` leaves it to the test to advance time.
+ * come. A `sleep` ends at a known time, unless it is `endless`.
  */
-export type CallKind = "call" | "lock" | "item" | "job" | "sleep";
+export type CallKind = "call" | "lock" | "item" | "job" | "sleep" | "endless";
 
 /** Something that the test awaits, and for which time advances. */
 interface Wait {
@@ -142,10 +142,14 @@ export class Driver {
           run.quietTicks = 0;
           if (run.work !== undefined) this.#hold(run);
         };
-      } else if (kind === "sleep" || (kind === "item" && run !== undefined)) {
-        return; // a loop in the background
+      } else if (
+        kind === "endless" ||
+        ((kind === "sleep" || kind === "item") && run !== undefined)
+      ) {
+        return; // no amount of time would end it, or it is a loop that a callback has left in the background
       } else {
-        const limitMs = waitLimitsMs[kind === "job" ? "long" : kind === "item" ? "item" : "call"];
+        const isLong = kind === "job" || kind === "sleep";
+        const limitMs = waitLimitsMs[isLong ? "long" : kind === "item" ? "item" : "call"];
         const sinceMs = this.timeline.elapsedMs;
         const wait = { what, kind, life, sinceMs, untilMs: sinceMs + limitMs };
         this.#add(wait);

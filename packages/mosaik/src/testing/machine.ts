@@ -14,8 +14,8 @@ import { checkDuration, type TestTime, testTime } from "./test-time.ts";
 /** A node in a test. Pass it wherever your code expects a `Node`. It stays the same object when it is restarted. */
 export interface TestNode extends Node, TestTime {
   /**
-   * Waits for `ms` milliseconds of virtual time, or for ever with `Infinity`. Use it to make a handler slow. It does
-   * not advance time, so a test itself calls `advance` instead.
+   * Waits for `ms` milliseconds of virtual time, or for ever with `Infinity`. Use it to make a handler slow. In a
+   * handler or in `setup`, it waits until the test advances time. If the test itself awaits it, time advances by `ms`.
    *
    * @throws the reason of `signal` when it aborts.
    */
@@ -184,7 +184,8 @@ export class Machine {
         if (ms !== Number.POSITIVE_INFINITY) checkDuration("ms", ms);
         const { clock, handles } = this.#current;
         const after: Clock["after"] = (afterMs, run) => driver.timeline.alarm(clock, afterMs, run);
-        return handles.awaitable("node.sleep()", "sleep", sleep({ after }, ms, signal));
+        const kind = ms === Number.POSITIVE_INFINITY ? "endless" : "sleep";
+        return handles.awaitable("node.sleep()", kind, sleep({ after }, ms, signal));
       },
     };
     for (const key of Reflect.ownKeys(this.node)) {

@@ -40,6 +40,17 @@ describe("time", () => {
     expect(new Date(node.now()).toISOString()).toBe("2031-05-06T07:08:09.000Z");
   });
 
+  test("advances through a sleep of the test, but not through one of a handler or an endless one", async () => {
+    await using node = await createTestNode();
+    const reports = await node.open(Reports);
+    reports.work((_, { signal }) => node.sleep(2 * day, signal));
+    await reports.add("sales");
+    void node.sleep(Infinity).then(() => {});
+    await node.sleep(day);
+    await realSleep(10);
+    expect(node.now()).toBe(start + day);
+  });
+
   test.each([1_000, minute, 30 * day])("a TTL of %d ms ends exactly", async (ttlMs) => {
     await using node = await createTestNode();
     const counts = await node.open(Counts);
