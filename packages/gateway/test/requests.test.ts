@@ -28,6 +28,27 @@ describe("a function", () => {
     expect((await shop.send("POST /functions/sum", { json: [1, 2, 3] })).body).toBe(6);
   });
 
+  test("refuses a number that JavaScript would change, and names its field", async () => {
+    const Echo = defineFunction("echo-numbers", { input: z.any(), output: z.any() });
+    node.functions.serve(Echo, (input) => input);
+    const { send } = connect(node, { functions: [Echo] });
+    const echo = (text: string) =>
+      send("POST /functions/echo-numbers", { body: `{"ids":[1,${text}]}` });
+
+    for (const text of ["9007199254740993", "-1152921504606846976", "1e999", "-1E+999"]) {
+      expect((await echo(text)).body).toMatchObject({ status: 400, errors: [{ field: "ids.1" }] });
+    }
+    for (const text of [
+      "9007199254740991",
+      "100000000000000000000",
+      "6.02e123",
+      "0.12345678901234567890",
+      '"9007199254740993"',
+    ]) {
+      expect((await echo(text)).body).toEqual({ ids: [1, JSON.parse(text)] });
+    }
+  });
+
   test("answers a declared error with 422 and its data", async () => {
     const json = { lines: [{ sku: "unicorn", count: 1 }] };
     expect(await shop.send(quote, { json })).toMatchObject({
