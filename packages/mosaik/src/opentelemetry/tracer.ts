@@ -8,6 +8,7 @@ import {
   type Tracer,
 } from "@mosaik/primitives";
 import * as api from "@opentelemetry/api";
+import { exceptionOf } from "./exception.ts";
 import {
   decodeTraceContext,
   encodeTraceContext,
@@ -122,8 +123,9 @@ class StartedSpan implements Span {
     const error = inspectable(thrown);
     this.#span.setAttribute("error.type", type ?? typeOf(error));
     if (error === undefined) return void this.#span.setStatus({ code: api.SpanStatusCode.ERROR });
-    const message = error instanceof Error ? error.message : summarizeValue(error, 1_024);
-    this.#span.recordException(error instanceof Error ? error : message);
+    const exception = error instanceof Error ? exceptionOf(error) : summarizeValue(error, 1_024);
+    const message = typeof exception === "string" ? exception : exception.message;
+    this.#span.recordException(exception);
     this.#span.setStatus({ code: api.SpanStatusCode.ERROR, message });
   }
 

@@ -377,6 +377,51 @@ describe("a job", () => {
 });
 
 it(
+  "no span records a value that a schema has refused",
+  traced(async ({ api, worker, ended }) => {
+    // Valibot and ArkType quote the value like this by default.
+    const quoting = z
+      .string()
+      .refine((text) => text === "ok", { error: ({ input }) => `got ${input}` });
+    const Check = defineFunction("check", { input: z.string(), output: quoting });
+    const Cards = defineMap("cards", { schema: quoting });
+    const Strict = defineQueue("checks", {
+      schema: quoting,
+      result: quoting,
+      retry: { attempts: 1 },
+    });
+    const lenient = await api.open(defineQueue("checks", { schema: z.string() }));
+    (await worker.open(Strict)).work(() => "hunter2");
+    const store = () => api.transaction((tx) => tx.open(Cards).set("ann", "hunter2"));
+    worker.functions.serve(Check, async (step) => {
+      if (step === "value") await lenient.waitFor(await lenient.add("hunter2"));
+      if (step === "result") await lenient.waitFor(await lenient.add("ok"));
+      if (step === "wrapped") {
+        await store().catch((cause) => {
+          throw new Error(`not stored: ${cause.message}`, { cause });
+        });
+      }
+      return "hunter2";
+    });
+    for (const step of ["output", "value", "result", "wrapped"]) {
+      await expect(api.functions.call(Check, step)).rejects.toMatchObject({
+        code: "HANDLER_FAILED",
+      });
+    }
+    const failed = ended.filter(({ status }) => status.code === SpanStatusCode.ERROR);
+    expect(failed).toHaveLength(11);
+    const recorded = JSON.stringify(
+      failed.map(({ status, events, attributes }) => [status, events, attributes]),
+    );
+    expect(recorded).not.toContain("hunter2");
+    expect(failed[0]?.attributes["error.type"]).toBe("UNREADABLE_VALUE");
+    expect(failed[0]?.events[0]?.attributes?.["exception.stacktrace"]).toContain(
+      "define-function.ts",
+    );
+  }),
+);
+
+it(
   "a transaction has one span for all its attempts",
   traced(async ({ api, worker, named }) => {
     const stock = await worker.open(Stock);
