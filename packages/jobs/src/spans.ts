@@ -12,10 +12,11 @@ export interface QueueSpans {
 
 /** Describes the spans of a queue. */
 export function queueSpans(destination: string): QueueSpans {
+  const cycle = `queue ${destination}`;
   return {
-    add: messagingSpan("send", { destination, operation: "add" }),
-    addInTransaction: messagingSpan("create", { destination, operation: "add" }),
-    process: messagingSpan("process", { destination }),
+    add: { ...messagingSpan("send", { destination, operation: "add" }), cycle },
+    addInTransaction: { ...messagingSpan("create", { destination, operation: "add" }), cycle },
+    process: { ...messagingSpan("process", { destination }), cycle },
   };
 }
 

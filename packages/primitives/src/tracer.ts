@@ -16,6 +16,11 @@ export interface SpanDescription {
   readonly kind: "client" | "server" | "producer" | "consumer" | "internal";
   /** Attributes by their names in the semantic conventions of OpenTelemetry. Samplers see these. */
   readonly attributes: Readonly<Record<string, string>>;
+  /**
+   * Names work that can cause more of itself without end, such as the jobs of one queue. A span that is started within
+   * a resumed span of the same cycle begins a new trace, which links to the old one.
+   */
+  readonly cycle?: string;
 }
 
 /** One operation in a trace. Apart from `run`, its methods never throw. */

@@ -24,6 +24,13 @@ const kinds: Readonly<Record<SpanDescription["kind"], api.SpanKind>> = {
   internal: api.SpanKind.INTERNAL,
 };
 
+/** The key under which a context holds the `cycle` of the resumed span that it belongs to. */
+const cycleKey = api.createContextKey("mosaik cycle");
+
+function inCycle(context: api.Context, { cycle }: SpanDescription): api.Context {
+  return cycle === undefined ? context : context.setValue(cycleKey, cycle);
+}
+
 /**
  * Records spans with OpenTelemetry.
  *
@@ -44,19 +51,24 @@ export class OpenTelemetryTracer implements Tracer {
   start(description: SpanDescription): Span {
     const context = api.context.active();
     const parent = api.trace.getSpan(context);
+    if (description.cycle !== undefined && context.getValue(cycleKey) === description.cycle) {
+      // This comes before the test for sampling, so that the sampler decides anew for each generation.
+      const links = parent && [{ context: parent.spanContext() }];
+      return this.#startSpan(description, api.trace.deleteSpan(context), links);
+    }
     if (parent !== undefined && isUnsampled(parent)) return new UnsampledSpan(context, parent);
     return this.#startSpan(description, context, undefined);
   }
 
   resume(description: SpanDescription, parent: TraceContext | undefined): Span {
     if (parent === undefined || !isTraceContext(parent)) {
-      return this.#startSpan(description, api.ROOT_CONTEXT, undefined);
+      return this.#startSpan(description, inCycle(api.ROOT_CONTEXT, description), undefined);
     }
     const context = new RemoteContext(parent);
-    if (!isSampled(parent)) return new UnsampledRemoteSpan(context);
+    if (!isSampled(parent)) return new UnsampledRemoteSpan(context, inCycle(context, description));
     // The conventions for messaging ask for a link to the sender, even if that is also the parent.
     const links = description.kind === "server" ? undefined : [{ context: context.spanContext }];
-    return this.#startSpan(description, context, links);
+    return this.#startSpan(description, inCycle(context, description), links);
   }
 
   #startSpan(
@@ -172,18 +184,20 @@ class UnsampledSpan implements Span {
 
 /** A span in an unsampled trace of another node. It is still made active, so that nothing in it begins a new trace. */
 class UnsampledRemoteSpan implements Span {
-  readonly #context: RemoteContext;
+  readonly #remote: RemoteContext;
+  readonly #context: api.Context;
 
-  constructor(context: RemoteContext) {
+  constructor(remote: RemoteContext, context: api.Context) {
+    this.#remote = remote;
     this.#context = context;
   }
 
   get context(): TraceContext {
-    return this.#context.bytes;
+    return this.#remote.bytes;
   }
 
   get traceId(): string {
-    return this.#context.spanContext.traceId;
+    return this.#remote.spanContext.traceId;
   }
 
   run<Value>(run: () => Value): Value {

@@ -366,6 +366,28 @@ describe("a job", () => {
   );
 
   it(
+    "that adds a job to its own queue begins a new trace, with a link to the old one",
+    traced(async ({ network, api, span, tree, named }) => {
+      const mails = await api.open(Mails);
+      mails.work(async (value, run) => {
+        if (value === "first") await mails.add("second");
+        if (value === "second") await run.transaction((tx) => tx.open(Mails).add("third"));
+      });
+      await span("request", () => mails.add("first"));
+      await network.until(() => named("process mails").length === 3);
+      const traces = named("process mails").map((each) => each.spanContext().traceId);
+      expect(new Set(traces).size).toBe(3);
+      expect(tree().slice(0, 3)).toEqual([
+        "request",
+        "  add mails PRODUCER",
+        "    process mails CONSUMER",
+      ]);
+      const links = named("add mails").flatMap((each) => each.links);
+      expect(links.map((link) => link.context.traceId)).toEqual(traces.slice(0, 2));
+    }),
+  );
+
+  it(
     "that is refused fails the span of add()",
     traced(async ({ api, tree }) => {
       const mails = await api.open(Mails);
