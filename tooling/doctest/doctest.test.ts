@@ -1,6 +1,6 @@
 import { execFile, fork } from "node:child_process";
 import { once } from "node:events";
-import { globSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { beforeAll, describe, expect, it } from "vitest";
@@ -74,4 +74,36 @@ describe("the examples of the documentation", () => {
 
     it("and leave nothing open that keeps it from its end", () => expect(ended).toBe(0));
   });
+});
+
+describe("the programs of the guides that need a process of their own", () => {
+  // A server runs until it is stopped, and a block of JavaScript is a module that sets up its process.
+  const ownProcess = /^```(?:js\n|ts\n(?=\/\/ runs until))(.*?)^```$/gms;
+  const guides = files
+    .filter((file) => file.startsWith("docs/guides/"))
+    .map((file) => ({ file, text: readFileSync(join(root, file), "utf8") }));
+  const programs = guides.flatMap(({ file, text }) =>
+    Array.from(text.matchAll(ownProcess), ([, code = ""]) => ({ file, code })),
+  );
+
+  it("are found, and no example of a guide is left out", () => {
+    expect(programs.length).toBeGreaterThan(1);
+    const leftOut = guides.filter(({ text }) => /```ts\n\s*\/\/.*not run/.test(text));
+    expect(leftOut.map(({ file }) => file)).toEqual([]);
+  });
+
+  for (const [index, { file, code }] of programs.entries()) {
+    it(`${file} starts, and ends without an error`, async () => {
+      const path = join(generated, `program-${index}.mts`);
+      const stop = code.startsWith("// runs until") ? 'process.kill(process.pid, "SIGTERM");' : "";
+      // The port of the guide may be in use on this machine.
+      writeFileSync(path, code.replace(/\.listen\(\d+/, ".listen(0") + stop);
+      const env = { ...process.env, MOSAIK_DATA: "memory", OTEL_METRICS_EXPORTER: "none" };
+      await run(process.execPath, ["--conditions=mosaik-source", path], {
+        env,
+        timeout: 60_000,
+        killSignal: "SIGKILL",
+      });
+    });
+  }
 });

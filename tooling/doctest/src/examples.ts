@@ -8,7 +8,7 @@ export interface Example {
   /** The line it begins at, from 1. */
   readonly line: number;
   readonly code: string;
-  /** False for a program that runs until it is stopped: only its types are checked. */
+  /** False for a program that runs until it is stopped, which cannot share a process with the others. */
   readonly ends: boolean;
 }
 
@@ -16,7 +16,7 @@ export interface Example {
  * The examples of a file. A block that begins with a comment holding `not run` is left out: it shows
  * a shape, or needs a second process. So is a program of `examples/`, which has a test there: it begins with a
  * comment that says what to install. So is a file that begins with `// Save as`: the test of its page runs it.
- * One that begins with `// runs until` is not run either.
+ * One that begins with `// runs until` is only run if it stands in a guide, in a process of its own.
  */
 export function examplesOf(root: string, path: string): Example[] {
   const lines = readFileSync(path, "utf8").split("\n");
