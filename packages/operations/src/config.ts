@@ -37,3 +37,6 @@ export const networkWatchLimits = {
 
 /** How often a draining HTTP server closes the connections whose last request has ended, in milliseconds. */
 export const idleSweepMs = 25;
+
+/** How long a server that has stopped listening waits for the first byte of a connection, in milliseconds. */
+export const firstRequestMs = 250;

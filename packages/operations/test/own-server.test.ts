@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { Agent, createServer, get, type RequestListener, type Server } from "node:http";
-import type { AddressInfo } from "node:net";
+import { type AddressInfo, connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { discovery } from "@mosaik/discovery";
 import { composeNode, diagnostics } from "@mosaik/transport";
@@ -100,4 +100,14 @@ test("a request that never ends is cut off at the deadline", async () => {
   const events = await fetch(url);
   await node.close({ timeoutMs: 50 });
   await expect(events.text()).rejects.toThrow("terminated");
+});
+
+test("a connection that has sent no request does not delay the shutdown", async () => {
+  const node = await startNode();
+  const { server, url } = await listen((_, response) => response.end());
+  drainOnClose(node, server);
+  const ended = once(connect(Number(new URL(url).port), "127.0.0.1"), "close");
+  await once(server, "connection");
+  await node.close({ timeoutMs: Number.POSITIVE_INFINITY });
+  expect(await ended).toEqual([false]);
 });

@@ -1,14 +1,29 @@
 import { checkInteger, checkOptions, checkType, onAbort, sleep } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
 import type { NodeHandle } from "@mosaik/transport";
-import { idleSweepMs } from "../config.ts";
+import { firstRequestMs, idleSweepMs } from "../config.ts";
 import { checkNode } from "../node.ts";
+
+/** What {@link drainOnClose} uses of a socket. */
+interface DrainableSocket {
+  readonly bytesRead: number;
+  destroy(): unknown;
+  once(event: "close", listener: () => void): unknown;
+}
 
 /** What {@link drainOnClose} uses of a server of `node:http` or `node:https`. */
 interface DrainableServer {
   close(closed: () => void): unknown;
   closeIdleConnections(): void;
   closeAllConnections(): void;
+  on(
+    event: "connection" | "secureConnection",
+    listener: (socket: DrainableSocket) => void,
+  ): unknown;
+  off(
+    event: "connection" | "secureConnection",
+    listener: (socket: DrainableSocket) => void,
+  ): unknown;
   prependListener(
     event: "request",
     listener: (
@@ -32,6 +47,7 @@ export interface DrainOptions {
  * Shuts your HTTP server down gracefully when the node closes, and before the node stops working, so that the last
  * requests can still use it. The server tells keep-alive clients to disconnect, stops listening after `delayMs`, and
  * finishes its requests. After half of the `timeoutMs` of `node.close()`, the remaining requests are cut off.
+ * Connections without a request are closed; call this before the server accepts any, so that it knows them all.
  *
  * Close WebSockets and endless responses, such as server-sent events, yourself when `node.closing` aborts.
  *
@@ -61,7 +77,8 @@ export function drainOnClose(
   checkOptions("drainOnClose()", options, { delayMs: true });
   const { delayMs = 0 } = options ?? {};
   checkInteger("delayMs", delayMs, 0);
-  return node.beforeClose(async (signal) => {
+  const sockets = new Set<DrainableSocket>();
+  const hook = node.beforeClose(async (signal) => {
     // `close()` alone would keep serving a client that always has a request under way.
     server.prependListener("request", (_, response) => response.setHeader("connection", "close"));
     if (delayMs > 0) await sleep(systemClock, delayMs, signal).catch(() => {});
@@ -69,7 +86,25 @@ export function drainOnClose(
     // Requests that began earlier leave their connections open when they end.
     const sweep = setInterval(() => server.closeIdleConnections(), idleSweepMs).unref();
     using _cutting = onAbort(signal, () => server.closeAllConnections());
+    // Node.js does not count a connection as idle before its first request, such as one that a browser opens in advance.
+    const closingUnused = setTimeout(() => {
+      for (const socket of sockets) if (socket.bytesRead === 0) socket.destroy();
+    }, firstRequestMs).unref();
     await closed;
     clearInterval(sweep);
+    clearTimeout(closingUnused);
   });
+  const track = (socket: DrainableSocket): void => {
+    sockets.add(socket);
+    socket.once("close", () => sockets.delete(socket));
+  };
+  // With TLS, only the second socket tells whether anything has followed the handshake.
+  const events = ["connection", "secureConnection"] as const;
+  for (const event of events) server.on(event, track);
+  return {
+    [Symbol.dispose]: () => {
+      hook[Symbol.dispose]();
+      for (const event of events) server.off(event, track);
+    },
+  };
 }
