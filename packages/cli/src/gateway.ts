@@ -11,6 +11,7 @@ import { readSecret } from "./config/secrets.ts";
 import type { Environment } from "./environment.ts";
 import { CliError } from "./errors.ts";
 import { withCustomNode } from "./network/join.ts";
+import { cutIfStalled } from "./network/stalled-streams.ts";
 import { Printer } from "./output/printer.ts";
 import { whenAborted } from "./output/repeat.ts";
 
@@ -36,7 +37,14 @@ export async function runGateway(
       });
       // The module's own code shares this process, so the global Request and Response must stay as they are.
       const server = createServer(
-        getRequestListener(gateway.fetch, { overrideGlobalObjects: false }),
+        getRequestListener(
+          async (request, { outgoing }) => {
+            const response = await gateway.fetch(request);
+            cutIfStalled(response, outgoing, node.closing);
+            return response;
+          },
+          { overrideGlobalObjects: false },
+        ),
       );
       const { url } = await listenOn(server, http);
       drainOnClose(node, server, { delayMs: options.drainDelay });
