@@ -33,10 +33,10 @@ test("optionsFromEnv() reads exactly the variables with which `mosaik node` conf
 });
 
 test.each([
-  ["MOSAIK_QUOTA", "quotaBytes", ["64", "3k", "500M", "20G", "20g", "1.5G", "-1"]],
-  ["MOSAIK_FOUNDERS", "founders", ["3", "a,b", "a", "0", "1.5", "a,,b"]],
+  ["MOSAIK_QUOTA", "quotaBytes", ["64", "3k", "500M", "20G", "20Gi", "3Ki", "20g", "1.5G", "-1"]],
+  ["MOSAIK_FOUNDERS", "founders", ["3", "a,b", "a, b", "a", "0", "1.5", "a,,b"]],
   ["MOSAIK_MDNS", "mdns", ["true", "1", "false", "0", "off", "5354", "yes"]],
-  ["MOSAIK_SEED", "seeds", ["a:1", "a:1,b:2", ""]],
+  ["MOSAIK_SEED", "seeds", ["a:1", "a:1,b:2", "a:1, b:2,", ",", ""]],
 ] as const)("both read the same values from %s", (variable, name, texts) => {
   const option = options.find((each) => variableOf(each) === variable);
   const outcomeOf = (read: () => unknown): unknown => {

@@ -32,3 +32,4 @@ export {
 } from "./peer-decisions.ts";
 export { type PeerPreference, PreferredPeers } from "./preferred-peers.ts";
 export { type DiscoveryOptions, discovery } from "./service.ts";
+export { isLabel } from "./wire.ts";

@@ -25,7 +25,8 @@ test("variables override the defaults, and empty ones do not count", () => {
   expect(optionsFromEnv(defaults, { MOSAIK_TAG: "", MOSAIK_MDNS: "off" })).toStrictEqual(defaults);
   const env = {
     MOSAIK_NETWORK: "shop",
-    MOSAIK_SEED: "a:1,b:1",
+    MOSAIK_SEED: "a:1, _mosaik._tcp.b.example,",
+    MOSAIK_QUOTA: "2Gi",
     MOSAIK_SECRET_FILE: fileWith("secret", "first\nsecond\n"),
     MOSAIK_READ_KEY_ENV: "READER",
     READER: "key",
@@ -34,9 +35,10 @@ test("variables override the defaults, and empty ones do not count", () => {
   };
   expect(optionsFromEnv(defaults, env)).toStrictEqual({
     network: "shop",
-    seeds: ["a:1", "b:1"],
+    seeds: ["a:1", "_mosaik._tcp.b.example"],
     secret: "first\nsecond",
     dir: "/data",
+    quotaBytes: 2 ** 31,
     mdns: false,
     tags: ["api"],
     diagnostics: { loopback: true, readKey: "key" },
@@ -48,6 +50,12 @@ test.each([
   [{ MOSAIK_DATA: "ssd" }, 'MOSAIK_DATA is "ssd": expected disk, memory or none'],
   [{ MOSAIK_DATA: "disk" }, "needs a folder: set MOSAIK_DIR"],
   [{ MOSAIK_FOUNDERS: "0" }, 'MOSAIK_FOUNDERS is "0"'],
+  [{ MOSAIK_SEED: "db-1" }, 'MOSAIK_SEED is not valid: invalid address "db-1"'],
+  [{ MOSAIK_LISTEN: "db-1:4180" }, "MOSAIK_LISTEN is not valid"],
+  [{ MOSAIK_ANNOUNCE: "db-1" }, "MOSAIK_ANNOUNCE is not valid"],
+  [{ MOSAIK_ORIGIN: "app.example" }, "MOSAIK_ORIGIN is not valid"],
+  [{ MOSAIK_TAG: "a\tb" }, "MOSAIK_TAG is not valid"],
+  [{ MOSAIK_AUTHORITY: "ann" }, "MOSAIK_AUTHORITY is not valid"],
   [{ MOSAIK_RELAY: "yes" }, "expected true or false"],
   [{ MOSAIK_ADMIT: "ann" }, "expected the peer id of an issuer"],
   [{ MOSAIK_SECRET_ENV: "UNSET" }, "MOSAIK_SECRET_ENV gives an empty secret"],

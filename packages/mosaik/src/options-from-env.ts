@@ -1,6 +1,8 @@
+import { isLabel } from "@mosaik/discovery";
 import { checkType, isId, MosaikError } from "@mosaik/primitives";
 import { isInvite, parseInvite, type TicketRule } from "@mosaik/transport";
 import { parseSecretKey } from "@mosaik/transport/advanced";
+import { isServiceName, libp2pTransport, parseAddress } from "@mosaik/transport/libp2p";
 import type { NodeOptions } from "./node.ts";
 
 /** Environment variables by name, such as `process.env`. */
@@ -8,7 +10,7 @@ type Variables = Readonly<Record<string, string | undefined>>;
 
 /**
  * Reads the options of a node from the environment variables that the `mosaik` command uses too, so that one `.env`
- * file configures both. An empty variable counts as not set, and lists are separated by commas.
+ * file configures both. An empty variable counts as not set, and lists are separated by commas, with or without spaces.
  *
  * | variable | option |
  * |---|---|
@@ -48,13 +50,13 @@ export function optionsFromEnv(
   const data = dataOf(read, dir ?? defaults.dir, dir === undefined ? defaultData : undefined);
   return {
     ...otherDefaults,
-    ...networkOf(read, defaults.network),
+    ...networkOf(read, defaults),
     ...withoutUndefined({
       secret: read.secret("SECRET"),
-      listen: read.list("LISTEN"),
-      announce: read.list("ANNOUNCE"),
-      tags: read.list("TAG"),
-      origins: read.list("ORIGIN"),
+      listen: read.list("LISTEN", (address) => libp2pTransport({ listen: [address] })),
+      announce: read.list("ANNOUNCE", (address) => libp2pTransport({ announce: [address] })),
+      tags: read.list("TAG", expecting("a tag of at most 128 bytes of printable text", isLabel)),
+      origins: read.list("ORIGIN", (origin) => libp2pTransport({ origins: [origin] })),
       dir,
       data,
       founders: read.parsed(
@@ -66,7 +68,7 @@ export function optionsFromEnv(
       secretKey: secretKeyOf(read),
       tickets: read.file("TICKET_FILE")?.match(/\S+/g) ?? undefined,
       admit: read.parsed("ADMIT", "the peer id of an issuer", joinRuleOf),
-      authorities: read.list("AUTHORITY"),
+      authorities: read.list("AUTHORITY", expecting("a peer id", isId)),
       // The transport itself reads "off", and the number of a port.
       mdns: /^(off|\d{2,})$/.test(read.text("MDNS") ?? "") ? undefined : read.boolean("MDNS"),
       relay: read.boolean("RELAY"),
@@ -89,8 +91,11 @@ class Reader {
     return this.#env[`MOSAIK_${name}`] || undefined;
   }
 
-  list(name: string): string[] | undefined {
-    return this.text(name)?.split(",");
+  /** @param check - throws for an item that is not valid. */
+  list(name: string, check: (item: string) => unknown): string[] | undefined {
+    const items = splitList(this.text(name) ?? "");
+    for (const item of items) checkVariable(name, () => check(item));
+    return items.length > 0 ? items : undefined;
   }
 
   /** @param parse - returns `undefined` for a text that is not valid. */
@@ -136,13 +141,43 @@ class Reader {
   }
 }
 
+function splitList(text: string): string[] {
+  return text
+    .split(",")
+    .map((item) => item.trim())
+    .filter((item) => item !== "");
+}
+
+/** Adds the name of a variable to the error of a check. */
+function checkVariable(name: string, check: () => unknown): void {
+  try {
+    check();
+  } catch (cause) {
+    const reason = cause instanceof Error ? cause.message : cause;
+    throw invalid(`MOSAIK_${name} is not valid: ${reason}`, cause);
+  }
+}
+
+function expecting(expected: string, isValid: (item: string) => boolean): (item: string) => void {
+  return (item) => {
+    if (!isValid(item)) throw new RangeError(`expected ${expected}, got ${JSON.stringify(item)}`);
+  };
+}
+
 function networkOf(
   read: Reader,
-  defaultName: string | undefined,
+  { network: defaultName, transport }: Partial<NodeOptions>,
 ): Pick<NodeOptions, "network" | "seeds"> {
   const given = read.text("NETWORK");
   const isNamed = given !== undefined && !isInvite(given);
-  const seeds = [...(given === undefined || isNamed ? [] : [given]), ...(read.list("SEED") ?? [])];
+  const invites = given === undefined || isNamed ? [] : [given];
+  for (const invite of invites) checkVariable("NETWORK", () => parseInvite(invite));
+  const listed = read.list("SEED", (seed) => {
+    if (isInvite(seed)) parseInvite(seed);
+    // Another transport has addresses of its own.
+    else if (transport === undefined && !isServiceName(seed)) parseAddress(seed);
+  });
+  const seeds = [...invites, ...(listed ?? [])];
   const invite = seeds.find(isInvite);
   const network = isNamed
     ? given
@@ -191,12 +226,12 @@ function joinRuleOf(issuer: string): TicketRule | undefined {
 
 function parseFounders(text: string): number | string[] | undefined {
   if (/^[-+\d.]+$/.test(text)) return /^[1-9]\d{0,14}$/.test(text) ? Number(text) : undefined;
-  const tags = text.split(",");
+  const tags = text.split(",").map((tag) => tag.trim());
   return tags.includes("") ? undefined : tags;
 }
 
 function parseSize(text: string): number | undefined {
-  const [, number, unit = " "] = /^(\d+)([kMG])?$/.exec(text) ?? [];
+  const [, number, unit = " "] = /^(\d+)(?:([kMG])i?)?$/.exec(text.replace("Ki", "k")) ?? [];
   return number === undefined ? undefined : Number(number) * 1_024 ** " kMG".indexOf(unit);
 }
 

@@ -32,7 +32,7 @@ export function nodeCommand(environment: Environment) {
 
 function parseFounders(text: string): number | string[] {
   if (/^[-+\d.]+$/.test(text)) return parseCount(text);
-  const tags = text.split(",");
+  const tags = text.split(",").map((tag) => tag.trim());
   if (tags.includes(""))
     throw new InvalidArgumentError("expected a number, or tags with commas between them.");
   return tags;

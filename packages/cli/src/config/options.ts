@@ -196,9 +196,9 @@ export function parseDuration(text: string): number {
   return Math.round(Number(number) * (units[unit] ?? 1));
 }
 
-/** Parses a size such as `64`, `1k` or `8M` to bytes. */
+/** Parses a size such as `64`, `1k`, `8M` or `8Mi` to bytes. */
 export function parseSize(text: string): number {
-  const [, number, unit = ""] = /^(\d+)([kMG])?$/.exec(text) ?? [];
+  const [, number, unit = ""] = /^(\d+)(?:([kMG])i?)?$/.exec(text.replace("Ki", "k")) ?? [];
   if (number === undefined) throw new InvalidArgumentError("expected a size such as 64, 8M or 4G.");
   return Number(number) * 1024 ** " kMG".indexOf(unit || " ");
 }

@@ -107,7 +107,12 @@ function parsed(option: Option, raw: unknown, source: string): unknown {
       if (!option.optional) throw new InvalidArgumentError("expected true or false.");
     }
     if (option.parseArg !== collect) return parsedOne(option, raw, undefined);
-    const all: unknown[] = Array.isArray(raw) ? raw : `${raw}`.split(",");
+    const all: unknown[] = Array.isArray(raw)
+      ? raw
+      : `${raw}`
+          .split(",")
+          .map((item) => item.trim())
+          .filter((item) => item !== "");
     return all.reduce((before, each) => parsedOne(option, each, before), undefined);
   } catch (error) {
     if (!(error instanceof InvalidArgumentError)) throw error;

@@ -1,7 +1,7 @@
 import type { TransportFactory } from "../transport.ts";
 import { type Libp2pTransportOptions, readOptions } from "./options.ts";
 
-export { parseAddress } from "./addresses.ts";
+export { isServiceName, parseAddress } from "./addresses.ts";
 export { libp2pLog } from "./log.ts";
 export type { Libp2pTransportOptions, Libp2pTuning } from "./options.ts";
 
