@@ -48,6 +48,7 @@ export function createLogger(
 ): Logger {
   const at =
     (level: LogLevel) =>
+    // The result is passed on, so that a node can handle the rejection of an asynchronous `write`.
     (message: string, facts: LogFacts = {}): void =>
       write(level, name, message, facts);
   return {
