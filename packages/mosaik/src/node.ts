@@ -197,6 +197,7 @@ export async function startNode(
   const data = dir === undefined ? undefined : await openFolder(dir, options.secretKey);
   let rendezvous: { close(): Promise<void> } | undefined;
   let signals: Disposable | undefined;
+  let hasFailedHook = false;
   let node: NodeHandle | undefined;
   try {
     const dataNode = dataNodeOf(options, data?.diskBytes);
@@ -208,7 +209,8 @@ export async function startNode(
       transport,
       services: adapt(addServices(standardServices(data, options, dataNode, tuning), services)),
       hasHotReloads,
-      onClosed: () => {
+      onClosed: (outcome) => {
+        hasFailedHook = outcome.hasFailedHook;
         signals?.[Symbol.dispose]();
         return rendezvous?.close();
       },
@@ -222,7 +224,13 @@ export async function startNode(
     if (onSignal !== undefined) {
       const platform = await import("#platform");
       const isDataNode = dataNode !== undefined;
-      signals = platform.closeOnSignals({ ...onSignal, node, isDataNode, log: log.child("node") });
+      signals = platform.closeOnSignals({
+        ...onSignal,
+        node,
+        isDataNode,
+        hasFailedHook: () => hasFailedHook,
+        log: log.child("node"),
+      });
     }
     return node;
   } catch (error) {

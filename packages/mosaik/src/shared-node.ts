@@ -27,7 +27,8 @@ const nodesKey = Symbol.for("mosaik.shared-nodes");
  * On a shared node, a module that runs again replaces what it started before. `functions.serve()`, `queue.work()`,
  * `streams.work()`, `history.work()`, `elect()`, `schedule()` and `views.fold()` gracefully close their predecessor of
  * the same name, so **a shared node has one worker for each queue**. `streams.produce()`, `history.retain()` and
- * `groups.join()` continue with what exists. Consumers and watches have no name, and are not replaced.
+ * `groups.join()` continue with what exists. Consumers and watches have no name, and are not replaced. A function
+ * of `beforeClose()` is replaced if you give it a `name`.
  *
  * The options of the first call count; if later options differ, a warning asks for a restart. After the node has closed
  * or has failed to start, the next call starts a new one.

@@ -65,9 +65,11 @@ export function closeTimeoutOf(owner: string, options: CloseOptions | undefined)
 /** The graceful shutdown of a node: the order of its steps, and their shares of the one deadline. */
 export class NodeLifecycle implements Lifecycle {
   readonly hasHotReloads: boolean;
+  /** True once a function of `beforeClose()` has thrown or rejected. */
+  hasFailedHook = false;
   readonly #clock: Clock;
   readonly #log: Logger;
-  readonly #hooks = new Set<{ readonly run: CloseHook }>();
+  readonly #hooks = new Set<{ readonly run: CloseHook; readonly name: string | undefined }>();
   readonly #work = new Set<Work>();
   #deadline: { readonly startMs: number; readonly timeoutMs: number } | undefined;
   #isFinishing = false;
@@ -79,12 +81,23 @@ export class NodeLifecycle implements Lifecycle {
   }
 
   /** @throws `CLOSED` if the node has begun to close. */
-  addHook(run: CloseHook): Disposable {
+  addHook(run: CloseHook, options?: { readonly name?: string | undefined }): Disposable {
     checkType("the argument of beforeClose()", "a function", run, typeof run === "function");
+    checkOptions("beforeClose()", options, { name: true });
+    const { name } = options ?? {};
+    checkType(
+      "name of beforeClose()",
+      "a string",
+      name,
+      name === undefined || typeof name === "string",
+    );
     if (this.#deadline !== undefined) {
       throw new MosaikError("CLOSED", "the node has already begun to close");
     }
-    const hook = { run };
+    if (this.hasHotReloads && name !== undefined) {
+      for (const earlier of this.#hooks) if (earlier.name === name) this.#hooks.delete(earlier);
+    }
+    const hook = { run, name };
     this.#hooks.add(hook);
     return { [Symbol.dispose]: () => void this.#hooks.delete(hook) };
   }
@@ -132,6 +145,7 @@ export class NodeLifecycle implements Lifecycle {
         await detached(() => run(deadline.signal));
       } catch (error) {
         if (deadline.signal.aborted) return; // the warning below tells of it
+        this.hasFailedHook = true;
         this.#log.error("a function of beforeClose() failed", { error });
       }
     });

@@ -36,6 +36,7 @@ import { detachedLogger } from "./detached-ports.ts";
 import type { Diagnostics, NodeStatus } from "./diagnostics/diagnostics.ts";
 import { addLogDiagnostics, createNodeMeter, DiagnosticsRegistry } from "./diagnostics/registry.ts";
 import { NodeSection } from "./diagnostics/sections.ts";
+import { guardedTelemetry } from "./guarded-telemetry.ts";
 import { formatInvite, resolveSeeds } from "./invite.ts";
 import { type CloseHook, type CloseOptions, closeTimeoutOf, NodeLifecycle } from "./lifecycle.ts";
 import { checkGenerated, networkKeys } from "./secrets.ts";
@@ -115,8 +116,11 @@ export interface ComposeNodeOptions<M = object> {
   readonly joinWithinMs?: number;
   /** Closes the node when it aborts. */
   readonly signal?: AbortSignal;
-  /** Called when the node has closed, to release what it used. Default: nothing to release. */
-  readonly onClosed?: () => void | Promise<void>;
+  /**
+   * Called when the node has closed, to release what it used. `hasFailedHook` is true if a function of `beforeClose()`
+   * has failed. Default: nothing to release.
+   */
+  readonly onClosed?: (outcome: { readonly hasFailedHook: boolean }) => void | Promise<void>;
   /**
    * Where the node sends traces and metrics: `openTelemetry()` of `mosaik/opentelemetry`. Default: nowhere, so the node
    * records no spans, and only its diagnostics have its metrics.
@@ -227,6 +231,8 @@ export interface NodeHandle {
    * the requests of your own server. All such functions run at the same time, and get half of the `timeoutMs` of
    * {@link close}; then their signal aborts. An error is logged, and the node closes all the same.
    *
+   * @param options - on a node of `sharedNode()`, a function with a `name` replaces the earlier one of that name, which
+   * then never runs. Default: no name, so every function runs.
    * @returns Dispose of it to remove the function.
    * @throws `CLOSED` if the node has begun to close.
    * @example
@@ -239,7 +245,7 @@ export interface NodeHandle {
    * await node.close();
    * ```
    */
-  beforeClose(hook: CloseHook): Disposable;
+  beforeClose(hook: CloseHook, options?: { readonly name?: string | undefined }): Disposable;
   /**
    * Shuts the node down gracefully, within one deadline:
    *
@@ -326,7 +332,7 @@ async function startNode<const M extends ServiceFactories>(
   const order = buildOrder(services, reservedNames);
   const { seeds, secrets, readKey: invitedKey } = resolveSeeds(init);
   const cleanup = new Cleanup();
-  cleanup.add(() => init.onClosed?.());
+  cleanup.add(() => init.onClosed?.({ hasFailedHook: lifecycle.hasFailedHook }));
   cleanup.add(() => init.identity?.close());
   const stop = new AbortController();
   const clock = system?.clock ?? systemClock;
@@ -343,10 +349,11 @@ async function startNode<const M extends ServiceFactories>(
   const diagnostics = new DiagnosticsRegistry({ clock, log: log.child("diagnostics"), invitedKey });
   const own = log.child("transport");
   const context = { network: id, identity, clock, random, log: own };
-  const telemetry = init.telemetry?.();
+  const givenTelemetry = init.telemetry?.();
   // `telemetry: openTelemetry`, without the call, would otherwise record nothing and never say so.
-  const isTelemetry = init.telemetry === undefined || typeof telemetry === "object";
+  const isTelemetry = init.telemetry === undefined || typeof givenTelemetry === "object";
   checkType("telemetry", "the result of calling openTelemetry()", init.telemetry, isTelemetry);
+  const telemetry = givenTelemetry && guardedTelemetry(givenTelemetry, log.child("telemetry"));
   cleanup.add(() => telemetry?.close?.());
   const meter = createNodeMeter(diagnostics, telemetry?.meter);
   const transport = await init.transport({
@@ -496,7 +503,7 @@ async function startNode<const M extends ServiceFactories>(
       return connections.connectToSeed(addresses, signal);
     },
     closing: closing.signal,
-    beforeClose: (hook) => lifecycle.addHook(hook),
+    beforeClose: (hook, options) => lifecycle.addHook(hook, options),
     close,
     [Symbol.asyncDispose]: () => close(),
   };

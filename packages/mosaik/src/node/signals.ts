@@ -1,4 +1,4 @@
-import { type Logger, waitAtMost } from "@mosaik/primitives";
+import { isMosaikError, type Logger, waitAtMost } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
 import type { NodeHandle } from "@mosaik/transport";
 
@@ -8,6 +8,8 @@ export interface SignalledNode {
   readonly isDataNode: boolean;
   readonly timeoutMs: number;
   readonly beforeExit: (() => unknown) | undefined;
+  /** True if a function of `beforeClose()` has failed, which `close()` only logs. */
+  readonly hasFailedHook: () => boolean;
   readonly log: Logger;
 }
 
@@ -65,6 +67,16 @@ function createRegistry(): Registry {
 /** Resolves with false if a step has failed, which it has logged. */
 async function shutDown(all: readonly SignalledNode[], startMs: number): Promise<boolean> {
   let isClean = true;
+  // Closing rejects whatever the program still awaits, such as `waitFor()` at the top of a module. Node.js would end
+  // the process on the spot, in the middle of the shutdown.
+  process.on("uncaughtException", (error) => {
+    if (isMosaikError(error, "CLOSED")) {
+      all[0]?.log.debug("the shutdown has ended a wait of the program", { error });
+      return;
+    }
+    isClean = false;
+    all[0]?.log.error("an error was not caught during the shutdown", { error });
+  });
   const forEach = (
     nodes: readonly SignalledNode[],
     failure: string,
@@ -89,5 +101,5 @@ async function shutDown(all: readonly SignalledNode[], startMs: number): Promise
     if (await waitAtMost(systemClock, beforeExitMs, Promise.resolve(beforeExit?.()))) return;
     throw new Error(`it has not finished after ${beforeExitMs} ms`);
   });
-  return isClean;
+  return isClean && !all.some((node) => node.hasFailedHook());
 }

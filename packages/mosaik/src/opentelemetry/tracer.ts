@@ -78,13 +78,7 @@ export class OpenTelemetryTracer implements Tracer {
   ): Span {
     const options: api.SpanOptions = { kind: kinds[kind], attributes };
     if (links !== undefined) options.links = links;
-    try {
-      return new StartedSpan(context, this.#tracer.startSpan(name, options, context));
-    } catch (error) {
-      // Samplers and span processors are code of the application, and must not make a call or a job fail.
-      api.diag.error("mosaik could not start a span", error);
-      return new StartedSpan(context, api.trace.wrapSpanContext(api.INVALID_SPAN_CONTEXT));
-    }
+    return new StartedSpan(context, this.#tracer.startSpan(name, options, context));
   }
 }
 
@@ -142,11 +136,7 @@ class StartedSpan implements Span {
   }
 
   end(): void {
-    try {
-      this.#span.end();
-    } catch (error) {
-      api.diag.error("mosaik could not end a span", error);
-    }
+    this.#span.end();
   }
 }
 

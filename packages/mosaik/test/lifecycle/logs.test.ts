@@ -31,13 +31,13 @@ function chargeCard(): never {
 }
 
 /** Runs a node in which a function and then an election throw. */
-async function failWith(log: NodeOptions["log"]): Promise<void> {
+async function failWith(log: NodeOptions["log"], handler: () => never = chargeCard): Promise<void> {
   const cluster = new Cluster(1);
   const Charge = defineFunction<null, null>("charge", {});
   const story = async (): Promise<void> => {
     const { log: _, ...options } = cluster.options();
     await using node = await createNode({ ...options, data: "memory", ...(log && { log }) });
-    node.functions.serve(Charge, chargeCard);
+    node.functions.serve(Charge, handler);
     await node.functions.call(Charge, null).catch(() => {});
     void node.elect("100%s", chargeCard);
     await cluster.world.sleep(100);
@@ -62,6 +62,52 @@ test("pino gets the message, the fields, and the error with its stack and cause"
     /cannot charge.*chargeCard.*caused by: RangeError: the card has expired/s,
   );
   expect(election).toMatchObject({ name: "api", "mosaik.name": "100%s", msg: electionFailed });
+});
+
+test("a line that pino cannot write, because its error is frozen, is written again as text", async () => {
+  const { stream, lines } = sink();
+  await failWith(pino(stream), () => {
+    throw Object.freeze(new Error("declined"));
+  });
+  expect(JSON.parse(lines[0] ?? "")).toMatchObject({
+    msg: threw,
+    err: expect.stringContaining("declined"),
+    logFailure: expect.stringContaining("TypeError"),
+  });
+});
+
+test.each([
+  ["throws", chargeCard],
+  ["rejects", async () => chargeCard()],
+])("the lines of a logger that always %s go to the console", async (_, write) => {
+  using error = vi.spyOn(console, "error").mockImplementation(() => {});
+  await failWith(createLogger(write));
+  expect(error.mock.calls.map((call) => call[2])).toEqual([threw, electionFailed]);
+});
+
+test.each([
+  ["throw", chargeCard],
+  ["reject", async () => chargeCard()],
+])("spans and metrics that always %s fail no call, and are reported once", async (_, fail) => {
+  const broken = () => new Proxy({}, { get: (_, name) => (name === "then" ? undefined : fail) });
+  const span = () => ({ run: fail, set: fail, fail, end: fail });
+  const tracer = { start: fail, resume: span };
+  const meter = { counter: broken, gauge: fail, histogram: broken };
+  const cluster = new Cluster(1);
+  const Count = defineFunction<null, number>("count", {});
+  const story = async (): Promise<void> => {
+    const telemetry = () => ({ tracer, meter, close: fail }) as never;
+    await using server = await cluster.start({ telemetry });
+    let runs = 0;
+    server.functions.serve(Count, () => ++runs);
+    await using client = await cluster.start();
+    expect(await client.functions.call(Count, null)).toBe(1);
+    expect(await server.functions.call(Count, null)).toBe(2);
+  };
+  await cluster.world.settle(story());
+  const operations = cluster.lines.map(({ facts }) => facts["operation"]);
+  expect(operations.filter((name) => name === "span.run")).toHaveLength(1);
+  expect(operations).toEqual(expect.arrayContaining(["tracer.start", "counter.add", "close"]));
 });
 
 test("winston gets them too", async () => {

@@ -31,6 +31,20 @@ test("sharedNode starts one node for a network, and a new one after that has clo
   await cluster.world.settle(story());
 });
 
+test("on a shared node, a function of beforeClose replaces the one of the same name", async () => {
+  const cluster = new Cluster(1);
+  const ran: string[] = [];
+  const story = async (): Promise<void> => {
+    await using node = await sharedNode(cluster.options());
+    for (const edition of [1, 2]) {
+      node.beforeClose(() => ran.push(`named ${edition}`), { name: "flush" });
+      node.beforeClose(() => ran.push(`unnamed ${edition}`));
+    }
+  };
+  await cluster.world.settle(story());
+  expect(ran).toEqual(["unnamed 1", "named 2", "unnamed 2"]);
+});
+
 /** A module of an application that starts one of everything. Each handler notes the edition of its code. */
 const application = (edition: number): string => `
   import { z } from "zod";

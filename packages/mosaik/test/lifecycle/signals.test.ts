@@ -41,7 +41,11 @@ const program = `
     await results.set("job", 1);
     console.log("job done");
   });
+  if (process.env.MODE === "failing hook") node.beforeClose(() => Promise.reject(new Error("no pool")));
+  const unserved = await node.open(defineQueue("unserved", { schema: z.null() }));
+  const waiting = unserved.waitFor(await unserved.add(null));
   await jobs.add(null);
+  await waiting; // the shutdown rejects this
 `;
 
 /** Starts the program, with a job and a request under way. */
@@ -96,6 +100,13 @@ test("a failure of beforeExit is logged, and gives the exit code 1", async () =>
   child.kill("SIGTERM");
   expect(await exit).toEqual([1, null]);
   expect(output.stderr).toMatch(/beforeExit of closeOnSignals failed.*cannot flush/);
+}, 60_000);
+
+test("a failure of a function of beforeClose gives the exit code 1, after the whole shutdown", async () => {
+  const { child, output, exit } = await start("failing hook");
+  child.kill("SIGTERM");
+  expect(await exit).toEqual([1, null]);
+  expect(output.stdout).toMatch(/job done\nflushed\n$/);
 }, 60_000);
 
 test("node --watch restarts a data node with its folder, and the new process need not wait for a lease", async () => {
