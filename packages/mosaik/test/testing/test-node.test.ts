@@ -93,7 +93,12 @@ describe("time", () => {
     const counter = {
       dependencies: [],
       create: ({ clock }: import("@mosaik/transport").ServiceContext) => {
-        const beat = (): void => void clock.after(1_000, () => void (timers++, beat()));
+        const beat = (): void => {
+          clock.after(1_000, () => {
+            timers++;
+            beat();
+          });
+        };
         beat();
         return { close: async () => {} };
       },
