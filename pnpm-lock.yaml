@@ -707,6 +707,9 @@ importers:
       '@mosaik/testing':
         specifier: workspace:^
         version: link:../testing
+      '@mosaik/topics':
+        specifier: workspace:^
+        version: link:../topics
       '@mosaik/transport':
         specifier: workspace:^
         version: link:../transport
@@ -777,6 +780,9 @@ importers:
       '@mosaik/streams':
         specifier: workspace:^
         version: link:../streams
+      '@mosaik/topics':
+        specifier: workspace:^
+        version: link:../topics
       '@mosaik/transport':
         specifier: workspace:^
         version: link:../transport
@@ -901,6 +907,31 @@ importers:
       vitest:
         specifier: ^5.1.1
         version: 5.1.1(@opentelemetry/api@1.10.0)(@types/node@24.10.1)(@vitest/browser-playwright@5.1.1)(@vitest/coverage-v8@5.1.1)(@vitest/ui@5.1.1)(vite@8.3.8(@types/node@24.10.1)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
+
+  packages/topics:
+    dependencies:
+      '@mosaik/discovery':
+        specifier: workspace:^
+        version: link:../discovery
+      '@mosaik/primitives':
+        specifier: workspace:^
+        version: link:../primitives
+      '@mosaik/streams':
+        specifier: workspace:^
+        version: link:../streams
+      '@mosaik/transport':
+        specifier: workspace:^
+        version: link:../transport
+      valibot:
+        specifier: ^1.5.0
+        version: 1.6.0(typescript@6.0.3)
+    devDependencies:
+      '@mosaik/testing':
+        specifier: workspace:^
+        version: link:../testing
+      zod:
+        specifier: 4.6.7
+        version: 4.6.7
 
   packages/transport:
     dependencies:
@@ -1108,6 +1139,9 @@ importers:
       '@mosaik/testing':
         specifier: workspace:*
         version: link:../../packages/testing
+      '@mosaik/topics':
+        specifier: workspace:*
+        version: link:../../packages/topics
       '@mosaik/transport':
         specifier: workspace:*
         version: link:../../packages/transport
@@ -1174,6 +1208,9 @@ importers:
       '@mosaik/testing':
         specifier: workspace:*
         version: link:../../packages/testing
+      '@mosaik/topics':
+        specifier: workspace:*
+        version: link:../../packages/topics
       '@mosaik/transport':
         specifier: workspace:*
         version: link:../../packages/transport

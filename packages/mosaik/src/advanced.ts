@@ -185,6 +185,15 @@ export {
   type WorkerTotals,
 } from "@mosaik/streams";
 export {
+  type LossReason,
+  type TopicOptions,
+  type TopicPolicy,
+  type Topics,
+  type TopicsOptions,
+  type TopicsTuning,
+  topics,
+} from "@mosaik/topics";
+export {
   type CheckedServices,
   type CloseHook,
   type CloseOptions,

@@ -115,6 +115,14 @@ export {
   type StreamDefinition,
   type StreamWorker,
 } from "@mosaik/streams";
+export {
+  defineTopic,
+  type Loss,
+  type SubscribeOptions,
+  type TopicDefinition,
+  type TopicMessage,
+  type TopicSubscription,
+} from "@mosaik/topics";
 export type { NodeStatus } from "@mosaik/transport";
 export { createNode, type Node, type NodeOptions } from "./node.ts";
 export { optionsFromEnv } from "./options-from-env.ts";

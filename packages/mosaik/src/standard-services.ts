@@ -18,6 +18,7 @@ import {
   views,
 } from "@mosaik/store";
 import { type Streams, type StreamsTuning, streams } from "@mosaik/streams";
+import { type Topics, type TopicsTuning, topics } from "@mosaik/topics";
 import { type DiagnosticsOptions, diagnostics, type ServiceFactories } from "@mosaik/transport";
 import type { DiagnosticsService } from "@mosaik/transport/advanced";
 
@@ -29,6 +30,8 @@ export interface StandardServices extends KeyspaceServices {
   readonly discovery: Discovery;
   /** Streams: produce and consume. */
   readonly streams: Streams;
+  /** Topics: publish and subscribe to subjects whose names appear at run time. */
+  readonly topics: Topics;
   /** Functions: serve and call. */
   readonly functions: Functions;
   /** Replicated state machines. */
@@ -53,6 +56,8 @@ export interface StandardServicesTuning {
   readonly discovery?: DiscoveryTuning | undefined;
   /** How long streams wait when they close, and how much they buffer. */
   readonly streams?: StreamsTuning | undefined;
+  /** How long topics wait for peers, and how much they buffer. */
+  readonly topics?: TopicsTuning | undefined;
   /** How functions close, and when they avoid a failing handler. */
   readonly functions?: FunctionsTuning | undefined;
 }
@@ -81,6 +86,7 @@ export function standardServices(
   return {
     discovery: discovery({ addressBook: data?.addressBook, catalog, tuning: tuning.discovery }),
     streams: streams({ tuning: tuning.streams }),
+    topics: topics({ tuning: tuning.topics }),
     functions: functions({ tuning: tuning.functions }),
     groups: groups(data && { storage: data.groups }),
     ...(dataNode && { dataNode }),

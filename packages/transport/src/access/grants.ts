@@ -12,6 +12,8 @@ const actionsByKind = {
   schedule: { hold: [] },
   stream: { retain: [] },
   view: { serve: [] },
+  topic: { publish: [], subscribe: [] },
+  presence: { publish: [], subscribe: [] },
 } as const;
 
 type Kind = keyof typeof actionsByKind;
@@ -22,6 +24,9 @@ const keySpaceKinds: readonly Kind[] = ["collection", "queue", "lock", "election
 /**
  * A permission that a ticket or the configuration of a node gives to a peer: `ACTION:KIND:NAME`, such as
  * `read:collection:prices` or `add:queue:emails`. A name that ends in `*` stands for all names with that prefix.
+ *
+ * A grant on a topic or on presence may be narrowed to a subject, or to the subjects with a prefix:
+ * `subscribe:topic:chat/room.42` or `publish:topic:chat/user.ann.*`.
  *
  * Four grants name no resource: `list:data` shows the names of everything in the key space, `keep:data` lets a node be
  * a data node and includes every right in the key space, `operate:node` allows actions through diagnostics, and `*`
@@ -61,8 +66,20 @@ const wholeGrants: Readonly<Record<string, readonly string[]>> = {
 function expand(grant: string): readonly string[] {
   const others = Object.hasOwn(wholeGrants, grant) ? wholeGrants[grant] : undefined;
   if (others !== undefined) return [grant, ...others];
-  const [, head = "", name] = /^([a-z]+:[a-z]+:)([^*]+\*?|\*)$/s.exec(grant) ?? [];
-  return (included.get(head) ?? []).map((each) => `${each}${name}`);
+  const [, head = "", name = ""] = /^([a-z]+:[a-z]+:)([^*]+\*?|\*)$/s.exec(grant) ?? [];
+  const names = /:(topic|presence):$/.test(head) ? withSubjects(name) : [name];
+  return (included.get(head) ?? []).flatMap((each) => names.map((one) => `${each}${one}`));
+}
+
+/**
+ * What a grant on a topic covers, in the form `NAME/SUBJECT`. A narrowed grant includes the empty subject, by which a
+ * node asks whether a peer may use any part of the topic.
+ */
+function withSubjects(name: string): readonly string[] {
+  const slash = name.indexOf("/");
+  if (slash < 0) return [name.endsWith("*") ? name : `${name}/*`];
+  // A grant is a prefix and not a pattern, so one with ">" would silently give nothing.
+  return name.includes(">") ? [] : [name, name.slice(0, slash + 1)];
 }
 
 /**

@@ -1,0 +1,98 @@
+import type { BackoffPolicy, BufferSize } from "@mosaik/primitives";
+
+const kib = 1024;
+const mib = 1024 * kib;
+
+/** Timings and limits of the topics service. */
+export interface TopicsTuning {
+  /**
+   * How long `subscribe()` waits for a publisher that does not answer, and the first messages of a publisher for a
+   * subscriber, in milliseconds. The first use of a topic may wait this long once more, for the peers that it asks who
+   * else uses the topic. Default: 2,000.
+   */
+  readonly peerWaitMs?: number | undefined;
+  /** How many bytes may wait at this node for one subscribing node of one topic. Default: 32 MiB. */
+  readonly queueBytes?: number | undefined;
+  /** How many bytes may wait in the buffers of all subscriptions of this node together. Default: 128 MiB. */
+  readonly totalBufferBytes?: number | undefined;
+}
+
+/** Options of `topics()`. */
+export interface TopicsOptions {
+  /** Timings and limits that most applications need not change. */
+  readonly tuning?: TopicsTuning | undefined;
+}
+
+/** The defaults of {@link TopicsTuning}. */
+export const topicsDefaults: Readonly<Record<keyof TopicsTuning, number>> = {
+  peerWaitMs: 2_000,
+  queueBytes: 32 * mib,
+  totalBufferBytes: 128 * mib,
+};
+
+/** The default size of a subscription's buffer, in bytes. It holds a full window of the smallest messages. */
+export const bufferBytesDefault: number = 16 * mib;
+
+/** What a message in a buffer counts besides its subject and value, in bytes: about the objects that hold it. */
+export const bufferedOverheadBytes = 256;
+
+/** The longest subject or pattern, in UTF-16 units. */
+export const subjectLengthMax = 1_024;
+
+/** The most tokens in a subject or pattern. It bounds the depth of a search among wildcards. */
+export const subjectTokensMax = 32;
+
+/** The cost of the messages that may be in flight on one link, in bytes. */
+export const windowBytes: number = 2 * mib;
+
+/**
+ * A publisher waits once this many bytes are queued for a link. A link that then takes longer than `slowMs` to send as
+ * many bytes counts as slow, and is no longer waited for.
+ */
+export const backlogBytes: number = 1 * mib;
+
+/** See {@link backlogBytes}. In milliseconds. */
+export const slowMs = 1_000;
+
+/** When this many bytes are queued for all links of a node together, no link queues more than twice `backlogBytes`. */
+export const totalQueueBytes: number = 256 * mib;
+
+/** A loop that awaits `publish()` lets the event loop run after this many bytes, so that readers and sockets get a turn. */
+export const turnBytes: number = 256 * kib;
+
+/** The buffers in which messages are batched. A link that sends little in a turn only takes a small buffer. */
+export const batchSizes: readonly BufferSize[] = [
+  { bytes: 2 * kib, freeMax: 256 },
+  { bytes: 60 * kib, freeMax: 64 },
+];
+
+/** The most patterns in one protocol message. With the longest patterns, such a message has 800 kB. */
+export const patternsPerMessageMax = 256;
+
+/** How much memory the patterns of one peer may take at a publisher, in bytes: about a million short patterns. */
+export const interestBytesMax: number = 256 * mib;
+
+/** The estimated memory of a pattern without its text, and of each token of a pattern with wildcards, in bytes. */
+export const patternOverheadBytes = 200;
+
+/** How many peers a node asks at its first use of a topic. Two nodes find each other if they share one of them. */
+export const registrarCount = 5;
+
+/** The delays before a registrar is asked again, and how often it is asked at most. */
+export const registrarRetry: BackoffPolicy & { readonly failuresMax: number } = {
+  firstMs: 20,
+  longestMs: 200,
+  failuresMax: 4,
+};
+
+/** The delays before a subscriber links to a publisher again. */
+export const relinkBackoff: BackoffPolicy = { firstMs: 50, longestMs: 5_000 };
+
+/** How long a closing node waits until its subscribers have received what it published, in milliseconds. */
+export const drainMs = 5_000;
+
+/** The shortest time between two warnings about losses of the same topic and reason, in milliseconds. */
+export const warningIntervalMs = 10_000;
+
+/** How long a new link may stay without its first message, in milliseconds. A rule may take 10 seconds to decide. */
+export const openWithinMs = 15_000;

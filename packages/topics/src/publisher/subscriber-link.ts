@@ -1,0 +1,233 @@
+import type { PeerInfo } from "@mosaik/discovery";
+import type { PeerId } from "@mosaik/primitives";
+import type { CloseReason, LinkListener } from "@mosaik/transport";
+import {
+  backlogBytes,
+  interestBytesMax,
+  patternOverheadBytes,
+  totalQueueBytes,
+} from "../config.ts";
+import { grantFor, rightTo } from "../rights.ts";
+import { firstWildcard } from "../subjects.ts";
+import { inParts, type LinkMessage, type TopicLink } from "../wire.ts";
+import { Outbox } from "./outbox.ts";
+import { Pace } from "./pace.ts";
+import type { Publisher } from "./publisher.ts";
+
+/** A publisher's end of the link from one subscribing node: its patterns, its rights and its queue. */
+export class SubscriberLink implements LinkListener<LinkMessage> {
+  /** The number of the last message that matched, so that a message which matches several patterns is sent once. */
+  lastMessage = 0;
+  /** True if that message was dropped. */
+  isDropping = false;
+  /** True once the subscriber has told all patterns that it had when it opened the link. */
+  isAttached = false;
+  readonly #publisher: Publisher;
+  readonly #link: TopicLink;
+  readonly #outbox: Outbox;
+  readonly #pace: Pace;
+  #info: PeerInfo;
+  /** The subscriber's patterns, and for each whether it has the right to it. */
+  readonly #patterns = new Map<string, boolean>();
+  #interestBytes = 0;
+  /** True while the subscriber has the right to all subjects, so that its patterns need no checks of their own. */
+  #mayReadAll: boolean;
+  /** How many messages were dropped for each pattern since the last notice. */
+  readonly #dropped = new Map<string, number>();
+  /** Changes of interest that wait for an asynchronous rule. */
+  #undecided: LinkMessage[] | undefined;
+  #undecidedBytes = 0;
+  #isEnding = false;
+
+  constructor(publisher: Publisher, link: TopicLink, info: PeerInfo) {
+    const { context, queued } = publisher.environment;
+    this.#publisher = publisher;
+    this.#link = link;
+    this.#info = info;
+    this.#outbox = new Outbox(link, context.clock, queued, () => this.#flushed());
+    this.#pace = new Pace(context.clock);
+    const everything = rightTo(publisher.topic, "subscribe", ">");
+    this.#mayReadAll = context.gate.allows(info, everything);
+    if (this.#mayReadAll) return;
+    this.#undecided = [];
+    // A rule that is still deciding has not refused yet. The grant is left out, because the gate asks no rule without it.
+    const rule = { rule: everything.rule };
+    void context.gate.decide(info, rule).then(() => {
+      const waiting = this.#undecided ?? [];
+      this.#undecided = undefined;
+      this.review();
+      for (const message of waiting) if (!link.closed) this.message(message);
+    });
+  }
+
+  get peer(): PeerId {
+    return this.#link.peer;
+  }
+
+  /** The state of the link, for diagnostics. */
+  describe(): { patterns: number; queuedBytes: number; isSlow: boolean } {
+    const { isSlow } = this.#pace;
+    return { patterns: this.#patterns.size, queuedBytes: this.#outbox.bytes, isSlow };
+  }
+
+  /** Queues a message, or sets `isDropping`. Returns a promise if the publisher should wait before the next message. */
+  send(subject: string, value: Uint8Array): Promise<void> | undefined {
+    const outbox = this.#outbox;
+    this.isDropping = this.#isFull;
+    if (this.isDropping) return undefined;
+    if (this.#dropped.size > 0) this.#tellDropped();
+    outbox.write(subject, value);
+    return outbox.bytes > backlogBytes ? this.#pace.wait() : undefined;
+  }
+
+  /** Counts a message that was dropped for a pattern. */
+  countDropped(pattern: string): void {
+    this.#dropped.set(pattern, (this.#dropped.get(pattern) ?? 0) + 1);
+  }
+
+  /** Starts and stops the patterns whose rights have changed. */
+  review(): void {
+    const { topic, environment } = this.#publisher;
+    this.#info = environment.discovery.info(this.peer) ?? this.#info;
+    const couldReadAll = this.#mayReadAll;
+    const everything = rightTo(topic, "subscribe", ">");
+    this.#mayReadAll = environment.context.gate.stillAllows(this.#info, everything);
+    if ((couldReadAll && this.#mayReadAll) || this.#isEnding) return;
+    const refused: string[] = [];
+    for (const [pattern, wasAllowed] of this.#patterns) {
+      const isAllowed = this.#mayRead(pattern, wasAllowed ? "stillAllows" : "allows");
+      if (isAllowed === wasAllowed) continue;
+      this.#patterns.set(pattern, isAllowed);
+      if (isAllowed) this.#start(pattern);
+      else refused.push(pattern);
+    }
+    if (refused.length === 0) return;
+    for (const pattern of refused) this.#publisher.removeInterest(pattern, this);
+    // A backlog must not be sent on without the right to it. The subscriber links again, and learns of the loss.
+    if (this.#outbox.bytes > backlogBytes) this.#link.close("cancelled", "a right has ended");
+    else this.#tellRefused(refused);
+  }
+
+  /** Tells the subscriber that nothing follows. It closes the link when it has received everything. */
+  end(): void {
+    this.#isEnding = true;
+    this.#notify({ kind: "end", ...this.#publisher.idleTime() });
+  }
+
+  close(reason: "going-away" | "cancelled" | "too-slow"): void {
+    this.#link.close(reason);
+  }
+
+  message(message: LinkMessage): void {
+    if (message.kind === "credit") {
+      this.#pace.credited(message.bytes);
+      if (!this.#outbox.addCredit(message.bytes)) this.#link.close("protocol-violation");
+    } else if (message.kind === "interest") this.#changeInterest(message);
+    else if (message.kind === "discarded") this.#publisher.warnRefused(this.peer, message.subject);
+    else this.#link.close("protocol-violation");
+  }
+
+  drained(): void {
+    this.#outbox.flush();
+  }
+
+  closed(reason: CloseReason): void {
+    for (const pattern of this.#patterns.keys()) this.#publisher.removeInterest(pattern, this);
+    this.#patterns.clear();
+    this.#outbox.clear();
+    this.#pace.caughtUp();
+    this.#publisher.detach(this, reason);
+  }
+
+  get #isFull(): boolean {
+    const { bytes } = this.#outbox;
+    const { tuning, queued } = this.#publisher.environment;
+    return (
+      bytes >= tuning.queueBytes || (queued.bytes > totalQueueBytes && bytes > 2 * backlogBytes)
+    );
+  }
+
+  #changeInterest(message: LinkMessage & { kind: "interest" }): void {
+    const { add, remove, more } = message;
+    if (this.#isEnding) return;
+    if (this.#undecided !== undefined) {
+      this.#undecided.push(message);
+      const bytes = [...add, ...remove].reduce((sum, pattern) => sum + memoryOf(pattern), 0);
+      this.#undecidedBytes += bytes + patternOverheadBytes;
+      if (this.#undecidedBytes > interestBytesMax) this.#link.close("no-capacity");
+      return;
+    }
+    for (const pattern of remove) {
+      if (!this.#patterns.delete(pattern)) continue;
+      this.#interestBytes -= memoryOf(pattern);
+      this.#dropped.delete(pattern);
+      this.#publisher.removeInterest(pattern, this);
+    }
+    const refused: string[] = [];
+    for (const pattern of add) {
+      if (this.#patterns.has(pattern)) return this.#link.close("protocol-violation");
+      this.#interestBytes += memoryOf(pattern);
+      if (this.#interestBytes > interestBytesMax) return this.#link.close("no-capacity");
+      const isAllowed = this.#mayRead(pattern, "allows");
+      this.#patterns.set(pattern, isAllowed);
+      if (isAllowed) this.#start(pattern);
+      else refused.push(pattern);
+      if (this.#link.closed) return;
+    }
+    this.#tellRefused(refused);
+    this.#notify({ kind: "applied", ...this.#publisher.idleTime() });
+    if (more || this.isAttached) return;
+    this.isAttached = true;
+    this.#publisher.attached(this.peer);
+  }
+
+  #mayRead(pattern: string, check: "allows" | "stillAllows"): boolean {
+    const { topic, environment } = this.#publisher;
+    if (this.#mayReadAll) return true;
+    return environment.context.gate[check](this.#info, rightTo(topic, "subscribe", pattern));
+  }
+
+  #start(pattern: string): void {
+    const publisher = this.#publisher;
+    publisher.addInterest(pattern, this);
+    for (const { subject, bytes } of publisher.snapshot?.(pattern) ?? []) {
+      if (this.#isFull) return this.#link.close("too-slow");
+      this.#outbox.write(subject, bytes);
+    }
+  }
+
+  #tellRefused(refused: readonly string[]): void {
+    const [first] = refused;
+    if (first === undefined) return;
+    const { topic, environment } = this.#publisher;
+    const grant = grantFor(topic, "subscribe", first);
+    environment.context.log.debug("a subscriber was refused", { peer: this.peer, grant });
+    for (const patterns of inParts(refused)) this.#notify({ kind: "refused", patterns });
+  }
+
+  #notify(message: LinkMessage): void {
+    this.#tellDropped();
+    this.#outbox.notify(message);
+    // Notices are never dropped, so a subscriber that keeps asking but does not read must lose its link.
+    const { queueBytes } = this.#publisher.environment.tuning;
+    if (this.#outbox.bytes > 2 * queueBytes + 8 * backlogBytes) this.#link.close("too-slow");
+  }
+
+  #tellDropped(): void {
+    const parts = inParts([...this.#dropped]);
+    this.#dropped.clear();
+    for (const counts of parts) this.#outbox.notify({ kind: "dropped", counts });
+  }
+
+  #flushed(): void {
+    if (this.#outbox.bytes > 0) return;
+    this.#pace.caughtUp();
+    // No later message may come, so a loss at the end of a burst is told here.
+    if (this.#dropped.size > 0) this.#tellDropped();
+  }
+}
+
+function memoryOf(pattern: string): number {
+  const tokens = firstWildcard(pattern) < 0 ? 0 : pattern.split(".").length;
+  return 2 * pattern.length + patternOverheadBytes * (1 + tokens);
+}

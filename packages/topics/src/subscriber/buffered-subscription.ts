@@ -1,0 +1,161 @@
+import type { PeerId } from "@mosaik/primitives";
+import { bufferBytesDefault, bufferedOverheadBytes } from "../config.ts";
+import type { ValueFormat } from "../define-topic.ts";
+import type { Buffered, Buffers } from "./buffers.ts";
+import type { Incoming, Loss } from "./incoming.ts";
+import type { Subscriber } from "./subscriber.ts";
+import { type SubscribeOptions, Subscription, type TopicMessage } from "./subscription.ts";
+
+/** A message in a buffer, which is a linked list. */
+interface Waiting {
+  readonly message: Incoming;
+  /** How many messages were missed just before this one. */
+  readonly missed: number;
+  next: Waiting | undefined;
+}
+
+type Result<Value> = IteratorResult<TopicMessage<Value>, undefined>;
+
+/** A subscription whose messages wait, still encoded, until `for await` takes them. */
+export class BufferedSubscription<Value> extends Subscription<Value> implements Buffered {
+  readonly #buffers: Buffers;
+  readonly #bytesMax: number;
+  #bytes = 0;
+  #oldest: Waiting | undefined;
+  #newest: Waiting | undefined;
+  /** The oldest waiting message that arrived in this turn. */
+  #firstOfTurn: Waiting | undefined;
+  #isTouched = false;
+  /** The messages that were missed before the oldest waiting message, and after the newest. */
+  #missedAtFront = 0;
+  #missedAtBack = 0;
+  /** How many messages of each publisher were dropped in this turn. They are reported together at its end. */
+  #dropped: Map<PeerId, number> | undefined;
+  /** The calls of `next()` that wait for a message. */
+  #readers: ((result: Result<Value>) => void)[] | undefined;
+
+  constructor(
+    subscriber: Subscriber,
+    format: ValueFormat<Value>,
+    pattern: string,
+    options: SubscribeOptions<Value>,
+    buffers: Buffers,
+  ) {
+    super(subscriber, format, pattern, options);
+    this.#buffers = buffers;
+    this.#bytesMax = options.bufferBytes ?? bufferBytesDefault;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  receive(message: Incoming): void {
+    if (!this.wants(message)) return;
+    // A message that is larger than the whole buffer is kept too, alone.
+    this.shrinkTo(this.#bytesMax - costOf(message));
+    const waiting: Waiting = { message, missed: this.#missedAtBack, next: undefined };
+    this.#missedAtBack = 0;
+    if (this.#newest === undefined) this.#oldest = waiting;
+    else this.#newest.next = waiting;
+    this.#newest = waiting;
+    this.#firstOfTurn ??= waiting;
+    this.#add(costOf(message));
+    if (!this.#readers?.length) return this.#touch();
+    const value = this.#take();
+    if (value !== undefined) this.#readers.shift()?.({ done: false, value });
+  }
+
+  miss(loss: Loss): void {
+    if (this.isClosed) return;
+    this.#missedAtBack += this.count(loss.count);
+    this.report(loss);
+  }
+
+  shrinkTo(bytes: number): void {
+    while (this.#bytes > bytes) {
+      const publisher = this.#shift()?.publisher;
+      if (publisher === undefined) return;
+      this.#missedAtFront += this.count(1);
+      this.#dropped ??= new Map();
+      this.#dropped.set(publisher, (this.#dropped.get(publisher) ?? 0) + 1);
+      this.#touch();
+    }
+  }
+
+  endTurn(): void {
+    const dropped = this.#dropped ?? [];
+    for (let each = this.#firstOfTurn; each !== undefined; each = each.next) each.message.compact();
+    this.#firstOfTurn = undefined;
+    this.#dropped = undefined;
+    this.#isTouched = false;
+    for (const [publisher, count] of dropped) {
+      this.report({ count, reason: "buffer-full", publisher });
+    }
+  }
+
+  override end(): void {
+    super.end();
+    for (const reader of this.#readers?.splice(0) ?? []) reader({ done: true, value: undefined });
+  }
+
+  override async close(): Promise<void> {
+    this.end();
+    while (this.#oldest !== undefined) this.#shift();
+  }
+
+  [Symbol.asyncIterator](): AsyncIterator<TopicMessage<Value>, undefined> {
+    return {
+      next: () => this.#next(),
+      return: () => this.close().then(() => ({ done: true, value: undefined })),
+    };
+  }
+
+  #next(): Promise<Result<Value>> {
+    const value = this.#take();
+    if (value !== undefined) return Promise.resolve({ done: false, value });
+    if (this.isClosed) return Promise.resolve({ done: true, value: undefined });
+    return new Promise((resolve) => {
+      this.#readers ??= [];
+      this.#readers.push(resolve);
+    });
+  }
+
+  /** Removes and decodes the oldest message that is readable. */
+  #take(): TopicMessage<Value> | undefined {
+    for (let incoming = this.#shift(); incoming !== undefined; incoming = this.#shift()) {
+      const message = this.read(incoming, this.#missedAtFront);
+      this.#missedAtFront = message === undefined ? this.#missedAtFront + 1 : 0;
+      if (message !== undefined) return message;
+    }
+    return undefined;
+  }
+
+  #shift(): Incoming | undefined {
+    const waiting = this.#oldest;
+    if (waiting === undefined) return undefined;
+    this.#oldest = waiting.next;
+    if (waiting === this.#firstOfTurn) this.#firstOfTurn = waiting.next;
+    if (waiting === this.#newest) {
+      this.#newest = undefined;
+      this.#buffers.forget(this);
+    }
+    this.#missedAtFront += waiting.missed;
+    this.#add(-costOf(waiting.message));
+    return waiting.message;
+  }
+
+  #add(bytes: number): void {
+    this.#bytes += bytes;
+    this.#buffers.bytes += bytes;
+  }
+
+  #touch(): void {
+    if (!this.#isTouched) this.#buffers.touch(this);
+    this.#isTouched = true;
+  }
+}
+
+function costOf({ subject, bytes }: Incoming): number {
+  return subject.length + bytes.byteLength + bufferedOverheadBytes;
+}

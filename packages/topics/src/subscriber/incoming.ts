@@ -1,0 +1,63 @@
+import type { PeerId } from "@mosaik/primitives";
+import { decodeValue, type ValueFormat } from "../define-topic.ts";
+
+/** Why a subscription has missed messages. */
+export type LossReason =
+  /** The application did not read the subscription fast enough, and its oldest messages were dropped. */
+  | "buffer-full"
+  /** This node, or its connection, was too slow for the publisher, which dropped messages. */
+  | "slow-node"
+  /** There was no link to the publisher for a while. It may be that nothing was published for this subscription. */
+  | "disconnected"
+  /** The publisher sends nothing for this pattern, because this node has no right to it. */
+  | "not-allowed"
+  /** A message did not fit this node's schema or codec. */
+  | "unreadable";
+
+/** A notice that a subscription has missed messages. */
+export interface Loss {
+  /** How many messages were missed, or `undefined` if that is unknown. */
+  readonly count: number | undefined;
+  readonly reason: LossReason;
+  /** The node that published them. */
+  readonly publisher: PeerId;
+}
+
+/** Whatever takes the messages of a pattern. Its methods must not throw. */
+export interface Receiver {
+  receive(message: Incoming): void;
+  miss(loss: Loss): void;
+}
+
+/** A message that has arrived at this node. All receivers share it, so that it is decoded once. */
+export class Incoming {
+  readonly publisher: PeerId;
+  readonly subject: string;
+  /** The encoded value. Until `compact()`, it may be a view of everything that arrived with it. */
+  bytes: Uint8Array;
+  #format: ValueFormat<unknown> | undefined;
+  #value: unknown;
+
+  constructor(publisher: PeerId, subject: string, bytes: Uint8Array) {
+    this.publisher = publisher;
+    this.subject = subject;
+    this.bytes = bytes;
+  }
+
+  /** @throws `INVALID_VALUE`. */
+  decode<Value>(format: ValueFormat<Value>): Value {
+    if (this.#format !== format) {
+      this.#value = decodeValue(format, this.bytes);
+      this.#format = format;
+    }
+    return this.#value as Value; // decoded with this format
+  }
+
+  /** Lets go of all memory but the message's own bytes, for a message that has to wait. */
+  compact(): void {
+    const { bytes } = this;
+    if (bytes.byteLength < bytes.buffer.byteLength) this.bytes = new Uint8Array(bytes);
+    this.#format = undefined;
+    this.#value = undefined;
+  }
+}

@@ -1,0 +1,309 @@
+import type { Catalog } from "@mosaik/discovery";
+import {
+  type Counter,
+  detached,
+  type Gauge,
+  OncePerTurn,
+  type PeerId,
+  type Timer,
+} from "@mosaik/primitives";
+import type { CloseReason } from "@mosaik/transport";
+import { type SubscribedTopic, topicsMetrics } from "../diagnostics.ts";
+import type { TopicsEnvironment } from "../environment.ts";
+import { meetRegistrars, offerKinds } from "../registrars.ts";
+import type { TopicIdentity } from "../rights.ts";
+import { PatternMap } from "../subjects.ts";
+import { Warnings } from "../warnings.ts";
+import { Incoming, type Loss, type Receiver } from "./incoming.ts";
+import { Source } from "./source.ts";
+
+/** Follows the links of a subscriber, for a service that keeps a state for each publisher. */
+export interface SubscriberListener {
+  /** Called once for each message of another node that matches at least one pattern. `bytes` is a view. */
+  message(publisher: PeerId, subject: string, bytes: Uint8Array): void;
+  /** The publisher has applied these patterns, and its snapshots of them have arrived. */
+  synced(publisher: PeerId, patterns: readonly string[]): void;
+  /** The link has ended. The reason is `done` if the publisher closed gracefully. */
+  detached(publisher: PeerId, reason: CloseReason): void;
+  /** The publisher sends nothing more for a pattern, because this node has no right to it. */
+  refused(publisher: PeerId, pattern: string): void;
+  /** The answers of {@link Subscriber.mayPublish} may have changed. */
+  reviewed(): void;
+}
+
+/** A pattern to which this node subscribes. */
+interface Interest {
+  readonly pattern: string;
+  /** One receiver needs no set, which would be most of the memory of a subscription. */
+  receivers: Receiver | Set<Receiver>;
+  /** The change that added the pattern. */
+  readonly change: Change;
+}
+
+/** The changes of the patterns in one turn, which are sent to the publishers together. */
+interface Change {
+  /** Counts from 1. */
+  readonly number: number;
+  readonly settled: PromiseWithResolvers<void>;
+  /** When `subscribe()` resolved, in monotonic time. From then on, a message that does not arrive is a loss. */
+  settledAt: number;
+  timer: Timer | undefined;
+}
+
+/** The subscribing side of one topic on a node: its patterns, and a link to each publisher that is told of them. */
+export class Subscriber {
+  readonly environment: TopicsEnvironment;
+  /** A hot reload replaces it. */
+  topic: TopicIdentity;
+  readonly listener: SubscriberListener | undefined;
+  readonly warnings: Warnings;
+  readonly #interests = new PatternMap<Interest>();
+  readonly #sources = new Map<PeerId, Source>();
+  readonly #resources: Disposable[];
+  readonly #turnEnd: OncePerTurn;
+  readonly #metrics: { readonly received: Counter; readonly subscriptions: Gauge };
+  /** The patterns that were added and removed in this turn. A pattern in both is removed first. */
+  readonly #added = new Set<string>();
+  readonly #removed = new Set<string>();
+  #nextChange: Change | undefined;
+  /** The changes that wait for publishers, oldest first. */
+  readonly #unsettled: Change[] = [];
+  #lastSent = 0;
+  /** Messages that handlers have published while another message is being dispatched. */
+  readonly #nested: Incoming[] = [];
+  #isDispatching = false;
+  #knowsPublishers = false;
+  #subscriptions = 0;
+  #received = 0;
+  #isClosed = false;
+
+  constructor(environment: TopicsEnvironment, topic: TopicIdentity, listener?: SubscriberListener) {
+    const { context, discovery } = environment;
+    this.environment = environment;
+    this.topic = topic;
+    this.listener = listener;
+    this.warnings = new Warnings(context, topic);
+    this.#turnEnd = new OncePerTurn(context.clock, () => this.#sendChange());
+    this.#metrics = {
+      received: context.meter.counter(topicsMetrics.received, topic.name),
+      subscriptions: context.meter.gauge(topicsMetrics.subscriptions, topic.name),
+    };
+    this.#resources = [
+      discovery.offer(offerKinds.subscribe, topic.id),
+      context.gate.onReview(() => this.#review()),
+    ];
+    void detached(() => this.#findPublishers());
+  }
+
+  /** Adds a receiver. Resolves when all publishers send the messages of the pattern, or are no longer waited for. */
+  add(pattern: string, receiver: Receiver): Promise<void> {
+    this.#metrics.subscriptions.set(++this.#subscriptions);
+    const interest = this.#interests.get(pattern);
+    if (interest !== undefined) {
+      if (interest.receivers instanceof Set) interest.receivers.add(receiver);
+      else interest.receivers = new Set([interest.receivers, receiver]);
+      for (const source of this.#sources.values()) source.tellIfRefused(pattern, receiver);
+      return interest.change.settled.promise;
+    }
+    const change = this.#change();
+    this.#interests.set(pattern, { pattern, receivers: receiver, change });
+    this.#added.add(pattern);
+    return change.settled.promise;
+  }
+
+  /** Removes a receiver. Does nothing if it is not there. */
+  remove(pattern: string, receiver: Receiver): void {
+    const receivers = this.#interests.get(pattern)?.receivers;
+    if (!(receivers instanceof Set ? receivers.delete(receiver) : receivers === receiver)) return;
+    this.#metrics.subscriptions.set(--this.#subscriptions);
+    if (receivers instanceof Set && receivers.size > 0) return;
+    this.#interests.delete(pattern);
+    if (this.#isClosed) return;
+    if (!this.#added.delete(pattern)) this.#removed.add(pattern);
+    this.#change();
+  }
+
+  has(pattern: string): boolean {
+    return this.#interests.get(pattern) !== undefined;
+  }
+
+  /** All receivers. */
+  receivers(): Receiver[] {
+    return [...this.#interests.values()].flatMap(receiversOf);
+  }
+
+  /** True if a linked publisher has the right to a subject. */
+  mayPublish(publisher: PeerId, subject: string): boolean {
+    return this.#sources.get(publisher)?.mayPublish(subject) ?? false;
+  }
+
+  /** Dispatches a message that this node has published. The bytes are copied if any pattern matches. */
+  dispatchOwn(subject: string, bytes: Uint8Array): void {
+    const interests = this.#interests.match(subject, []);
+    if (interests.length === 0) return;
+    const message = new Incoming(this.environment.context.peer, subject, new Uint8Array(bytes));
+    // If a handler publishes, the subscriptions after it must still get the earlier message first.
+    if (this.#isDispatching) this.#nested.push(message);
+    else this.#dispatch(message, interests);
+  }
+
+  /** Dispatches a message of another node. */
+  dispatch(publisher: PeerId, subject: string, bytes: Uint8Array): void {
+    const interests = this.#interests.match(subject, []);
+    if (interests.length === 0) return;
+    this.listener?.message(publisher, subject, bytes);
+    this.#dispatch(new Incoming(publisher, subject, bytes), interests);
+  }
+
+  countReceived(messages: number): void {
+    this.#received += messages;
+    this.#metrics.received.add(messages);
+  }
+
+  /** All patterns, for a new link, and the number of the last change that they include. */
+  currentPatterns(): { readonly patterns: string[]; readonly change: number } {
+    this.#turnEnd.flush();
+    return { patterns: [...this.#interests.keys()], change: this.#lastSent };
+  }
+
+  /** Tells the receivers of a pattern of a loss. With `until`, only if their `subscribe()` had resolved by then. */
+  tell(pattern: string, loss: Loss, until: number = Number.POSITIVE_INFINITY): void {
+    const interest = this.#interests.get(pattern);
+    if (interest === undefined || interest.change.settledAt > until) return;
+    for (const receiver of receiversOf(interest)) receiver.miss(loss);
+  }
+
+  /** Tells all subscriptions that have begun that they may have missed messages of a publisher. */
+  tellDisconnected(publisher: PeerId): void {
+    const loss: Loss = { count: undefined, reason: "disconnected", publisher };
+    const now = this.environment.context.clock.monotonic();
+    for (const pattern of [...this.#interests.keys()]) this.tell(pattern, loss, now);
+  }
+
+  /** Resolves the changes that no publisher is waited for any more. */
+  settle(): void {
+    if (!this.#knowsPublishers) return;
+    let applied = this.#lastSent;
+    for (const source of this.#sources.values()) applied = Math.min(applied, source.awaitedAfter);
+    while ((this.#unsettled[0]?.number ?? Number.POSITIVE_INFINITY) <= applied)
+      this.#settleOldest();
+  }
+
+  /** Forgets a publisher that has gone. */
+  forget(peer: PeerId): void {
+    this.#sources.delete(peer);
+    this.settle();
+  }
+
+  describe(): SubscribedTopic {
+    return {
+      name: this.topic.name,
+      kind: this.topic.kind,
+      subscriptions: this.#subscriptions,
+      patterns: this.#interests.size,
+      received: this.#received,
+      publishers: Object.fromEntries([...this.#sources].map(([peer, { state }]) => [peer, state])),
+    };
+  }
+
+  close(): void {
+    this.#turnEnd.flush();
+    this.#isClosed = true;
+    for (const resource of this.#resources.splice(0)) resource[Symbol.dispose]();
+    for (const source of this.#sources.values()) source.close();
+    this.#sources.clear();
+    while (this.#unsettled.length > 0) this.#settleOldest();
+  }
+
+  #dispatch(message: Incoming, interests: readonly Interest[]): void {
+    this.#isDispatching = true;
+    try {
+      deliver(message, interests);
+      // The loop also visits the messages that are added while it runs.
+      for (const nested of this.#nested) deliver(nested, this.#interests.match(nested.subject, []));
+    } finally {
+      if (this.#nested.length > 0) this.#nested.length = 0;
+      this.#isDispatching = false;
+    }
+  }
+
+  #change(): Change {
+    this.#turnEnd.schedule();
+    this.#nextChange ??= {
+      number: this.#lastSent + 1,
+      settled: Promise.withResolvers(),
+      settledAt: Number.POSITIVE_INFINITY,
+      timer: undefined,
+    };
+    return this.#nextChange;
+  }
+
+  #sendChange(): void {
+    const change = this.#nextChange;
+    if (change === undefined) return;
+    const [add, remove] = [[...this.#added], [...this.#removed]];
+    this.#nextChange = undefined;
+    this.#added.clear();
+    this.#removed.clear();
+    this.#lastSent = change.number;
+    this.#unsettled.push(change);
+    for (const source of this.#sources.values()) source.sendInterest(change.number, add, remove);
+    this.settle();
+    if (this.#knowsPublishers) this.#limitWait(change);
+  }
+
+  #limitWait(change: Change): void {
+    if (change.settledAt !== Number.POSITIVE_INFINITY) return;
+    const { context, tuning } = this.environment;
+    change.timer = context.clock.after(tuning.peerWaitMs, () => {
+      for (const source of this.#sources.values()) source.stopWaitingFor(change.number);
+      this.settle();
+    });
+  }
+
+  #settleOldest(): void {
+    const change = this.#unsettled.shift();
+    if (change === undefined) return;
+    change.timer?.cancel();
+    change.timer = undefined;
+    change.settledAt = this.environment.context.clock.monotonic();
+    change.settled.resolve();
+  }
+
+  async #findPublishers(): Promise<void> {
+    const { catalog } = this.environment.discovery;
+    await meetRegistrars(this.environment, this.topic.id, offerKinds.publish);
+    if (this.#isClosed) return;
+    this.#resources.push(catalog.subscribe((changed) => this.#follow(changed)));
+    this.#follow(catalog.value);
+    this.#knowsPublishers = true;
+    this.settle();
+    for (const change of this.#unsettled) this.#limitWait(change);
+  }
+
+  #follow(catalog: Catalog): void {
+    const entries = catalog.offering(offerKinds.publish, this.topic.id);
+    const offering = new Map(entries.map((entry) => [entry.peer, entry]));
+    for (const peer of offering.keys()) {
+      if (!this.#sources.has(peer)) this.#sources.set(peer, new Source(this, peer));
+    }
+    for (const [peer, source] of [...this.#sources]) source.follow(offering.get(peer));
+  }
+
+  #review(): void {
+    for (const source of [...this.#sources.values()]) source.review();
+    this.listener?.reviewed();
+  }
+}
+
+function deliver(message: Incoming, interests: readonly Interest[]): void {
+  for (const { receivers } of interests) {
+    if (!(receivers instanceof Set)) receivers.receive(message);
+    // A copy, so that a handler which subscribes again does not get the same message for ever.
+    else for (const receiver of [...receivers]) receiver.receive(message);
+  }
+}
+
+function receiversOf({ receivers }: Interest): Receiver[] {
+  return receivers instanceof Set ? [...receivers] : [receivers];
+}

@@ -1,0 +1,204 @@
+import { detached, inspectable, isPromise, onAbort, type PeerId } from "@mosaik/primitives";
+import type { ValueFormat } from "../define-topic.ts";
+import { topicsMetrics } from "../diagnostics.ts";
+import { grantFor } from "../rights.ts";
+import type { Incoming, Loss, LossReason, Receiver } from "./incoming.ts";
+import type { Subscriber } from "./subscriber.ts";
+
+/** A message of a topic. */
+export interface TopicMessage<Value> {
+  /** The subject to which it was published. */
+  readonly subject: string;
+  /** The subscriptions of a node may share this object, so do not change it. */
+  readonly value: Value;
+  /** The node that published it. */
+  readonly publisher: PeerId;
+  /** How many messages the subscription has missed since the previous one. A loss of unknown size counts as 1. */
+  readonly missed: number;
+}
+
+/** Options of `node.topics.subscribe()`. */
+export interface SubscribeOptions<Value> {
+  /**
+   * Takes the messages in place of `for await`, without a buffer. It is called synchronously, in each publisher's order
+   * across all subscriptions of the topic on this node. A promise that it returns is not awaited. Errors are logged.
+   */
+  readonly onMessage?: ((message: TopicMessage<Value>) => unknown) | undefined;
+  /** Called when messages were missed, even if no further message follows. Default: the loss is logged as a warning. */
+  readonly onMissed?: ((loss: Loss) => unknown) | undefined;
+  /** How many bytes of messages may wait for `for await`. Beyond that, the oldest are dropped. Default: 16 MiB. */
+  readonly bufferBytes?: number | undefined;
+  /** Leaves out the messages that this node publishes. Default: false. */
+  readonly remoteOnly?: boolean | undefined;
+  /** Closes the subscription when it aborts. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** A subscription to the subjects that match a pattern. Leaving a `for await` loop over it closes it. */
+export interface TopicSubscription<Value>
+  extends AsyncIterable<TopicMessage<Value>>,
+    AsyncDisposable {
+  readonly pattern: string;
+  /** How many messages it has missed in all. A loss of unknown size counts as 1. */
+  readonly missed: number;
+  /** Ends the subscription and its iteration, and discards the messages that wait. Idempotent. */
+  close(): Promise<void>;
+}
+
+const warnings: Readonly<Record<LossReason, string>> = {
+  "buffer-full":
+    "a subscription has missed messages because it is not read fast enough: read faster, raise bufferBytes, or handle the loss with onMissed",
+  "slow-node":
+    "a subscription has missed messages because this node or its connection is too slow for a publisher: handle the loss with onMissed",
+  disconnected:
+    "a subscription may have missed messages because a publisher was not connected: handle the loss with onMissed",
+  "not-allowed":
+    "a publisher refuses a subscription: this node must match allow.subscribe, and have the grant if the network checks grants",
+  unreadable: "a subscription has missed a message that does not fit this node's schema or codec",
+};
+
+/** What subscriptions with a handler and subscriptions with a buffer have in common. */
+export abstract class Subscription<Value> implements TopicSubscription<Value>, Receiver {
+  readonly pattern: string;
+  readonly #subscriber: Subscriber;
+  readonly #format: ValueFormat<Value>;
+  readonly #onMissed: SubscribeOptions<Value>["onMissed"];
+  /** The publisher whose messages are left out. */
+  readonly #ignored: PeerId | undefined;
+  readonly #aborting: Disposable | undefined;
+  #missed = 0;
+  #isClosed = false;
+
+  constructor(
+    subscriber: Subscriber,
+    format: ValueFormat<Value>,
+    pattern: string,
+    { onMissed, remoteOnly, signal }: SubscribeOptions<Value>,
+  ) {
+    this.pattern = pattern;
+    this.#subscriber = subscriber;
+    this.#format = format;
+    this.#onMissed = onMissed;
+    this.#ignored = remoteOnly ? subscriber.environment.context.peer : undefined;
+    this.#aborting = signal && onAbort(signal, () => void this.close());
+  }
+
+  get missed(): number {
+    return this.#missed;
+  }
+
+  abstract receive(message: Incoming): void;
+  abstract miss(loss: Loss): void;
+  abstract [Symbol.asyncIterator](): AsyncIterator<TopicMessage<Value>>;
+
+  /** Takes no more messages. Those that wait can still be read. */
+  end(): void {
+    this.#isClosed = true;
+    this.#aborting?.[Symbol.dispose]();
+    this.#subscriber.remove(this.pattern, this);
+  }
+
+  async close(): Promise<void> {
+    this.end();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  protected get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  protected wants({ publisher }: Incoming): boolean {
+    return !this.#isClosed && publisher !== this.#ignored;
+  }
+
+  /** Decodes a message. If it is unreadable, reports that and returns `undefined`. */
+  protected read(message: Incoming, missed: number): TopicMessage<Value> | undefined {
+    const { subject, publisher } = message;
+    try {
+      return { subject, value: message.decode(this.#format), publisher, missed };
+    } catch (error) {
+      this.#missed++;
+      this.report({ count: 1, reason: "unreadable", publisher }, error);
+      return undefined;
+    }
+  }
+
+  /** Adds to `missed`, and returns the number. */
+  protected count(messages: number | undefined = 1): number {
+    this.#missed += messages;
+    return messages;
+  }
+
+  /** Tells the application of a loss, or else the log. */
+  protected report(loss: Loss, error?: unknown): void {
+    const { count, reason, publisher } = loss;
+    const { environment, topic } = this.#subscriber;
+    const { pattern } = this;
+    environment.context.meter.counter(topicsMetrics.missed, reason).add(count);
+    if (this.#onMissed !== undefined) this.call(this.#onMissed, loss);
+    // These two are mistakes in the configuration, and `onMissed` gets too little to find them.
+    if (this.#onMissed !== undefined && reason !== "not-allowed" && reason !== "unreadable") return;
+    this.#subscriber.warnings.warn(warnings[reason], {
+      pattern,
+      publisher,
+      ...(count !== undefined && { count }),
+      ...(reason === "not-allowed" && { grant: grantFor(topic, "subscribe", pattern) }),
+      ...(error !== undefined && { error }),
+    });
+  }
+
+  /** Calls a handler of the application, whose errors must not reach the publisher or other subscriptions. */
+  protected call<Argument>(handler: (argument: Argument) => unknown, argument: Argument): void {
+    try {
+      const result = detached(() => handler(argument));
+      if (isPromise(result)) result.then(undefined, (error) => this.#logFailure(error));
+    } catch (error) {
+      this.#logFailure(error);
+    }
+  }
+
+  #logFailure(error: unknown): void {
+    const { environment, topic } = this.#subscriber;
+    const facts = { topic: topic.name, pattern: this.pattern, error: inspectable(error) };
+    environment.context.log.error("the handler of a subscription threw an error", facts);
+  }
+}
+
+/** A subscription that passes each message to `onMessage` at once. */
+export class HandledSubscription<Value> extends Subscription<Value> {
+  readonly #onMessage: (message: TopicMessage<Value>) => unknown;
+  /** The value of `missed` when the handler was last called. */
+  #missedBefore = 0;
+
+  constructor(
+    subscriber: Subscriber,
+    format: ValueFormat<Value>,
+    pattern: string,
+    options: SubscribeOptions<Value>,
+    onMessage: (message: TopicMessage<Value>) => unknown,
+  ) {
+    super(subscriber, format, pattern, options);
+    this.#onMessage = onMessage;
+  }
+
+  receive(incoming: Incoming): void {
+    if (!this.wants(incoming)) return;
+    const message = this.read(incoming, this.missed - this.#missedBefore);
+    if (message === undefined) return;
+    this.#missedBefore = this.missed;
+    this.call(this.#onMessage, message);
+  }
+
+  miss(loss: Loss): void {
+    if (this.isClosed) return;
+    this.count(loss.count);
+    this.report(loss);
+  }
+
+  [Symbol.asyncIterator](): never {
+    throw new TypeError("a subscription with onMessage cannot be iterated: use one or the other");
+  }
+}
