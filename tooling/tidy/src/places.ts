@@ -84,6 +84,9 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
 
 /** Adapters: code that touches Node, the browser, real time or randomness. Only adapters may. */
 export const adapters: readonly string[] = [
+  // These libraries pass and expect dates of the real clock.
+  "packages/adapters/src/express-rate-limit/",
+  "packages/adapters/src/express-session/",
   "packages/cli/", // a program
   "packages/discovery/src/tickets/", // JWTs, by `jose`
   "packages/groups/src/conformance/",

@@ -1,1 +1,2 @@
-export {};
+export type { StoreNode } from "../stores/open.ts";
+export { RateLimitStore, type RateLimitStoreOptions } from "./rate-limit-store.ts";

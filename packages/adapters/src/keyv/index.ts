@@ -1,1 +1,2 @@
-export {};
+export type { StoreNode } from "../stores/open.ts";
+export { KeyvStore, type KeyvStoreOptions } from "./keyv-store.ts";

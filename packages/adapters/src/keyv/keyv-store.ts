@@ -1,0 +1,190 @@
+import { type CacheLimitOptions, defineMap, type SharedMap } from "@mosaik/collections";
+import { pageEntriesMax } from "@mosaik/keyspace";
+import {
+  type Clock,
+  cborCodec,
+  checkOptions,
+  checkType,
+  type Logger,
+  type OptionNames,
+} from "@mosaik/primitives";
+import type { KeyvEntry } from "keyv";
+import * as v from "valibot";
+import { defaultNames, failureLogIntervalMs } from "../config.ts";
+import { storedKey, storedTtlMs } from "../stores/limits.ts";
+import { openLazily, type StoreNode } from "../stores/open.ts";
+
+/** Options of {@link KeyvStore}. */
+export interface KeyvStoreOptions {
+  /** The name of the map that holds the entries of all namespaces. Default: `"keyv"`. */
+  readonly name?: string | undefined;
+  /**
+   * The most entries or bytes. Give a cache a limit such as `{ bytes: 50e6, whenFull: "evict" }`, so that it cannot fill
+   * the key space. Default: only the quota of the key space.
+   */
+  readonly limit?: CacheLimitOptions | undefined;
+}
+
+const optionNames: OptionNames<KeyvStoreOptions> = { name: true, limit: true };
+
+const keySchema = v.tuple([v.string(), v.string()]);
+/** Keyv's text as it is. If the key was hashed, the original key is kept beside the text, for the iterator. */
+const valueSchema = v.union([v.string(), v.object({ key: v.string(), text: v.string() })]);
+
+type EntryKey = [namespace: string, key: string];
+type EntryValue = v.InferOutput<typeof valueSchema>;
+type Entries = SharedMap<EntryKey, EntryValue>;
+
+/**
+ * A store for Keyv 5 and 6, and so for cache-manager and NestJS, that keeps its entries in a shared map. Every process
+ * reads the latest value, and expired entries are removed by the data nodes. Give each Keyv its own store.
+ *
+ * Its methods reject with `NO_QUORUM`, `UNAVAILABLE` or `UNKNOWN_OUTCOME` after ten seconds without a majority of the
+ * data nodes, with `TOO_LARGE` for a value of more than 500 KiB, and with `QUOTA_EXCEEDED`. Keyv often turns an error
+ * into a cache miss, so the store also logs a warning, at most every ten seconds.
+ *
+ * @example
+ * ```ts
+ * import { KeyvStore } from "@mosaik/adapters/keyv";
+ * import Keyv from "keyv";
+ * import { createNode } from "mosaik";
+ *
+ * await using node = await createNode({ network: "shop", data: "memory" });
+ * const prices = new Keyv({ store: new KeyvStore(node), namespace: "prices" });
+ * await prices.set("nail", 3, 60_000);
+ * console.log(await prices.get("nail")); // 3
+ * ```
+ */
+export class KeyvStore {
+  /** Keyv sets this. Entries of different namespaces are separate. */
+  namespace: string | undefined = undefined;
+  /** Keyv 5 offers `iterator()` only if a store names one of seven databases here. It has no other effect. */
+  readonly opts: Record<string, unknown> = { dialect: "etcd" };
+  readonly #name: string;
+  readonly #open: () => Promise<Entries>;
+  readonly #clock: Clock;
+  readonly #log: Logger;
+  #loggedAtMs = Number.NEGATIVE_INFINITY;
+
+  /** It contacts no data node before its first use. @throws `TypeError` or `RangeError` for an invalid option. */
+  constructor(node: StoreNode, options: KeyvStoreOptions = {}) {
+    checkOptions("new KeyvStore()", options, optionNames);
+    const { name = defaultNames.keyv, limit } = options;
+    const map = defineMap(name, { key: keySchema, schema: valueSchema, codec: cborCodec, limit });
+    this.#open = openLazily("new KeyvStore()", node, map);
+    const { clock, log } = node.data.client.context;
+    this.#name = name;
+    this.#clock = clock;
+    this.#log = log.child("keyv");
+  }
+
+  /** The text that Keyv has stored under a key, or `undefined`. */
+  async get(key: string): Promise<string | undefined> {
+    return this.#use(async (entries) => textOf(await entries.get(this.#keyOf(key))));
+  }
+
+  /** The texts of several keys, in the same order. */
+  async getMany(keys: string[]): Promise<(string | undefined)[]> {
+    return this.#use(async (entries) => (await entries.getMany(this.#keysOf(keys))).map(textOf));
+  }
+
+  /** Whether a key has a value. */
+  async has(key: string): Promise<boolean> {
+    return this.#use((entries) => entries.has(this.#keyOf(key)));
+  }
+
+  /** Whether each of several keys has a value. */
+  async hasMany(keys: string[]): Promise<boolean[]> {
+    return Promise.all(keys.map((key) => this.has(key)));
+  }
+
+  /**
+   * Stores a text under a key of any length. If this fails with `TOO_LARGE`, the key keeps its earlier value.
+   *
+   * @param ttlMs - rounded up to whole milliseconds. With 0 or `undefined` the entry never expires, and with a negative
+   * number it is deleted.
+   */
+  async set(key: string, text: unknown, ttlMs = 0): Promise<boolean> {
+    return this.#use(async (entries) => {
+      if (typeof text !== "string") {
+        throw new TypeError(
+          `KeyvStore stores text, but got a value of type ${typeof text}: leave the serialization of Keyv turned on`,
+        );
+      }
+      const entryKey = this.#keyOf(key);
+      const value = entryKey[1] === key ? text : { key, text };
+      const keptMs = ttlMs === 0 ? undefined : storedTtlMs("the ttl of an entry", ttlMs);
+      if (keptMs === 0) await entries.delete(entryKey);
+      else await entries.set(entryKey, value, { ttlMs: keptMs });
+      return true;
+    });
+  }
+
+  /** Stores several entries, each with its own TTL. It is not atomic. */
+  async setMany(entries: KeyvEntry[]): Promise<boolean[]> {
+    return Promise.all(entries.map(({ key, value, ttl }) => this.set(key, value, ttl)));
+  }
+
+  /** Deletes an entry, and returns whether there was one. */
+  async delete(key: string): Promise<boolean> {
+    return this.#use((entries) => entries.delete(this.#keyOf(key)));
+  }
+
+  /** Deletes several entries, and returns whether all of them existed. Keyv 6 repeats that answer for each key. */
+  async deleteMany(keys: string[]): Promise<boolean> {
+    return this.#use(
+      async (entries) => (await entries.deleteMany(this.#keysOf(keys))) === new Set(keys).size,
+    );
+  }
+
+  /** Deletes the entries of this namespace, a thousand at a time. Entries that are written meanwhile may remain. */
+  async clear(): Promise<void> {
+    return this.#use(async (entries) => {
+      const keys: EntryKey[] = [];
+      for await (const key of entries.keys({ prefix: [this.#storedNamespace()] })) {
+        keys.push(key);
+        if (keys.length === pageEntriesMax) await entries.deleteMany(keys.splice(0));
+      }
+      await entries.deleteMany(keys);
+    });
+  }
+
+  /** Yields the keys and texts of this namespace. It reads them in pages, and is not a snapshot. */
+  async *iterator(): AsyncGenerator<[key: string, text: string], void> {
+    const entries = await this.#open();
+    for await (const [[, key], value] of entries.entries({ prefix: [this.#storedNamespace()] })) {
+      yield typeof value === "string" ? [key, value] : [value.key, value.text];
+    }
+  }
+
+  #storedNamespace(): string {
+    return storedKey(this.namespace ?? "");
+  }
+
+  #keyOf(key: string): EntryKey {
+    checkType("a key of Keyv", "a string", key, typeof key === "string");
+    return [this.#storedNamespace(), storedKey(key)];
+  }
+
+  #keysOf(keys: readonly string[]): EntryKey[] {
+    return keys.map((key) => this.#keyOf(key));
+  }
+
+  async #use<Result>(work: (entries: Entries) => Promise<Result>): Promise<Result> {
+    try {
+      return await work(await this.#open());
+    } catch (error) {
+      // Keyv 5 drops the error of a `get` without even emitting it, so an outage would look like a cold cache.
+      const nowMs = this.#clock.monotonic();
+      if (nowMs - this.#loggedAtMs >= failureLogIntervalMs) {
+        this.#loggedAtMs = nowMs;
+        this.#log.warn("a call of a Keyv store has failed", { map: this.#name, error });
+      }
+      throw error;
+    }
+  }
+}
+
+function textOf(value: EntryValue | undefined): string | undefined {
+  return typeof value === "object" ? value.text : value;
+}

@@ -1,0 +1,232 @@
+import { AsyncLocalStorage } from "node:async_hooks";
+import { promisify } from "node:util";
+import fastifyCookie from "@fastify/cookie";
+import fastifySession from "@fastify/session";
+import fastify from "fastify";
+import { defineMap } from "mosaik";
+import { createTestCluster, createTestNode, type TestNode } from "mosaik/testing";
+import * as v from "valibot";
+import { describe, expect, it } from "vitest";
+import { SessionStore, type StorableSession } from "../../src/express-session/index.ts";
+import { loseQuorum, spaceOf } from "./cluster.ts";
+import { listen, loginApp, visit } from "./http.ts";
+
+declare module "fastify" {
+  interface Session {
+    user: string;
+  }
+}
+
+const hour = 3_600_000;
+
+function withPromises(store: SessionStore) {
+  return {
+    get: promisify(store.get<{ user: string }>).bind(store),
+    set: promisify(store.set).bind(store),
+    touch: promisify(store.touch).bind(store),
+    compareAndSet: promisify(store.compareAndSet).bind(store),
+    destroy: promisify(store.destroy).bind(store),
+    all: promisify(store.all).bind(store),
+    length: promisify(store.length).bind(store),
+    clear: promisify(store.clear).bind(store),
+  };
+}
+
+function sessionOf(user: string, maxAge: number): StorableSession & { user: string } {
+  return { user, cookie: { maxAge, expires: new Date(0) } };
+}
+
+/** Counts the writes of all nodes during some work, by the versions that two writes around it get. */
+async function writesDuring(node: TestNode, work: () => Promise<unknown>): Promise<number> {
+  const marks = await node.open(defineMap("marks", { schema: v.number() }));
+  const mark = async () => {
+    await marks.increment("mark");
+    using copy = await marks.replica();
+    return copy.version;
+  };
+  const before = await mark();
+  await work();
+  return (await mark()) - before - 1;
+}
+
+describe("with express-session", () => {
+  it("a login and a logout on one server hold on another", async () => {
+    await using node = await createTestNode();
+    using first = await listen(loginApp({ store: new SessionStore(node) }));
+    using second = await listen(loginApp({ store: new SessionStore(node) }));
+    const { cookie } = await visit(`${first.url}/login?user=ann`);
+    expect((await visit(`${second.url}/me`, cookie)).text).toBe("ann");
+    await visit(`${second.url}/logout`, cookie);
+    expect((await visit(`${first.url}/me`, cookie)).text).toBe("nobody");
+  });
+
+  it("requests keep a session alive with one write a minute, and then it expires and frees its space", async () => {
+    await using node = await createTestNode();
+    const start = () => listen(loginApp({ store: new SessionStore(node), cookie: { maxAge: hour } }));
+    using first = await start();
+    using second = await start();
+    const { cookie } = await visit(`${first.url}/login?user=ann`);
+    const writes = await writesDuring(node, async () => {
+      for (let request = 0; request < 20; request++) {
+        await node.advance(11_000);
+        await visit(`${(request % 2 === 0 ? first : second).url}/me`, cookie);
+      }
+    });
+    expect(writes).toBe(3);
+    await node.advance(hour - 60_000);
+    expect((await visit(`${first.url}/me`, cookie)).text).toBe("ann");
+    await node.advance(hour + 10_000);
+    expect(await spaceOf(node, "sessions")).toEqual({ entries: 0, bytes: 0 });
+    expect((await visit(`${first.url}/me`, cookie)).text).toBe("nobody");
+  });
+
+  it("without a quorum a request with a session fails, nobody is logged out, and a new store recovers", async () => {
+    await using cluster = await createTestCluster();
+    const node = await cluster.addNode();
+    using old = await listen(loginApp({ store: new SessionStore(node) }));
+    const { cookie } = await visit(`${old.url}/login?user=ann`);
+    const restore = await loseQuorum(cluster);
+    using fresh = await listen(loginApp({ store: new SessionStore(node) }));
+    for (const { url } of [old, fresh]) {
+      expect(await visit(`${url}/me`, cookie)).toMatchObject({ status: 500, text: "NO_QUORUM" });
+      expect(await visit(`${url}/me`)).toMatchObject({ status: 200, text: "nobody" });
+    }
+    expect((await visit(`${old.url}/login?user=bob`)).status).toBe(500);
+    await restore();
+    for (const { url } of [old, fresh]) expect((await visit(`${url}/me`, cookie)).text).toBe("ann");
+  });
+});
+
+describe("with @fastify/session", () => {
+  async function startFastify(node: TestNode, duringSlow = async () => {}) {
+    const app = fastify();
+    await app.register(fastifyCookie);
+    await app.register(fastifySession, {
+      secret: "s".repeat(32),
+      cookie: { secure: false, maxAge: hour },
+      saveUninitialized: false,
+      store: new SessionStore(node),
+    });
+    app.get("/login", async (request) => {
+      await request.session.regenerate();
+      request.session.set("user", "ann");
+      return "welcome";
+    });
+    app.get("/me", async (request) => request.session.get("user") ?? "nobody");
+    app.get("/logout", (request) => request.session.destroy());
+    app.get("/slow", async (request) => {
+      await duringSlow();
+      request.session.set("user", "late");
+      return "done";
+    });
+    return async (url: string, cookie = "") => {
+      const { body, headers } = await app.inject({ url, headers: { cookie } });
+      return { text: body, cookie: String(headers["set-cookie"]).split(";")[0] };
+    };
+  }
+
+  it("a login holds on another server, and unchanged sessions are written once a minute", async () => {
+    await using node = await createTestNode();
+    const [first, second] = [await startFastify(node), await startFastify(node)];
+    const { cookie } = await first("/login");
+    const writes = await writesDuring(node, async () => {
+      for (let request = 0; request < 20; request++) {
+        await node.advance(11_000);
+        expect((await second("/me", cookie)).text).toBe("ann");
+      }
+    });
+    expect(writes).toBe(3);
+    await node.advance(hour + 10_000);
+    expect(await spaceOf(node, "sessions")).toEqual({ entries: 0, bytes: 0 });
+  });
+
+  it.each(["/logout", "/login"])("a slow request does not undo %s on another server", async (path) => {
+    await using node = await createTestNode();
+    const other = await startFastify(node);
+    const { cookie } = await other("/login");
+    const slow = await startFastify(node, async () => void (await other(path, cookie)));
+    expect((await slow("/slow", cookie)).text).toBe("done");
+    expect((await other("/me", cookie)).text).toBe("nobody");
+  });
+
+  it("a logout between the check and the write of compareAndSet wins", async () => {
+    await using node = await createTestNode();
+    const store = withPromises(new SessionStore(node));
+    await store.set("id", sessionOf("ann", hour));
+    const saves = [1, 2, 3].map((n) => store.compareAndSet("id", "id", sessionOf(`v${n}`, hour)));
+    await Promise.race(saves);
+    await Promise.allSettled([...saves, store.destroy("id")]);
+    expect(await store.get("id")).toBeNull();
+  });
+});
+
+describe("a session store", () => {
+  it("writes once for fifty simultaneous touches, keeps the data, and revives nothing", async () => {
+    await using node = await createTestNode();
+    const store = withPromises(new SessionStore(node));
+    await store.set("id", sessionOf("ann", hour));
+    await node.advance(120_000);
+    const touch = () => store.touch("id", sessionOf("stale", hour));
+    expect(await writesDuring(node, () => Promise.all(Array.from({ length: 50 }, touch)))).toBe(1);
+    expect((await store.get("id"))?.user).toBe("ann");
+    await store.destroy("id");
+    await touch();
+    expect(await store.get("id")).toBeNull();
+  });
+
+  it("keeps a short session alive while it is used, and follows a cookie that was shortened", async () => {
+    await using node = await createTestNode();
+    const store = withPromises(new SessionStore(node));
+    await store.set("id", sessionOf("ann", hour));
+    for (let request = 0; request < 5; request++) {
+      await store.touch("id", sessionOf("ann", 5_000));
+      await node.advance(4_000);
+    }
+    expect(await store.length()).toBe(1);
+    await node.advance(1_100);
+    expect(await store.length()).toBe(0);
+  });
+
+  it("gives a cookie without an expiry the option ttlMs, and accepts every maxAge but NaN", async () => {
+    await using node = await createTestNode();
+    const store = withPromises(new SessionStore(node, { ttlMs: 1_000 }));
+    await store.set("browser", { cookie: { expires: null } });
+    await store.set("fraction", sessionOf("ann", 0.5));
+    await store.set("millennium", sessionOf("ann", 1_000 * 365 * 24 * hour));
+    await store.set("plain", { cookie: { expires: new Date(Date.now() + hour).toISOString() } });
+    await store.set("expired", sessionOf("ann", hour));
+    await store.set("expired", sessionOf("ann", -1));
+    await expect(store.set("nan", sessionOf("ann", Number.NaN))).rejects.toThrow(/maxAge.*NaN/);
+    expect(await store.length()).toBe(4);
+    await node.advance(1_100);
+    expect(Object.keys((await store.all()) ?? {})).toEqual(["millennium", "plain"]);
+    await store.clear();
+    expect(await store.length()).toBe(0);
+  });
+
+  it("refuses a session or an id that is too large, and keeps the earlier session", async () => {
+    await using node = await createTestNode();
+    const store = withPromises(new SessionStore(node));
+    await store.set("id", sessionOf("a".repeat(500_000), hour));
+    const tooLarge = { code: "TOO_LARGE" };
+    await expect(store.set("id", sessionOf("b".repeat(600_000), hour))).rejects.toMatchObject(tooLarge);
+    await expect(store.set("i".repeat(2_000), sessionOf("b", hour))).rejects.toMatchObject(tooLarge);
+    expect((await store.get("id"))?.user).toHaveLength(500_000);
+  });
+
+  it("calls back in the asynchronous context of each request", async () => {
+    await using node = await createTestNode();
+    const store = new SessionStore(node);
+    const context = new AsyncLocalStorage<string>();
+    const read = () => new Promise((resolve) => store.get("id", () => resolve(context.getStore())));
+    expect(await Promise.all([context.run("a", read), context.run("b", read)])).toEqual(["a", "b"]);
+  });
+
+  it("refuses an unknown option, and a node that was not awaited", async () => {
+    await using node = await createTestNode();
+    // @ts-expect-error: the option of connect-redis
+    expect(() => new SessionStore(node, { ttl: 60 })).toThrow(/ttlMs/);
+    // @ts-expect-error: a promise
+    expect(() => new SessionStore(Promise.resolve(node))).toThrow(/await createNode/);
+  });
+});
