@@ -20,6 +20,7 @@ export const longTests: readonly string[] = globSync(
     // clusters of real processes that play a whole story
     "apps/demo-cluster/test/{dashboard,story}.test.ts",
     "examples/*.test.ts",
+    "packages/adapters/test/stores/processes.test.ts",
     "packages/cli/test/{acting,backup,doctor,listening,live,operations,recover,security-guide,split-brain,template-tests}.test.ts",
     "packages/gateway/test/clients.test.ts",
     "packages/groups/test/{processes/disk-full,storage/kill}.test.ts",

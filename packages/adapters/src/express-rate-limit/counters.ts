@@ -7,6 +7,7 @@ import {
   getTtl,
   incrementEntry,
   type KeyspaceClient,
+  type WaitOptions,
 } from "@mosaik/keyspace";
 import { isMosaikError } from "@mosaik/primitives";
 import * as v from "valibot";
@@ -39,39 +40,39 @@ export class Counters {
   }
 
   /** Counts a hit. The TTL is read in the same write, which saves a round trip and cannot see the next window. */
-  async add(key: string, windowMs: number): Promise<Count> {
+  async add(key: string, windowMs: number, wait: WaitOptions): Promise<Count> {
     const encoded = encodeKey(key);
     const increment = { key: encoded, by: 1, bounds: [], created: windowMs };
-    const { outputs } = await this.#client.write([
-      call(this.#collection, incrementEntry, increment),
-      call(this.#collection, getTtl, encoded),
-    ]);
+    const { outputs } = await this.#client.write(
+      [call(this.#collection, incrementEntry, increment), call(this.#collection, getTtl, encoded)],
+      wait,
+    );
     const [hits, leftMs] = outputs as [number, number | null]; // the outputs of those calls
     return { hits, leftMs: leftMs ?? undefined };
   }
 
   /** Takes a hit back. If its window has ended, this must not give the next window a negative count. */
-  async subtract(key: string): Promise<void> {
+  async subtract(key: string, wait: WaitOptions): Promise<void> {
     const bounds = [["at least", 0] as const];
     const decrement = { key: encodeKey(key), by: -1, bounds, created: null };
     try {
-      await this.#client.run(call(this.#collection, incrementEntry, decrement));
+      await this.#client.run(call(this.#collection, incrementEntry, decrement), wait);
     } catch (error) {
       if (!isMosaikError(error, "REJECTED")) throw error;
     }
   }
 
-  async read(key: string): Promise<Count | undefined> {
-    const [hits, leftMs] = await Promise.all([this.#map.get(key), this.#map.ttl(key)]);
+  async read(key: string, wait: WaitOptions): Promise<Count | undefined> {
+    const [hits, leftMs] = await Promise.all([this.#map.get(key, wait), this.#map.ttl(key, wait)]);
     if (hits === undefined || leftMs === undefined) return undefined;
     return { hits, leftMs: Number.isFinite(leftMs) ? leftMs : undefined };
   }
 
-  async delete(key: string): Promise<void> {
-    await this.#map.delete(key);
+  async delete(key: string, wait: WaitOptions): Promise<void> {
+    await this.#map.delete(key, wait);
   }
 
-  clear(): Promise<void> {
-    return this.#map.clear();
+  clear(wait: WaitOptions): Promise<void> {
+    return this.#map.clear(wait);
   }
 }

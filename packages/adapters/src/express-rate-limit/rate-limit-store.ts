@@ -1,9 +1,11 @@
 import type { CacheLimitOptions } from "@mosaik/collections";
-import { checkOptions, checkType, type OptionNames } from "@mosaik/primitives";
+import type { WaitOptions } from "@mosaik/keyspace";
+import { checkOptions, type OptionNames } from "@mosaik/primitives";
 import type { ClientRateLimitInfo, Options, Store } from "express-rate-limit";
 import { defaultNames } from "../config.ts";
 import { storedKey, storedTtlMs } from "../stores/limits.ts";
 import { openLazily, type StoreNode } from "../stores/open.ts";
+import { createTimeLimit, type TimeLimit } from "../stores/time-limit.ts";
 import { type Count, type Counters, defineCounters } from "./counters.ts";
 
 /** Options of {@link RateLimitStore}. */
@@ -18,9 +20,19 @@ export interface RateLimitStoreOptions {
    * requests, which is an option of `rateLimit()`. Default: only the quota of the key space.
    */
   readonly limit?: CacheLimitOptions | undefined;
+  /**
+   * How long a call waits for the data nodes before it fails with `TIMEOUT`, in milliseconds. Set it together with
+   * `passOnStoreError`.
+   * Default: the ten seconds after which every request to the data nodes fails.
+   */
+  readonly timeoutMs?: number | undefined;
 }
 
-const optionNames: OptionNames<RateLimitStoreOptions> = { name: true, limit: true };
+const optionNames: OptionNames<RateLimitStoreOptions> = {
+  name: true,
+  limit: true,
+  timeoutMs: true,
+};
 
 /**
  * A store for express-rate-limit that counts the requests of all processes together, exactly once each. A client's
@@ -46,47 +58,56 @@ export class RateLimitStore implements Store {
   /** Lets express-rate-limit notice two limiters that count one request in the same map. */
   readonly prefix: string;
   readonly #open: () => Promise<Counters>;
+  readonly #withinTime: TimeLimit;
   #windowMs: number | undefined;
 
   /** It contacts no data node before the first request. @throws `TypeError` or `RangeError` for an invalid option. */
   constructor(node: StoreNode, options: RateLimitStoreOptions = {}) {
     checkOptions("new RateLimitStore()", options, optionNames);
-    const { name = defaultNames.rateLimits, limit } = options;
+    const { name = defaultNames.rateLimits, limit, timeoutMs } = options;
     this.#open = openLazily("new RateLimitStore()", node, defineCounters(name, limit));
+    this.#withinTime = createTimeLimit(node.data.client.context.clock, name, timeoutMs);
     this.prefix = `${name}:`;
   }
 
-  /** Takes the length of the window. `rateLimit()` calls this. @throws `TypeError` unless it is a positive number. */
+  /** Takes the length of the window. `rateLimit()` calls this. @throws `RangeError` unless it is positive. */
   init({ windowMs }: Pick<Options, "windowMs">): void {
-    checkType("windowMs", "a positive number of milliseconds", windowMs, windowMs > 0);
+    if (!(windowMs > 0)) {
+      throw new RangeError(`windowMs must be a positive number of milliseconds, got ${windowMs}`);
+    }
     this.#windowMs = storedTtlMs("windowMs", windowMs);
   }
 
   /** Counts a request, and returns the client's count with the end of its window. A key may have any length. */
   async increment(key: string): Promise<ClientRateLimitInfo> {
-    const counters = await this.#open();
-    return infoOf(await counters.add(this.#keyOf(key), this.#window()));
+    return infoOf(
+      await this.#use((counters, wait) => counters.add(this.#keyOf(key), this.#window(), wait)),
+    );
   }
 
   /** Takes a request back, for `skipSuccessfulRequests` and `skipFailedRequests`. A count never falls below 0. */
   async decrement(key: string): Promise<void> {
-    await (await this.#open()).subtract(this.#keyOf(key));
+    await this.#use((counters, wait) => counters.subtract(this.#keyOf(key), wait));
   }
 
   /** A client's count and the end of its window, or `undefined` if it has no current window. */
   async get(key: string): Promise<ClientRateLimitInfo | undefined> {
-    const count = await (await this.#open()).read(this.#keyOf(key));
+    const count = await this.#use((counters, wait) => counters.read(this.#keyOf(key), wait));
     return count && infoOf(count);
   }
 
   /** Forgets the requests of one client, on every process. */
   async resetKey(key: string): Promise<void> {
-    await (await this.#open()).delete(this.#keyOf(key));
+    await this.#use((counters, wait) => counters.delete(this.#keyOf(key), wait));
   }
 
   /** Forgets the requests of all clients, for all limiters with this `name`. */
   async resetAll(): Promise<void> {
-    await (await this.#open()).clear();
+    await this.#use((counters, wait) => counters.clear(wait));
+  }
+
+  #use<Result>(work: (counters: Counters, wait: WaitOptions) => Promise<Result>): Promise<Result> {
+    return this.#withinTime(async (wait) => work(await this.#open(), wait));
   }
 
   /** The window is part of the key, so that a counter never has the TTL of another limiter or of an earlier release. */

@@ -216,7 +216,10 @@ export class SessionStore extends expressSession.Store {
       (value) => callback?.(null, value),
       (error: unknown) => {
         if (callback !== undefined) callback(error);
-        else this.#log.error("a session could not be changed, and the call has no callback", { error });
+        else
+          this.#log.error("a session could not be changed, and the call has no callback", {
+            error,
+          });
       },
     );
   }

@@ -1,5 +1,5 @@
 import { type CacheLimitOptions, defineMap, type SharedMap } from "@mosaik/collections";
-import { pageEntriesMax } from "@mosaik/keyspace";
+import { pageEntriesMax, type WaitOptions } from "@mosaik/keyspace";
 import {
   type Clock,
   cborCodec,
@@ -13,6 +13,7 @@ import * as v from "valibot";
 import { defaultNames, failureLogIntervalMs } from "../config.ts";
 import { storedKey, storedTtlMs } from "../stores/limits.ts";
 import { openLazily, type StoreNode } from "../stores/open.ts";
+import { createTimeLimit, type TimeLimit } from "../stores/time-limit.ts";
 
 /** Options of {@link KeyvStore}. */
 export interface KeyvStoreOptions {
@@ -23,9 +24,15 @@ export interface KeyvStoreOptions {
    * the key space. Default: only the quota of the key space.
    */
   readonly limit?: CacheLimitOptions | undefined;
+  /**
+   * How long a call waits for the data nodes before it fails with `TIMEOUT`, in milliseconds. It does not apply to
+   * `clear()` and `iterator()`.
+   * Default: the ten seconds after which every request to the data nodes fails.
+   */
+  readonly timeoutMs?: number | undefined;
 }
 
-const optionNames: OptionNames<KeyvStoreOptions> = { name: true, limit: true };
+const optionNames: OptionNames<KeyvStoreOptions> = { name: true, limit: true, timeoutMs: true };
 
 const keySchema = v.tuple([v.string(), v.string()]);
 /** Keyv's text as it is. If the key was hashed, the original key is kept beside the text, for the iterator. */
@@ -56,12 +63,13 @@ type Entries = SharedMap<EntryKey, EntryValue>;
  * ```
  */
 export class KeyvStore {
-  /** Keyv sets this. Entries of different namespaces are separate. */
-  namespace: string | undefined = undefined;
+  /** Keyv sets this. Keyv 6 leaves namespaces to a store only if it finds this field on it. */
+  namespace?: string;
   /** Keyv 5 offers `iterator()` only if a store names one of seven databases here. It has no other effect. */
   readonly opts: Record<string, unknown> = { dialect: "etcd" };
   readonly #name: string;
   readonly #open: () => Promise<Entries>;
+  readonly #withinTime: TimeLimit;
   readonly #clock: Clock;
   readonly #log: Logger;
   #loggedAtMs = Number.NEGATIVE_INFINITY;
@@ -69,28 +77,31 @@ export class KeyvStore {
   /** It contacts no data node before its first use. @throws `TypeError` or `RangeError` for an invalid option. */
   constructor(node: StoreNode, options: KeyvStoreOptions = {}) {
     checkOptions("new KeyvStore()", options, optionNames);
-    const { name = defaultNames.keyv, limit } = options;
+    const { name = defaultNames.keyv, limit, timeoutMs } = options;
     const map = defineMap(name, { key: keySchema, schema: valueSchema, codec: cborCodec, limit });
     this.#open = openLazily("new KeyvStore()", node, map);
     const { clock, log } = node.data.client.context;
     this.#name = name;
+    this.#withinTime = createTimeLimit(clock, name, timeoutMs);
     this.#clock = clock;
     this.#log = log.child("keyv");
   }
 
   /** The text that Keyv has stored under a key, or `undefined`. */
   async get(key: string): Promise<string | undefined> {
-    return this.#use(async (entries) => textOf(await entries.get(this.#keyOf(key))));
+    return this.#use(async (entries, wait) => textOf(await entries.get(this.#keyOf(key), wait)));
   }
 
   /** The texts of several keys, in the same order. */
   async getMany(keys: string[]): Promise<(string | undefined)[]> {
-    return this.#use(async (entries) => (await entries.getMany(this.#keysOf(keys))).map(textOf));
+    return this.#use(async (entries, wait) =>
+      (await entries.getMany(this.#keysOf(keys), wait)).map(textOf),
+    );
   }
 
   /** Whether a key has a value. */
   async has(key: string): Promise<boolean> {
-    return this.#use((entries) => entries.has(this.#keyOf(key)));
+    return this.#use((entries, wait) => entries.has(this.#keyOf(key), wait));
   }
 
   /** Whether each of several keys has a value. */
@@ -105,7 +116,7 @@ export class KeyvStore {
    * number it is deleted.
    */
   async set(key: string, text: unknown, ttlMs = 0): Promise<boolean> {
-    return this.#use(async (entries) => {
+    return this.#use(async (entries, wait) => {
       if (typeof text !== "string") {
         throw new TypeError(
           `KeyvStore stores text, but got a value of type ${typeof text}: leave the serialization of Keyv turned on`,
@@ -114,8 +125,8 @@ export class KeyvStore {
       const entryKey = this.#keyOf(key);
       const value = entryKey[1] === key ? text : { key, text };
       const keptMs = ttlMs === 0 ? undefined : storedTtlMs("the ttl of an entry", ttlMs);
-      if (keptMs === 0) await entries.delete(entryKey);
-      else await entries.set(entryKey, value, { ttlMs: keptMs });
+      if (keptMs === 0) await entries.delete(entryKey, wait);
+      else await entries.set(entryKey, value, { ...wait, ttlMs: keptMs });
       return true;
     });
   }
@@ -127,19 +138,21 @@ export class KeyvStore {
 
   /** Deletes an entry, and returns whether there was one. */
   async delete(key: string): Promise<boolean> {
-    return this.#use((entries) => entries.delete(this.#keyOf(key)));
+    return this.#use((entries, wait) => entries.delete(this.#keyOf(key), wait));
   }
 
   /** Deletes several entries, and returns whether all of them existed. Keyv 6 repeats that answer for each key. */
   async deleteMany(keys: string[]): Promise<boolean> {
     return this.#use(
-      async (entries) => (await entries.deleteMany(this.#keysOf(keys))) === new Set(keys).size,
+      async (entries, wait) =>
+        (await entries.deleteMany(this.#keysOf(keys), wait)) === new Set(keys).size,
     );
   }
 
   /** Deletes the entries of this namespace, a thousand at a time. Entries that are written meanwhile may remain. */
   async clear(): Promise<void> {
-    return this.#use(async (entries) => {
+    return this.#logFailure(async () => {
+      const entries = await this.#open();
       const keys: EntryKey[] = [];
       for await (const key of entries.keys({ prefix: [this.#storedNamespace()] })) {
         keys.push(key);
@@ -170,9 +183,13 @@ export class KeyvStore {
     return keys.map((key) => this.#keyOf(key));
   }
 
-  async #use<Result>(work: (entries: Entries) => Promise<Result>): Promise<Result> {
+  #use<Result>(work: (entries: Entries, wait: WaitOptions) => Promise<Result>): Promise<Result> {
+    return this.#logFailure(() => this.#withinTime(async (wait) => work(await this.#open(), wait)));
+  }
+
+  async #logFailure<Result>(work: () => Promise<Result>): Promise<Result> {
     try {
-      return await work(await this.#open());
+      return await work();
     } catch (error) {
       // Keyv 5 drops the error of a `get` without even emitting it, so an outage would look like a cold cache.
       const nowMs = this.#clock.monotonic();

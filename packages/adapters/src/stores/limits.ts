@@ -18,10 +18,11 @@ export function storedKey(key: string): string {
  * Rounds a TTL up to whole milliseconds, and cuts it to the 100 years that a map can keep.
  *
  * @returns 0 if the entry has expired already.
- * @throws `TypeError` if the TTL is not a number.
+ * @throws `TypeError` if the TTL is not a number, and `RangeError` if it is `NaN`.
  */
 export function storedTtlMs(name: string, ttlMs: number): number {
-  const isNumber = typeof ttlMs === "number" && !Number.isNaN(ttlMs);
-  checkType(name, "a number of milliseconds", ttlMs, isNumber);
+  checkType(name, "a number of milliseconds", ttlMs, typeof ttlMs === "number");
+  if (Number.isNaN(ttlMs))
+    throw new RangeError(`${name} must be a number of milliseconds, got NaN`);
   return Math.min(Math.max(Math.ceil(ttlMs), 0), ttlMsMax);
 }

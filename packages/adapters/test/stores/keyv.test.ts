@@ -1,3 +1,4 @@
+import type { Logger } from "@mosaik/primitives";
 import { createCache } from "cache-manager";
 import Keyv6 from "keyv";
 import Keyv5 from "keyv5";
@@ -120,7 +121,13 @@ it("cache-manager computes a value once for two caches", async () => {
 it("without a quorum each library fails or misses as the guide says, and the store logs it", async () => {
   const lines: string[] = [];
   const note = (...line: unknown[]) => void lines.push(JSON.stringify(line));
-  const log = { error: note, warn: note, info: () => {}, debug: () => {} };
+  const log: Logger = {
+    error: note,
+    warn: note,
+    info: () => {},
+    debug: () => {},
+    child: () => log,
+  };
   await using cluster = await createTestCluster({ log });
   const node = await cluster.addNode();
   const quiet5 = new Keyv5({ store: new KeyvStore(node) });
@@ -132,7 +139,9 @@ it("without a quorum each library fails or misses as the guide says, and the sto
   const restore = await loseQuorum(cluster);
 
   const outcomes = [quiet5, quiet6, loud5, loud6].map((keyv: AnyKeyv) =>
-    Promise.all([keyv.get("key"), keyv.set("new", 1)].map((call) => call.catch(({ code }) => code))),
+    Promise.all(
+      [keyv.get("key"), keyv.set("new", 1)].map((call) => call.catch(({ code }) => code)),
+    ),
   );
   expect(await Promise.all(outcomes)).toEqual([
     [undefined, false],
@@ -142,6 +151,8 @@ it("without a quorum each library fails or misses as the guide says, and the sto
   ]);
   expect(lines.filter((line) => line.includes("Keyv store has failed"))).toHaveLength(4);
   expect(await createCache({ stores: [quiet5] }).wrap("key", () => "computed")).toBe("computed");
+  const hasty = new KeyvStore(node, { timeoutMs: 200 });
+  await expect(hasty.get("key")).rejects.toMatchObject({ code: "TIMEOUT" });
 
   await restore();
   expect(await loud5.get("key")).toBe("kept");

@@ -63,6 +63,20 @@ it("without a quorum requests fail, or pass with passOnStoreError, and the count
   expect((await visit(open.url)).status).toBe(429);
 });
 
+it("with timeoutMs a request fails early without a quorum, and is not counted later", async () => {
+  await using cluster = await createTestCluster();
+  const node = await cluster.addNode();
+  const store = new RateLimitStore(node, { timeoutMs: 200 });
+  store.init({ windowMs: 600_000 });
+  await store.increment("ann");
+  const restore = await loseQuorum(cluster);
+  const startMs = cluster.now();
+  await expect(store.increment("ann")).rejects.toMatchObject({ code: "TIMEOUT" });
+  expect(cluster.now() - startMs).toBeLessThan(300);
+  await restore();
+  expect((await storeOf(node, 600_000).increment("ann")).totalHits).toBe(2);
+});
+
 it("a decrement never makes a count negative, and creates no counter", async () => {
   await using node = await createTestNode();
   const store = storeOf(node);

@@ -3,10 +3,8 @@ import { promisify } from "node:util";
 import fastifyCookie from "@fastify/cookie";
 import fastifySession from "@fastify/session";
 import fastify from "fastify";
-import { defineMap } from "mosaik";
 import { createTestCluster, createTestNode, type TestNode } from "mosaik/testing";
-import * as v from "valibot";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { SessionStore, type StorableSession } from "../../src/express-session/index.ts";
 import { loseQuorum, spaceOf } from "./cluster.ts";
 import { listen, loginApp, visit } from "./http.ts";
@@ -36,17 +34,11 @@ function sessionOf(user: string, maxAge: number): StorableSession & { user: stri
   return { user, cookie: { maxAge, expires: new Date(0) } };
 }
 
-/** Counts the writes of all nodes during some work, by the versions that two writes around it get. */
+/** Counts the writes that a node sends to the log during some work. */
 async function writesDuring(node: TestNode, work: () => Promise<unknown>): Promise<number> {
-  const marks = await node.open(defineMap("marks", { schema: v.number() }));
-  const mark = async () => {
-    await marks.increment("mark");
-    using copy = await marks.replica();
-    return copy.version;
-  };
-  const before = await mark();
+  using write = vi.spyOn(Object.getPrototypeOf(node.data.client), "write");
   await work();
-  return (await mark()) - before - 1;
+  return write.mock.calls.length;
 }
 
 describe("with express-session", () => {
@@ -62,7 +54,8 @@ describe("with express-session", () => {
 
   it("requests keep a session alive with one write a minute, and then it expires and frees its space", async () => {
     await using node = await createTestNode();
-    const start = () => listen(loginApp({ store: new SessionStore(node), cookie: { maxAge: hour } }));
+    const start = () =>
+      listen(loginApp({ store: new SessionStore(node), cookie: { maxAge: hour } }));
     using first = await start();
     using second = await start();
     const { cookie } = await visit(`${first.url}/login?user=ann`);
@@ -140,14 +133,17 @@ describe("with @fastify/session", () => {
     expect(await spaceOf(node, "sessions")).toEqual({ entries: 0, bytes: 0 });
   });
 
-  it.each(["/logout", "/login"])("a slow request does not undo %s on another server", async (path) => {
-    await using node = await createTestNode();
-    const other = await startFastify(node);
-    const { cookie } = await other("/login");
-    const slow = await startFastify(node, async () => void (await other(path, cookie)));
-    expect((await slow("/slow", cookie)).text).toBe("done");
-    expect((await other("/me", cookie)).text).toBe("nobody");
-  });
+  it.each(["/logout", "/login"])(
+    "a slow request does not undo %s on another server",
+    async (path) => {
+      await using node = await createTestNode();
+      const other = await startFastify(node);
+      const { cookie } = await other("/login");
+      const slow = await startFastify(node, async () => void (await other(path, cookie)));
+      expect((await slow("/slow", cookie)).text).toBe("done");
+      expect((await other("/me", cookie)).text).toBe("nobody");
+    },
+  );
 
   it("a logout between the check and the write of compareAndSet wins", async () => {
     await using node = await createTestNode();
@@ -209,8 +205,12 @@ describe("a session store", () => {
     const store = withPromises(new SessionStore(node));
     await store.set("id", sessionOf("a".repeat(500_000), hour));
     const tooLarge = { code: "TOO_LARGE" };
-    await expect(store.set("id", sessionOf("b".repeat(600_000), hour))).rejects.toMatchObject(tooLarge);
-    await expect(store.set("i".repeat(2_000), sessionOf("b", hour))).rejects.toMatchObject(tooLarge);
+    await expect(store.set("id", sessionOf("b".repeat(600_000), hour))).rejects.toMatchObject(
+      tooLarge,
+    );
+    await expect(store.set("i".repeat(2_000), sessionOf("b", hour))).rejects.toMatchObject(
+      tooLarge,
+    );
     expect((await store.get("id"))?.user).toHaveLength(500_000);
   });
 
