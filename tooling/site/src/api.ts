@@ -1,12 +1,10 @@
-import { existsSync } from "node:fs";
+import { existsSync, globSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";
 
 /** The pages with all exported names of packages, made from their types and doc comments, by package. */
 export function apiOf(root: string, packages: readonly string[]): Map<string, string> {
-  const entries = new Map(
-    packages.map((name) => [name, join(root, "packages", name, "src", "index.ts")] as const),
-  );
+  const entries = new Map(packages.map((name) => [name, entriesOf(join(root, "packages", name))]));
   const options: ts.CompilerOptions = {
     allowImportingTsExtensions: true,
     customConditions: ["mosaik-source"],
@@ -15,20 +13,22 @@ export function apiOf(root: string, packages: readonly string[]): Map<string, st
     skipLibCheck: true,
     target: ts.ScriptTarget.ES2024,
   };
-  const files = [...entries.values()].filter((path) => existsSync(path));
+  const files = [...entries.values()].flat();
   const program = ts.createProgram(files, options);
   const checker = program.getTypeChecker();
   const pages = new Map<string, string>();
-  for (const [name, path] of entries) {
-    const source = program.getSourceFile(path);
-    const symbol = source && checker.getSymbolAtLocation(source);
-    if (symbol === undefined) continue;
+  for (const [name, paths] of entries) {
+    const exports = paths.flatMap((path) => {
+      const source = program.getSourceFile(path);
+      const symbol = source && checker.getSymbolAtLocation(source);
+      return symbol === undefined ? [] : checker.getExportsOfModule(symbol);
+    });
+    if (exports.length === 0) continue;
     const isOwn = (exported: ts.Symbol): boolean =>
       (original(checker, exported).declarations ?? []).some((declaration) =>
         declaration.getSourceFile().fileName.includes(`/packages/${name}/`),
       );
-    const sections = checker
-      .getExportsOfModule(symbol)
+    const sections = [...new Map(exports.map((exported) => [exported.name, exported])).values()]
       .filter(isOwn) // "mosaik" exports much of the others, too
       .sort((one, other) => one.name.localeCompare(other.name))
       .map((exported) => sectionOf(checker, exported));
@@ -36,6 +36,13 @@ export function apiOf(root: string, packages: readonly string[]): Map<string, st
     pages.set(name, `# Names of ${title}\n\n${sections.join("\n")}`);
   }
   return pages;
+}
+
+/** The root entry of a package, or the entries in its folders if it has no root entry, as `@mosaik/adapters` has none. */
+function entriesOf(folder: string): string[] {
+  const root = join(folder, "src", "index.ts");
+  if (existsSync(root)) return [root];
+  return globSync("src/*/index.ts", { cwd: folder }).map((path) => join(folder, path));
 }
 
 /** The symbol that another one exports again, or itself. */

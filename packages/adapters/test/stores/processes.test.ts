@@ -22,7 +22,9 @@ async function start(name: string, seeds: readonly string[]): Promise<Server> {
   const execArgv = ["--conditions=mosaik-source"];
   const child = fork(program, [join(folder, name), ...seeds], { execArgv });
   reaper.add(child.pid ?? 0);
-  const [message] = await once(child, "message");
+  const exited = new AbortController();
+  child.once("exit", (code) => exited.abort(new Error(`server ${name} exited with ${code}`)));
+  const [message] = await once(child, "message", { signal: exited.signal });
   return { child, ...message };
 }
 

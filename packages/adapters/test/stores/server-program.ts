@@ -1,4 +1,5 @@
 // A web server that is also one of three data nodes. Its arguments are its folder and its seeds.
+import { silentLogger } from "@mosaik/primitives";
 import express from "express";
 import { rateLimit } from "express-rate-limit";
 import { createNode } from "mosaik";
@@ -9,9 +10,9 @@ import { addLogin, listen } from "./http.ts";
 const [dir = "", ...seeds] = process.argv.slice(2);
 const node = await createNode({
   network: "stores",
-  secret: "the secret of the three servers of this test",
   listen: ["127.0.0.1:0"],
   mdns: false,
+  log: silentLogger,
   founders: 3,
   dir,
   seeds,
