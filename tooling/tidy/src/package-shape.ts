@@ -9,8 +9,7 @@ export const packageShape: Rule = ({ files, packages }) => {
   const found: Violation[] = [];
   for (const { folder, manifest } of packages.values()) {
     if (!folder.startsWith("packages/")) continue;
-    const entry = "bin" in manifest ? "src/bin.ts" : "src/index.ts";
-    for (const name of ["README.md", "LICENSE", entry, "tsconfig.json"]) {
+    for (const name of ["README.md", "LICENSE", ...entriesOf(manifest), "tsconfig.json"]) {
       if (files.has(`${folder}/${name}`)) continue;
       const problem = `${manifest.name} has no ${name}`;
       found.push({ rule, file: `${folder}/package.json`, line: 1, problem, fix: "write it" });
@@ -37,6 +36,15 @@ export const packageShape: Rule = ({ files, packages }) => {
   }
   return found;
 };
+
+/** The sources that a package must have. A package that exports only subpaths has a folder for each of them. */
+function entriesOf(manifest: Manifest): string[] {
+  if ("bin" in manifest) return ["src/bin.ts"];
+  const { exports } = manifest;
+  const subpaths = Object.keys(record(exports)).filter((path) => path !== "./package.json");
+  if (subpaths.length === 0 || subpaths.includes(".")) return ["src/index.ts"];
+  return subpaths.map((path) => `src/${path.slice("./".length)}/index.ts`);
+}
 
 function faultsOf(manifest: Manifest): (readonly [problem: string, fix: string])[] {
   const { license, type, sideEffects, engines, files, publishConfig, description, exports } =

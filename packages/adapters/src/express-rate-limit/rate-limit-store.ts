@@ -4,7 +4,7 @@ import { checkOptions, type OptionNames } from "@mosaik/primitives";
 import type { ClientRateLimitInfo, Options, Store } from "express-rate-limit";
 import { defaultNames } from "../config.ts";
 import { storedKey, storedTtlMs } from "../stores/limits.ts";
-import { openLazily, type StoreNode } from "../stores/open.ts";
+import { openOnFirstUse, type StoreNode } from "../stores/open.ts";
 import { createTimeLimit, type TimeLimit } from "../stores/time-limit.ts";
 import { type Count, type Counters, defineCounters } from "./counters.ts";
 
@@ -65,7 +65,7 @@ export class RateLimitStore implements Store {
   constructor(node: StoreNode, options: RateLimitStoreOptions = {}) {
     checkOptions("new RateLimitStore()", options, optionNames);
     const { name = defaultNames.rateLimits, limit, timeoutMs } = options;
-    this.#open = openLazily("new RateLimitStore()", node, defineCounters(name, limit));
+    this.#open = openOnFirstUse("new RateLimitStore()", node, defineCounters(name, limit));
     this.#withinTime = createTimeLimit(node.data.client.context.clock, name, timeoutMs);
     this.prefix = `${name}:`;
   }

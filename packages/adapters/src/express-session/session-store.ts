@@ -16,7 +16,7 @@ import {
   touchAfterShareMax,
 } from "../config.ts";
 import { storedTtlMs } from "../stores/limits.ts";
-import { openLazily, type StoreNode } from "../stores/open.ts";
+import { openOnFirstUse, type StoreNode } from "../stores/open.ts";
 
 /** Options of {@link SessionStore}. */
 export interface SessionStoreOptions {
@@ -87,7 +87,7 @@ export class SessionStore extends expressSession.Store {
     checkInteger("ttlMs", ttlMs, 1, ttlMsMax);
     checkInteger("touchAfterMs", touchAfterMs, 0);
     const definition = defineMap(name, { schema: v.string(), codec: cborCodec, limit });
-    this.#open = openLazily("new SessionStore()", node, definition);
+    this.#open = openOnFirstUse("new SessionStore()", node, definition);
     this.#log = node.data.client.context.log.child("sessions");
     this.#ttlMs = ttlMs;
     this.#touchAfterMs = touchAfterMs;

@@ -12,7 +12,7 @@ import type { KeyvEntry } from "keyv";
 import * as v from "valibot";
 import { defaultNames, failureLogIntervalMs } from "../config.ts";
 import { storedKey, storedTtlMs } from "../stores/limits.ts";
-import { openLazily, type StoreNode } from "../stores/open.ts";
+import { openOnFirstUse, type StoreNode } from "../stores/open.ts";
 import { createTimeLimit, type TimeLimit } from "../stores/time-limit.ts";
 
 /** Options of {@link KeyvStore}. */
@@ -79,7 +79,7 @@ export class KeyvStore {
     checkOptions("new KeyvStore()", options, optionNames);
     const { name = defaultNames.keyv, limit, timeoutMs } = options;
     const map = defineMap(name, { key: keySchema, schema: valueSchema, codec: cborCodec, limit });
-    this.#open = openLazily("new KeyvStore()", node, map);
+    this.#open = openOnFirstUse("new KeyvStore()", node, map);
     const { clock, log } = node.data.client.context;
     this.#name = name;
     this.#withinTime = createTimeLimit(clock, name, timeoutMs);

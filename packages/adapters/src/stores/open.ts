@@ -11,7 +11,7 @@ export type StoreNode = Pick<KeyspaceServices, "data" | "open">;
  * @param owner - the name of the store, for the error message.
  * @throws `TypeError` if `node` is not a node.
  */
-export function openLazily<Handle>(
+export function openOnFirstUse<Handle>(
   owner: string,
   node: StoreNode,
   definition: CollectionDefinition<Handle>,

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createProcessReaper } from "@mosaik/testing/processes";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { visit } from "./http.ts";
 
 interface Server {
@@ -28,15 +28,18 @@ async function start(name: string, seeds: readonly string[]): Promise<Server> {
   return { child, ...message };
 }
 
-async function findLeader(): Promise<Server | undefined> {
-  const roles = await Promise.all(servers.map(({ url }) => visit(`${url}/role`)));
-  return servers.find((_, at) => roles[at]?.text === "leader");
+function waitForLeader(): Promise<Server> {
+  const find = async () => {
+    const roles = await Promise.all(servers.map(({ url }) => visit(`${url}/role`)));
+    return servers.find((_, at) => roles[at]?.text === "leader");
+  };
+  return vi.waitUntil(find, { timeout: 60_000 });
 }
 
 beforeAll(async () => {
   const first = await start("a", []);
   servers = [first, ...(await Promise.all(["b", "c"].map((name) => start(name, first.addresses))))];
-  await expect.poll(findLeader).toBeDefined();
+  await waitForLeader();
 });
 
 afterAll(async () => {
@@ -81,16 +84,15 @@ it("a limit of 100 lets exactly 100 of 1,000 concurrent requests through three p
 });
 
 it("a SIGKILL of the leading data node fails no request to the others, and loses no login and no count", async () => {
-  await expect.poll(findLeader).toBeDefined();
-  const leader = await findLeader();
+  const leader = await waitForLeader();
   const others = servers.filter((server) => server !== leader);
-  const { cookie } = await visit(`${leader?.url}/login?user=early`);
-  const killOnce = () => void (leader?.child.killed || leader?.child.kill("SIGKILL"));
+  const { cookie } = await visit(`${leader.url}/login?user=early`);
+  const killOnce = () => void (leader.child.killed || leader.child.kill("SIGKILL"));
   const outcomes = await Promise.all([
     flood(others, "bob", killOnce),
     countSeenLogins(others, 100),
   ]);
   expect(outcomes).toEqual([{ 200: 100, 429: 900 }, 100]);
-  expect(leader?.child.signalCode).toBe("SIGKILL");
+  expect(leader.child.signalCode).toBe("SIGKILL");
   expect((await visit(`${others[0]?.url}/me`, cookie)).text).toBe("early");
 });
