@@ -52,7 +52,9 @@ describe.each([...packages.keys()])("%s as it is published", (name) => {
 
   it("holds what was built, its licence and its README, and no test", () => {
     const { paths } = tarball(name);
-    const built = name === "@mosaik/cli" ? ["dist/bin.js"] : ["dist/index.js", "dist/index.d.ts"];
+    // The adapters have no root entry. publint checks that each of their entries has its files.
+    const entry = name === "@mosaik/adapters" ? "dist/keyv" : "dist/index";
+    const built = name === "@mosaik/cli" ? ["dist/bin.js"] : [`${entry}.js`, `${entry}.d.ts`];
     expect(paths).toEqual(expect.arrayContaining(["LICENSE", "README.md", ...built]));
     const others = paths.filter(
       (path) => !/^(dist\/|LICENSE$|README\.md$|package\.json$)/.test(path),
