@@ -186,6 +186,12 @@ export {
 } from "@mosaik/streams";
 export {
   type LossReason,
+  type Presence,
+  type PresenceDefinition,
+  type PresenceOptions,
+  type PresenceReadOptions,
+  type PresenceWatch,
+  presence,
   type TopicOptions,
   type TopicPolicy,
   type Topics,

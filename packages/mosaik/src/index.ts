@@ -116,12 +116,16 @@ export {
   type StreamWorker,
 } from "@mosaik/streams";
 export {
+  definePresence,
   defineTopic,
   type Loss,
+  type PresenceEntry,
+  type PresenceEvent,
   type SubscribeOptions,
   type TopicDefinition,
   type TopicMessage,
   type TopicSubscription,
+  type TrackedEntry,
 } from "@mosaik/topics";
 export type { NodeStatus } from "@mosaik/transport";
 export { createNode, type Node, type NodeOptions } from "./node.ts";

@@ -110,7 +110,7 @@ export interface NodeTuning extends ComposeNodeTuning, StandardServicesTuning {
 export interface Node extends NodeHandle, StandardServices {}
 
 /**
- * Starts a node with the standard services: discovery, streams, topics, functions, shared data (collections, queues,
+ * Starts a node with the standard services: discovery, streams, topics, presence, functions, shared data (collections, queues,
  * transactions, locks, elections and schedules), groups, history, views and diagnostics. Resolves once the node
  * listens; it joins its network in the background, unless you pass `joinWithinMs`.
  *

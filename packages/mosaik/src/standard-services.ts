@@ -18,7 +18,7 @@ import {
   views,
 } from "@mosaik/store";
 import { type Streams, type StreamsTuning, streams } from "@mosaik/streams";
-import { type Topics, type TopicsTuning, topics } from "@mosaik/topics";
+import { type Presence, presence, type Topics, type TopicsTuning, topics } from "@mosaik/topics";
 import { type DiagnosticsOptions, diagnostics, type ServiceFactories } from "@mosaik/transport";
 import type { DiagnosticsService } from "@mosaik/transport/advanced";
 
@@ -32,6 +32,8 @@ export interface StandardServices extends KeyspaceServices {
   readonly streams: Streams;
   /** Topics: publish and subscribe to subjects whose names appear at run time. */
   readonly topics: Topics;
+  /** Presence: track who is online, and follow joins and leaves. */
+  readonly presence: Presence;
   /** Functions: serve and call. */
   readonly functions: Functions;
   /** Replicated state machines. */
@@ -87,6 +89,7 @@ export function standardServices(
     discovery: discovery({ addressBook: data?.addressBook, catalog, tuning: tuning.discovery }),
     streams: streams({ tuning: tuning.streams }),
     topics: topics({ tuning: tuning.topics }),
+    presence: presence(),
     functions: functions({ tuning: tuning.functions }),
     groups: groups(data && { storage: data.groups }),
     ...(dataNode && { dataNode }),

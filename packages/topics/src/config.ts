@@ -96,3 +96,9 @@ export const warningIntervalMs = 10_000;
 
 /** How long a new link may stay without its first message, in milliseconds. A rule may take 10 seconds to decide. */
 export const openWithinMs = 15_000;
+
+/** The limits of a presence entry. Every watching node keeps a copy, and gets the whole entry with each update. */
+export const presenceLimits = { keyLengthMax: 1_024, metadataBytesMax: 16_384 } as const;
+
+/** How many subjects of discarded presence entries are remembered for each owner, to notice that it gains a right. */
+export const deniedSubjectsMax = 64;

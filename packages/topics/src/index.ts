@@ -6,6 +6,20 @@ export {
   TopicsSection,
   topicsMetrics,
 } from "./diagnostics.ts";
+export {
+  definePresence,
+  type PresenceDefinition,
+  type PresenceOptions,
+} from "./presence/define-presence.ts";
+export type {
+  Presence,
+  PresenceEntry,
+  PresenceEvent,
+  PresenceReadOptions,
+  PresenceWatch,
+  TrackedEntry,
+} from "./presence/presence.ts";
+export { presence } from "./presence/service.ts";
 export type { TopicPolicy } from "./rights.ts";
 export type { Loss, LossReason } from "./subscriber/incoming.ts";
 export type {

@@ -18,8 +18,8 @@ export interface Outgoing {
   readonly bytes: Uint8Array;
 }
 
-/** Returns the present state of the subjects that match a pattern, for a link that begins to follow the pattern. */
-export type Snapshot = (pattern: string) => Iterable<Outgoing>;
+/** Returns the present state of the subjects that match any of the patterns, for a link that begins to follow them. */
+export type Snapshot = (patterns: readonly string[]) => Iterable<Outgoing>;
 
 /** The links that want a pattern. */
 interface Interest {

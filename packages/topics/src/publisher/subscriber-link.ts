@@ -97,8 +97,10 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
     for (const [pattern, wasAllowed] of this.#patterns) {
       const isAllowed = this.#mayRead(pattern, wasAllowed ? "stillAllows" : "allows");
       if (isAllowed === wasAllowed) continue;
+      // A state is simplest to correct with a new link, which brings snapshots of what is allowed now.
+      if (this.#publisher.snapshot) return this.#link.close("cancelled", "a right has changed");
       this.#patterns.set(pattern, isAllowed);
-      if (isAllowed) this.#start(pattern);
+      if (isAllowed) this.#publisher.addInterest(pattern, this);
       else refused.push(pattern);
     }
     if (refused.length === 0) return;
@@ -170,10 +172,11 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
       if (this.#interestBytes > interestBytesMax) return this.#link.close("no-capacity");
       const isAllowed = this.#mayRead(pattern, "allows");
       this.#patterns.set(pattern, isAllowed);
-      if (isAllowed) this.#start(pattern);
+      if (isAllowed) this.#publisher.addInterest(pattern, this);
       else refused.push(pattern);
-      if (this.#link.closed) return;
     }
+    this.#sendSnapshot(add);
+    if (this.#link.closed) return;
     this.#tellRefused(refused);
     this.#notify({ kind: "applied", ...this.#publisher.idleTime() });
     if (more || this.isAttached) return;
@@ -187,10 +190,11 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
     return environment.context.gate[check](this.#info, rightTo(topic, "subscribe", pattern));
   }
 
-  #start(pattern: string): void {
-    const publisher = this.#publisher;
-    publisher.addInterest(pattern, this);
-    for (const { subject, bytes } of publisher.snapshot?.(pattern) ?? []) {
+  #sendSnapshot(added: readonly string[]): void {
+    const { snapshot } = this.#publisher;
+    if (snapshot === undefined) return;
+    const allowed = added.filter((pattern) => this.#patterns.get(pattern));
+    for (const { subject, bytes } of snapshot(allowed)) {
       if (this.#isFull) return this.#link.close("too-slow");
       this.#outbox.write(subject, bytes);
     }

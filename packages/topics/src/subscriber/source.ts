@@ -2,7 +2,7 @@ import type { PeerEntry, PeerInfo } from "@mosaik/discovery";
 import { backoffMs, encodeId, type PeerId, type Timer } from "@mosaik/primitives";
 import { framesCost, ReceiveCredit } from "@mosaik/streams/advanced";
 import type { CloseReason, LinkListener } from "@mosaik/transport";
-import { relinkBackoff, windowBytes } from "../config.ts";
+import { deniedSubjectsMax, relinkBackoff, windowBytes } from "../config.ts";
 import type { SubscribedTopic } from "../diagnostics.ts";
 import { readMessages } from "../frames.ts";
 import { grantFor, rightTo, rightToSome } from "../rights.ts";
@@ -49,6 +49,8 @@ export class Source implements LinkListener<LinkMessage> {
   #standing: "publishing" | "ended" | "refused" = "publishing";
   #mayPublishAll = false;
   #hasDiscarded = false;
+  /** For presence: some of the subjects to which the publisher had no right on this link. */
+  readonly #denied = new Set<string>();
   #isClosed = false;
 
   constructor(subscriber: Subscriber, peer: PeerId) {
@@ -111,7 +113,11 @@ export class Source implements LinkListener<LinkMessage> {
     const { topic, environment } = this.#subscriber;
     if (this.#mayPublishAll) return true;
     if (this.#info === undefined) return false;
-    return environment.context.gate.stillAllows(this.#info, rightTo(topic, "publish", subject));
+    if (environment.context.gate.stillAllows(this.#info, rightTo(topic, "publish", subject)))
+      return true;
+    if (topic.kind === "presence" && this.#denied.size < deniedSubjectsMax)
+      this.#denied.add(subject);
+    return false;
   }
 
   /** Ends the link of a publisher that has lost its right, and opens one to a publisher that has gained it. */
@@ -127,6 +133,9 @@ export class Source implements LinkListener<LinkMessage> {
       void this.#open();
     } else if (this.#link && !gate.stillAllows(info, rightToSome(topic, "publish"))) {
       this.#refuse(this.#link);
+    } else if ([...this.#denied].some((subject) => this.mayPublish(subject))) {
+      // Entries that were discarded are allowed now, and only a new link brings them again.
+      this.#link?.close("cancelled", "a right has changed");
     }
   }
 
@@ -180,6 +189,7 @@ export class Source implements LinkListener<LinkMessage> {
     this.#isAwaited = false;
     this.#unanswered = [];
     this.#refused.clear();
+    this.#denied.clear();
     if (this.#isClosed) return;
     subscriber.listener?.detached(this.#peer, reason);
     if (reason.name === "incompatible") {

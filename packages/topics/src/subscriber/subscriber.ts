@@ -123,6 +123,11 @@ export class Subscriber {
     this.#change();
   }
 
+  /** Resolves when everything that the publishers have sent so far has arrived, or they are no longer waited for. */
+  roundTrip(): Promise<void> {
+    return this.#change().settled.promise;
+  }
+
   has(pattern: string): boolean {
     return this.#interests.get(pattern) !== undefined;
   }
