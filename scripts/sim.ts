@@ -5,6 +5,7 @@ const simulations: Readonly<Record<string, string>> = {
   queue: "../packages/jobs/test/simulation/main.ts",
   quota: "../packages/mosaik/test/quota/main.ts",
   streams: "../packages/store/test/model/main.ts",
+  topics: "../packages/topics/test/simulation/main.ts",
   verdict: "../packages/cli/test/plant/main.ts",
 };
 

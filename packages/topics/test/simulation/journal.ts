@@ -1,0 +1,110 @@
+import type { PeerId } from "@mosaik/primitives";
+import type { Reader } from "./plan.ts";
+
+/** A point in the story. `step` orders the things that happen at the same virtual time. */
+export interface Moment {
+  readonly step: number;
+  readonly ms: number;
+}
+
+/** One run of a node. */
+export interface RunFacts {
+  readonly number: number;
+  readonly peer: PeerId;
+  readonly started: Moment;
+  /** When it was killed, or began to close. */
+  ended?: Moment;
+  wasKilled?: boolean;
+}
+
+/** One call of `publish`. Its serial is its index in the journal. */
+export interface Publication {
+  readonly serial: number;
+  readonly run: RunFacts;
+  readonly subject: string;
+  readonly called: Moment;
+  /** The runs that counted as connected to the publisher at the time of the call. */
+  readonly connected: ReadonlySet<RunFacts>;
+  /** True if it belongs to a burst whose publisher does not await each call. */
+  readonly isReckless: boolean;
+  resolved?: Moment;
+}
+
+/** One subscription, and what it was given. */
+export interface SubscriptionFacts {
+  readonly number: number;
+  readonly run: RunFacts;
+  readonly pattern: string;
+  readonly reader: Reader;
+  readonly called: Moment;
+  resolved?: Moment;
+  closed?: Moment;
+  readonly received: { readonly serial: number; readonly at: Moment }[];
+  /** The number of messages that it was told it has missed. */
+  missed: number;
+  /** When it was told of losses whose size is unknown. */
+  readonly unknownLosses: Moment[];
+}
+
+/** One call of `track`. Its serial is its index in the journal. */
+export interface EntryFacts {
+  readonly serial: number;
+  readonly run: RunFacts;
+  readonly subject: string;
+  readonly key: string;
+  /** When each revision of its metadata was set. The first is set when `track` resolves. */
+  readonly revisions: Moment[];
+  closed?: Moment;
+}
+
+/** One watch of presence. */
+export interface WatchFacts {
+  readonly number: number;
+  readonly run: RunFacts;
+  readonly pattern: string;
+  readonly isSlow: boolean;
+  resolved?: Moment;
+  closed?: Moment;
+  /** What the reader believes after the events so far: the revision of each entry, by its serial. */
+  readonly view: Map<number, number>;
+}
+
+/** A time in which some runs, or all, could not be expected to reach the others. */
+export interface Disturbance {
+  readonly runs: readonly RunFacts[] | "all";
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/** Everything that the application did and saw in one seed. */
+export class Journal {
+  readonly runs: RunFacts[] = [];
+  readonly publications: Publication[] = [];
+  readonly subscriptions: SubscriptionFacts[] = [];
+  readonly entries: EntryFacts[] = [];
+  readonly watches: WatchFacts[] = [];
+  readonly disturbances: Disturbance[] = [];
+  readonly violations: string[] = [];
+  presenceEvents = 0;
+  lists = 0;
+  readonly #clock: () => number;
+  #steps = 0;
+
+  constructor(clock: () => number) {
+    this.#clock = clock;
+  }
+
+  now(): Moment {
+    return { step: this.#steps++, ms: this.#clock() };
+  }
+
+  /** True if no fault touched any of these runs between the two times. */
+  isUndisturbed(runs: readonly RunFacts[], fromMs: number, toMs: number): boolean {
+    return !this.disturbances.some(
+      (fault) =>
+        fault.fromMs <= toMs &&
+        fault.toMs >= fromMs &&
+        (fault.runs === "all" || fault.runs.some((run) => runs.includes(run))),
+    );
+  }
+}

@@ -1,0 +1,224 @@
+import type {
+  EntryFacts,
+  Journal,
+  Moment,
+  Publication,
+  RunFacts,
+  SubscriptionFacts,
+  WatchFacts,
+} from "./journal.ts";
+import { settings } from "./plan.ts";
+
+const never = Number.POSITIVE_INFINITY;
+
+/** Whether a subject matches a pattern. It shares no code with the trie that it checks. */
+export function matches(pattern: string, subject: string): boolean {
+  const source = pattern.replaceAll(".", "\\.").replaceAll("*", "[^.]+").replace(">", ".+");
+  return new RegExp(`^${source}$`).test(subject);
+}
+
+/** Compares what each subscription was given with what was published. Call it when the story is over. */
+export function checkTopics(journal: Journal): string[] {
+  return journal.subscriptions.flatMap((subscription) => {
+    const { number, run, pattern, reader } = subscription;
+    const problem =
+      checkOrder(journal, subscription) ??
+      checkLosses(journal, subscription) ??
+      checkDelays(journal, subscription);
+    if (problem === undefined) return [];
+    return [`subscription ${number} (${reader}, "${pattern}", run ${run.number}) ${problem}`];
+  });
+}
+
+function checkOrder(journal: Journal, { received }: SubscriptionFacts): string | undefined {
+  const latest = new Map<RunFacts | undefined, number>();
+  const seen = new Set<number>();
+  for (const { serial } of received) {
+    const run = journal.publications[serial]?.run;
+    const before = latest.get(run) ?? -1;
+    if (seen.has(serial)) return `got message ${serial} twice`;
+    if (serial < before) return `got message ${serial} after message ${before}`;
+    seen.add(serial);
+    latest.set(run, serial);
+  }
+  return undefined;
+}
+
+function checkLosses(journal: Journal, subscription: SubscriptionFacts): string | undefined {
+  const { run, pattern, called, resolved, closed, missed, unknownLosses } = subscription;
+  const received = new Set(subscription.received.map(({ serial }) => serial));
+  const subjects = new Set(journal.publications.map(({ subject }) => subject));
+  const wanted = new Set([...subjects].filter((subject) => matches(pattern, subject)));
+  const absent = journal.publications.filter(
+    ({ serial, subject }) => wanted.has(subject) && !received.has(serial),
+  );
+
+  // Messages that were under way when it subscribed may count as missed, but no older ones.
+  const missable = absent.filter(
+    (message) => message.called.ms >= called.ms || !isPrompt(journal, message, run, called.ms),
+  );
+  if (missed > missable.length) {
+    return `was told of ${missed} missed messages, but only ${missable.length} are absent`;
+  }
+  const isQuietNetwork =
+    journal.disturbances.length === 0 && journal.runs.every(({ ended }) => ended === undefined);
+  if (isQuietNetwork && unknownLosses.length > 0) {
+    return "was told of a loss of unknown size, although nothing has failed";
+  }
+  if (resolved === undefined) return undefined;
+
+  const promised = absent.filter(
+    (message) => message.called.step > resolved.step && message.resolved !== undefined,
+  );
+  const endMs = Math.min(closed?.ms ?? never, run.ended?.ms ?? never);
+  if (keepsUp(subscription)) {
+    const lost = promised.find(
+      (message) =>
+        !message.isReckless && message.connected.has(run) && isPrompt(journal, message, run, endMs),
+    );
+    if (lost) return `never got message ${lost.serial} of run ${lost.run.number}, a healthy peer`;
+  }
+  if (endMs !== never) return undefined;
+
+  const firstHeard = new Map<RunFacts | undefined, number>();
+  for (const { serial, at } of subscription.received.toReversed()) {
+    firstHeard.set(journal.publications[serial]?.run, at.step);
+  }
+  const untold = promised.filter((message) => {
+    if (unknownLosses.some(({ step }) => step > message.called.step)) return false;
+    // A publisher that ends before it has reached a subscriber for the first time can tell it nothing.
+    if (!firstHeard.has(message.run) && message.run.ended !== undefined) return false;
+    return message.connected.has(run) || firstHeard.has(message.run);
+  });
+  if (untold.length <= missed) return undefined;
+  const [first] = untold;
+  return `lost ${untold.length} messages, first ${first?.serial} of run ${first?.run.number}, but was told of ${missed}`;
+}
+
+/** No reader, however slow or hostile, and no fault of a third process may delay a message between healthy processes. */
+function checkDelays(journal: Journal, subscription: SubscriptionFacts): string | undefined {
+  if (!keepsUp(subscription)) return undefined;
+  for (const { serial, at } of subscription.received) {
+    const message = journal.publications[serial];
+    if (message === undefined || !message.connected.has(subscription.run)) continue;
+    const delayMs = at.ms - message.called.ms;
+    if (
+      delayMs > allowedMs(journal, message) &&
+      isPrompt(journal, message, subscription.run, never)
+    ) {
+      return `got message ${serial} of run ${message.run.number} after ${Math.round(delayMs)} ms`;
+    }
+  }
+  return undefined;
+}
+
+function keepsUp({ reader }: SubscriptionFacts): boolean {
+  return reader !== "slow" && reader !== "stuck";
+}
+
+/** The first messages of a run may wait for a peer that does not answer. */
+function allowedMs(journal: Journal, { run, called }: Publication): number {
+  const first = journal.publications.find((message) => message.run === run)?.called ?? called;
+  const isEarly = called.ms < first.ms + settings.callMsMax;
+  const hasAbsentPeers =
+    !journal.isUndisturbed(journal.runs, first.ms, called.ms + settings.promptMs) ||
+    journal.runs.some(
+      ({ ended }) => ended !== undefined && ended.ms < called.ms + settings.promptMs,
+    );
+  return isEarly && hasAbsentPeers ? settings.callMsMax : settings.promptMs;
+}
+
+/** True if a message had all the time that it needs to reach a run before `byMs`, with both ends healthy. */
+function isPrompt(journal: Journal, message: Publication, to: RunFacts, byMs: number): boolean {
+  const { run, called } = message;
+  const dueMs = called.ms + allowedMs(journal, message);
+  return (
+    dueMs < byMs &&
+    (run.ended === undefined || run.ended.ms > dueMs || isFlushedByClose(journal, message)) &&
+    journal.isUndisturbed([run, to], called.ms, dueMs)
+  );
+}
+
+/** A node that closes sends what it has published. */
+function isFlushedByClose(journal: Journal, message: Publication): boolean {
+  const { run, resolved } = message;
+  return (
+    !run.wasKilled &&
+    (resolved?.step ?? never) < (run.ended?.step ?? never) &&
+    allowedMs(journal, message) === settings.promptMs
+  );
+}
+
+/** The entries that a watch or a list has shown: the revision of each, by its serial. */
+type View = ReadonlyMap<number, number>;
+
+/** Checks what a watch that keeps up shows at this moment. */
+export function checkWatch(journal: Journal, watch: WatchFacts, now: Moment): string | undefined {
+  const { number, run, pattern, view, resolved } = watch;
+  const sinceMs = now.ms - settings.promptMs;
+  if (resolved === undefined || resolved.ms > sinceMs) return undefined;
+  const isBefore = (moment: Moment | undefined): boolean => (moment?.ms ?? never) < sinceMs;
+  const problem = checkView(journal, run, pattern, view, sinceMs, isBefore, () => true);
+  return problem && `watch ${number} ("${pattern}", run ${run.number}) ${problem}`;
+}
+
+/** Checks the result of `list`. It must reflect whatever healthy peers had done before the call. */
+export function checkList(
+  journal: Journal,
+  call: {
+    readonly run: RunFacts;
+    readonly pattern: string;
+    readonly called: Moment;
+    readonly connected: ReadonlySet<RunFacts>;
+  },
+  view: View,
+): string | undefined {
+  const { run, pattern, called, connected } = call;
+  const isBefore = (moment: Moment | undefined): boolean => (moment?.step ?? never) < called.step;
+  const isAsked = (owner: RunFacts): boolean => connected.has(owner);
+  const problem = checkView(journal, run, pattern, view, called.ms, isBefore, isAsked);
+  return problem && `the list of "${pattern}" in run ${run.number} ${problem}`;
+}
+
+/** `isBefore` tells whether the view must reflect something that happened at a moment. */
+function checkView(
+  journal: Journal,
+  viewer: RunFacts,
+  pattern: string,
+  view: View,
+  sinceMs: number,
+  isBefore: (moment: Moment | undefined) => boolean,
+  isAsked: (owner: RunFacts) => boolean,
+): string | undefined {
+  const nowMs = journal.now().ms;
+  const problemOf = ({
+    serial,
+    run,
+    subject,
+    revisions,
+    closed,
+  }: EntryFacts): string | undefined => {
+    const shown = view.get(serial);
+    if (shown === undefined && (closed !== undefined || run.ended !== undefined)) return;
+    const isHealthy = journal.isUndisturbed([viewer, run], sinceMs, nowMs);
+    if (shown !== undefined && run.ended !== undefined) {
+      const goneMs = nowMs - run.ended.ms;
+      const isOverdue = goneMs > (isHealthy ? settings.promptMs : settings.ghostMsMax);
+      if (isOverdue && journal.isUndisturbed([viewer], sinceMs, nowMs))
+        return `has a ghost: entry ${serial} of run ${run.number}, which ended ${Math.round(goneMs)} ms ago`;
+    }
+    if (!isHealthy || run.ended !== undefined || !isAsked(run)) return;
+    if (shown === undefined) {
+      const isMissing = isBefore(revisions[0]) && matches(pattern, subject);
+      return isMissing ? `lacks entry ${serial} of run ${run.number}` : undefined;
+    }
+    if (isBefore(closed)) return `still has entry ${serial}, which was closed`;
+    if (isBefore(revisions[shown + 1])) return `has old metadata of entry ${serial}`;
+    return undefined;
+  };
+  for (const entry of journal.entries) {
+    const problem = problemOf(entry);
+    if (problem !== undefined) return problem;
+  }
+  return undefined;
+}

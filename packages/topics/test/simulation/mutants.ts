@@ -1,0 +1,3 @@
+import { join } from "node:path";
+export const plantable: readonly string[] = [join(import.meta.dirname, "..", "..", "src", "/")];
+export const mutants = [];
