@@ -22,6 +22,7 @@ export const longTests: readonly string[] = globSync(
     "examples/*.test.ts",
     "packages/adapters/test/stores/processes.test.ts",
     "packages/cli/test/{acting,backup,doctor,listening,live,operations,recover,security-guide,split-brain,template-tests}.test.ts",
+    "packages/adapters/test/socket.io/processes.test.ts",
     "packages/gateway/test/clients.test.ts",
     "packages/groups/test/{processes/disk-full,storage/kill}.test.ts",
     "packages/mosaik/test/{problems,reach}.test.ts",

@@ -4,4 +4,5 @@ export default library({
   "express-rate-limit": "src/express-rate-limit/index.ts",
   "express-session": "src/express-session/index.ts",
   keyv: "src/keyv/index.ts",
+  "socket.io": "src/socket.io/index.ts",
 });

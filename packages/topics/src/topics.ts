@@ -64,10 +64,13 @@ export function topics(
 export class Topics implements Service {
   /** For the presence service. */
   readonly [exchange]: Exchange;
+  /** The clock, the log and the other ports of the node, for adapters that build on topics. */
+  readonly context: ServiceContext;
   readonly #buffers: Buffers;
   #closing: Promise<void> | undefined;
 
   constructor(context: ServiceContext, discovery: Discovery, tuning: TopicsEnvironment["tuning"]) {
+    this.context = context;
     this[exchange] = new Exchange(context, discovery, tuning);
     this.#buffers = new Buffers(context.clock, tuning.totalBufferBytes);
   }

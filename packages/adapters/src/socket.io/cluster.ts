@@ -1,0 +1,336 @@
+import type { Discovery } from "@mosaik/discovery";
+import {
+  type Clock,
+  type Logger,
+  MosaikError,
+  type PeerId,
+  rawCodec,
+  type Timer,
+  TokenBucket,
+  waitAtMost,
+} from "@mosaik/primitives";
+import { defineTopic, type Loss, type Topics } from "@mosaik/topics";
+import { ClientHolds } from "./client-hold.ts";
+import { joinHoldMsMax } from "./config.ts";
+import { Outbox } from "./outbox.ts";
+import { Servers, serverId } from "./servers.ts";
+import {
+  type Answer,
+  decodeFrame,
+  encodeFrame,
+  headerOf,
+  type Message,
+  type Notice,
+  type Question,
+  subjects,
+} from "./wire.ts";
+
+export function defineAdapterTopic(name: string) {
+  return defineTopic(name, { codec: rawCodec });
+}
+
+export interface ClusterInit {
+  readonly node: { readonly peer: PeerId; readonly discovery: Discovery; readonly topics: Topics };
+  readonly topic: ReturnType<typeof defineAdapterTopic>;
+  readonly requestTimeoutMs: number;
+  readonly onError: ((error: unknown) => void) | undefined;
+}
+
+/** A namespace of this server, as the cluster sees it. */
+export interface LocalNamespace {
+  onNotice(notice: Notice): void;
+  onQuestion(question: Question, reply: (answer: Answer) => void): void;
+}
+
+/** What the sender of a question does with the answers. */
+export interface Asker {
+  onValue(value: unknown): void;
+  /** Called once for each server that has answered in full or is gone, with the number of its values. */
+  onServerDone?(values: number): void;
+  /** Called once: when all servers are done, or with the reason why they will not be. */
+  onEnd(error?: Error): void;
+}
+
+interface Request {
+  readonly asker: Asker;
+  /** The servers that are not done, each with the number of values that it has sent. */
+  readonly waitingFor: Map<string, number>;
+  readonly timer: Timer;
+}
+
+/** A subscription that may not be in effect yet. */
+export interface Interest {
+  /** Resolves when the other servers know of it, and is `undefined` from then on. It never rejects. */
+  pending: Promise<void> | undefined;
+  close(): void;
+}
+
+/**
+ * Connects one Socket.IO server, with all its namespaces, to the others. All kinds of messages travel on one topic, so
+ * they arrive in the order of the calls.
+ */
+export class Cluster {
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly requestTimeoutMs: number;
+  /** They are shared by the namespaces, because a client has one connection for all of them. */
+  readonly holds: ClientHolds;
+  isClosed = false;
+  readonly #init: ClusterInit;
+  readonly #servers: Servers;
+  readonly #namespaces = new Map<string, LocalNamespace>();
+  readonly #requests = new Map<number, Request>();
+  /** The number of the latest message from each node and slot. */
+  readonly #latest = new Map<PeerId, number[]>();
+  readonly #outbox = new Outbox();
+  readonly #replies: Interest;
+  readonly #questions: Interest;
+  /** Subscriptions take effect in order, so none is pending if this one is not. */
+  #newestInterest: Interest | undefined;
+  /** The nodes whose losses were reported in this turn. A broken link is told to the subscription of every room. */
+  readonly #lossesReported = new Set<PeerId>();
+  readonly #logBudget: TokenBucket;
+  /** Resolves with the other servers when this one has found them and can hear them. `undefined` from then on. */
+  #starting: Promise<string[]> | undefined;
+  #failures = 0;
+  #sequence: number;
+
+  constructor(init: ClusterInit) {
+    const { node, topic } = init;
+    const { clock, log, random } = node.topics.context;
+    this.#init = init;
+    this.clock = clock;
+    this.holds = new ClientHolds(clock);
+    this.log = log.child("socket.io");
+    this.requestTimeoutMs = init.requestTimeoutMs;
+    this.#logBudget = new TokenBucket({ perSecond: 0.2, burst: 5, nowMs: clock.monotonic() });
+    // A restarted server must not mistake a late reply to its predecessor for its own.
+    this.#sequence = Math.floor(random.next() * 2 ** 48);
+    this.#servers = new Servers(node.discovery, topic.name, (server) => this.#onGone(server));
+    this.#replies = this.subscribe(subjects.server(serverId(node.peer, this.#servers.slot)));
+    this.#questions = this.subscribe(subjects.servers);
+    this.#starting = this.#start();
+  }
+
+  async #start(): Promise<string[]> {
+    // The first subscription of a node also waits until the node has joined its network.
+    await this.#questions.pending;
+    this.#starting = undefined;
+    try {
+      // A server that was counted before it can hear questions would make them time out.
+      if (!this.isClosed) this.#servers.announce();
+    } catch (error) {
+      this.report(error);
+    }
+    return [...this.#servers.others.keys()];
+  }
+
+  /** The other servers. All calls of one turn get the same answer, which Socket.IO's count of acknowledgements needs. */
+  otherServers(): string[] | Promise<string[]> {
+    return this.#starting ?? [...this.#servers.others.keys()];
+  }
+
+  add(name: string, namespace: LocalNamespace): void {
+    this.#namespaces.set(name, namespace);
+  }
+
+  /** Removes a namespace. The main namespace only closes with its server, so the last removal closes the cluster. */
+  remove(name: string, namespace: LocalNamespace): void {
+    if (this.#namespaces.get(name) !== namespace) return;
+    this.#namespaces.delete(name);
+    if (this.#namespaces.size > 0) return;
+    this.isClosed = true;
+    this.holds.releaseAll();
+    this.#servers.close();
+    this.#outbox.flush();
+    this.#replies.close();
+    this.#questions.close();
+    for (const id of this.#requests.keys()) {
+      const message = "the Socket.IO server was closed before the other servers had answered";
+      this.#end(id, new MosaikError("CLOSED", message));
+    }
+  }
+
+  subscribe(subject: string): Interest {
+    const { node, topic } = this.#init;
+    const subscribing = node.topics.subscribe(topic, subject, this.#handlers).catch(this.report);
+    const interest: Interest = {
+      pending: subscribing.then(() => {
+        interest.pending = undefined;
+      }),
+      close: () => void subscribing.then((made) => made?.close()).catch(this.report),
+    };
+    this.#newestInterest = interest;
+    return interest;
+  }
+
+  /** Sends a message to the servers that subscribe to any of the subjects. It never waits for the network. */
+  publish(to: readonly string[], notice: Notice): void {
+    const notBefore = notice.kind === "emit" ? this.#whenJoinsAreKnown() : undefined;
+    this.#send(to, this.#encode(notice), this.report, notBefore);
+  }
+
+  /** Asks all other servers. A server that goes away meanwhile is no longer waited for. */
+  ask(question: Question, timeoutMs: number, asker: Asker): void {
+    const id = ++this.#sequence;
+    const frame = this.#encode({ kind: "request", request: id, question });
+    const waitingFor = new Map<string, number>();
+    const timer = this.clock.after(timeoutMs, () => {
+      const message = `these Socket.IO servers have not answered within ${timeoutMs} ms: ${[...waitingFor.keys()].join(", ")}`;
+      this.#end(id, new MosaikError("TIMEOUT", message));
+    });
+    this.#requests.set(id, { asker, waitingFor, timer });
+    const waitFor = (servers: readonly string[]): void => {
+      for (const server of servers) waitingFor.set(server, 0);
+      if (servers.length === 0) queueMicrotask(() => this.#end(id));
+    };
+    const servers = this.otherServers();
+    if (Array.isArray(servers)) waitFor(servers);
+    else void servers.then(waitFor);
+    const fail = (error: Error): void => {
+      this.report(error);
+      this.#end(id, error);
+    };
+    // A server that has only just started must be able to hear the replies before it asks.
+    const notBefore =
+      this.#starting ?? (question.kind === "emit-with-ack" ? this.#whenJoinsAreKnown() : undefined);
+    // It is sent even if no other server is known: one may have started a moment ago.
+    this.#send([subjects.servers], frame, fail, notBefore);
+  }
+
+  /** Reports a failure that no caller can be told of, because Socket.IO's `emit` returns at once. */
+  readonly report = (error: unknown): undefined => {
+    this.#failures++;
+    if (this.#init.onError !== undefined) {
+      const { onError } = this.#init;
+      queueMicrotask(() => onError(error));
+    } else if (this.#logBudget.take(this.clock.monotonic())) {
+      const facts = { error, failuresSoFar: this.#failures };
+      this.log.error("a message between Socket.IO servers was not delivered", facts);
+    }
+  };
+
+  #encode(message: Message): Uint8Array {
+    return encodeFrame(this.#servers.slot, ++this.#sequence, message);
+  }
+
+  #send(
+    to: readonly string[],
+    frame: Uint8Array,
+    fail: (error: Error) => void,
+    notBefore?: Promise<unknown>,
+  ): void {
+    const { node, topic } = this.#init;
+    const publish = (): void => {
+      for (const subject of to) node.topics.publish(topic, subject, frame).catch(fail);
+    };
+    this.#outbox.add(frame.length, publish, notBefore);
+  }
+
+  /** What one server tells another must not overtake an earlier join, because the other may broadcast in reaction. */
+  #whenJoinsAreKnown(): Promise<unknown> | undefined {
+    const pending = this.#newestInterest?.pending;
+    return pending && waitAtMost(this.clock, joinHoldMsMax, pending);
+  }
+
+  readonly #handlers = {
+    onMessage: (message: { readonly value: Uint8Array; readonly publisher: PeerId }): void => {
+      try {
+        this.#receive(message.value, message.publisher);
+      } catch (error) {
+        this.report(error);
+      }
+    },
+    onMissed: ({ publisher, reason }: Loss): void => {
+      if (this.#lossesReported.has(publisher)) return;
+      this.#lossesReported.add(publisher);
+      queueMicrotask(() => this.#lossesReported.delete(publisher));
+      const message = `this Socket.IO server may have missed events from the node ${publisher} (${reason})`;
+      this.report(new MosaikError("UNAVAILABLE", message));
+    },
+  };
+
+  #receive(bytes: Uint8Array, publisher: PeerId): void {
+    const frame = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+    const { slot, sequence } = headerOf(frame);
+    if (slot === this.#servers.slot && publisher === this.#init.node.peer) return;
+    // A message for several rooms arrives once for each room that has members here, one copy after the other.
+    let latest = this.#latest.get(publisher);
+    if (latest === undefined) {
+      latest = [];
+      this.#latest.set(publisher, latest);
+    }
+    if (latest[slot] === sequence) return;
+    latest[slot] = sequence;
+
+    const message = decodeFrame(frame);
+    if (message.kind === "reply")
+      this.#onAnswer(message.request, serverId(publisher, slot), message.answer);
+    else if (message.kind === "request")
+      this.#onQuestion(message.request, serverId(publisher, slot), message.question);
+    else this.#namespaces.get(message.target.namespace)?.onNotice(message);
+  }
+
+  #onQuestion(request: number, sender: string, question: Question): void {
+    const send = (answer: Answer, onFailure: (error: unknown) => void): void => {
+      const notBefore = question.kind === "emit-with-ack" ? this.#whenJoinsAreKnown() : undefined;
+      try {
+        const frame = this.#encode({ kind: "reply", request, answer });
+        this.#send([subjects.server(sender)], frame, onFailure, notBefore);
+      } catch (error) {
+        onFailure(error);
+      }
+    };
+    // The sender is told of a failure, such as a cycle in `socket.data`, so that it does not wait in vain.
+    const fail = (error: unknown): void => {
+      this.report(error);
+      send({ values: [], isLast: true, error: String(error) }, this.report);
+    };
+    const reply = (answer: Answer): void => send(answer, fail);
+    // A dynamic namespace exists only on the servers to which one of its clients has connected.
+    const namespace = this.#namespaces.get(question.target.namespace);
+    try {
+      if (namespace === undefined) reply({ values: [], isLast: true });
+      else namespace.onQuestion(question, reply);
+    } catch (error) {
+      fail(error);
+    }
+  }
+
+  #onAnswer(id: number, server: string, { values, isLast, error }: Answer): void {
+    const request = this.#requests.get(id);
+    const before = request?.waitingFor.get(server);
+    if (request === undefined || before === undefined) return;
+    if (error !== undefined) {
+      const message = `the Socket.IO server ${server} could not answer: ${error}`;
+      this.#end(id, new MosaikError("HANDLER_FAILED", message));
+      return;
+    }
+    request.waitingFor.set(server, before + values.length);
+    for (const { value } of values) request.asker.onValue(value);
+    if (isLast) this.#finishServer(id, request, server);
+  }
+
+  #onGone(server: string): void {
+    const { peers } = this.#init.node.discovery.catalog.value;
+    for (const peer of this.#latest.keys()) if (!peers.has(peer)) this.#latest.delete(peer);
+    // The callbacks may ask again, and those requests are meant for the successor of a restarted server.
+    for (const [id, request] of [...this.#requests]) this.#finishServer(id, request, server);
+  }
+
+  #finishServer(id: number, request: Request, server: string): void {
+    const values = request.waitingFor.get(server);
+    if (values === undefined) return;
+    request.waitingFor.delete(server);
+    request.asker.onServerDone?.(values);
+    if (request.waitingFor.size === 0) this.#end(id);
+  }
+
+  #end(id: number, error?: Error): void {
+    const request = this.#requests.get(id);
+    if (request === undefined) return;
+    this.#requests.delete(id);
+    request.timer.cancel();
+    request.asker.onEnd(error);
+  }
+}

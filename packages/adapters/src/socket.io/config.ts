@@ -1,0 +1,20 @@
+/** How long a request waits for the other servers, in milliseconds. Socket.IO's own adapters wait as long. */
+export const requestTimeoutMsDefault = 5_000;
+
+/**
+ * How long a client's packets are held back while the other servers learn of its new room, in milliseconds. That takes
+ * one round trip. The limit matters only if a server hangs, which must not make all clients of the others wait.
+ */
+export const joinHoldMsMax = 250;
+
+/**
+ * A message is published once for each of its rooms, up to this number. With more rooms, one copy for every server is
+ * cheaper than the duplicates.
+ */
+export const routedRoomsMax = 8;
+
+/** The most Socket.IO servers on one node and topic. Each has a slot, and finding servers costs a lookup for each slot. */
+export const serversPerNodeMax = 8;
+
+/** The most bytes of messages that queue behind one that waits for a subscription. */
+export const delayedBytesMax = 4 * 2 ** 20;

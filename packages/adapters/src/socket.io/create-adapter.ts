@@ -1,0 +1,98 @@
+import type { Discovery } from "@mosaik/discovery";
+import { checkInteger, checkOptions, type OptionNames, type PeerId } from "@mosaik/primitives";
+import type { Topics } from "@mosaik/topics";
+import type { Namespace } from "socket.io";
+import type { Adapter } from "socket.io-adapter";
+import { MosaikAdapter } from "./adapter.ts";
+import { Cluster, defineAdapterTopic } from "./cluster.ts";
+import { requestTimeoutMsDefault } from "./config.ts";
+
+/** What the Socket.IO adapter needs of a node. Every node of `createNode` has it, and none has to be a data node. */
+export interface SocketIoNode {
+  readonly peer: PeerId;
+  readonly discovery: Discovery;
+  readonly topics: Topics;
+}
+
+/** Options of {@link createAdapter}. */
+export interface SocketIoAdapterOptions {
+  /**
+   * The name of the topic on which the servers talk. Give each Socket.IO application in one network its own name.
+   * Default: `"socket.io"`.
+   */
+  readonly topic?: string;
+  /**
+   * How long `fetchSockets()` and `serverSideEmitWithAck()` wait for a server that is alive but does not answer, in
+   * milliseconds. They then fail with `TIMEOUT`. Default: 5,000.
+   */
+  readonly requestTimeoutMs?: number;
+  /**
+   * Called if a message to or from another server was not delivered, for example because it was too large or because a
+   * link broke. Socket.IO's `emit` has no way to tell its caller. Default: the node logs an error.
+   */
+  readonly onError?: (error: unknown) => void;
+}
+
+const optionNames: OptionNames<SocketIoAdapterOptions> = {
+  topic: true,
+  requestTimeoutMs: true,
+  onError: true,
+};
+
+/**
+ * Creates a Socket.IO adapter that connects the servers on all nodes of the network, in place of
+ * `@socket.io/redis-adapter`. A broadcast to a room goes straight to the servers that have members of that room.
+ *
+ * Close the Socket.IO server before the node, so that the events of its `disconnect` listeners still reach the others.
+ *
+ * @throws `TypeError` or `RangeError` for a bad node or option.
+ * @example
+ * ```ts
+ * import { createServer } from "node:http";
+ * import { createAdapter } from "@mosaik/adapters/socket.io";
+ * import { createNode } from "mosaik";
+ * import { Server } from "socket.io";
+ *
+ * const node = await createNode({ network: "chat" });
+ * const io = new Server(createServer().listen(0));
+ * io.adapter(createAdapter(node));
+ * node.beforeClose(() => io.close());
+ *
+ * io.on("connection", (socket) => socket.join("lobby"));
+ * io.to("lobby").emit("news", "reaches the lobby on every server");
+ * await node.close();
+ * ```
+ */
+export function createAdapter(
+  node: SocketIoNode,
+  options: SocketIoAdapterOptions = {},
+): (namespace: Namespace) => Adapter {
+  if (node?.topics === undefined || node.discovery === undefined) {
+    throw new TypeError(
+      "createAdapter() needs a node with the services topics and discovery: pass the result of `await createNode()`",
+    );
+  }
+  checkOptions("createAdapter()", options, optionNames);
+  const { requestTimeoutMs = requestTimeoutMsDefault, onError } = options;
+  checkInteger("requestTimeoutMs", requestTimeoutMs, 1);
+  if (onError !== undefined && typeof onError !== "function")
+    throw new TypeError(`onError must be a function, got ${typeof onError}`);
+  const topic = defineAdapterTopic(options.topic ?? "socket.io");
+  const clusters = new WeakMap<object, Cluster>();
+
+  // Socket.IO calls this with `new`, so it cannot be an arrow function.
+  return function adapterOf(namespace) {
+    const { server } = namespace;
+    let cluster = clusters.get(server);
+    if (cluster === undefined || cluster.isClosed) {
+      cluster = new Cluster({ node, topic, requestTimeoutMs, onError });
+      clusters.set(server, cluster);
+      if (server._opts.connectionStateRecovery) {
+        cluster.log.warn(
+          "the Socket.IO adapter does not support connectionStateRecovery: a client that reconnects gets a new session, and `socket.recovered` is false",
+        );
+      }
+    }
+    return new MosaikAdapter(namespace, cluster);
+  };
+}

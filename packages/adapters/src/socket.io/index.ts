@@ -1,0 +1,5 @@
+export {
+  createAdapter,
+  type SocketIoAdapterOptions,
+  type SocketIoNode,
+} from "./create-adapter.ts";
