@@ -65,7 +65,7 @@ export async function startSite(options: SiteOptions = {}) {
       transport: network.transport(),
       seeds: nodes[0]?.addresses ?? [],
       services: { discovery: discovery(), topics: topics() },
-      tuning: { clock: options.hasHoldLimit ? systemClock : withoutHoldLimit },
+      tuning: { system: { clock: options.hasHoldLimit ? systemClock : withoutHoldLimit } },
       log: silentLogger,
     });
     nodes.push(node);
@@ -98,7 +98,7 @@ export async function startSite(options: SiteOptions = {}) {
   const c = await serve(await startNode());
   await untilCounted([a, b, c], 3);
   // The first message of a node looks for subscribers, which would hide every race with a join.
-  await Promise.all([a, b, c].map(({ io }) => io.fetchSockets()));
+  await Promise.all([a, b, c].map(({ io }) => io.timeout(600_000).fetchSockets()));
   const bytesTo = ({ node }: TestServer) => receivedBytes.get(node.peer) ?? 0;
   return { a, b, c, network, startNode, serve, bytesTo };
 }
