@@ -5,6 +5,7 @@ import { keyspaceMetrics, queueMetrics } from "@mosaik/keyspace";
 import type { Infer, Metric } from "@mosaik/primitives";
 import { historyMetrics } from "@mosaik/store";
 import { streamsMetrics } from "@mosaik/streams";
+import { topicsMetrics } from "@mosaik/topics";
 import { type MetricsSection, transportMetrics } from "@mosaik/transport/advanced";
 import type { NetworkHealth } from "./health/network-health.ts";
 
@@ -14,6 +15,7 @@ export function metricsByArea(): Readonly<Record<string, readonly Metric[]>> {
     Connections: Object.values(transportMetrics),
     Discovery: Object.values(discoveryMetrics),
     Streams: Object.values(streamsMetrics),
+    Topics: Object.values(topicsMetrics),
     Functions: Object.values(functionMetrics),
     Groups: Object.values(groupsMetrics),
     "Shared data": Object.values(keyspaceMetrics),

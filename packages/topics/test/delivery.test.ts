@@ -1,0 +1,175 @@
+import { InMemoryMeter } from "@mosaik/primitives";
+import { describe, expect, it } from "vitest";
+import { z } from "zod";
+import { defineTopic, topicsMetrics } from "../src/index.ts";
+import { collect, inCluster, Numbers, range } from "./cluster.ts";
+
+describe("on one node", () => {
+  it("delivers to the subscriptions whose patterns match", () =>
+    inCluster(async (cluster) => {
+      const node = await cluster.node();
+      const patterns = ["room.1", "room.*", "room.>", "*.1.typing", "other"];
+      const subscriptions = await Promise.all(patterns.map((each) => collect(node, each)));
+      await node.topics.publish(Numbers, "room.1", 1);
+      await node.topics.publish(Numbers, "room.2", 2);
+      await node.topics.publish(Numbers, "room.1.typing", 3);
+      await node.topics.publish(Numbers, "room", 4);
+      expect(subscriptions.map(({ values }) => values)).toEqual([[1], [1, 2], [1, 2, 3], [3], []]);
+    }));
+
+  it("refuses an invalid subject, pattern, value or option at the call", () =>
+    inCluster(async (cluster) => {
+      const { topics } = await cluster.node();
+      await expect(topics.publish(Numbers, "room.*", 1)).rejects.toThrow(RangeError);
+      await expect(topics.publish(Numbers, 42 as never, 1)).rejects.toThrow(TypeError);
+      await expect(topics.publish("numbers" as never, "a", 1)).rejects.toThrow(/defineTopic/);
+      await expect(topics.subscribe(Numbers, "room.>.x")).rejects.toThrow(RangeError);
+      await expect(topics.subscribe(Numbers, "a", { onMesage() {} } as never)).rejects.toThrow(
+        /did you mean "onMessage"/,
+      );
+      await expect(topics.publish(Numbers, "a", "1" as never)).rejects.toMatchObject({
+        code: "INVALID_VALUE",
+      });
+      await expect(
+        topics.publish(defineTopic("any"), "a", "x".repeat(5_000_000)),
+      ).rejects.toMatchObject({ code: "TOO_LARGE" });
+      expect(() => defineTopic("a/b")).toThrow(RangeError);
+    }));
+
+  it("refuses a second definition that would undo the rules of the first", () =>
+    inCluster(async (cluster) => {
+      const { topics } = await cluster.node();
+      await topics.publish(defineTopic("secret", { allow: { subscribe: () => false } }), "a", 1);
+      await expect(topics.publish(defineTopic("secret"), "a", 1)).rejects.toThrow(/define it once/);
+    }));
+
+  it("keeps the order for every subscription when a handler publishes", () =>
+    inCluster(async (cluster) => {
+      const node = await cluster.node();
+      await node.topics.subscribe(Numbers, "a", {
+        onMessage: ({ value }) => value === 1 && node.topics.publish(Numbers, "a", 2),
+      });
+      const second = await collect(node, "a");
+      await node.topics.publish(Numbers, "a", 1);
+      expect(second.values).toEqual([1, 2]);
+    }));
+
+  it("keeps the error of a handler from the publisher and from other subscriptions", () =>
+    inCluster(async (cluster) => {
+      const node = await cluster.node();
+      await node.topics.subscribe(Numbers, "a", { onMessage: () => JSON.parse("{") });
+      await node.topics.subscribe(Numbers, "a", { onMessage: async () => JSON.parse("{") });
+      const other = await collect(node, "a");
+      await node.topics.publish(Numbers, "a", 1);
+      expect(other.values).toEqual([1]);
+      expect(node.logged).toEqual(Array(2).fill("the handler of a subscription threw an error"));
+    }));
+
+  it("ends an iteration by close(), by its signal, and when the node closes", () =>
+    inCluster(async (cluster) => {
+      const node = await cluster.node();
+      const aborting = new AbortController();
+      const closed = await node.topics.subscribe(Numbers, "a");
+      const aborted = await node.topics.subscribe(Numbers, "a", { signal: aborting.signal });
+      const left = await node.topics.subscribe(Numbers, "a");
+      await node.topics.publish(Numbers, "a", 1);
+      await closed.close();
+      aborting.abort();
+      await node.close();
+      const read = await Promise.all(
+        [closed, aborted, left].map(async (subscription) => {
+          const values: number[] = [];
+          for await (const { value } of subscription) values.push(value);
+          return values;
+        }),
+      );
+      expect(read).toEqual([[], [], [1]]);
+      await expect(node.topics.publish(Numbers, "a", 2)).rejects.toMatchObject({ code: "CLOSED" });
+    }));
+});
+
+describe("between nodes", () => {
+  it.each(range(8))("delivers the first publish after the first subscribe (seed %i)", (seed) =>
+    inCluster(
+      async (cluster) => {
+        const nodes = await cluster.nodes(seed % 2 === 0 ? 3 : 12);
+        const catalog = seed % 4 === 2 ? "partial" : undefined;
+        // Neither has joined yet, and neither knows the other.
+        const [subscriber, publisher] = [await cluster.node({ catalog }), await cluster.node()];
+        await nodes[1]?.topics.publish(Numbers, "other", 0);
+        const got = await collect(subscriber, "a");
+        await publisher.topics.publish(Numbers, "a", 1);
+        await cluster.until(() => got.values.length === 1, 1_500);
+        expect(got.losses).toEqual([]);
+      },
+      { seed, latencyMs: [1, 20] },
+    ),
+  );
+
+  it("delivers what a running publisher publishes right after subscribe has resolved", () =>
+    inCluster(async (cluster) => {
+      const [publisher, subscriber] = [await cluster.node(), await cluster.node()];
+      await publisher.topics.publish(Numbers, "before", 0);
+      for (const number of range(5)) {
+        const got = await collect(subscriber, `room.${number}`);
+        await publisher.topics.publish(Numbers, `room.${number}`, number);
+        await cluster.until(() => got.values.length === 1, 100);
+        expect(got.losses).toEqual([]);
+      }
+    }));
+
+  it("sends a message only to nodes that want it, and once to each", () =>
+    inCluster(async (cluster) => {
+      const meters = [new InMemoryMeter(), new InMemoryMeter()] as const;
+      const publisher = await cluster.node();
+      const wanting = await cluster.node({ meter: meters[0] });
+      const other = await cluster.node({ meter: meters[1] });
+      const got = await Promise.all(["a.b", "a.b", "a.*", ">"].map((it) => collect(wanting, it)));
+      await collect(other, "c");
+      await (await other.topics.subscribe(Numbers, "a.b")).close();
+      await cluster.sleep(100);
+      await publisher.topics.publish(Numbers, "a.b", 1);
+      await cluster.sleep(500);
+      expect(got.map(({ values }) => values)).toEqual([[1], [1], [1], [1]]);
+      const received = meters.map((meter) =>
+        meter.snapshots.find(({ name }) => name === topicsMetrics.received.name),
+      );
+      expect(received).toMatchObject([{ value: 1 }, { value: 0 }]);
+    }));
+
+  it("keeps a publisher's order across subjects, and applies a transform once", () =>
+    inCluster(async (cluster) => {
+      const Doubled = defineTopic("doubled", { schema: z.number().transform((it) => it * 2) });
+      const [publisher, subscriber] = [await cluster.node(), await cluster.node()];
+      const subjects = range(600).map((number) => `ráum.${number}`);
+      const values: number[] = [];
+      const onMessage = ({ value }: { value: number }) => values.push(value);
+      await Promise.all(subjects.map((it) => subscriber.topics.subscribe(Doubled, it, { onMessage })));
+      for (const [at, subject] of subjects.entries()) {
+        await publisher.topics.publish(Doubled, subject, at);
+      }
+      await cluster.until(() => values.length === 600);
+      expect(values).toEqual(range(600).map((number) => number * 2));
+    }));
+
+  it("leaves out the node's own messages with remoteOnly", () =>
+    inCluster(async (cluster) => {
+      const [one, other] = [await cluster.node(), await cluster.node()];
+      const got = await collect(one, "a", { remoteOnly: true });
+      await one.topics.publish(Numbers, "a", 1);
+      await other.topics.publish(Numbers, "a", 2);
+      await cluster.sleep(500);
+      expect(got.values).toEqual([2]);
+    }));
+
+  it("delivers everything of a node that publishes and closes at once, without a notice", () =>
+    inCluster(async (cluster) => {
+      const [subscriber, publisher] = [await cluster.node(), await cluster.node()];
+      const got = await collect(subscriber, "a");
+      for (const number of range(1_000)) void publisher.topics.publish(Numbers, "a", number);
+      await publisher.close();
+      expect(got.values).toEqual(range(1_000));
+      await cluster.sleep(20_000);
+      expect([got.losses, publisher.logged, subscriber.logged]).toEqual([[], [], []]);
+    }));
+});
