@@ -25,10 +25,11 @@ const ofBrowsers = [
  * what reads files, or starts processes.
  */
 const unchanged = [
-  "packages/{transport,discovery,streams,functions,zones,groups,keyspace,collections,store}/src/**/*.test.ts",
+  "packages/{transport,discovery,streams,topics,functions,zones,groups,keyspace,collections,store}/src/**/*.test.ts",
   "packages/transport/test/{conformance-memory,diagnostics,memory-simulation,move}.test.ts",
   "packages/discovery/test/simulation/{hostile,scenarios}.test.ts",
   "packages/streams/test/*.test.ts",
+  "packages/topics/test/{delivery,losses}.test.ts",
   "packages/functions/test/streaming.test.ts",
   "packages/streams/test/simulation/partition.test.ts",
   "packages/groups/test/{diagnostics,faults,hostile,scenarios-*,snapshots}.test.ts",

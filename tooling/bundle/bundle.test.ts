@@ -16,6 +16,7 @@ describe("bundled for browsers", () => {
     ["@mosaik/transport/memory", 7],
     ["@mosaik/discovery", 49],
     ["@mosaik/streams", 69],
+    ["@mosaik/topics", 48],
     ["@mosaik/functions", 42],
     ["@mosaik/zones", 27],
     ["@mosaik/groups", 108],

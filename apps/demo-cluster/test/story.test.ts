@@ -52,7 +52,7 @@ async function scraped({ network, stderr }: ReturnType<typeof start>): Promise<v
   expect(names(await scrape(), /(?<=^# TYPE )mosaik_[a-z_]+/gm)).toEqual(named);
 }
 
-/** Metrics that appear only after a failure, with a label for the reason, or at a relay. */
+/** Metrics that appear only after a failure, with a label for the reason, at a relay, or with topics. */
 const rareMetrics = new Set([
   "mosaik_connections_closed_total",
   "mosaik_connections_refused_total",
@@ -66,6 +66,11 @@ const rareMetrics = new Set([
   "mosaik_discovery_peers_departed_total",
   "mosaik_stream_refusals_total",
   "mosaik_stream_too_slow_total",
+  "mosaik_topic_dropped_total",
+  "mosaik_topic_missed_total",
+  "mosaik_topic_published_total",
+  "mosaik_topic_received_total",
+  "mosaik_topic_subscriptions",
 ]);
 
 /** The metrics that a text names in a form. */

@@ -69,8 +69,8 @@ export const batchSizes: readonly BufferSize[] = [
 /** The most patterns in one protocol message. With the longest patterns, such a message has 800 kB. */
 export const patternsPerMessageMax = 256;
 
-/** How much memory the patterns of one peer may take at a publisher, in bytes: about a million short patterns. */
-export const interestBytesMax: number = 256 * mib;
+/** How much memory the patterns of one peer may take at a publisher, in bytes: about 500,000 short subjects. */
+export const interestBytesMax: number = 128 * mib;
 
 /** The estimated memory of a pattern without its text, and of each token of a pattern with wildcards, in bytes. */
 export const patternOverheadBytes = 200;

@@ -2,9 +2,12 @@ import { randomInteger, seededRandom } from "@mosaik/primitives";
 import { expect, it } from "vitest";
 import { isPattern, isSubject, matches, PatternMap } from "./subjects.ts";
 
-it.each(["a", "room.42", "zoë.🙂", "a/b:c", `${"a.".repeat(31)}a`])("accepts the subject %s", (text) => {
-  expect([isSubject(text), isPattern(text)]).toEqual([true, true]);
-});
+it.each(["a", "room.42", "zoë.🙂", "a/b:c", `${"a.".repeat(31)}a`])(
+  "accepts the subject %s",
+  (text) => {
+    expect([isSubject(text), isPattern(text)]).toEqual([true, true]);
+  },
+);
 
 it.each(["*", ">", "a.*.c", "*.>"])("accepts %s only as a pattern", (text) => {
   expect([isSubject(text), isPattern(text)]).toEqual([false, true]);

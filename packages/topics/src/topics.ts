@@ -29,7 +29,7 @@ const subscribeOptions: OptionNames<SubscribeOptions<never>> = {
   onMessage: true,
   onMissed: true,
   bufferBytes: true,
-  remoteOnly: "boolean",
+  own: "boolean",
   signal: true,
 };
 

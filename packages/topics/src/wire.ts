@@ -40,6 +40,8 @@ const LinkMessage = v.variant("kind", [
   }),
   /** From the publisher: the subscriber has no right to these patterns. They take effect as soon as it has. */
   v.object({ kind: v.literal("refused"), patterns }),
+  /** From the publisher: the subscriber has gained the right to these patterns, which were refused. */
+  v.object({ kind: v.literal("granted"), patterns }),
   /** The publisher's last message. The subscriber closes the link, which confirms that it has received everything. */
   v.object({ kind: v.literal("end"), idleMs }),
 ]);

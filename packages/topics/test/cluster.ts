@@ -7,7 +7,13 @@ import {
   type SimulatedNode,
   type SimulationInit,
 } from "../../discovery/test/simulated-network.ts";
-import { defineTopic, type Loss, type SubscribeOptions, type TopicsTuning, topics } from "../src/index.ts";
+import {
+  defineTopic,
+  type Loss,
+  type SubscribeOptions,
+  type TopicsTuning,
+  topics,
+} from "../src/index.ts";
 
 interface TopicNodeInit extends NodeInit {
   readonly topics?: TopicsTuning;

@@ -132,7 +132,7 @@ describe("between nodes", () => {
       await cluster.sleep(500);
       expect(got.map(({ values }) => values)).toEqual([[1], [1], [1], [1]]);
       const received = meters.map((meter) =>
-        meter.snapshots.find(({ name }) => name === topicsMetrics.received.name),
+        meter.snapshots.find(({ metric }) => metric.name === topicsMetrics.received.name),
       );
       expect(received).toMatchObject([{ value: 1 }, { value: 0 }]);
     }));
@@ -144,7 +144,9 @@ describe("between nodes", () => {
       const subjects = range(600).map((number) => `ráum.${number}`);
       const values: number[] = [];
       const onMessage = ({ value }: { value: number }) => values.push(value);
-      await Promise.all(subjects.map((it) => subscriber.topics.subscribe(Doubled, it, { onMessage })));
+      await Promise.all(
+        subjects.map((it) => subscriber.topics.subscribe(Doubled, it, { onMessage })),
+      );
       for (const [at, subject] of subjects.entries()) {
         await publisher.topics.publish(Doubled, subject, at);
       }
@@ -152,10 +154,10 @@ describe("between nodes", () => {
       expect(values).toEqual(range(600).map((number) => number * 2));
     }));
 
-  it("leaves out the node's own messages with remoteOnly", () =>
+  it("leaves out the node's own messages with own: false", () =>
     inCluster(async (cluster) => {
       const [one, other] = [await cluster.node(), await cluster.node()];
-      const got = await collect(one, "a", { remoteOnly: true });
+      const got = await collect(one, "a", { own: false });
       await one.topics.publish(Numbers, "a", 1);
       await other.topics.publish(Numbers, "a", 2);
       await cluster.sleep(500);

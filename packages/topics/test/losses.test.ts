@@ -94,6 +94,7 @@ it("waits for a paused publisher only once, and tells what that has cost", () =>
     const [subscriber, publisher] = [await cluster.node(), await cluster.node()];
     await publisher.topics.publish(Numbers, "other", 0);
     await collect(subscriber, "first");
+    await cluster.sleep(500);
     const resume = cluster.pause(publisher);
     const late = await cluster.within(2_100, collect(subscriber, "a"));
     await cluster.within(10, collect(subscriber, "b"));

@@ -25,6 +25,7 @@ function pagesOf(folder: string): { text: string; link: string }[] {
 const packages = [
   "mosaik",
   "streams",
+  "topics",
   "functions",
   "collections",
   "jobs",

@@ -1,6 +1,16 @@
 import { createGroupKey, createNode, formatGroupKey, lanTimings, type Node } from "mosaik";
 import { memoryStorage } from "mosaik/advanced";
-import { Double, DoubleAtCaller, Notes, resign, Seen, Sum, Ticks, Words } from "./definitions.ts";
+import {
+  Double,
+  DoubleAtCaller,
+  Notes,
+  resign,
+  Seen,
+  Sum,
+  Talk,
+  Ticks,
+  Words,
+} from "./definitions.ts";
 
 // Three nodes of a network in a process of their own: one counts, all agree on a sum. They write a
 // line once they do: an invite and the key of the group. All three are data nodes. What the page says is
@@ -53,6 +63,11 @@ first.functions.serve(Double, (number) => number * 2);
 first.functions.serve(DoubleAtCaller, (number, { caller, call }) =>
   call(Double, number, { peers: ({ peer }) => peer === caller.peer }),
 );
+
+await first.topics.subscribe(Talk, "question.*", {
+  onMessage: ({ subject, value }) =>
+    first.topics.publish(Talk, subject.replace("question", "answer"), value.toUpperCase()),
+});
 
 const notes = await first.open(Notes);
 // It answers each question of a page under a lock, which the page may hold.

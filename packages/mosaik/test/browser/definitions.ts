@@ -1,11 +1,21 @@
 import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
-import { defineFunction, defineMachine, defineMap, defineStream, rawCodec } from "mosaik";
+import {
+  defineFunction,
+  defineMachine,
+  defineMap,
+  defineStream,
+  defineTopic,
+  rawCodec,
+} from "mosaik";
 import { z } from "zod";
 
 /** Numbers that the process counts up. */
 export const Ticks = defineStream("ticks", { schema: z.object({ n: z.number() }) });
 /** Texts from the page. */
 export const Words = defineStream("words", { schema: z.object({ text: z.string() }) });
+
+/** Texts under `question.*`, which the process repeats under `answer.*`. */
+export const Talk = defineTopic("talk", { schema: z.string() });
 
 /** Doubles a number, in the page or in a process. */
 export const Double = defineFunction<number, number>("double");

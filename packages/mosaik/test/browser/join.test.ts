@@ -2,7 +2,17 @@ import { indexedDbStorage } from "@mosaik/groups/browser";
 import { createNode, lanTimings, type Node, parseGroupKey } from "mosaik";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { commands } from "vitest/browser";
-import { Double, DoubleAtCaller, Notes, resign, Seen, Sum, Ticks, Words } from "./definitions.ts";
+import {
+  Double,
+  DoubleAtCaller,
+  Notes,
+  resign,
+  Seen,
+  Sum,
+  Talk,
+  Ticks,
+  Words,
+} from "./definitions.ts";
 
 interface Cluster {
   readonly invite: string;
@@ -63,6 +73,17 @@ describe("a page in a network of processes", () => {
     expect(await page.functions.call(Double, 4)).toBe(8);
     await using _ = page.functions.serve(Double, (number) => number * 200);
     expect(await page.functions.call(DoubleAtCaller, 4)).toBe(800);
+  });
+
+  it("publishes to a process and subscribes to it, from the first message on", async () => {
+    const answers = await page.topics.subscribe(Talk, "answer.*");
+    await page.topics.publish(Talk, "question.1", "one");
+    await page.topics.publish(Talk, "question.2", "two");
+    const heard: string[] = [];
+    for await (const { subject, value } of answers) {
+      if (heard.push(`${subject} ${value}`) === 2) break;
+    }
+    expect(heard).toEqual(["answer.1 ONE", "answer.2 TWO"]);
   });
 
   it("observes a group, and has commands of its own carried out", async () => {

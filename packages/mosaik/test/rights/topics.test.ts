@@ -71,6 +71,8 @@ it("the rules of a definition apply beside grants, and a refused publisher learn
     await insider.topics.publish(Chat, "from.insider", "");
     await scene.world.sleep(1_000);
     expect([atServer, ...heard]).toEqual([["from.insider"], ["not-allowed"], ["news"]]);
-    const { published } = outsider.raw.diagnostics.read(TopicsSection);
+    await using client = await outsider.diagnostics.inspect(outsider.peer);
+    const { published } = await client.read(TopicsSection);
+    expect(published[Chat.id]).toMatchObject({ name: "chat", published: 1 });
     expect(published[Chat.id]?.subscribers).not.toHaveProperty(server.peer);
   }));

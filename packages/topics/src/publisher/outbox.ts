@@ -1,7 +1,7 @@
 import { BufferPool, type Clock, OncePerTurn, type SharedBuffer } from "@mosaik/primitives";
 import { itemCost, SendCredit } from "@mosaik/streams/advanced";
 import { frameHeaderBytes } from "@mosaik/transport/advanced";
-import { batchSizes, windowBytes } from "../config.ts";
+import { batchSizes, bufferedOverheadBytes, windowBytes } from "../config.ts";
 import { frameBytesMax, writeMessage } from "../frames.ts";
 import { type LinkMessage, type TopicLink, TopicProtocol } from "../wire.ts";
 
@@ -35,6 +35,7 @@ export class Outbox {
   /** The last of `#waiting`, while it takes further messages. */
   #open: Batch | undefined;
   #bytes = 0;
+  #noticeBytes = 0;
 
   /** `total` counts the bytes of all outboxes of the node. `onFlush` is called after each `flush()`. */
   constructor(
@@ -54,6 +55,11 @@ export class Outbox {
     return this.#bytes;
   }
 
+  /** The part of `bytes` that notices take. */
+  get noticeBytes(): number {
+    return this.#noticeBytes;
+  }
+
   /** Copies a message into the queue. */
   write(subject: string, value: Uint8Array): void {
     const needed = frameBytesMax(subject, value);
@@ -68,7 +74,8 @@ export class Outbox {
 
   /** Sends a protocol message after everything that waits. */
   notify(message: LinkMessage): void {
-    const bytes = itemCost(TopicProtocol.message.encode(message).byteLength);
+    const bytes = TopicProtocol.message.encode(message).byteLength + bufferedOverheadBytes;
+    this.#noticeBytes += bytes;
     this.#open = undefined;
     this.#waiting.push({ message, bytes });
     this.#count(bytes);
@@ -114,6 +121,7 @@ export class Outbox {
       this.#waiting.shift();
       if (next === this.#open) this.#open = undefined;
       if ("message" in next) {
+        this.#noticeBytes -= next.bytes;
         this.#count(-next.bytes);
         link.send(next.message);
         continue;

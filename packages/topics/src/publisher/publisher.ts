@@ -211,13 +211,13 @@ export class Publisher {
   }
 
   async #awaitSubscribers(): Promise<void> {
-    const { discovery, tuning, closed } = this.environment;
+    const { discovery, tuning } = this.environment;
     const missing = (): PeerId[] =>
       discovery.catalog.value
         .offering(offerKinds.subscribe, this.topic.id)
         .flatMap(({ peer }) => (this.#answered?.has(peer) ? [] : peer));
     await meetRegistrars(this.environment, this.topic.id, offerKinds.subscribe);
-    if (!closed.aborted) {
+    if (!this.#isEnding) {
       // Subscribers link when they see the offer. Gossip brings it to all, but a few are faster told directly.
       for (const peer of missing().slice(0, registrarCount)) discovery.sync(peer).catch(() => {});
       using _ = discovery.catalog.subscribe(() => this.#onLinksChange?.());

@@ -93,6 +93,7 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
     const everything = rightTo(topic, "subscribe", ">");
     this.#mayReadAll = environment.context.gate.stillAllows(this.#info, everything);
     if ((couldReadAll && this.#mayReadAll) || this.#isEnding) return;
+    const granted: string[] = [];
     const refused: string[] = [];
     for (const [pattern, wasAllowed] of this.#patterns) {
       const isAllowed = this.#mayRead(pattern, wasAllowed ? "stillAllows" : "allows");
@@ -100,9 +101,10 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
       // A state is simplest to correct with a new link, which brings snapshots of what is allowed now.
       if (this.#publisher.snapshot) return this.#link.close("cancelled", "a right has changed");
       this.#patterns.set(pattern, isAllowed);
-      if (isAllowed) this.#publisher.addInterest(pattern, this);
-      else refused.push(pattern);
+      (isAllowed ? granted : refused).push(pattern);
     }
+    for (const pattern of granted) this.#publisher.addInterest(pattern, this);
+    for (const patterns of inParts(granted)) this.#notify({ kind: "granted", patterns });
     if (refused.length === 0) return;
     for (const pattern of refused) this.#publisher.removeInterest(pattern, this);
     // A backlog must not be sent on without the right to it. The subscriber links again, and learns of the loss.
@@ -213,8 +215,9 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
     this.#tellDropped();
     this.#outbox.notify(message);
     // Notices are never dropped, so a subscriber that keeps asking but does not read must lose its link.
-    const { queueBytes } = this.#publisher.environment.tuning;
-    if (this.#outbox.bytes > 2 * queueBytes + 8 * backlogBytes) this.#link.close("too-slow");
+    if (this.#outbox.noticeBytes > this.#publisher.environment.tuning.queueBytes) {
+      this.#link.close("too-slow");
+    }
   }
 
   #tellDropped(): void {

@@ -172,6 +172,9 @@ export class Source implements LinkListener<LinkMessage> {
       case "refused":
         for (const pattern of message.patterns) this.#wasRefused(pattern);
         return;
+      case "granted":
+        for (const pattern of message.patterns) this.#refused.delete(pattern);
+        return;
       case "end":
         for (const { add } of this.#unanswered.splice(0)) this.#tellLate(add, message.idleMs);
         this.#standing = "ended";
@@ -196,6 +199,10 @@ export class Source implements LinkListener<LinkMessage> {
       const message =
         "a publisher uses another codec for this topic, so its messages do not arrive";
       subscriber.warnings.warn(message, { peer: this.#peer, codec: reason.text });
+    }
+    if (reason.name === "no-capacity") {
+      const message = "a publisher has no room for so many patterns: use fewer, with wildcards";
+      subscriber.warnings.warn(message, { peer: this.#peer });
     }
     if (!this.#isOffering) return this.#leave();
     if (this.#standing === "publishing" && hadAnswered) subscriber.tellDisconnected(this.#peer);

@@ -28,8 +28,8 @@ export interface SubscribeOptions<Value> {
   readonly onMissed?: ((loss: Loss) => unknown) | undefined;
   /** How many bytes of messages may wait for `for await`. Beyond that, the oldest are dropped. Default: 16 MiB. */
   readonly bufferBytes?: number | undefined;
-  /** Leaves out the messages that this node publishes. Default: false. */
-  readonly remoteOnly?: boolean | undefined;
+  /** False leaves out the messages that this node publishes. Default: true. */
+  readonly own?: boolean | undefined;
   /** Closes the subscription when it aborts. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -73,13 +73,13 @@ export abstract class Subscription<Value> implements TopicSubscription<Value>, R
     subscriber: Subscriber,
     format: ValueFormat<Value>,
     pattern: string,
-    { onMissed, remoteOnly, signal }: SubscribeOptions<Value>,
+    { onMissed, own = true, signal }: SubscribeOptions<Value>,
   ) {
     this.pattern = pattern;
     this.#subscriber = subscriber;
     this.#format = format;
     this.#onMissed = onMissed;
-    this.#ignored = remoteOnly ? subscriber.environment.context.peer : undefined;
+    this.#ignored = own ? undefined : subscriber.environment.context.peer;
     this.#aborting = signal && onAbort(signal, () => void this.close());
   }
 

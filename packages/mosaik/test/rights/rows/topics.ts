@@ -12,11 +12,7 @@ async function listen({ topics }: SceneNode): Promise<number[]> {
 
 let lastNumber = 0;
 
-function freshNumber(
-  scene: Scene,
-  { topics }: SceneNode,
-  heard: readonly number[],
-): Attempt {
+function freshNumber(scene: Scene, { topics }: SceneNode, heard: readonly number[]): Attempt {
   return async () => {
     const number = ++lastNumber;
     await topics.publish(Chat, "room.1", number);
