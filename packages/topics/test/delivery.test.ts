@@ -134,7 +134,7 @@ describe("between nodes", () => {
       const received = meters.map((meter) =>
         meter.snapshots.find(({ metric }) => metric.name === topicsMetrics.received.name),
       );
-      expect(received).toMatchObject([{ value: 1 }, { value: 0 }]);
+      expect(received.map((it) => it?.numbers.get("numbers"))).toEqual([1, 0]);
     }));
 
   it("keeps a publisher's order across subjects, and applies a transform once", () =>
