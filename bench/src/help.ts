@@ -1,7 +1,7 @@
 /** The output of `pnpm bench help`. */
 export const help = `Side-by-side benchmarks: ours, the ceilings and the peers, in one run.
 
-  pnpm bench streams|sharing|confirmed|limits|functions|actors|jobs|groups|data|size|replay|journal|engines|diagnostics|rights|discovery|browser|weight [--json] [--quick] [--case NAME]... [--side NAME]... [--profile FOLDER] [--page]
+  pnpm bench streams|sharing|confirmed|limits|topics|functions|actors|jobs|groups|data|size|replay|journal|engines|diagnostics|rights|discovery|browser|weight [--json] [--quick] [--case NAME]... [--side NAME]... [--profile FOLDER] [--page]
   pnpm bench list
   pnpm bench help
 
@@ -25,6 +25,14 @@ confirmed Items of 1 KiB from one process to another that stores them, with 256 
           ours    produce(stream, { confirm: true }) and a keeper, which syncs before it confirms
           nats    peer: JetStream with file storage, plain TCP, which does not sync before it confirms;
                   left out with a line on stderr where no nats-server is on the PATH
+topics    Messages of 100 bytes over 10,000 subjects from one process to two others; broadcasts of three
+          Socket.IO servers to rooms; the memory of 100,000 subscriptions, and what they add to a publish.
+          ours          the public API of mosaik with default options, and its Socket.IO adapter
+          nats          peer: core NATS, plain TCP; only in the cases rate-*
+          redis         peer: Redis pub/sub over a Unix socket, through the package redis; for Socket.IO,
+                        @socket.io/redis-adapter
+          redisSharded  peer: the sharded adapter of that package; only in the cases socketio-*. Each
+                        peer is left out with a line on stderr where its server is not on the PATH
 functions Calls from one process to two others on loopback, with 1, 64 and 1,024 pending.
           ours       the public API of @mosaik/functions over the libp2p transport
           nats       peer: NATS request/reply, plain TCP; left out with a line on stderr where no

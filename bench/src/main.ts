@@ -26,6 +26,7 @@ import { benchCases as sizeCases } from "./size/bench.ts";
 import { benchStreams } from "./streams/bench.ts";
 import { benchCases as streamCases } from "./streams/cases.ts";
 import * as streamsReport from "./streams/report.ts";
+import { benchCases as topicCases } from "./topics/bench.ts";
 import { benchCases as weightCases } from "./weight/bench.ts";
 
 async function main(): Promise<number> {
@@ -51,6 +52,7 @@ async function main(): Promise<number> {
   const outcomes: Record<string, unknown>[] = [];
   const peers: string[] = [];
   const met = (program: string): void => {
+    if (peers.includes(program)) return;
     console.error(`peer: ${program}`);
     peers.push(program);
   };
@@ -78,6 +80,7 @@ async function run(
       for (const { name } of limitCases) console.log(`limits ${name}`);
       for (const { name } of sharingCases) console.log(`sharing ${name}`);
       for (const { name } of confirmedCases) console.log(`confirmed ${name}`);
+      for (const { name } of topicCases) console.log(`topics ${name}`);
       for (const { name } of functionCases) console.log(`functions ${name}`);
       for (const { name } of actorCases) console.log(`actors ${name}`);
       for (const { name } of jobCases) console.log(`jobs ${name}`);
@@ -101,6 +104,8 @@ async function run(
       return exitCode(await runCases(sharingCases, options, print(figuresReport("sharing"))));
     case "confirmed":
       return exitCode(await runCases(confirmedCases, options, print(figuresReport("confirmed"))));
+    case "topics":
+      return exitCode(await runCases(topicCases, options, print(figuresReport("topics"))));
     case "functions":
       return exitCode(await runCases(functionCases, options, print(figuresReport("functions"))));
     case "actors":

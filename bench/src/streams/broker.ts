@@ -8,6 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 /** A NATS server of our own. */
 export interface Broker {
   readonly address: string;
+  readonly pid: number;
   readonly version: string;
   close(): Promise<void>;
 }
@@ -42,22 +43,24 @@ export async function startBroker(storeIn?: string): Promise<Broker | undefined>
   };
   const deadline = Date.now() + startTimeoutMs;
   while (Date.now() < deadline) {
-    const address = await readPorts(directory);
-    if (address !== undefined) return { address, version: version.stdout.trim(), close };
+    const found = await readPorts(directory);
+    if (found !== undefined) return { ...found, version: version.stdout.trim(), close };
     await sleep(20);
   }
   await close();
   throw new Error("nats-server did not start");
 }
 
-async function readPorts(directory: string): Promise<string | undefined> {
+/** Reads the file `nats-server_PID.ports`, which the server writes when it listens. */
+async function readPorts(directory: string): Promise<Pick<Broker, "address" | "pid"> | undefined> {
   const file = (await readdir(directory)).find((name) => name.endsWith(".ports"));
   if (file === undefined) return undefined;
   try {
     const ports: { nats?: readonly string[] } = JSON.parse(
       await readFile(join(directory, file), "utf8"),
     );
-    return ports.nats?.[0];
+    const address = ports.nats?.[0];
+    return address === undefined ? undefined : { address, pid: Number(/_(\d+)\./.exec(file)?.[1]) };
   } catch {
     return undefined; // it is being written
   }
