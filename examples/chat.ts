@@ -1,18 +1,21 @@
 // chat.mts — npm install mosaik zod
 import { createInterface } from "node:readline";
-import { createNode, defineStream } from "mosaik";
+import { createNode, defineTopic } from "mosaik";
 import { z } from "zod";
 
-const Chat = defineStream("chat", { schema: z.object({ from: z.string(), text: z.string() }) });
-const [from = "host", ...seeds] = process.argv.slice(2);
+const Chat = defineTopic("chat", { schema: z.object({ from: z.string(), text: z.string() }) });
+const [from = "host", room = "lobby", ...seeds] = process.argv.slice(2);
 const node = await createNode({ network: "chat", seeds });
-console.log(`others join with: node chat.mts NAME ${node.invite()}`);
+console.log(`others join with: node chat.mts NAME ${room} ${node.invite()}`);
 
-const said = node.streams.produce(Chat);
-said.when.subscribed().then(() => console.log("now others read what you type"));
+const messages = await node.topics.subscribe(Chat, `room.${room}`, { remoteOnly: true });
+console.log(`you are in the room ${room}`);
+
 createInterface({ input: process.stdin })
-  .on("line", (text) => said.trySend({ from, text }))
+  .on("line", (text) => node.topics.publish(Chat, `room.${room}`, { from, text }))
   .on("close", () => node.close());
 
-const heard = node.streams.consume(Chat, { own: false });
-for await (const line of heard) console.log(`${line.from}: ${line.text}`);
+for await (const { value, missed } of messages) {
+  if (missed > 0) console.log("(you missed some lines)");
+  console.log(`${value.from}: ${value.text}`);
+}

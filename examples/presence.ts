@@ -1,16 +1,19 @@
-// presence.mts — npm install mosaik
-import { createNode } from "mosaik";
+// presence.mts — npm install mosaik zod
+import { createInterface } from "node:readline";
+import { createNode, definePresence } from "mosaik";
+import { z } from "zod";
 
+const Online = definePresence("online", { schema: z.object({ status: z.string() }) });
 const [name = "ann", ...seeds] = process.argv.slice(2);
-const node = await createNode({ network: "office", tags: [`name:${name}`], seeds });
+const node = await createNode({ network: "office", seeds });
 console.log(`others join with: node presence.mts NAME ${node.invite()}`);
 
-let shown = "";
-for await (const { peers } of node.discovery.catalog.changes()) {
-  const names = [...peers.values()].flatMap(({ tags }) =>
-    [...tags].filter((tag) => tag.startsWith("name:")).map((tag) => tag.slice(5)),
-  );
-  const present = names.sort().join(", ") || "no other node";
-  if (present !== shown) console.log(`present: ${present}`);
-  shown = present;
+const me = await node.presence.track(Online, "office.berlin", name, { status: "available" });
+createInterface({ input: process.stdin })
+  .on("line", (status) => me.update({ status }))
+  .on("close", () => node.close());
+
+for await (const { kind, entry } of await node.presence.watch(Online, "office.*")) {
+  if (kind === "leave") console.log(`${entry.key} has left`);
+  else console.log(`${entry.key} is ${entry.metadata.status}`);
 }

@@ -18,12 +18,16 @@ const jobs = `
 
 const texts: Readonly<Record<string, TestText>> = {
   chat: [
-    "a line reaches the other node",
+    "a line reaches the other node in the same room",
     "",
     `
-  const lines = one.streams.consume(Chat);
-  await other.streams.produce(Chat).send({ from: "ann", text: "hello" });
-  assert.deepEqual(await lines.receive(), { from: "ann", text: "hello" });`,
+  const messages = await one.topics.subscribe(Chat, "room.lobby");
+  await other.topics.publish(Chat, "room.kitchen", { from: "bob", text: "anybody here?" });
+  await other.topics.publish(Chat, "room.lobby", { from: "ann", text: "hello" });
+  for await (const { value } of messages) {
+    assert.deepEqual(value, { from: "ann", text: "hello" });
+    break;
+  }`,
   ],
   documents: [
     "who joins later gets all edits",
@@ -94,13 +98,14 @@ const texts: Readonly<Record<string, TestText>> = {
   assert.deepEqual(await other.functions.call(Quote, { sku: "nail" }), { cents: 4 });`,
   ],
   presence: [
-    "a node that closes is gone",
+    "the entries of a node that closes are gone",
     "",
     `
-  const isThere = () => one.discovery.catalog.value.peers.has(other.peer);
-  assert.equal(isThere(), true);
+  await other.presence.track(Online, "office.berlin", "ann", { status: "available" });
+  const names = async () => (await one.presence.list(Online, "office.berlin")).map(({ key }) => key);
+  assert.deepEqual(await names(), ["ann"]);
   await other.close();
-  assert.equal(isThere(), false);`,
+  assert.deepEqual(await names(), []);`,
   ],
   "rate-limiter": [
     "two servers count the requests of a client together",
