@@ -1,4 +1,4 @@
-import { defineStream, type PeerEntry } from "mosaik";
+import { defineStream, defineTopic, type PeerEntry } from "mosaik";
 import type { PeerPredicate } from "mosaik/advanced";
 import { z } from "zod";
 import { Ranges } from "./ranges.ts";
@@ -120,6 +120,9 @@ export const Telemetry = defineStream("demo.telemetry", { schema: Reading });
 export const Summaries = defineStream("demo.summary", { schema: Summary });
 /** Reports of all nodes to the dashboard. */
 export const Statuses = defineStream("demo.status", { schema: Status });
+
+/** How long a slow reader rests after each reading. The subject is its name, which is only known at run time. */
+export const Pace = defineTopic("demo.pace", { schema: z.object({ restMs: ms }) });
 
 /** The producing and the consuming roles of a stream, for the predicates of both sides. */
 export interface Flow {

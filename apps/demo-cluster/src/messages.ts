@@ -10,8 +10,6 @@ export const Command = z.object({
     "partition",
     /** Undo that. */
     "heal",
-    /** A slow reader: read as fast as items come from now on. */
-    "hurry",
     /** Say goodbye and end. */
     "leave",
   ]),

@@ -75,7 +75,6 @@ function obey(node: Node, running: Work, reporting: Disposable): void {
   const commands: Record<Command["kind"], () => void> = {
     partition: () => partition.cut(),
     heal: () => partition.heal(),
-    hurry: () => running.hurry?.(),
     leave: () => void leave(),
   };
   process.on("message", (message) => commands[Command.parse(message).kind]());

@@ -150,11 +150,6 @@ export class Supervisor {
     if (this.#send(name, { kind: "heal" })) this.#change(name, { partitioned: false });
   }
 
-  /** Tells a slow reader to read as fast as it can. */
-  hurry(name: string): void {
-    this.#send(name, { kind: "hurry" });
-  }
-
   /** Kills every process at once. */
   killAll(): void {
     for (const child of this.#children.values()) child.kill("SIGKILL");

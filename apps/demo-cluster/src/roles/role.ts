@@ -19,8 +19,6 @@ export interface RoleContext {
 
 /** Does what a role is there for, until the node closes. */
 export interface Work {
-  /** Reads as fast as it can from now on. Only a slow reader needs to be told. */
-  hurry?(): void;
   /** Ends what runs beside the node: timers, watches. */
   close(): void;
 }

@@ -1,3 +1,4 @@
+import { Pace } from "../contract.ts";
 import type { Act } from "./act.ts";
 import { stillKnowing } from "./expectations.ts";
 import { carriedOn, droppedFor, readingsWithout, untold } from "./measures.ts";
@@ -26,7 +27,7 @@ export const slowReader: Act = {
       name: "a slow reader does not delay others",
       ...carriedOn(before, after),
     });
-    supervisor.hurry(slow.name);
+    await observer.node.topics.publish(Pace, slow.name, { restMs: 0 });
     await checks.holds({
       name: "the slow reader is told of exactly as many lost readings as were dropped",
       targetMs: 3_000,
