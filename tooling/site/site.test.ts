@@ -49,7 +49,7 @@ test("every link in the site leads to a page, and to a heading that it has", () 
 test("a page can be read without JavaScript, programs included", () => {
   const text = (pages.get("/learn/chat.html") ?? "").replaceAll(/<[^>]+>/g, "");
   expect(text).toContain("A chat in the terminal");
-  expect(text).toContain("defineStream");
+  expect(text).toContain("defineTopic");
   expect(text).toContain("How it works");
 });
 
