@@ -14,7 +14,7 @@ export function joinNetwork(seed: string | undefined): Promise<Node> {
 /** A topic of mosaik. The publisher awaits each publish, and needs no confirmations. */
 export async function openOurs({ address, payload }: Place): Promise<TopicSide> {
   const node = await joinNetwork(address);
-  if (address !== undefined) await node.discovery.when.peers({ atLeast: 1 });
+  if (address !== undefined) await node.discovery.when.discovered();
   return payload === "bytes"
     ? sideOf(node, Bytes, bytesOf, numberOfBytes)
     : sideOf(node, Objects, objectOf, numberOfObject);
