@@ -24,7 +24,8 @@ export type Snapshot = (patterns: readonly string[]) => Iterable<Outgoing>;
 /** The links that want a pattern. */
 interface Interest {
   readonly pattern: string;
-  links: SubscriberLink[];
+  /** It is replaced and never changed, because a link can close while a message is being sent to these links. */
+  links: readonly SubscriberLink[];
 }
 
 /** The publishing side of one topic on a node. It sends each message once to every node that has a matching pattern. */
@@ -116,14 +117,13 @@ export class Publisher {
 
   addInterest(pattern: string, link: SubscriberLink): void {
     const interest = this.#interests.get(pattern);
-    if (interest === undefined) this.#interests.set(pattern, { pattern, links: [link] });
-    else interest.links.push(link);
+    if (interest === undefined) this.#interests.set(pattern, { pattern, links: link.alone });
+    else interest.links = interest.links.concat(link);
   }
 
   removeInterest(pattern: string, link: SubscriberLink): void {
     const interest = this.#interests.get(pattern);
     if (interest === undefined) return;
-    // A new array, because a link can close while a message is being sent to the links of the pattern.
     interest.links = interest.links.filter((other) => other !== link);
     if (interest.links.length === 0) this.#interests.delete(pattern);
   }

@@ -22,6 +22,8 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
   isDropping = false;
   /** True once the subscriber has told all patterns that it had when it opened the link. */
   isAttached = false;
+  /** The list of links for all patterns that only this link has. Sharing it saves memory and cache misses. */
+  readonly alone: readonly SubscriberLink[] = [this];
   readonly #publisher: Publisher;
   readonly #link: TopicLink;
   readonly #outbox: Outbox;

@@ -15,6 +15,7 @@ interface Waiting {
 }
 
 type Result<Value> = IteratorResult<TopicMessage<Value>, undefined>;
+type Reader<Value> = (result: Result<Value>) => void;
 
 /** A subscription whose messages wait, still encoded, until `for await` takes them. */
 export class BufferedSubscription<Value> extends Subscription<Value> implements Buffered {
@@ -31,8 +32,9 @@ export class BufferedSubscription<Value> extends Subscription<Value> implements 
   #missedAtBack = 0;
   /** How many messages of each publisher were dropped in this turn. They are reported together at its end. */
   #dropped: Map<PeerId, number> | undefined;
-  /** The calls of `next()` that wait for a message. */
-  #readers: ((result: Result<Value>) => void)[] | undefined;
+  /** The first call of `next()` that waits for a message. There is hardly ever another, so it needs no array. */
+  #reader: Reader<Value> | undefined;
+  #laterReaders: Reader<Value>[] | undefined;
 
   constructor(
     subscriber: Subscriber,
@@ -61,9 +63,9 @@ export class BufferedSubscription<Value> extends Subscription<Value> implements 
     this.#newest = waiting;
     this.#firstOfTurn ??= waiting;
     this.#add(costOf(message));
-    if (!this.#readers?.length) return this.#touch();
+    if (this.#reader === undefined) return this.#touch();
     const value = this.#take();
-    if (value !== undefined) this.#readers.shift()?.({ done: false, value });
+    if (value !== undefined) this.#answer({ done: false, value });
   }
 
   miss(loss: Loss): void {
@@ -96,7 +98,7 @@ export class BufferedSubscription<Value> extends Subscription<Value> implements 
 
   override end(): void {
     super.end();
-    for (const reader of this.#readers?.splice(0) ?? []) reader({ done: true, value: undefined });
+    while (this.#reader !== undefined) this.#answer({ done: true, value: undefined });
   }
 
   override async close(): Promise<void> {
@@ -104,21 +106,30 @@ export class BufferedSubscription<Value> extends Subscription<Value> implements 
     while (this.#oldest !== undefined) this.#shift();
   }
 
+  /** The subscription is its own iterator, which saves memory when very many are read. */
   [Symbol.asyncIterator](): AsyncIterator<TopicMessage<Value>, undefined> {
-    return {
-      next: () => this.#next(),
-      return: () => this.close().then(() => ({ done: true, value: undefined })),
-    };
+    return this;
   }
 
-  #next(): Promise<Result<Value>> {
+  async return(): Promise<Result<Value>> {
+    await this.close();
+    return { done: true, value: undefined };
+  }
+
+  next(): Promise<Result<Value>> {
     const value = this.#take();
     if (value !== undefined) return Promise.resolve({ done: false, value });
     if (this.isClosed) return Promise.resolve({ done: true, value: undefined });
     return new Promise((resolve) => {
-      this.#readers ??= [];
-      this.#readers.push(resolve);
+      if (this.#reader === undefined) this.#reader = resolve;
+      else if (this.#laterReaders === undefined) this.#laterReaders = [resolve];
+      else this.#laterReaders.push(resolve);
     });
+  }
+
+  #answer(result: Result<Value>): void {
+    this.#reader?.(result);
+    this.#reader = this.#laterReaders?.shift();
   }
 
   /** Removes and decodes the oldest message that is readable. */
