@@ -4,6 +4,8 @@ import { bytesOf, Message, numberOfBytes, numberOfObject, objectOf } from "../me
 
 const Bytes = defineTopic<Uint8Array>("bytes", { codec: rawCodec });
 const Objects = defineTopic("objects", { schema: Message });
+/** How many calls of `subscribe` are pending at a time. */
+const subscribesPending = 1_000;
 
 /** Starts a node on loopback. All other options have their defaults. */
 export function joinNetwork(seed: string | undefined): Promise<Node> {
@@ -35,13 +37,18 @@ function sideOf<Value>(
           onMessage: ({ value }) => receiver.received(place, numberOf(value)),
           onMissed,
         });
+      // An error in this loop is an unhandled rejection, which ends the process and fails the case.
       const read = async (messages: AsyncIterable<{ value: Value }>, place: number) => {
         for await (const { value } of messages) receiver.received(place, numberOf(value));
       };
       const iterate = async (subject: string, place: number) => {
-        read(await node.topics.subscribe(topic, subject), place).catch(receiver.failed);
+        void read(await node.topics.subscribe(topic, subject), place);
       };
-      await Promise.all(subjects.map<Promise<unknown>>(iterates ? iterate : handle));
+      const subscribe: (subject: string, place: number) => unknown = iterates ? iterate : handle;
+      for (let first = 0; first < subjects.length; first += subscribesPending) {
+        const some = subjects.slice(first, first + subscribesPending);
+        await Promise.all(some.map((subject, index) => subscribe(subject, first + index)));
+      }
     },
     publish: (subject, number) => node.topics.publish(topic, subject, make(number)),
     flush: async () => {}, // messages leave at the end of the turn
