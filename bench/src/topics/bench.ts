@@ -84,7 +84,11 @@ async function run({ publisher, subscribers, server }: Team, load: Load) {
 }
 
 /** Messages from one publisher to two subscribers, each with half of the subjects; the sides take turns. */
-async function measureRate(payload: Payload, options: BenchOptions, seats: Seats): Promise<Figures> {
+async function measureRate(
+  payload: Payload,
+  options: BenchOptions,
+  seats: Seats,
+): Promise<Figures> {
   await using sides = await startSides<SideName>(["ours", "nats", "redis"], options, seats);
   const teams = await Promise.all(
     sides.names.map(async (side) => {

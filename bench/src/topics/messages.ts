@@ -12,7 +12,9 @@ export const Message = z.object({ id: z.number(), from: z.string(), text: z.stri
 /** See {@link Message}. */
 export type Message = z.infer<typeof Message>;
 
-const text = "x".repeat(messageBytes - JSON.stringify({ id: firstId, from: "ann", text: "" }).length);
+const text = "x".repeat(
+  messageBytes - JSON.stringify({ id: firstId, from: "ann", text: "" }).length,
+);
 
 /** The object with a number. */
 export function objectOf(number: number): Message {
@@ -21,7 +23,8 @@ export function objectOf(number: number): Message {
 
 /** The number of an object. */
 export function numberOfObject(message: Message): number {
-  if (message.text.length !== text.length) throw new Error(`a message has the text ${message.text}`);
+  if (message.text.length !== text.length)
+    throw new Error(`a message has the text ${message.text}`);
   return message.id - firstId;
 }
 
@@ -36,7 +39,9 @@ export function bytesOf(number: number): Buffer {
 /** The number in some bytes. */
 export function numberOfBytes(bytes: Uint8Array): number {
   if (bytes.length !== messageBytes) throw new Error(`a message has ${bytes.length} bytes`);
-  return ((bytes[0] ?? 0) << 24) | ((bytes[1] ?? 0) << 16) | ((bytes[2] ?? 0) << 8) | (bytes[3] ?? 0);
+  return (
+    ((bytes[0] ?? 0) << 24) | ((bytes[1] ?? 0) << 16) | ((bytes[2] ?? 0) << 8) | (bytes[3] ?? 0)
+  );
 }
 
 /** A text of 100 bytes with a number. */

@@ -5,7 +5,14 @@ import { nowUs } from "../../processes/clock.ts";
 import type { Figures, Seats } from "../../run-cases.ts";
 import { inTurns } from "../../turns.ts";
 import { type Server, serverCpuUs, startSides } from "../servers.ts";
-import { type ClientCalls, type Load, rooms, type ServerCalls, type SideName, servers } from "./calls.ts";
+import {
+  type ClientCalls,
+  type Load,
+  rooms,
+  type ServerCalls,
+  type SideName,
+  servers,
+} from "./calls.ts";
 
 const serverProgram = new URL("./server.ts", import.meta.url);
 const clientsProgram = new URL("./clients.ts", import.meta.url);
@@ -23,7 +30,11 @@ interface Team {
 }
 
 /** Three Socket.IO servers broadcast to rooms of `roomSize` clients, each on another server; the sides take turns. */
-export async function measureBroadcasts(roomSize: number, options: BenchOptions, seats: Seats): Promise<Figures> {
+export async function measureBroadcasts(
+  roomSize: number,
+  options: BenchOptions,
+  seats: Seats,
+): Promise<Figures> {
   await using sides = await startSides<SideName>(["ours", "redis", "redisSharded"], options, seats);
   const teams = await Promise.all(
     sides.names.map((side) => startTeam(seats, side, roomSize, sides.servers.get(side))),
@@ -38,7 +49,12 @@ export async function measureBroadcasts(roomSize: number, options: BenchOptions,
   return compareSides(sides.names, found);
 }
 
-async function startTeam(seats: Seats, side: SideName, roomSize: number, redis: Server | undefined): Promise<Team> {
+async function startTeam(
+  seats: Seats,
+  side: SideName,
+  roomSize: number,
+  redis: Server | undefined,
+): Promise<Team> {
   const clients = seats.start<ClientCalls>(clientsProgram, `${side}-clients`);
   const started = Array.from({ length: servers }, (_, index) =>
     seats.start<ServerCalls>(serverProgram, `${side}-server-${index + 1}`),
@@ -63,7 +79,9 @@ async function run(team: Team, load: Load) {
     (await serverCpuUs(team.redis));
   const beforeUs = await usedUs();
   const startUs = nowUs();
-  const broadcasts = sum(await Promise.all(team.servers.map((server) => server.call("load", load))));
+  const broadcasts = sum(
+    await Promise.all(team.servers.map((server) => server.call("load", load))),
+  );
   const events = broadcasts * team.roomSize;
   const { lastUs, p50us, p99us } = await team.clients.call("arrived", { events }, arrivalTimeoutMs);
   return {
