@@ -79,7 +79,7 @@ async function run({ publisher, subscribers, server }: Team, load: Load) {
     messagesPerSecond: (messages * 1e6) / (Math.max(...endsUs) - startUs),
     publisherCpuNs: cpuNs("publisher"),
     subscriberCpuNs: cpuNs("subscribers"),
-    ...(server && { serverCpuNs: cpuNs("server") }),
+    serverCpuNs: cpuNs("server"),
   };
 }
 
