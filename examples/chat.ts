@@ -8,7 +8,7 @@ const [from = "host", room = "lobby", ...seeds] = process.argv.slice(2);
 const node = await createNode({ network: "chat", seeds });
 console.log(`others join with: node chat.mts NAME ${room} ${node.invite()}`);
 
-const messages = await node.topics.subscribe(Chat, `room.${room}`, { remoteOnly: true });
+const messages = await node.topics.subscribe(Chat, `room.${room}`, { own: false });
 console.log(`you are in the room ${room}`);
 
 createInterface({ input: process.stdin })
