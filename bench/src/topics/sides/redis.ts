@@ -1,10 +1,10 @@
-import { createClient } from "redis";
+import { createClient, type RedisClientType } from "redis";
 import type { Place, TopicSide } from "../calls.ts";
 import { jsonOf, numberOfJson, numberOfText, textOf } from "../messages.ts";
 import { brokerWindow, confirmations, confirming } from "./broker-side.ts";
 
 /** Connects the package `redis` to a Unix socket, without the timer that it would start for each command. */
-export function connectRedis(path: string) {
+export function connectRedis(path: string): Promise<RedisClientType> {
   return createClient({ socket: { path, tls: false }, commandOptions: { timeout: 0 } }).connect();
 }
 
