@@ -89,6 +89,7 @@ export {
   type MemberId,
   noMachine,
   type Preference,
+  stretchGroupKey,
 } from "@mosaik/groups";
 export { indexedDbStorage } from "@mosaik/groups/browser";
 export { memoryStorage } from "@mosaik/groups/memory";
@@ -185,18 +186,26 @@ export {
   type WorkerTotals,
 } from "@mosaik/streams";
 export {
+  type Loss,
   type LossReason,
   type Presence,
   type PresenceDefinition,
+  type PresenceEntry,
+  type PresenceEvent,
   type PresenceOptions,
   type PresenceReadOptions,
   type PresenceWatch,
   presence,
+  type TopicDefinition,
+  type TopicMessage,
   type TopicOptions,
   type TopicPolicy,
+  type TopicSubscribeOptions,
+  type TopicSubscription,
   type Topics,
   type TopicsOptions,
   type TopicsTuning,
+  type TrackedEntry,
   topics,
 } from "@mosaik/topics";
 export {

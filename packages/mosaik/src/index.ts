@@ -69,7 +69,6 @@ export {
   Rejection,
   renewGroupKey,
   type StateMachine,
-  stretchGroupKey,
 } from "@mosaik/groups";
 export {
   defineQueue,
@@ -115,18 +114,7 @@ export {
   type StreamDefinition,
   type StreamWorker,
 } from "@mosaik/streams";
-export {
-  definePresence,
-  defineTopic,
-  type Loss,
-  type PresenceEntry,
-  type PresenceEvent,
-  type SubscribeOptions,
-  type TopicDefinition,
-  type TopicMessage,
-  type TopicSubscription,
-  type TrackedEntry,
-} from "@mosaik/topics";
+export { definePresence, defineTopic } from "@mosaik/topics";
 export type { NodeStatus } from "@mosaik/transport";
 export { createNode, type Node, type NodeOptions } from "./node.ts";
 export { optionsFromEnv } from "./options-from-env.ts";

@@ -18,7 +18,7 @@ import { itemBytesMax } from "@mosaik/streams/advanced";
 import type { TopicIdentity, TopicPolicy } from "./rights.ts";
 
 /** How the values of a topic are checked and encoded. */
-export interface ValueFormat<Value> extends Pick<TopicIdentity, "kind" | "name"> {
+export interface TopicFormat<Value> extends Pick<TopicIdentity, "kind" | "name"> {
   readonly codec: Codec<Value>;
   /** Validates values on both sides. If undefined, values are what the codec returns. */
   readonly schema: Schema<Value> | undefined;
@@ -28,7 +28,7 @@ export interface ValueFormat<Value> extends Pick<TopicIdentity, "kind" | "name">
  * A typed topic. Publishers send an `Input` and subscribers get a `Value`; the two differ if the schema has defaults or
  * transforms.
  */
-export interface TopicDefinition<Value, Input = Value> extends TopicIdentity, ValueFormat<Value> {
+export interface TopicDefinition<Value, Input = Value> extends TopicIdentity, TopicFormat<Value> {
   readonly kind: "topic";
   readonly codec: Codec<Value>;
   /** Exists only for the compiler, to carry the type that publishers send. */
@@ -96,7 +96,7 @@ export function identify(kind: TopicIdentity["kind"], name: string): TopicIdenti
  *
  * @throws `INVALID_VALUE` or `TOO_LARGE`.
  */
-export function encodeValue<Value>(format: ValueFormat<Value>, input: unknown): Uint8Array {
+export function encodeTopicValue<Value>(format: TopicFormat<Value>, input: unknown): Uint8Array {
   let bytes: Uint8Array;
   try {
     const { value, encodedInput } = prepareValue(format.schema, format.codec, input);
@@ -116,8 +116,8 @@ export function encodeValue<Value>(format: ValueFormat<Value>, input: unknown): 
  *
  * @throws `INVALID_VALUE`.
  */
-export function decodeValue<Value>(
-  { codec, schema }: ValueFormat<Value>,
+export function decodeTopicValue<Value>(
+  { codec, schema }: TopicFormat<Value>,
   bytes: Uint8Array,
 ): Value {
   const decoded = codec.decode(bytes);

@@ -4,7 +4,7 @@ import type { ServiceContext } from "@mosaik/transport";
 import { openWithinMs } from "./config.ts";
 import { TopicsSection } from "./diagnostics.ts";
 import type { TopicsEnvironment } from "./environment.ts";
-import { Publisher, type Snapshot } from "./publisher/publisher.ts";
+import { Publisher, type StateSnapshot } from "./publisher/publisher.ts";
 import type { SubscriberLink } from "./publisher/subscriber-link.ts";
 import type { TopicIdentity } from "./rights.ts";
 import { Subscriber, type SubscriberListener } from "./subscriber/subscriber.ts";
@@ -39,7 +39,7 @@ export class Exchange {
    *
    * @throws `CLOSED`; `TypeError` if the node uses another definition of this name.
    */
-  publisher(topic: TopicIdentity, snapshot?: Snapshot): Publisher {
+  publisher(topic: TopicIdentity, snapshot?: StateSnapshot): Publisher {
     this.#use(topic);
     let publisher = this.#publishers.get(topic.id);
     if (publisher === undefined) {

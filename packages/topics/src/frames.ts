@@ -11,12 +11,12 @@ import { isSubject } from "./subjects.ts";
 const subjectOffset = frameHeaderBytes + 2;
 
 /** The most bytes that the frame of a message can take. */
-export function frameBytesMax(subject: string, value: Uint8Array): number {
+export function messageFrameBytesMax(subject: string, value: Uint8Array): number {
   return subjectOffset + 3 * subject.length + value.byteLength;
 }
 
 /** Writes the frame of a message at an offset, and returns the length of its payload. */
-export function writeMessage(
+export function writeMessageFrame(
   into: Uint8Array,
   at: number,
   subject: string,
@@ -45,7 +45,7 @@ function writeSubject(into: Uint8Array, at: number, subject: string): number {
 }
 
 /** Calls `receive` for each message in some data frames. Stops and returns false at a frame that is not valid. */
-export function readMessages(
+export function readMessageFrames(
   frames: Uint8Array,
   receive: (subject: string, value: Uint8Array) => void,
 ): boolean {

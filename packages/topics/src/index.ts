@@ -23,8 +23,8 @@ export { presence } from "./presence/service.ts";
 export type { TopicPolicy } from "./rights.ts";
 export type { Loss, LossReason } from "./subscriber/incoming.ts";
 export type {
-  SubscribeOptions,
   TopicMessage,
+  TopicSubscribeOptions,
   TopicSubscription,
 } from "./subscriber/subscription.ts";
 export { type Topics, topics } from "./topics.ts";

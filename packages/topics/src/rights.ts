@@ -25,21 +25,21 @@ export interface TopicIdentity {
 }
 
 /** What a node does with a topic. */
-export type Role = keyof TopicPolicy;
+export type TopicRole = keyof TopicPolicy;
 
 /** The grant that covers all subjects which match a pattern: that of the text before its first wildcard. */
-export function grantFor({ kind, name }: TopicIdentity, role: Role, pattern: string): Grant {
+export function grantFor({ kind, name }: TopicIdentity, role: TopicRole, pattern: string): Grant {
   const wildcard = firstWildcard(pattern);
   const subjects = wildcard < 0 ? pattern : `${pattern.slice(0, wildcard)}*`;
   return `${role}:${kind}:${name}/${subjects}`;
 }
 
 /** The right to publish or subscribe to the subjects of a pattern. */
-export function rightTo(topic: TopicIdentity, role: Role, pattern: string): Right<PeerInfo> {
+export function rightTo(topic: TopicIdentity, role: TopicRole, pattern: string): Right<PeerInfo> {
   return { grant: grantFor(topic, role, pattern), rule: topic.allow?.[role] };
 }
 
 /** The right to publish or subscribe to at least one subject. Every grant on a topic includes that of the empty subject. */
-export function rightToSome(topic: TopicIdentity, role: Role): Right<PeerInfo> {
+export function rightToSome(topic: TopicIdentity, role: TopicRole): Right<PeerInfo> {
   return rightTo(topic, role, "");
 }

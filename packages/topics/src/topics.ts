@@ -11,21 +11,21 @@ import {
 } from "@mosaik/primitives";
 import type { Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
 import { type TopicsOptions, topicsDefaults } from "./config.ts";
-import { encodeValue, type TopicDefinition } from "./define-topic.ts";
+import { encodeTopicValue, type TopicDefinition } from "./define-topic.ts";
 import type { TopicsEnvironment } from "./environment.ts";
 import { Exchange, exchange } from "./exchange.ts";
 import { checkPattern, checkSubject } from "./subjects.ts";
 import { BufferedSubscription } from "./subscriber/buffered-subscription.ts";
 import { Buffers } from "./subscriber/buffers.ts";
 import {
+  BaseSubscription,
   HandledSubscription,
-  type SubscribeOptions,
-  Subscription,
+  type TopicSubscribeOptions,
   type TopicSubscription,
 } from "./subscriber/subscription.ts";
 import { version } from "./version.ts";
 
-const subscribeOptions: OptionNames<SubscribeOptions<never>> = {
+const subscribeOptions: OptionNames<TopicSubscribeOptions<never>> = {
   onMessage: true,
   onMissed: true,
   bufferBytes: true,
@@ -104,7 +104,7 @@ export class Topics implements Service {
     try {
       checkTopic(definition);
       checkSubject(subject);
-      const bytes = encodeValue(definition, value);
+      const bytes = encodeTopicValue(definition, value);
       const wait = this[exchange].publisher(definition).publish(subject, bytes);
       this[exchange].subscribers.get(definition.id)?.dispatchOwn(subject, bytes);
       return wait ?? queued;
@@ -138,7 +138,7 @@ export class Topics implements Service {
   async subscribe<Value, Input = Value>(
     definition: TopicDefinition<Value, Input>,
     pattern: string,
-    options: SubscribeOptions<Value> = {},
+    options: TopicSubscribeOptions<Value> = {},
   ): Promise<TopicSubscription<Value>> {
     checkTopic(definition);
     checkPattern(pattern);
@@ -169,7 +169,7 @@ export class Topics implements Service {
     const closing = this[exchange].close();
     for (const subscriber of this[exchange].subscribers.values()) {
       for (const receiver of subscriber.receivers()) {
-        if (receiver instanceof Subscription) receiver.end();
+        if (receiver instanceof BaseSubscription) receiver.end();
       }
     }
     return closing;
@@ -182,7 +182,7 @@ function checkTopic(definition: { readonly kind: string }): void {
   checkType("the first argument", "a definition made by defineTopic()", definition, false);
 }
 
-function checkSubscribeOptions<Value>(options: SubscribeOptions<Value>): void {
+function checkSubscribeOptions<Value>(options: TopicSubscribeOptions<Value>): void {
   checkOptions("subscribe()", options, subscribeOptions);
   for (const name of ["onMessage", "onMissed"] as const) {
     const handler = options[name];

@@ -67,7 +67,7 @@ export const TopicProtocol = defineProtocol("topics", {
 export type TopicLink = Link<LinkMessage, (typeof TopicProtocol)["reasons"]>;
 
 /** Splits a list into parts that fit into a message. */
-export function inParts<Item>(items: readonly Item[]): Item[][] {
+export function inMessageParts<Item>(items: readonly Item[]): Item[][] {
   const parts: Item[][] = [];
   for (let at = 0; at < items.length; at += patternsPerMessageMax) {
     parts.push(items.slice(at, at + patternsPerMessageMax));

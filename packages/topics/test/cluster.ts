@@ -10,7 +10,7 @@ import {
 import {
   defineTopic,
   type Loss,
-  type SubscribeOptions,
+  type TopicSubscribeOptions,
   type TopicsTuning,
   topics,
 } from "../src/index.ts";
@@ -77,7 +77,11 @@ export function range(length: number): number[] {
 }
 
 /** Subscribes to {@link Numbers}, and collects the values and the losses. */
-export async function collect(node: Node, pattern: string, options?: SubscribeOptions<number>) {
+export async function collect(
+  node: Node,
+  pattern: string,
+  options?: TopicSubscribeOptions<number>,
+) {
   const values: number[] = [];
   const losses: Loss[] = [];
   await node.topics.subscribe(Numbers, pattern, {

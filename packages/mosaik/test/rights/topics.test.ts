@@ -1,7 +1,7 @@
-import { TopicsSection } from "@mosaik/topics";
+import { type TopicDefinition, TopicsSection } from "@mosaik/topics";
 import type { Grant } from "@mosaik/transport";
 import { expect, it } from "vitest";
-import { defineTopic, type TopicDefinition } from "../../src/index.ts";
+import { defineTopic } from "../../src/index.ts";
 import { insiders, Scene, type SceneNode } from "./scene.ts";
 
 const Chat = defineTopic<string>("chat");

@@ -6,7 +6,7 @@ import {
   type OptionNames,
   superjsonCodec,
 } from "@mosaik/primitives";
-import { identify, type TopicOptions, type ValueFormat } from "../define-topic.ts";
+import { identify, type TopicFormat, type TopicOptions } from "../define-topic.ts";
 import type { TopicIdentity } from "../rights.ts";
 
 /**
@@ -15,7 +15,7 @@ import type { TopicIdentity } from "../rights.ts";
  */
 export interface PresenceDefinition<Metadata, Input = Metadata>
   extends TopicIdentity,
-    ValueFormat<Metadata> {
+    TopicFormat<Metadata> {
   readonly kind: "presence";
   readonly codec: Codec<Metadata>;
   /** Exists only for the compiler, to carry the type that nodes track. */

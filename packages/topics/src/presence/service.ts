@@ -9,7 +9,7 @@ import {
 } from "@mosaik/primitives";
 import type { ServiceFactory } from "@mosaik/transport";
 import { presenceLimits } from "../config.ts";
-import { decodeValue } from "../define-topic.ts";
+import { decodeTopicValue } from "../define-topic.ts";
 import { type Exchange, exchange } from "../exchange.ts";
 import { checkPattern, checkSubject } from "../subjects.ts";
 import type { Topics } from "../topics.ts";
@@ -134,7 +134,7 @@ function decodeEntry<Metadata, Input>(
   const { subject, key, peer } = held;
   try {
     // A codec may return a view of the bytes, through which a reader could change the replica.
-    const metadata = decodeValue(definition, held.metadata.slice());
+    const metadata = decodeTopicValue(definition, held.metadata.slice());
     return { id: entryId(peer, held), subject, key, metadata, peer };
   } catch (error) {
     const message =

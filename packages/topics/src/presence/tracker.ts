@@ -1,8 +1,8 @@
 import { encodeHex, equalBytes, formatBytes, MosaikError } from "@mosaik/primitives";
 import { presenceLimits } from "../config.ts";
-import { encodeValue, type ValueFormat } from "../define-topic.ts";
+import { encodeTopicValue, type TopicFormat } from "../define-topic.ts";
 import type { Exchange } from "../exchange.ts";
-import type { Outgoing, Publisher } from "../publisher/publisher.ts";
+import type { EncodedMessage, Publisher } from "../publisher/publisher.ts";
 import type { TopicIdentity } from "../rights.ts";
 import {
   type Announcement,
@@ -31,7 +31,7 @@ export class Tracker {
   }
 
   async track<Metadata>(
-    format: ValueFormat<Metadata>,
+    format: TopicFormat<Metadata>,
     subject: string,
     key: string,
     metadata: Uint8Array,
@@ -84,7 +84,7 @@ export class Tracker {
     return this.#publisher.publish(announcement.entry.subject, encodeAnnouncement(announcement));
   }
 
-  *#snapshot(patterns: readonly string[]): Iterable<Outgoing> {
+  *#snapshot(patterns: readonly string[]): Iterable<EncodedMessage> {
     for (const entry of new Set(patterns.flatMap((pattern) => this.entries.matching(pattern)))) {
       yield { subject: entry.subject, bytes: encodeAnnouncement({ kind: "snapshot", entry }) };
     }
@@ -97,10 +97,10 @@ export class Tracker {
  * @throws `INVALID_VALUE` or `TOO_LARGE`.
  */
 export function encodeMetadata<Metadata>(
-  format: ValueFormat<Metadata>,
+  format: TopicFormat<Metadata>,
   input: unknown,
 ): Uint8Array {
-  const bytes = encodeValue(format, input);
+  const bytes = encodeTopicValue(format, input);
   const { metadataBytesMax } = presenceLimits;
   if (bytes.byteLength <= metadataBytesMax) return new Uint8Array(bytes);
   const message = `the encoded metadata has ${bytes.byteLength} bytes; at most ${metadataBytesMax} are allowed`;

@@ -2,7 +2,7 @@ import { BufferPool, type Clock, OncePerTurn, type SharedBuffer } from "@mosaik/
 import { itemCost, SendCredit } from "@mosaik/streams/advanced";
 import { frameHeaderBytes } from "@mosaik/transport/advanced";
 import { batchSizes, bufferedOverheadBytes, windowBytes } from "../config.ts";
-import { frameBytesMax, writeMessage } from "../frames.ts";
+import { messageFrameBytesMax, writeMessageFrame } from "../frames.ts";
 import { type LinkMessage, type TopicLink, TopicProtocol } from "../wire.ts";
 
 /** The frames of consecutive messages. */
@@ -25,7 +25,7 @@ const pool = new BufferPool(batchSizes);
  * What waits to be sent over one link, in order. Messages are copied into a batch, which is sent when it is full or at
  * the end of the turn, as far as the subscriber's credit allows. Its owner bounds it.
  */
-export class Outbox {
+export class LinkOutbox {
   readonly #link: TopicLink;
   readonly #total: { bytes: number };
   readonly #credit = new SendCredit(windowBytes);
@@ -62,12 +62,12 @@ export class Outbox {
 
   /** Copies a message into the queue. */
   write(subject: string, value: Uint8Array): void {
-    const needed = frameBytesMax(subject, value);
+    const needed = messageFrameBytesMax(subject, value);
     let batch = this.#open;
     if (batch === undefined || batch.length + needed > batch.buffer.bytes.byteLength) {
       batch = this.#nextBatch(needed);
     }
-    const payloadBytes = writeMessage(batch.buffer.bytes, batch.length, subject, value);
+    const payloadBytes = writeMessageFrame(batch.buffer.bytes, batch.length, subject, value);
     batch.length += frameHeaderBytes + payloadBytes;
     batch.cost += itemCost(payloadBytes);
   }

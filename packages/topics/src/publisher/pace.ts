@@ -5,7 +5,7 @@ import { backlogBytes, slowMs } from "../config.ts";
  * Decides whether a publisher waits for a link that has a backlog. It waits for a healthy link, so that a fast loop
  * loses nothing, and not for a slow link, which would hold back the messages for everyone else.
  */
-export class Pace {
+export class LinkPace {
   readonly #clock: Clock;
   #isSlow = false;
   /** The credit that was returned since `#measuredFrom`. */

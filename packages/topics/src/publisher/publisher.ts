@@ -13,13 +13,13 @@ import type { TopicLink } from "../wire.ts";
 import { SubscriberLink } from "./subscriber-link.ts";
 
 /** An encoded message. */
-export interface Outgoing {
+export interface EncodedMessage {
   readonly subject: string;
   readonly bytes: Uint8Array;
 }
 
 /** Returns the present state of the subjects that match any of the patterns, for a link that begins to follow them. */
-export type Snapshot = (patterns: readonly string[]) => Iterable<Outgoing>;
+export type StateSnapshot = (patterns: readonly string[]) => Iterable<EncodedMessage>;
 
 /** The links that want a pattern. */
 interface Interest {
@@ -34,7 +34,7 @@ export class Publisher {
   /** A hot reload replaces it. */
   topic: TopicIdentity;
   /** If it is set, the messages are changes of a state. A link that cannot take one is closed, and starts again. */
-  readonly snapshot: Snapshot | undefined;
+  readonly snapshot: StateSnapshot | undefined;
   /** Resolves when the subscribers that existed at the start have attached, or are no longer waited for. */
   readonly ready: Promise<void>;
   readonly #links = new Map<PeerId, SubscriberLink>();
@@ -45,7 +45,7 @@ export class Publisher {
   readonly #turnEnd: OncePerTurn;
   readonly #counters: { readonly published: Counter; readonly dropped: Counter };
   /** The first messages, until `ready`. */
-  #held: Outgoing[] | undefined;
+  #held: EncodedMessage[] | undefined;
   #heldBytes = 0;
   /** Until `ready`: the peers that have attached, or that refuse to. */
   #answered: Set<PeerId> | undefined = new Set();
@@ -59,7 +59,7 @@ export class Publisher {
   #publishedAt: number | undefined;
   #isEnding = false;
 
-  constructor(environment: TopicsEnvironment, topic: TopicIdentity, snapshot?: Snapshot) {
+  constructor(environment: TopicsEnvironment, topic: TopicIdentity, snapshot?: StateSnapshot) {
     const { context, discovery } = environment;
     this.environment = environment;
     this.topic = topic;

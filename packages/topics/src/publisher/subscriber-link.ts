@@ -9,9 +9,9 @@ import {
 } from "../config.ts";
 import { grantFor, rightTo } from "../rights.ts";
 import { firstWildcard } from "../subjects.ts";
-import { inParts, type LinkMessage, type TopicLink } from "../wire.ts";
-import { Outbox } from "./outbox.ts";
-import { Pace } from "./pace.ts";
+import { inMessageParts, type LinkMessage, type TopicLink } from "../wire.ts";
+import { LinkOutbox } from "./outbox.ts";
+import { LinkPace } from "./pace.ts";
 import type { Publisher } from "./publisher.ts";
 
 /** A publisher's end of the link from one subscribing node: its patterns, its rights and its queue. */
@@ -26,8 +26,8 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
   readonly alone: readonly SubscriberLink[] = [this];
   readonly #publisher: Publisher;
   readonly #link: TopicLink;
-  readonly #outbox: Outbox;
-  readonly #pace: Pace;
+  readonly #outbox: LinkOutbox;
+  readonly #pace: LinkPace;
   #info: PeerInfo;
   /** The subscriber's patterns, and for each whether it has the right to it. */
   readonly #patterns = new Map<string, boolean>();
@@ -46,8 +46,8 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
     this.#publisher = publisher;
     this.#link = link;
     this.#info = info;
-    this.#outbox = new Outbox(link, context.clock, queued, () => this.#flushed());
-    this.#pace = new Pace(context.clock);
+    this.#outbox = new LinkOutbox(link, context.clock, queued, () => this.#flushed());
+    this.#pace = new LinkPace(context.clock);
     const everything = rightTo(publisher.topic, "subscribe", ">");
     this.#mayReadAll = context.gate.allows(info, everything);
     if (this.#mayReadAll) return;
@@ -106,7 +106,7 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
       (isAllowed ? granted : refused).push(pattern);
     }
     for (const pattern of granted) this.#publisher.addInterest(pattern, this);
-    for (const patterns of inParts(granted)) this.#notify({ kind: "granted", patterns });
+    for (const patterns of inMessageParts(granted)) this.#notify({ kind: "granted", patterns });
     if (refused.length === 0) return;
     for (const pattern of refused) this.#publisher.removeInterest(pattern, this);
     // A backlog must not be sent on without the right to it. The subscriber links again, and learns of the loss.
@@ -210,7 +210,7 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
     const { topic, environment } = this.#publisher;
     const grant = grantFor(topic, "subscribe", first);
     environment.context.log.debug("a subscriber was refused", { peer: this.peer, grant });
-    for (const patterns of inParts(refused)) this.#notify({ kind: "refused", patterns });
+    for (const patterns of inMessageParts(refused)) this.#notify({ kind: "refused", patterns });
   }
 
   #notify(message: LinkMessage): void {
@@ -223,7 +223,7 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
   }
 
   #tellDropped(): void {
-    const parts = inParts([...this.#dropped]);
+    const parts = inMessageParts([...this.#dropped]);
     this.#dropped.clear();
     for (const counts of parts) this.#outbox.notify({ kind: "dropped", counts });
   }

@@ -1,10 +1,10 @@
 import type { PeerId } from "@mosaik/primitives";
 import { bufferBytesDefault, bufferedOverheadBytes } from "../config.ts";
-import type { ValueFormat } from "../define-topic.ts";
+import type { TopicFormat } from "../define-topic.ts";
 import type { Buffered, Buffers } from "./buffers.ts";
 import type { Incoming, Loss } from "./incoming.ts";
 import type { Subscriber } from "./subscriber.ts";
-import { type SubscribeOptions, Subscription, type TopicMessage } from "./subscription.ts";
+import { BaseSubscription, type TopicMessage, type TopicSubscribeOptions } from "./subscription.ts";
 
 /** A message in a buffer, which is a linked list. */
 interface Waiting {
@@ -18,7 +18,7 @@ type Result<Value> = IteratorResult<TopicMessage<Value>, undefined>;
 type Reader<Value> = (result: Result<Value>) => void;
 
 /** A subscription whose messages wait, still encoded, until `for await` takes them. */
-export class BufferedSubscription<Value> extends Subscription<Value> implements Buffered {
+export class BufferedSubscription<Value> extends BaseSubscription<Value> implements Buffered {
   readonly #buffers: Buffers;
   readonly #bytesMax: number;
   #bytes = 0;
@@ -38,9 +38,9 @@ export class BufferedSubscription<Value> extends Subscription<Value> implements 
 
   constructor(
     subscriber: Subscriber,
-    format: ValueFormat<Value>,
+    format: TopicFormat<Value>,
     pattern: string,
-    options: SubscribeOptions<Value>,
+    options: TopicSubscribeOptions<Value>,
     buffers: Buffers,
   ) {
     super(subscriber, format, pattern, options);

@@ -1,5 +1,5 @@
 import type { PeerId } from "@mosaik/primitives";
-import { decodeValue, type ValueFormat } from "../define-topic.ts";
+import { decodeTopicValue, type TopicFormat } from "../define-topic.ts";
 
 /** Why a subscription has missed messages. */
 export type LossReason =
@@ -35,7 +35,7 @@ export class Incoming {
   readonly subject: string;
   /** The encoded value. Until `compact()`, it may be a view of everything that arrived with it. */
   bytes: Uint8Array;
-  #format: ValueFormat<unknown> | undefined;
+  #format: TopicFormat<unknown> | undefined;
   #value: unknown;
 
   constructor(publisher: PeerId, subject: string, bytes: Uint8Array) {
@@ -45,9 +45,9 @@ export class Incoming {
   }
 
   /** @throws `INVALID_VALUE`. */
-  decode<Value>(format: ValueFormat<Value>): Value {
+  decode<Value>(format: TopicFormat<Value>): Value {
     if (this.#format !== format) {
-      this.#value = decodeValue(format, this.bytes);
+      this.#value = decodeTopicValue(format, this.bytes);
       this.#format = format;
     }
     return this.#value as Value; // decoded with this format

@@ -4,10 +4,10 @@ import { framesCost, ReceiveCredit } from "@mosaik/streams/advanced";
 import type { CloseReason, LinkListener } from "@mosaik/transport";
 import { deniedSubjectsMax, relinkBackoff, windowBytes } from "../config.ts";
 import type { SubscribedTopic } from "../diagnostics.ts";
-import { readMessages } from "../frames.ts";
+import { readMessageFrames } from "../frames.ts";
 import { grantFor, rightTo, rightToSome } from "../rights.ts";
 import {
-  inParts,
+  inMessageParts,
   type LinkMessage,
   payloadBytesMax,
   type TopicLink,
@@ -88,8 +88,8 @@ export class Source implements LinkListener<LinkMessage> {
     if (link === undefined) return;
     for (const pattern of remove) this.#refused.delete(pattern);
     const parts = [
-      ...inParts(remove).map((part) => ({ add: [], remove: part })),
-      ...inParts(add).map((part) => ({ add: part, remove: [] })),
+      ...inMessageParts(remove).map((part) => ({ add: [], remove: part })),
+      ...inMessageParts(add).map((part) => ({ add: part, remove: [] })),
     ];
     if (parts.length === 0) parts.push({ add: [], remove: [] });
     for (const [at, part] of parts.entries()) {
@@ -150,7 +150,7 @@ export class Source implements LinkListener<LinkMessage> {
     const link = this.#link;
     const cost = framesCost(frames, count);
     this.#subscriber.countReceived(count);
-    if (!this.#credit.receive(cost) || !readMessages(frames, this.#receive)) {
+    if (!this.#credit.receive(cost) || !readMessageFrames(frames, this.#receive)) {
       return link?.close("protocol-violation");
     }
     // The credit returns once the messages are dispatched, so that no subscription can hold up the others.

@@ -1,5 +1,5 @@
 import { detached, inspectable, isPromise, onAbort, type PeerId } from "@mosaik/primitives";
-import type { ValueFormat } from "../define-topic.ts";
+import type { TopicFormat } from "../define-topic.ts";
 import { topicsMetrics } from "../diagnostics.ts";
 import { grantFor } from "../rights.ts";
 import type { Incoming, Loss, LossReason, Receiver } from "./incoming.ts";
@@ -18,7 +18,7 @@ export interface TopicMessage<Value> {
 }
 
 /** Options of `node.topics.subscribe()`. */
-export interface SubscribeOptions<Value> {
+export interface TopicSubscribeOptions<Value> {
   /**
    * Takes the messages in place of `for await`, without a buffer. It is called synchronously, in each publisher's order
    * across all subscriptions of the topic on this node. A promise that it returns is not awaited. Errors are logged.
@@ -58,11 +58,11 @@ const warnings: Readonly<Record<LossReason, string>> = {
 };
 
 /** What subscriptions with a handler and subscriptions with a buffer have in common. */
-export abstract class Subscription<Value> implements TopicSubscription<Value>, Receiver {
+export abstract class BaseSubscription<Value> implements TopicSubscription<Value>, Receiver {
   readonly pattern: string;
   readonly #subscriber: Subscriber;
-  readonly #format: ValueFormat<Value>;
-  readonly #onMissed: SubscribeOptions<Value>["onMissed"];
+  readonly #format: TopicFormat<Value>;
+  readonly #onMissed: TopicSubscribeOptions<Value>["onMissed"];
   /** The publisher whose messages are left out. */
   readonly #ignored: PeerId | undefined;
   readonly #aborting: Disposable | undefined;
@@ -71,9 +71,9 @@ export abstract class Subscription<Value> implements TopicSubscription<Value>, R
 
   constructor(
     subscriber: Subscriber,
-    format: ValueFormat<Value>,
+    format: TopicFormat<Value>,
     pattern: string,
-    { onMissed, own = true, signal }: SubscribeOptions<Value>,
+    { onMissed, own = true, signal }: TopicSubscribeOptions<Value>,
   ) {
     this.pattern = pattern;
     this.#subscriber = subscriber;
@@ -168,16 +168,16 @@ export abstract class Subscription<Value> implements TopicSubscription<Value>, R
 }
 
 /** A subscription that passes each message to `onMessage` at once. */
-export class HandledSubscription<Value> extends Subscription<Value> {
+export class HandledSubscription<Value> extends BaseSubscription<Value> {
   readonly #onMessage: (message: TopicMessage<Value>) => unknown;
   /** The value of `missed` when the handler was last called. */
   #missedBefore = 0;
 
   constructor(
     subscriber: Subscriber,
-    format: ValueFormat<Value>,
+    format: TopicFormat<Value>,
     pattern: string,
-    options: SubscribeOptions<Value>,
+    options: TopicSubscribeOptions<Value>,
     onMessage: (message: TopicMessage<Value>) => unknown,
   ) {
     super(subscriber, format, pattern, options);
