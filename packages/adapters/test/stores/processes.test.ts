@@ -18,7 +18,7 @@ const reaper = createProcessReaper("the servers with stores");
 let servers: Server[];
 
 async function start(name: string, seeds: readonly string[]): Promise<Server> {
-  const program = join(import.meta.dirname, "server-program.ts");
+  const program = join(import.meta.dirname, "main.ts");
   const execArgv = ["--conditions=mosaik-source"];
   const child = fork(program, [join(folder, name), ...seeds], { execArgv });
   reaper.add(child.pid ?? 0);
