@@ -89,7 +89,7 @@ export {
   type MemberId,
   noMachine,
   type Preference,
-  stretchGroupKey,
+  renewGroupKey,
 } from "@mosaik/groups";
 export { indexedDbStorage } from "@mosaik/groups/browser";
 export { memoryStorage } from "@mosaik/groups/memory";

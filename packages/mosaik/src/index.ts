@@ -67,8 +67,8 @@ export {
   type MachineDefinition,
   parseGroupKey,
   Rejection,
-  renewGroupKey,
   type StateMachine,
+  stretchGroupKey,
 } from "@mosaik/groups";
 export {
   defineQueue,
