@@ -1,5 +1,6 @@
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -30,11 +31,12 @@ test("three processes share logins, a limit, a cache and a room, also after one 
     killExamples();
     rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
   });
+  writeFileSync(join(folder, "secret"), randomBytes(32).toString("hex"), { mode: 0o600 });
   const addresses = await Promise.all([freeAddress(), freeAddress(), freeAddress()]);
   const start = async (index: number) => {
     const server = startExample(file, [], {
       PORT: "0",
-      MOSAIK_SECRET: "replace-this-with-32-random-bytes",
+      MOSAIK_SECRET_FILE: join(folder, "secret"),
       MOSAIK_SEED: addresses.join(),
       MOSAIK_LISTEN: addresses[index] ?? "",
       MOSAIK_DIR: join(folder, String(index)),

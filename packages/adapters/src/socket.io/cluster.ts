@@ -1,5 +1,6 @@
 import type { Discovery } from "@mosaik/discovery";
 import {
+  backoffMs,
   type Clock,
   type Logger,
   MosaikError,
@@ -11,7 +12,7 @@ import {
 } from "@mosaik/primitives";
 import { defineTopic, type Loss, type Topics } from "@mosaik/topics";
 import { ClientHolds } from "./client-hold.ts";
-import { joinHoldMsMax } from "./config.ts";
+import { askAgainBackoff, joinHoldMsMax } from "./config.ts";
 import { Outbox } from "./outbox.ts";
 import { Servers, serverId } from "./servers.ts";
 import {
@@ -56,6 +57,7 @@ interface Request {
   /** The servers that are not done, each with the number of values that it has sent. */
   readonly waitingFor: Map<string, number>;
   readonly timer: Timer;
+  retry?: Timer;
 }
 
 /** A subscription that may not be in effect yet. */
@@ -176,10 +178,13 @@ export class Cluster {
     const frame = this.#encode({ kind: "request", request: id, question });
     const waitingFor = new Map<string, number>();
     const timer = this.clock.after(timeoutMs, () => {
-      const message = `these Socket.IO servers have not answered within ${timeoutMs} ms: ${[...waitingFor.keys()].join(", ")}`;
+      const silent = [...waitingFor.keys()].join(", ");
+      const message = `these Socket.IO servers have not answered within ${timeoutMs} ms: ${silent}`;
       this.#end(id, new MosaikError("TIMEOUT", message));
     });
-    this.#requests.set(id, { asker, waitingFor, timer });
+    const request: Request = { asker, waitingFor, timer };
+    this.#requests.set(id, request);
+    if (question.kind === "fetch") this.#askAgainLater(id, request, question, 1);
     const waitFor = (servers: readonly string[]): void => {
       for (const server of servers) waitingFor.set(server, 0);
       if (servers.length === 0) queueMicrotask(() => this.#end(id));
@@ -198,6 +203,19 @@ export class Cluster {
     this.#send([subjects.servers], frame, fail, notBefore);
   }
 
+  /**
+   * A question or its answer is lost if a link breaks, or if a server starts so slowly that it is counted before it is
+   * linked. Only questions without effects are repeated: the others could run twice, or out of order.
+   */
+  #askAgainLater(id: number, request: Request, question: Question, attempt: number): void {
+    const delayMs = backoffMs(askAgainBackoff, attempt, this.#init.node.topics.context.random);
+    request.retry = this.clock.after(delayMs, () => {
+      this.#askAgainLater(id, request, question, attempt + 1);
+      const frame = this.#encode({ kind: "request", request: id, question });
+      this.#send([...request.waitingFor.keys()].map(subjects.server), frame, this.report);
+    });
+  }
+
   /** Reports a failure that no caller can be told of, because Socket.IO's `emit` returns at once. */
   readonly report = (error: unknown): undefined => {
     this.#failures++;
@@ -206,7 +224,7 @@ export class Cluster {
       queueMicrotask(() => onError(error));
     } else if (this.#logBudget.take(this.clock.monotonic())) {
       const facts = { error, failuresSoFar: this.#failures };
-      this.log.error("a message between Socket.IO servers was not delivered", facts);
+      this.log.error("a message between Socket.IO servers may have been lost", facts);
     }
   };
 
@@ -331,6 +349,7 @@ export class Cluster {
     if (request === undefined) return;
     this.#requests.delete(id);
     request.timer.cancel();
+    request.retry?.cancel();
     request.asker.onEnd(error);
   }
 }

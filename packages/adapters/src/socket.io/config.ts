@@ -1,3 +1,5 @@
+import type { BackoffPolicy } from "@mosaik/primitives";
+
 /** How long a request waits for the other servers, in milliseconds. Socket.IO's own adapters wait as long. */
 export const requestTimeoutMsDefault = 5_000;
 
@@ -18,3 +20,6 @@ export const serversPerNodeMax = 8;
 
 /** The most bytes of messages that queue behind one that waits for a subscription. */
 export const delayedBytesMax = 4 * 2 ** 20;
+
+/** When `fetchSockets()` asks a silent server again. A healthy server has answered long before, and a slow one is spared. */
+export const askAgainBackoff: BackoffPolicy = { firstMs: 1_000, longestMs: 8_000 };

@@ -54,7 +54,7 @@ export function optionsOf({ rooms, except, flags = {} }: Target): BroadcastOptio
 export const subjects = {
   /** Every server subscribes to it. */
   servers: "servers",
-  /** The replies to one server. */
+  /** The replies and repeated questions to one server. */
   server: (server: string) => `server.${server}`,
   /** A server subscribes to it while it has sockets in the namespace. */
   namespace: (namespace: string) => `namespace.${tokenOf(namespace)}`,

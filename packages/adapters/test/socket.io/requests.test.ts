@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { eventsOf, startSite, untilCounted } from "./site.ts";
 
 const forever = 600_000;
@@ -52,6 +52,13 @@ describe("requests", () => {
     const { a, b } = await startSite({ adapter: { requestTimeoutMs: forever } });
     (await b.connect()).remote.data = { id: 1n };
     await expect(a.io.fetchSockets()).rejects.toThrow(/could not answer: .*BigInt/);
+  });
+
+  test("fetchSockets asks again if its question was lost", async () => {
+    const { a, b } = await startSite({ adapter: { requestTimeoutMs: 20_000 } });
+    const bob = await b.connect();
+    vi.spyOn(a.node.topics, "publish").mockResolvedValueOnce();
+    expect(await a.io.fetchSockets()).toMatchObject([{ id: bob.id }]);
   });
 
   test("a server can ask in the turn in which it is created", async () => {
