@@ -28,6 +28,10 @@ jobs:
             run: pnpm sim streams --seeds 20000 --from "$FROM"
           - name: planted bugs in streams
             run: pnpm sim streams --mutants
+          - name: topics and presence
+            run: pnpm sim topics --seeds 10000 --from "$FROM"
+          - name: planted bugs in topics and presence
+            run: pnpm sim topics --mutants
           - name: streams in processes
             run: pnpm soak streams --minutes 30 --seed "$FROM"
           - name: shared data in processes

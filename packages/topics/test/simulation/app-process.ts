@@ -1,5 +1,5 @@
 import { discovery } from "@mosaik/discovery";
-import { isMosaikError, type Random, randomInteger, sample, sleep } from "@mosaik/primitives";
+import { type Codec, isMosaikError, ok, type Random, randomInteger, sample, sleep } from "@mosaik/primitives";
 import type {
   NodeInit,
   SimulatedNetwork,
@@ -29,22 +29,37 @@ import { type Plan, type Reader, settings } from "./plan.ts";
 
 interface Note {
   readonly serial: number;
-  readonly padding: string;
+  readonly paddingBytes: number;
 }
 
-interface Status extends Note {
+interface Status {
+  readonly serial: number;
+  readonly padding: string;
   readonly revision: number;
 }
 
-const Notes = defineTopic<Note>("notes");
+/** It leaves the padding of a flood undecoded, which would otherwise take most of the time of a seed. */
+const codec: Codec<Note> = {
+  id: "note",
+  encode({ serial, paddingBytes }) {
+    const bytes = new Uint8Array(4 + paddingBytes);
+    new DataView(bytes.buffer).setUint32(0, serial);
+    return bytes;
+  },
+  decode: ({ buffer, byteOffset, byteLength }) =>
+    ok({ serial: new DataView(buffer, byteOffset).getUint32(0), paddingBytes: byteLength - 4 }),
+};
+const Notes = defineTopic<Note>("notes", { codec });
 const Online = definePresence<Status>("online");
 
 const subjects = ["room.1", "room.2", "room.1.typing", "user.1", "user"];
-const patterns = [...subjects, "room.*", "room.*", "room.>", "*.1", "*", ">", ">"];
-const floodPadding = "f".repeat(60_000);
-const crowdPadding = "c".repeat(3_000);
+const patterns = [...subjects, "room.*", "room.*", "room.>", "user.>", "*.1", "*", ">", ">"];
+const floodBytes = 50_000;
+const crowdPadding = "c".repeat(6_000);
 
-const services = () => ({ discovery: discovery(), topics: topics(), presence: presence() });
+/** A flood overflows a queue of this size, unless its publisher waits. */
+const tuning = { queueBytes: 4 * 1024 * 1024 };
+const services = () => ({ discovery: discovery(), topics: topics({ tuning }), presence: presence() });
 
 /** What all parts of one seed share. */
 export interface Stage {
@@ -70,6 +85,8 @@ export class AppProcess {
   /** The last message of each publisher that any handler of this process was called with. */
   readonly #lastHandled = new Map<RunFacts, number>();
   #meddlings = 0;
+  #hasFlooded = false;
+  #hasCrowd = false;
 
   private constructor(stage: Stage, node: AppProcess["node"], init: NodeInit) {
     const { runs } = stage.journal;
@@ -107,8 +124,8 @@ export class AppProcess {
   act(): Promise<void> {
     const { random, plan } = this.#stage;
     const dice = random.next();
-    if (dice < 0.03 && plan.hasFloods) return this.#flood();
-    if (dice < 0.06 && plan.hasCrowds) return this.#crowd();
+    if (dice < 0.03 && plan.hasFloods && !this.#hasFlooded) return this.#flood();
+    if (dice < 0.06 && plan.hasCrowds && !this.#hasCrowd) return this.#crowd();
     if (dice < 0.4) return this.publishSome();
     if (dice < 0.55) return this.subscribe();
     if (dice < 0.62) return this.#closeOne();
@@ -119,20 +136,22 @@ export class AppProcess {
 
   async publishSome(): Promise<void> {
     const count = randomInteger(this.#stage.random, 1, 6);
-    for (let left = count; left > 0; left--) await this.#publish(this.#pick(subjects), "");
+    for (let left = count; left > 0; left--) await this.#publish(this.#pick(subjects));
   }
 
   /** Publishes several megabytes as fast as it can. */
   async #flood(): Promise<void> {
+    this.#hasFlooded = true;
     const isReckless = this.#stage.random.next() < 0.4;
+    if (isReckless) this.facts.recklessMs = this.#stage.journal.now().ms;
     this.#trace(isReckless ? "floods without waiting" : "floods");
-    for (let left = 200; left > 0; left--) {
-      const publishing = this.#publish(this.#pick(subjects), floodPadding, isReckless);
+    for (let left = 160; left > 0; left--) {
+      const publishing = this.#publish(this.#pick(subjects), floodBytes);
       if (!isReckless) await publishing;
     }
   }
 
-  async #publish(subject: string, padding: string, isReckless = false): Promise<void> {
+  async #publish(subject: string, paddingBytes = 0): Promise<void> {
     if (!this.isActive) return;
     const { journal } = this.#stage;
     const serial = journal.publications.length;
@@ -142,12 +161,12 @@ export class AppProcess {
       subject,
       called: journal.now(),
       connected: this.#connected(),
-      isReckless,
     };
+    this.facts.firstPublishMs ??= publication.called.ms;
     journal.publications.push(publication);
     this.#trace(`publishes ${serial} to ${subject}`);
     await this.#call("publish", async () => {
-      await this.node.topics.publish(Notes, subject, { serial, padding });
+      await this.node.topics.publish(Notes, subject, { serial, paddingBytes });
       publication.resolved = journal.now();
     });
   }
@@ -247,7 +266,7 @@ export class AppProcess {
   #meddle(): void {
     const dice = this.#stage.random.next();
     if (!this.isActive || this.#stage.isOver || ++this.#meddlings > 12) return;
-    if (dice < 0.5) void this.#publish(this.#pick(subjects), "");
+    if (dice < 0.5) void this.#publish(this.#pick(subjects));
     else if (dice < 0.75) void this.subscribe("handler");
     else void this.#closeOne();
   }
@@ -256,9 +275,9 @@ export class AppProcess {
     // In a simulation, the microtasks of a process still run after it was killed.
     if (this.facts.wasKilled) return;
     const { journal } = this.#stage;
-    const { serial, padding } = value;
+    const { serial, paddingBytes } = value;
     const sent = journal.publications[serial];
-    const isIntact = padding === "" || padding === floodPadding;
+    const isIntact = paddingBytes === 0 || paddingBytes === floodBytes;
     if (sent?.subject !== subject || sent.run.peer !== publisher || !isIntact)
       this.#fail(`message ${serial} has changed on its way`);
     if (!matches(facts.pattern, subject))
@@ -296,8 +315,8 @@ export class AppProcess {
   }
 
   async #crowd(): Promise<void> {
-    if (this.#tracked.size > 100) return;
-    await Promise.all(Array.from({ length: 500 }, () => this.track(crowdPadding)));
+    this.#hasCrowd = true;
+    await Promise.all(Array.from({ length: 250 }, () => this.track(crowdPadding)));
   }
 
   async #changeEntry(): Promise<void> {

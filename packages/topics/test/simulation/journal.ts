@@ -15,6 +15,9 @@ export interface RunFacts {
   /** When it was killed, or began to close. */
   ended?: Moment;
   wasKilled?: boolean;
+  firstPublishMs?: number;
+  /** When it published a flood without awaiting each call, which may overflow its queues. */
+  recklessMs?: number;
 }
 
 /** One call of `publish`. Its serial is its index in the journal. */
@@ -25,8 +28,6 @@ export interface Publication {
   readonly called: Moment;
   /** The runs that counted as connected to the publisher at the time of the call. */
   readonly connected: ReadonlySet<RunFacts>;
-  /** True if it belongs to a burst whose publisher does not await each call. */
-  readonly isReckless: boolean;
   resolved?: Moment;
 }
 

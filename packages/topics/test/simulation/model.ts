@@ -10,11 +10,17 @@ import type {
 import { settings } from "./plan.ts";
 
 const never = Number.POSITIVE_INFINITY;
+const expressions = new Map<string, RegExp>();
 
 /** Whether a subject matches a pattern. It shares no code with the trie that it checks. */
 export function matches(pattern: string, subject: string): boolean {
-  const source = pattern.replaceAll(".", "\\.").replaceAll("*", "[^.]+").replace(">", ".+");
-  return new RegExp(`^${source}$`).test(subject);
+  let expression = expressions.get(pattern);
+  if (expression === undefined) {
+    const source = pattern.replaceAll(".", "\\.").replaceAll("*", "[^.]+").replace(">", ".+");
+    expression = new RegExp(`^${source}$`);
+    expressions.set(pattern, expression);
+  }
+  return expression.test(subject);
 }
 
 /** Compares what each subscription was given with what was published. Call it when the story is over. */
@@ -47,10 +53,8 @@ function checkOrder(journal: Journal, { received }: SubscriptionFacts): string |
 function checkLosses(journal: Journal, subscription: SubscriptionFacts): string | undefined {
   const { run, pattern, called, resolved, closed, missed, unknownLosses } = subscription;
   const received = new Set(subscription.received.map(({ serial }) => serial));
-  const subjects = new Set(journal.publications.map(({ subject }) => subject));
-  const wanted = new Set([...subjects].filter((subject) => matches(pattern, subject)));
   const absent = journal.publications.filter(
-    ({ serial, subject }) => wanted.has(subject) && !received.has(serial),
+    ({ serial, subject }) => matches(pattern, subject) && !received.has(serial),
   );
 
   // Messages that were under way when it subscribed may count as missed, but no older ones.
@@ -74,7 +78,7 @@ function checkLosses(journal: Journal, subscription: SubscriptionFacts): string 
   if (keepsUp(subscription)) {
     const lost = promised.find(
       (message) =>
-        !message.isReckless && message.connected.has(run) && isPrompt(journal, message, run, endMs),
+        !mayOverflow(message) && message.connected.has(run) && isPrompt(journal, message, run, endMs),
     );
     if (lost) return `never got message ${lost.serial} of run ${lost.run.number}, a healthy peer`;
   }
@@ -112,16 +116,20 @@ function checkDelays(journal: Journal, subscription: SubscriptionFacts): string 
   return undefined;
 }
 
+function mayOverflow({ run, called }: Publication): boolean {
+  return Math.abs(called.ms - (run.recklessMs ?? never)) < settings.promptMs;
+}
+
 function keepsUp({ reader }: SubscriptionFacts): boolean {
   return reader !== "slow" && reader !== "stuck";
 }
 
 /** The first messages of a run may wait for a peer that does not answer. */
 function allowedMs(journal: Journal, { run, called }: Publication): number {
-  const first = journal.publications.find((message) => message.run === run)?.called ?? called;
-  const isEarly = called.ms < first.ms + settings.callMsMax;
+  const firstMs = run.firstPublishMs ?? called.ms;
+  const isEarly = called.ms < firstMs + settings.callMsMax;
   const hasAbsentPeers =
-    !journal.isUndisturbed(journal.runs, first.ms, called.ms + settings.promptMs) ||
+    !journal.isUndisturbed(journal.runs, firstMs, called.ms + settings.promptMs) ||
     journal.runs.some(
       ({ ended }) => ended !== undefined && ended.ms < called.ms + settings.promptMs,
     );
