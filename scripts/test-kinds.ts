@@ -40,6 +40,7 @@ export const longTests: readonly string[] = globSync(
     "packages/groups/test/{processes/soak,storage/crash-enumeration,verify/verify,zones}.test.ts",
     "packages/groups/test/{sim/shrinking,storage/crash-group}.test.ts",
     "packages/store/test/views/hostile.test.ts",
+    "packages/topics/test/simulation/*.test.ts",
     "packages/streams/test/{tree,processes/tree,simulation/no-silent-loss}.test.ts",
     // checks by outside tools
     "tooling/release/backend/manifests.test.ts",

@@ -50,13 +50,13 @@ export function decodeAnnouncement(subject: string, bytes: Uint8Array): Announce
 }
 
 /** What an entry counts against the limit of its owner: a little more than its size on the wire. */
-export function entryBytes({ subject, key, metadata }: EncodedEntry): number {
+export function trackedBytes({ subject, key, metadata }: EncodedEntry): number {
   return 64 + encodeUtf8(subject + key).length + metadata.length;
 }
 
 /** The entries of one node, by id and by subject. */
 export class EntryTable<Entry extends EncodedEntry> {
-  /** The sum of {@link entryBytes} over all entries. */
+  /** The sum of {@link trackedBytes} over all entries. */
   bytes = 0;
   readonly #byId = new Map<string, Entry>();
   readonly #bySubject = new Map<string, Map<string, Entry>>();
@@ -72,7 +72,7 @@ export class EntryTable<Entry extends EncodedEntry> {
   /** What {@link bytes} would be after `set(entry)`. */
   bytesWith(entry: EncodedEntry): number {
     const before = this.#byId.get(entry.id);
-    return this.bytes + entryBytes(entry) - (before === undefined ? 0 : entryBytes(before));
+    return this.bytes + trackedBytes(entry) - (before === undefined ? 0 : trackedBytes(before));
   }
 
   /** Adds an entry, or replaces the entry with the same id, which must have the same subject. */
@@ -85,7 +85,7 @@ export class EntryTable<Entry extends EncodedEntry> {
 
   /** Removes an entry that the table holds. */
   delete(entry: Entry): void {
-    this.bytes -= entryBytes(entry);
+    this.bytes -= trackedBytes(entry);
     this.#byId.delete(entry.id);
     const neighbours = this.#bySubject.get(entry.subject);
     neighbours?.delete(entry.id);

@@ -22,7 +22,7 @@ export interface HeldEntry extends EncodedEntry {
 }
 
 /** Follows the entries under one pattern. */
-export interface Reader {
+export interface EntryReader {
   /** `undefined` stands for absent. The metadata may be the same before and after. */
   change(id: string, before: HeldEntry | undefined, after: HeldEntry | undefined): void;
   end(): void;
@@ -53,10 +53,10 @@ export function entryId(peer: PeerId, { id }: EncodedEntry): string {
  * This node's copy of the entries that match its watches and lists. It holds an entry only while it has a link to the
  * entry's owner, and never passes one on, so an entry cannot outlive its owner.
  */
-export class Replica implements SubscriberListener {
+export class PresenceReplica implements SubscriberListener {
   readonly subscriber: Subscriber;
   readonly #owners = new Map<PeerId, Owner>();
-  readonly #readers = new PatternMap<Set<Reader>>();
+  readonly #readers = new PatternMap<Set<EntryReader>>();
 
   constructor(exchange: Exchange, definition: TopicIdentity) {
     this.subscriber = exchange.subscriber(definition, this);
@@ -66,7 +66,7 @@ export class Replica implements SubscriberListener {
    * Adds a reader, and tells it of the present entries. `own` are the matching entries that this node tracks. Resolves
    * when every other owner has answered, or is no longer waited for.
    */
-  add(pattern: string, reader: Reader, own: readonly EncodedEntry[]): Promise<void> {
+  add(pattern: string, reader: EntryReader, own: readonly EncodedEntry[]): Promise<void> {
     let readers = this.#readers.get(pattern);
     if (readers === undefined) {
       readers = new Set();
@@ -81,7 +81,7 @@ export class Replica implements SubscriberListener {
     return this.subscriber.roundTrip();
   }
 
-  remove(pattern: string, reader: Reader): void {
+  remove(pattern: string, reader: EntryReader): void {
     const readers = this.#readers.get(pattern);
     if (!readers?.delete(reader) || readers.size > 0) return;
     this.#readers.delete(pattern);

@@ -16,7 +16,7 @@ import type { Topics } from "../topics.ts";
 import { version } from "../version.ts";
 import type { PresenceDefinition } from "./define-presence.ts";
 import type { Presence, PresenceEntry, PresenceReadOptions, TrackedEntry } from "./presence.ts";
-import { entryId, type HeldEntry, Replica } from "./replica.ts";
+import { entryId, type HeldEntry, PresenceReplica } from "./replica.ts";
 import { encodeMetadata, Tracker } from "./tracker.ts";
 import { EntryWatch } from "./watch.ts";
 
@@ -43,7 +43,7 @@ export function presence(): ServiceFactory<Presence, { topics: Topics }> {
 class PresenceService implements Presence {
   readonly #exchange: Exchange;
   readonly #trackers = new Map<Digest, Tracker>();
-  readonly #replicas = new Map<Digest, Replica>();
+  readonly #replicas = new Map<Digest, PresenceReplica>();
   #isClosed = false;
 
   constructor(exchange: Exchange) {
@@ -95,7 +95,8 @@ class PresenceService implements Presence {
     const { signal } = options;
     signal?.throwIfAborted();
     this.#checkOpen();
-    const replica = this.#replicas.get(definition.id) ?? new Replica(this.#exchange, definition);
+    const replica =
+      this.#replicas.get(definition.id) ?? new PresenceReplica(this.#exchange, definition);
     this.#replicas.set(definition.id, replica);
     this.#exchange.subscriber(definition); // refuses a definition whose codec or rules differ from those in use
 
@@ -129,7 +130,7 @@ class PresenceService implements Presence {
 function decodeEntry<Metadata, Input>(
   definition: PresenceDefinition<Metadata, Input>,
   held: HeldEntry,
-  { subscriber }: Replica,
+  { subscriber }: PresenceReplica,
 ): PresenceEntry<Metadata> | undefined {
   const { subject, key, peer } = held;
   try {

@@ -1,9 +1,9 @@
 import { equalBytes } from "@mosaik/primitives";
 import type { PresenceEntry, PresenceEvent, PresenceWatch } from "./presence.ts";
-import type { HeldEntry, Reader } from "./replica.ts";
+import type { EntryReader, HeldEntry } from "./replica.ts";
 
 /** What a watch needs from the replica that it reads. */
-export interface WatchSource<Metadata> {
+export interface WatchedEntries<Metadata> {
   /** The entries that match now. */
   held(): HeldEntry[];
   /** Decodes an entry. `undefined` if its metadata does not fit the schema. */
@@ -22,14 +22,14 @@ interface Difference {
  * A watch. Instead of a queue of events, it keeps the difference between what its loop has been told and what the replica
  * holds. That needs at most one record for each entry on either side, however slow the loop is.
  */
-export class EntryWatch<Metadata> implements PresenceWatch<Metadata>, Reader {
-  readonly #source: WatchSource<Metadata>;
+export class EntryWatch<Metadata> implements PresenceWatch<Metadata>, EntryReader {
+  readonly #source: WatchedEntries<Metadata>;
   /** By entry, in the order in which they first changed. */
   readonly #differences = new Map<string, Difference>();
   #changed: PromiseWithResolvers<void> | undefined;
   #isEnded = false;
 
-  constructor(source: WatchSource<Metadata>) {
+  constructor(source: WatchedEntries<Metadata>) {
     this.#source = source;
   }
 

@@ -1,5 +1,13 @@
 import { discovery } from "@mosaik/discovery";
-import { type Codec, isMosaikError, ok, type Random, randomInteger, sample, sleep } from "@mosaik/primitives";
+import {
+  type Codec,
+  isMosaikError,
+  ok,
+  type Random,
+  randomInteger,
+  sample,
+  sleep,
+} from "@mosaik/primitives";
 import type {
   NodeInit,
   SimulatedNetwork,
@@ -13,6 +21,7 @@ import {
   type PresenceEvent,
   presence,
   type TopicMessage,
+  type TopicSubscription,
   type TrackedEntry,
   topics,
 } from "../../src/index.ts";
@@ -59,7 +68,11 @@ const crowdPadding = "c".repeat(6_000);
 
 /** A flood overflows a queue of this size, unless its publisher waits. */
 const tuning = { queueBytes: 4 * 1024 * 1024 };
-const services = () => ({ discovery: discovery(), topics: topics({ tuning }), presence: presence() });
+const services = () => ({
+  discovery: discovery(),
+  topics: topics({ tuning }),
+  presence: presence(),
+});
 
 /** What all parts of one seed share. */
 export interface Stage {
@@ -204,6 +217,7 @@ export class AppProcess {
       received: [],
       missed: 0,
       unknownLosses: [],
+      gaps: 0,
     };
     journal.subscriptions.push(facts);
     this.#trace(`subscribes ${facts.number} (${reader}) to ${pattern}`);
@@ -211,6 +225,7 @@ export class AppProcess {
       const isLoop = reader === "loop" || reader === "slow" || reader === "stuck";
       const subscription = await (isLoop ? this.#iterate(facts) : this.#handle(facts));
       facts.resolved = journal.now();
+      facts.handle = subscription;
       this.#trace(`has subscription ${facts.number}`);
       this.#closers.add(async () => {
         this.#trace(`closes subscription ${facts.number}`);
@@ -220,7 +235,7 @@ export class AppProcess {
     });
   }
 
-  async #iterate(facts: SubscriptionFacts): Promise<{ close(): Promise<void> }> {
+  async #iterate(facts: SubscriptionFacts): Promise<TopicSubscription<Note>> {
     const { reader, pattern } = facts;
     const subscription = await this.node.topics.subscribe(Notes, pattern, {
       bufferBytes: reader === "loop" ? 64 * 1024 * 1024 : 1_024,
@@ -239,7 +254,7 @@ export class AppProcess {
     return subscription;
   }
 
-  #handle(facts: SubscriptionFacts): Promise<{ close(): Promise<void> }> {
+  #handle(facts: SubscriptionFacts): Promise<TopicSubscription<Note>> {
     const { journal, random } = this.#stage;
     const { reader, pattern, number } = facts;
     return this.node.topics.subscribe(Notes, pattern, {
@@ -271,10 +286,11 @@ export class AppProcess {
     else void this.#closeOne();
   }
 
-  #noteMessage(facts: SubscriptionFacts, { subject, value, publisher }: TopicMessage<Note>): void {
+  #noteMessage(facts: SubscriptionFacts, message: TopicMessage<Note>): void {
     // In a simulation, the microtasks of a process still run after it was killed.
     if (this.facts.wasKilled) return;
     const { journal } = this.#stage;
+    const { subject, value, publisher, missed } = message;
     const { serial, paddingBytes } = value;
     const sent = journal.publications[serial];
     const isIntact = paddingBytes === 0 || paddingBytes === floodBytes;
@@ -282,6 +298,7 @@ export class AppProcess {
       this.#fail(`message ${serial} has changed on its way`);
     if (!matches(facts.pattern, subject))
       this.#fail(`a subscription to "${facts.pattern}" got a message for "${subject}"`);
+    facts.gaps += missed;
     facts.received.push({ serial, at: journal.now() });
     this.#trace(`subscription ${facts.number} gets ${serial}`);
   }

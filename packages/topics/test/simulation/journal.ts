@@ -45,6 +45,10 @@ export interface SubscriptionFacts {
   missed: number;
   /** When it was told of losses whose size is unknown. */
   readonly unknownLosses: Moment[];
+  /** The sum of `missed` over its messages. */
+  gaps: number;
+  /** The subscription itself, once it has resolved. */
+  handle?: { readonly missed: number };
 }
 
 /** One call of `track`. Its serial is its index in the journal. */

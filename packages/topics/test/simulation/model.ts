@@ -78,11 +78,25 @@ function checkLosses(journal: Journal, subscription: SubscriptionFacts): string 
   if (keepsUp(subscription)) {
     const lost = promised.find(
       (message) =>
-        !mayOverflow(message) && message.connected.has(run) && isPrompt(journal, message, run, endMs),
+        !mayOverflow(message) &&
+        message.connected.has(run) &&
+        isPrompt(journal, message, run, endMs),
     );
     if (lost) return `never got message ${lost.serial} of run ${lost.run.number}, a healthy peer`;
   }
   if (endMs !== never) return undefined;
+
+  const { handle, gaps } = subscription;
+  const told = missed + unknownLosses.length;
+  if (handle?.missed !== told)
+    return `counts ${handle?.missed} missed messages, but was told of ${told}`;
+  // Each message carries what was missed before it, so only a loss after the last message may be left over.
+  const lastStep = subscription.received.at(-1)?.at.step ?? -1;
+  const hasLateLoss = unknownLosses.some(({ step }) => step > lastStep);
+  const isDropping = !keepsUp(subscription) || absent.some(mayOverflow);
+  if (gaps > told || (gaps < told && !hasLateLoss && !isDropping)) {
+    return `got messages that tell of ${gaps} missed messages, but was told of ${told}`;
+  }
 
   const firstHeard = new Map<RunFacts | undefined, number>();
   for (const { serial, at } of subscription.received.toReversed()) {

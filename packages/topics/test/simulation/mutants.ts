@@ -32,12 +32,10 @@ export const mutants: readonly Mutant<Plan>[] = [
     "this.#held = snapshot === undefined ? [] : undefined;",
     "this.#held = undefined;",
   ]),
-  mutant(
-    "no-registrars",
-    "the first use of a topic trusts the catalog",
-    always,
-    ["if (next.length === 0) break;", "break;"],
-  ),
+  mutant("no-registrars", "the first use of a topic trusts the catalog", always, [
+    "if (next.length === 0) break;",
+    "break;",
+  ]),
   mutant(
     "before-joining",
     "a new node publishes and subscribes before it has joined",
@@ -69,6 +67,10 @@ export const mutants: readonly Mutant<Plan>[] = [
   ]),
   mutant("overcount", "a drop is told again with the next", hasSlowReader, [
     "this.#dropped = undefined;",
+    "",
+  ]),
+  mutant("repeated-gap", "every message repeats the losses before it", suffers("kill", "lossy"), [
+    "this.#missedBefore = this.missed;",
     "",
   ]),
   mutant(
