@@ -80,3 +80,23 @@ it.each([
     expect(got.values).toEqual([2]);
   }),
 );
+
+it("a publisher that has ended is not linked to again, even if its offer stays", () =>
+  inCluster(async (cluster) => {
+    const subscriber = await cluster.node();
+    const got = await collect(subscriber, "a");
+    const publisher = await cluster.manual();
+    let links = 0;
+    publisher.context.serve(TopicProtocol, (link) => {
+      links++;
+      const message = ({ kind }: LinkMessage): void => {
+        if (kind !== "interest") return;
+        link.send({ kind: "applied" });
+        link.send({ kind: "end", idleMs: 0 });
+      };
+      link.listen({ message, closed() {} });
+    });
+    publisher.discovery.offer(offerKinds.publish, Numbers.id);
+    await cluster.sleep(2_000);
+    expect([links, got.losses]).toEqual([1, []]);
+  }));

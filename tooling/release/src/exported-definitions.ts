@@ -13,6 +13,7 @@ import {
   defineQueue,
   defineSet,
   defineStream,
+  defineTopic,
   defineView,
   itemsOf,
   lanTimings,
@@ -32,6 +33,7 @@ export const Owner = defineOnce("owner", numbers);
 export const Ranking = definePriorityQueue("ranking", numbers);
 export const Mails = defineQueue("mails", numbers);
 export const Sales = defineStream("sales", { schema: z.object({ cents: z.number() }) });
+export const Chat = defineTopic("chat", numbers);
 export const Total = defineView("total", {
   from: Sales,
   initial: () => 0,
@@ -72,6 +74,7 @@ export async function start() {
     producer,
     sent: await producer.send({ cents: 1 }),
     consumer: node.streams.consume(Sales),
+    subscription: await node.topics.subscribe(Chat, ">"),
     retained: await node.history.retain(Sales),
     history: node.history.consume(Sales),
     deliveries: node.history.consume(Sales).deliveries(),

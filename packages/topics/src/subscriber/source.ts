@@ -207,7 +207,8 @@ export class Source implements LinkListener<LinkMessage> {
     if (!this.#isOffering) return this.#leave();
     if (this.#standing === "publishing" && hadAnswered) subscriber.tellDisconnected(this.#peer);
     subscriber.settle();
-    if (this.#standing !== "refused") this.#openLater();
+    // A publisher that has ended may still be draining for others. A second link would report its messages as missed.
+    if (this.#standing === "publishing") this.#openLater();
   }
 
   readonly #receive = (subject: string, bytes: Uint8Array): void => {
