@@ -55,8 +55,11 @@ export class MosaikAdapter extends Adapter implements LocalNamespace {
     const joined = this.#whenKnown(rooms);
     // A socket that joins in a middleware is not listed yet. It is held when it joins the room of its id.
     const connection = sockets.get(id)?.conn;
-    if (joined !== undefined && connection !== undefined && !this.#bypassesEngine())
-      this.#cluster.holds.holdUntil(connection as object, joined);
+    if (connection !== undefined && !this.#bypassesEngine()) {
+      // In this order, because a hold restores the `flush` that it has found.
+      this.#cluster.writes.manage(connection as object);
+      if (joined !== undefined) this.#cluster.holds.holdUntil(connection as object, joined);
+    }
     void super.addAll(id, rooms);
     return joined;
   }
@@ -69,6 +72,7 @@ export class MosaikAdapter extends Adapter implements LocalNamespace {
   override broadcast(packet: Packet, options: BroadcastOptions): void {
     const event = EncodedEvent.encode(this.#namespace.server, this.#namespace.name, packet.data);
     this.#notify({ kind: "broadcast", target: this.#target(options), parts: event.parts });
+    this.#cluster.writes.countBroadcast();
     super.broadcast(event, options);
   }
 
@@ -158,6 +162,7 @@ export class MosaikAdapter extends Adapter implements LocalNamespace {
     const options = optionsOf(notice.target);
     switch (notice.kind) {
       case "broadcast":
+        this.#cluster.writes.countBroadcast();
         super.broadcast(new EncodedEvent(this.#namespace.server, notice.parts), options);
         break;
       case "leave":

@@ -12,6 +12,7 @@ import {
 } from "@mosaik/primitives";
 import { defineTopic, type Loss, type Topics } from "@mosaik/topics";
 import { ClientHolds } from "./client-hold.ts";
+import { ClientWrites } from "./client-writes.ts";
 import { askAgainBackoff, joinHoldMsMax } from "./config.ts";
 import { Outbox } from "./outbox.ts";
 import { Servers, serverId } from "./servers.ts";
@@ -77,6 +78,7 @@ export class Cluster {
   readonly requestTimeoutMs: number;
   /** They are shared by the namespaces, because a client has one connection for all of them. */
   readonly holds: ClientHolds;
+  readonly writes: ClientWrites;
   isClosed = false;
   readonly #init: ClusterInit;
   readonly #servers: Servers;
@@ -103,6 +105,7 @@ export class Cluster {
     this.#init = init;
     this.clock = clock;
     this.holds = new ClientHolds(clock);
+    this.writes = new ClientWrites(clock);
     this.log = log.child("socket.io");
     this.requestTimeoutMs = init.requestTimeoutMs;
     this.#logBudget = new TokenBucket({ perSecond: 0.2, burst: 5, nowMs: clock.monotonic() });
@@ -142,6 +145,7 @@ export class Cluster {
     this.#namespaces.delete(name);
     if (this.#namespaces.size > 0) return;
     this.isClosed = true;
+    this.writes.flush();
     this.holds.releaseAll();
     this.#servers.close();
     this.#outbox.flush();

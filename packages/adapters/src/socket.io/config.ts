@@ -23,3 +23,6 @@ export const delayedBytesMax = 4 * 2 ** 20;
 
 /** When `fetchSockets()` asks a silent server again. A healthy server has answered long before, and a slow one is spared. */
 export const askAgainBackoff: BackoffPolicy = { firstMs: 1_000, longestMs: 8_000 };
+
+/** So many broadcasts in one turn of the event loop are written to their clients at once. Further ones are batched. */
+export const unbatchedBroadcastsMax = 16;
