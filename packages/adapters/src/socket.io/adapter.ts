@@ -3,7 +3,14 @@ import { Adapter, type BroadcastOptions, type Room, type SocketId } from "socket
 import type { Cluster, Interest, LocalNamespace } from "./cluster.ts";
 import { routedRoomsMax } from "./config.ts";
 import { EncodedEvent, eventType, type Packet, reusingEncoder } from "./encoded-event.ts";
-import { type Answer, type Notice, optionsOf, type Question, subjects, targetOf } from "./wire.ts";
+import {
+  type Notice,
+  optionsOf,
+  type ServerAnswer,
+  type ServerQuestion,
+  subjects,
+  targetOf,
+} from "./wire.ts";
 
 /**
  * The adapter of one namespace.
@@ -108,7 +115,7 @@ export class MosaikAdapter extends Adapter implements LocalNamespace {
       // `socketsJoin(room)` returns nothing to await, and the next line often broadcasts to that room. Until all
       // servers have answered, this server cannot know which of them have members, so it sends to all of them.
       const filled = [...rooms];
-      const question: Question = { kind: "join", target: this.#target(options), rooms };
+      const question: ServerQuestion = { kind: "join", target: this.#target(options), rooms };
       this.#cluster.ask(question, this.#timeoutMs(options), {
         onValue: () => {},
         onEnd: (error) => {
@@ -135,7 +142,7 @@ export class MosaikAdapter extends Adapter implements LocalNamespace {
     const local = super.fetchSockets(options);
     if (options.flags?.local) return local;
     const remote = await new Promise<unknown[]>((resolve, reject) => {
-      const question: Question = { kind: "fetch", target: this.#target(options) };
+      const question: ServerQuestion = { kind: "fetch", target: this.#target(options) };
       this.#collect(question, this.#timeoutMs(options), (error, sockets) =>
         error === null ? resolve(sockets) : reject(error),
       );
@@ -154,7 +161,7 @@ export class MosaikAdapter extends Adapter implements LocalNamespace {
       this.#cluster.publish([subjects.servers], { kind: "emit", target, data });
       return;
     }
-    const question: Question = { kind: "emit-with-ack", target, data: data.slice(0, -1) };
+    const question: ServerQuestion = { kind: "emit-with-ack", target, data: data.slice(0, -1) };
     this.#collect(question, this.#timeoutMs(), (error, values) => acknowledge(error, values));
   }
 
@@ -177,7 +184,7 @@ export class MosaikAdapter extends Adapter implements LocalNamespace {
     }
   }
 
-  onQuestion(question: Question, reply: (answer: Answer) => void): void {
+  onQuestion(question: ServerQuestion, reply: (answer: ServerAnswer) => void): void {
     const options = optionsOf(question.target);
     const finish = (values: unknown[]) =>
       reply({ values: values.map((value) => ({ value })), isLast: true });
@@ -202,7 +209,7 @@ export class MosaikAdapter extends Adapter implements LocalNamespace {
   #broadcastForOtherServer(
     packet: Packet,
     options: BroadcastOptions,
-    reply: (answer: Answer) => void,
+    reply: (answer: ServerAnswer) => void,
   ): void {
     let unanswered = 0;
     // Socket.IO forgets unanswered acknowledgements only on the server that has sent the event.
@@ -210,7 +217,7 @@ export class MosaikAdapter extends Adapter implements LocalNamespace {
       for (const socket of this.#namespace.sockets.values())
         Reflect.get(socket, "acks").delete(packet.id);
     });
-    const send = (values: Answer["values"]): void => {
+    const send = (values: ServerAnswer["values"]): void => {
       if (unanswered === 0) forget.cancel();
       reply({ values, isLast: unanswered === 0 });
     };
@@ -243,7 +250,7 @@ export class MosaikAdapter extends Adapter implements LocalNamespace {
   }
 
   #collect(
-    question: Question,
+    question: ServerQuestion,
     timeoutMs: number,
     done: (error: Error | null, values: unknown[]) => void,
   ): void {

@@ -2,6 +2,7 @@ import type { Discovery } from "@mosaik/discovery";
 import {
   backoffMs,
   type Clock,
+  detached,
   type Logger,
   MosaikError,
   type PeerId,
@@ -17,13 +18,13 @@ import { askAgainBackoff, joinHoldMsMax } from "./config.ts";
 import { Outbox } from "./outbox.ts";
 import { Servers, serverId } from "./servers.ts";
 import {
-  type Answer,
-  decodeFrame,
-  encodeFrame,
+  decodeServerMessage,
+  encodeServerMessage,
   headerOf,
-  type Message,
   type Notice,
-  type Question,
+  type ServerAnswer,
+  type ServerMessage,
+  type ServerQuestion,
   subjects,
 } from "./wire.ts";
 
@@ -41,7 +42,7 @@ export interface ClusterInit {
 /** A namespace of this server, as the cluster sees it. */
 export interface LocalNamespace {
   onNotice(notice: Notice): void;
-  onQuestion(question: Question, reply: (answer: Answer) => void): void;
+  onQuestion(question: ServerQuestion, reply: (answer: ServerAnswer) => void): void;
 }
 
 /** What the sender of a question does with the answers. */
@@ -177,7 +178,7 @@ export class Cluster {
   }
 
   /** Asks all other servers. A server that goes away meanwhile is no longer waited for. */
-  ask(question: Question, timeoutMs: number, asker: Asker): void {
+  ask(question: ServerQuestion, timeoutMs: number, asker: Asker): void {
     const id = ++this.#sequence;
     const frame = this.#encode({ kind: "request", request: id, question });
     const waitingFor = new Map<string, number>();
@@ -211,7 +212,7 @@ export class Cluster {
    * A question or its answer is lost if a link breaks, or if a server starts so slowly that it is counted before it is
    * linked. Only questions without effects are repeated: the others could run twice, or out of order.
    */
-  #askAgainLater(id: number, request: Request, question: Question, attempt: number): void {
+  #askAgainLater(id: number, request: Request, question: ServerQuestion, attempt: number): void {
     const delayMs = backoffMs(askAgainBackoff, attempt, this.#init.node.topics.context.random);
     request.retry = this.clock.after(delayMs, () => {
       this.#askAgainLater(id, request, question, attempt + 1);
@@ -225,15 +226,15 @@ export class Cluster {
     this.#failures++;
     if (this.#init.onError !== undefined) {
       const { onError } = this.#init;
-      queueMicrotask(() => onError(error));
+      detached(() => queueMicrotask(() => onError(error)));
     } else if (this.#logBudget.take(this.clock.monotonic())) {
       const facts = { error, failuresSoFar: this.#failures };
       this.log.error("a message between Socket.IO servers may have been lost", facts);
     }
   };
 
-  #encode(message: Message): Uint8Array {
-    return encodeFrame(this.#servers.slot, ++this.#sequence, message);
+  #encode(message: ServerMessage): Uint8Array {
+    return encodeServerMessage(this.#servers.slot, ++this.#sequence, message);
   }
 
   #send(
@@ -285,7 +286,7 @@ export class Cluster {
     if (latest[slot] === sequence) return;
     latest[slot] = sequence;
 
-    const message = decodeFrame(frame);
+    const message = decodeServerMessage(frame);
     if (message.kind === "reply")
       this.#onAnswer(message.request, serverId(publisher, slot), message.answer);
     else if (message.kind === "request")
@@ -293,8 +294,8 @@ export class Cluster {
     else this.#namespaces.get(message.target.namespace)?.onNotice(message);
   }
 
-  #onQuestion(request: number, sender: string, question: Question): void {
-    const send = (answer: Answer, onFailure: (error: unknown) => void): void => {
+  #onQuestion(request: number, sender: string, question: ServerQuestion): void {
+    const send = (answer: ServerAnswer, onFailure: (error: unknown) => void): void => {
       const notBefore = question.kind === "emit-with-ack" ? this.#whenJoinsAreKnown() : undefined;
       try {
         const frame = this.#encode({ kind: "reply", request, answer });
@@ -308,7 +309,7 @@ export class Cluster {
       this.report(error);
       send({ values: [], isLast: true, error: String(error) }, this.report);
     };
-    const reply = (answer: Answer): void => send(answer, fail);
+    const reply = (answer: ServerAnswer): void => send(answer, fail);
     // A dynamic namespace exists only on the servers to which one of its clients has connected.
     const namespace = this.#namespaces.get(question.target.namespace);
     try {
@@ -319,7 +320,7 @@ export class Cluster {
     }
   }
 
-  #onAnswer(id: number, server: string, { values, isLast, error }: Answer): void {
+  #onAnswer(id: number, server: string, { values, isLast, error }: ServerAnswer): void {
     const request = this.#requests.get(id);
     const before = request?.waitingFor.get(server);
     if (request === undefined || before === undefined) return;

@@ -20,23 +20,23 @@ export type Notice =
   | { readonly kind: "emit"; readonly target: Target; readonly data: unknown[] };
 
 /** A message that every server answers. */
-export type Question =
+export type ServerQuestion =
   | { readonly kind: "broadcast-with-ack"; readonly target: Target; readonly data: unknown[] }
   | { readonly kind: "join"; readonly target: Target; readonly rooms: Room[] }
   | { readonly kind: "fetch"; readonly target: Target }
   | { readonly kind: "emit-with-ack"; readonly target: Target; readonly data: unknown[] };
 
 /** One part of a server's answer. Each value is wrapped, because JSON would turn `undefined` in a list into `null`. */
-export interface Answer {
+export interface ServerAnswer {
   readonly values: { readonly value?: unknown }[];
   readonly isLast: boolean;
   readonly error?: string;
 }
 
-export type Message =
+export type ServerMessage =
   | Notice
-  | { readonly kind: "request"; readonly request: number; readonly question: Question }
-  | { readonly kind: "reply"; readonly request: number; readonly answer: Answer };
+  | { readonly kind: "request"; readonly request: number; readonly question: ServerQuestion }
+  | { readonly kind: "reply"; readonly request: number; readonly answer: ServerAnswer };
 
 export function targetOf(namespace: string, options?: BroadcastOptions): Target {
   return {
@@ -90,7 +90,11 @@ type Attachment = [bytes: number, place: Path | "text" | "binary"];
 type BroadcastText = [namespace: string, rooms: Room[], except: Room[], flags: BroadcastFlags];
 
 /** @throws What `JSON.stringify` throws, as Socket.IO does for a cycle or a bigint. */
-export function encodeFrame(slot: number, sequence: number, message: Message): Uint8Array {
+export function encodeServerMessage(
+  slot: number,
+  sequence: number,
+  message: ServerMessage,
+): Uint8Array {
   const attachments: Attachment[] = [];
   const contents: EncodedPart[] = [];
   let contentBytes = 0;
@@ -130,9 +134,9 @@ export function headerOf(frame: Buffer): { slot: number; sequence: number } {
 }
 
 /** Binary values are copied out of the frame, because a slow client may keep them for a long time. */
-export function decodeFrame(frame: Buffer): Message {
+export function decodeServerMessage(frame: Buffer): ServerMessage {
   let offset = headerBytes + frame.readUInt32BE(9);
-  const [plain, attachments]: [Message | BroadcastText, Attachment[]] = JSON.parse(
+  const [plain, attachments]: [ServerMessage | BroadcastText, Attachment[]] = JSON.parse(
     frame.toString("utf8", headerBytes, offset),
   );
   const parts: EncodedPart[] = [];
