@@ -94,10 +94,11 @@ describe("between nodes", () => {
       async (cluster) => {
         const nodes = await cluster.nodes(seed % 2 === 0 ? 3 : 12);
         const catalog = seed % 4 === 2 ? "partial" : undefined;
-        // Neither has joined yet, and neither knows the other.
-        const [subscriber, publisher] = [await cluster.node({ catalog }), await cluster.node()];
+        const subscriber = await cluster.node({ catalog });
         await nodes[1]?.topics.publish(Numbers, "other", 0);
         const got = await collect(subscriber, "a");
+        // The publisher has not joined yet, so its own catalog cannot tell it of the subscriber.
+        const publisher = await cluster.node();
         await publisher.topics.publish(Numbers, "a", 1);
         await cluster.until(() => got.values.length === 1, 1_500);
         expect(got.losses).toEqual([]);
