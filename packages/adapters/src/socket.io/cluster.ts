@@ -3,6 +3,7 @@ import {
   backoffMs,
   type Clock,
   detached,
+  isMosaikError,
   type Logger,
   MosaikError,
   type PeerId,
@@ -160,7 +161,10 @@ export class Cluster {
 
   subscribe(subject: string): Interest {
     const { node, topic } = this.#init;
-    const subscribing = node.topics.subscribe(topic, subject, this.#handlers).catch(this.report);
+    const subscribing = node.topics.subscribe(topic, subject, this.#handlers).catch((error) => {
+      // A node that closes just after it has started, as a script does, has lost nothing.
+      if (!isMosaikError(error, "CLOSED")) this.report(error);
+    });
     const interest: Interest = {
       pending: subscribing.then(() => {
         interest.pending = undefined;

@@ -1,3 +1,4 @@
+import { Server } from "socket.io";
 import { describe, expect, test } from "vitest";
 import { createAdapter } from "../../src/socket.io/index.ts";
 import { eventsOf, startSite, untilCounted } from "./site.ts";
@@ -108,6 +109,19 @@ describe("broadcasts", () => {
     expect(await eventsOf(a.io, sue)).toEqual([[["hello"]]]);
     expect(await eventsOf(stranger.io, sam)).toEqual([[]]);
     for (const { io } of [a, b]) expect(await io.fetchSockets()).toMatchObject([{ id: sue.id }]);
+  });
+
+  test("a script without clients can emit and close its node at once", async () => {
+    const { a, startNode } = await startSite();
+    const ann = await a.connect();
+    const errors: unknown[] = [];
+    const node = await startNode();
+    const script = new Server({ adapter: createAdapter(node, { onError: (e) => errors.push(e) }) });
+    const arrived = ann.next("report ready");
+    script.to(ann.id).emit("report ready", 7);
+    await node.close();
+    expect(await arrived).toEqual([7]);
+    expect(errors).toEqual([]);
   });
 
   test("a publish that fails is reported, and local clients still get the event", async () => {
