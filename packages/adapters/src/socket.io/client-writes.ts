@@ -1,4 +1,3 @@
-import type { Writable } from "node:stream";
 import { type Clock, OncePerTurn } from "@mosaik/primitives";
 import { unbatchedBroadcastsMax } from "./config.ts";
 
@@ -6,7 +5,9 @@ import { unbatchedBroadcastsMax } from "./config.ts";
 interface Connection {
   flush?: () => void;
   /** Only the transport of `ws` has a TCP socket. */
-  readonly transport?: { readonly socket?: { readonly _socket?: Writable } };
+  readonly transport?: {
+    readonly socket?: { readonly _socket?: { cork(): void; uncork(): void } };
+  };
 }
 
 /**
