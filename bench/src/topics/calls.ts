@@ -52,7 +52,7 @@ export interface Published {
 }
 
 /** The memory of a process, in bytes. */
-export interface Memory {
+interface Memory {
   /** The heap in use, and the buffers outside of it. */
   readonly used: number;
   readonly resident: number;

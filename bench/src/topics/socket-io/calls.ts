@@ -33,7 +33,7 @@ export interface ServerPlace {
 }
 
 /** Where the clients find a server, and where the other servers do. */
-export interface Listening {
+interface Listening {
   readonly port: number;
   readonly address: string;
 }
@@ -46,7 +46,7 @@ export interface Load {
 }
 
 /** The events of one run. */
-export interface Arrived {
+interface Arrived {
   readonly lastUs: number;
   /** From the broadcast until a client had the event, in a run at a steady rate. */
   readonly p50us: number;
