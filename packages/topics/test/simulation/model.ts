@@ -65,7 +65,7 @@ function checkLosses(journal: Journal, subscription: SubscriptionFacts): string 
     return `was told of ${missed} missed messages, but only ${missable.length} are absent`;
   }
   const isQuietNetwork =
-    journal.disturbances.length === 0 && journal.runs.every(({ ended }) => ended === undefined);
+    journal.disturbances.length === 0 && journal.runs.every((it) => it.ended === undefined && !beginsRecklessly(it));
   if (isQuietNetwork && unknownLosses.length > 0) {
     return "was told of a loss of unknown size, although nothing has failed";
   }
@@ -119,7 +119,8 @@ function checkDelays(journal: Journal, subscription: SubscriptionFacts): string 
   for (const { serial, at } of subscription.received) {
     const message = journal.publications[serial];
     if (message === undefined || !message.connected.has(subscription.run)) continue;
-    const delayMs = at.ms - message.called.ms;
+    // A loop cannot begin before `subscribe` has resolved.
+    const delayMs = at.ms - Math.max(message.called.ms, subscription.resolved?.ms ?? 0);
     if (
       delayMs > allowedMs(journal, message) &&
       isPrompt(journal, message, subscription.run, never)
@@ -134,6 +135,11 @@ function mayOverflow({ run, called }: Publication): boolean {
   return Math.abs(called.ms - (run.recklessMs ?? never)) < settings.promptMs;
 }
 
+/** A flood that does not wait can overflow what a publisher holds back until its first subscribers have linked. */
+function beginsRecklessly({ firstPublishMs = 0, recklessMs = never }: RunFacts): boolean {
+  return recklessMs - firstPublishMs < settings.promptMs;
+}
+
 function keepsUp({ reader }: SubscriptionFacts): boolean {
   return reader !== "slow" && reader !== "stuck";
 }
@@ -142,11 +148,10 @@ function keepsUp({ reader }: SubscriptionFacts): boolean {
 function allowedMs(journal: Journal, { run, called }: Publication): number {
   const firstMs = run.firstPublishMs ?? called.ms;
   const isEarly = called.ms < firstMs + settings.callMsMax;
+  const attachedMs = firstMs + settings.promptMs;
   const hasAbsentPeers =
-    !journal.isUndisturbed(journal.runs, firstMs, called.ms + settings.promptMs) ||
-    journal.runs.some(
-      ({ ended }) => ended !== undefined && ended.ms < called.ms + settings.promptMs,
-    );
+    !journal.isUndisturbed(journal.runs, firstMs, attachedMs) ||
+    journal.runs.some((other) => other !== run && (other.ended?.ms ?? never) < attachedMs);
   return isEarly && hasAbsentPeers ? settings.callMsMax : settings.promptMs;
 }
 
@@ -163,12 +168,7 @@ function isPrompt(journal: Journal, message: Publication, to: RunFacts, byMs: nu
 
 /** A node that closes sends what it has published. */
 function isFlushedByClose(journal: Journal, message: Publication): boolean {
-  const { run, resolved } = message;
-  return (
-    !run.wasKilled &&
-    (resolved?.step ?? never) < (run.ended?.step ?? never) &&
-    allowedMs(journal, message) === settings.promptMs
-  );
+  return !message.run.wasKilled && allowedMs(journal, message) === settings.promptMs;
 }
 
 /** The entries that a watch or a list has shown: the revision of each, by its serial. */

@@ -198,6 +198,8 @@ class Story {
   async #replace(process: AppProcess, how: "kill" | "deploy", gapMs: number): Promise<AppProcess> {
     const { network, random, journal } = this.#stage;
     const slot = this.#processes.indexOf(process);
+    // Its last messages are still in its queues when it ends.
+    void process.publishSome();
     if (how === "kill") process.kill();
     else await process.close();
     await network.sleep(gapMs);
