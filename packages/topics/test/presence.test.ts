@@ -1,4 +1,4 @@
-import { discovery } from "@mosaik/discovery";
+import { discovery, type PeerInfo } from "@mosaik/discovery";
 import { type Logger, silentLogger } from "@mosaik/primitives";
 import { expect, it } from "vitest";
 import { z } from "zod";
@@ -203,4 +203,32 @@ test("bad arguments are refused at the call, and change nothing", async (network
   await expect(ann.update(idle)).rejects.toMatchObject({ code: "CLOSED" });
   await node.close();
   await expect(presence.list(Online, ">")).rejects.toMatchObject({ code: "CLOSED" });
+});
+
+test("the entries of a closing node leave at once, even if it still waits for a silent peer", async (network) => {
+  const [a, b, silent] = [await network.node(), await network.node(), await network.node()];
+  const lines = record(await b.presence.watch(Online, "room.1"));
+  await network.sleep(500);
+  network.memory.partition([silent.peer]);
+  const tracking = a.presence.track(Online, "room.1", "ann", idle).catch((error) => error.code);
+  await network.until(() => lines.length === 1, 500);
+  const closing = a.close();
+  await network.until(() => lines.length === 2, 100);
+  expect(await tracking).toBe("CLOSED");
+  await closing;
+});
+
+test("entries appear when a right is gained, and leave when it is lost", async (network) => {
+  const allowed = (tag: string) => (peer: PeerInfo) => peer.tags.has(tag);
+  const allow = { publish: allowed("tracks"), subscribe: allowed("watches") };
+  const Guarded = definePresence<{ status: string }>("guarded", { allow });
+  const [a, b] = [await network.node({ tags: ["tracks"] }), await network.node()];
+  await a.presence.track(Guarded, "room.1", "ann", idle);
+  const lines = record(await b.presence.watch(Guarded, "room.1"));
+  expect(network.warnings.join()).toMatch(/does not show its presence entries/);
+  b.discovery.addTags("watches");
+  await network.until(() => lines.length === 1);
+  b.discovery.removeTags("watches");
+  await network.until(() => lines.length === 2, 4_000);
+  expect(lines).toEqual(["join ann idle", "leave ann idle"]);
 });

@@ -50,13 +50,13 @@ export function decodeAnnouncement(subject: string, bytes: Uint8Array): Announce
 }
 
 /** What an entry counts against the limit of its owner: a little more than its size on the wire. */
-export function trackedBytes({ subject, key, metadata }: EncodedEntry): number {
+function trackedBytes({ subject, key, metadata }: EncodedEntry): number {
   return 64 + encodeUtf8(subject + key).length + metadata.length;
 }
 
 /** The entries of one node, by id and by subject. */
 export class EntryTable<Entry extends EncodedEntry> {
-  /** The sum of {@link trackedBytes} over all entries. */
+  /** The sum of `trackedBytes` over all entries. */
   bytes = 0;
   readonly #byId = new Map<string, Entry>();
   readonly #bySubject = new Map<string, Map<string, Entry>>();

@@ -158,7 +158,10 @@ export class Publisher {
   /** Sends what is queued, and waits a limited time until the subscribers have confirmed it. */
   async close(): Promise<void> {
     const { context } = this.environment;
-    await waitAtMost(context.clock, context.lifecycle.limitMs(drainMs), this.ready);
+    // Presence holds nothing back, and its entries must leave at once.
+    if (this.#held !== undefined) {
+      await waitAtMost(context.clock, context.lifecycle.limitMs(drainMs), this.ready);
+    }
     this.#release();
     this.#isEnding = true;
     this.#offer[Symbol.dispose]();

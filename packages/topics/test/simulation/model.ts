@@ -65,7 +65,8 @@ function checkLosses(journal: Journal, subscription: SubscriptionFacts): string 
     return `was told of ${missed} missed messages, but only ${missable.length} are absent`;
   }
   const isQuietNetwork =
-    journal.disturbances.length === 0 && journal.runs.every((it) => it.ended === undefined && !beginsRecklessly(it));
+    journal.disturbances.length === 0 &&
+    journal.runs.every((it) => it.ended === undefined && !beginsRecklessly(it));
   if (isQuietNetwork && unknownLosses.length > 0) {
     return "was told of a loss of unknown size, although nothing has failed";
   }
