@@ -98,7 +98,7 @@ async function measureRate(
       return team;
     }),
   );
-  const [rounds, ms] = options.quick ? [3, 500] : [7, 2_000];
+  const [rounds, ms] = options.quick ? [3, 400] : [7, 2_000];
   await inTurns(teams, 1, (team) => run(team, { ms: 2 * ms, subjects: rateSubjects })); // a warm-up
   const found = await inTurns(teams, rounds, (team) => run(team, { ms, subjects: rateSubjects }));
   return compareSides(sides.names, found);
@@ -141,7 +141,7 @@ async function measurePublishCost(options: BenchOptions, seats: Seats): Promise<
     { name: "many", team: many, subjects: fewSubjects },
     { name: "spread", team: many, subjects: manySubjects },
   ];
-  const [rounds, ms] = options.quick ? [3, 400] : [7, 1_000];
+  const [rounds, ms] = options.quick ? [3, 300] : [7, 1_000];
   await inTurns(loads, 1, ({ team, subjects }) => run(team, { ms: 2 * ms, subjects })); // a warm-up
   const found = await inTurns(loads, rounds, ({ team, subjects }) => run(team, { ms, subjects }));
   const figures: Record<string, number> = {};

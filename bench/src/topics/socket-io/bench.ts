@@ -39,8 +39,8 @@ export async function measureBroadcasts(
   const teams = await Promise.all(
     sides.names.map((side) => startTeam(seats, side, roomSize, sides.servers.get(side))),
   );
-  const [rounds, ms] = options.quick ? [3, 500] : [7, 2_000];
-  await inTurns(teams, 1, (team) => run(team, { ms: 3 * ms })); // a warm-up
+  const [rounds, ms] = options.quick ? [3, 300] : [7, 2_000];
+  await inTurns(teams, 1, (team) => run(team, { ms: 4 * ms })); // a warm-up
   const found = await inTurns(teams, rounds, async (team) => {
     const { broadcastsPerSecond, cpuNs } = await run(team, { ms });
     const { p50us, p99us } = await run(team, { ms, perSecond: steadyPerSecond });
