@@ -6,6 +6,8 @@ import {
   type PeerId,
   type Random,
   type Timer,
+  type Watch,
+  WatchSource,
 } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { bootstrapLimits } from "./config.ts";
@@ -70,12 +72,16 @@ export class Bootstrap {
   readonly #listener: BootstrapListener;
   readonly #contacts = new Map<string, Contact>();
   readonly #discovered: Disposable;
+  readonly #searched: WatchSource<boolean>;
+  #searchTimer: Timer | undefined;
   #timer: Timer | undefined;
   #closed = false;
 
   constructor(context: ServiceContext, listener: BootstrapListener) {
     this.#context = context;
     this.#listener = listener;
+    this.#searched = new WatchSource(!context.isDiscovering);
+    if (context.isDiscovering) this.#search(1);
     for (const seed of context.seeds) this.#addSeed(seed);
     this.#discovered = context.onDiscovered((addresses, isSeed) => {
       if (isSeed) for (const address of addresses) this.#addSeed(address, true);
@@ -86,6 +92,11 @@ export class Bootstrap {
       if (!this.#closed) this.#lookAtSeeds();
       this.#review();
     });
+  }
+
+  /** True once the first search of the transport is over, or if it makes none. */
+  get searched(): Watch<boolean> {
+    return this.#searched;
   }
 
   /** Adds peers of an earlier run, each with its addresses: they are dialled while no peer is connected. */
@@ -110,10 +121,25 @@ export class Bootstrap {
   /** Ends it. */
   close(): void {
     this.#closed = true;
+    this.#searchTimer?.cancel();
     this.#timer?.cancel();
     this.#discovered[Symbol.dispose]();
     for (const contact of this.#contacts.values()) answered(contact);
     this.#contacts.clear();
+  }
+
+  #search(step: number): void {
+    const { stepMs, stepsMin, stepsMax } = bootstrapLimits.search;
+    // A contact that has failed once is not waited for: it may be a node that has just ended.
+    const isBeingMet = (contact: Contact): boolean =>
+      contact.origin === "discovered" &&
+      (contact.peer !== undefined || (contact.isDialling && contact.attempts === 1)) &&
+      !this.#isKnown(contact);
+    this.#searchTimer = this.#context.clock.after(stepMs, () => {
+      const goesOn = step < stepsMin || [...this.#contacts.values()].some(isBeingMet);
+      if (goesOn && step < stepsMax) this.#search(step + 1);
+      else this.#searched.set(true);
+    });
   }
 
   #lookAtSeeds(): void {

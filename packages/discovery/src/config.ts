@@ -279,6 +279,11 @@ export const bootstrapLimits = {
   discoveredAttemptsMax: 5,
   /** Interval at which this node checks whether the peers of its seeds are still in the catalog. */
   reviewMs: 1_000,
+  /**
+   * The first search by mDNS lasts `stepsMin` steps, and up to `stepsMax` while peers that have answered are being met.
+   * It counts steps and not time, so that a program which blocks the event loop at its start still reads the answers.
+   */
+  search: { stepMs: 50, stepsMin: 6, stepsMax: 30 },
 } as const;
 
 /** Checks of suspected peers: see `failure-detector.ts`. */

@@ -127,6 +127,11 @@ export interface Discovery extends Service {
    * but itself. Never becomes false again.
    */
   readonly joined: Watch<boolean>;
+  /**
+   * True once the nodes that answered the first query by mDNS are in the catalog, which takes 0.3 to 1.5 seconds.
+   * Without mDNS it is true from the start. `joined` does not wait for this, so that a lone node starts at once.
+   */
+  readonly searched: Watch<boolean>;
   /** The clock of this node, compared with those of its peers. */
   readonly clock: ClockStatus;
   /**

@@ -208,6 +208,10 @@ class RunningDiscovery implements Discovery {
     return this.#joined;
   }
 
+  get searched(): Discovery["searched"] {
+    return this.#bootstrap.searched;
+  }
+
   get ready(): Discovery["joined"] {
     return this.#joined;
   }

@@ -36,6 +36,8 @@ export interface NodeInit {
   readonly uptimeMs?: number;
   /** If false, it announces no address, so nobody can dial it. Default: true. */
   readonly isListening?: boolean;
+  /** If it is set, the transport discovers the first node after this time, as by mDNS. With 0, while it starts. */
+  readonly discoversAfterMs?: number;
   readonly meter?: Meter;
   readonly tracer?: Tracer;
   readonly log?: Logger;
@@ -83,6 +85,7 @@ export class SimulatedNetwork {
       skewMs = 0,
       uptimeMs = 0,
       isListening = true,
+      discoversAfterMs,
       meter,
       tracer,
       log,
@@ -93,7 +96,8 @@ export class SimulatedNetwork {
     const number = this.#addresses.push(`/memory/${this.#addresses.length + 1}`);
     const random = this.world.random(`node ${number}`);
     const clock = this.world.clock({ skewMs, uptimeMs });
-    const transport = this.memory.transport({ address: address ?? `/memory/${number}` });
+    const plain = this.memory.transport({ address: address ?? `/memory/${number}` });
+    const transport = discoversAfterMs === undefined ? plain : discovering(plain, discoversAfterMs);
     const network = await composeNode<Services>({
       network: "test",
       tags,
@@ -158,4 +162,20 @@ export class SimulatedNetwork {
 function withoutAddresses(create: TransportFactory): TransportFactory {
   return async (context) =>
     Object.defineProperty(await create(context), "addresses", { value: new WatchSource([]) });
+}
+
+function discovering(create: TransportFactory, afterMs: number): TransportFactory {
+  return async (context) => {
+    const transport = await create(context);
+    const start = transport.start.bind(transport);
+    return Object.assign(transport, {
+      isDiscovering: true,
+      async start(listener: Parameters<typeof start>[0]) {
+        await start(listener);
+        const discover = (): void => listener.discovered(["/memory/1"]);
+        if (afterMs === 0) discover();
+        else context.clock.after(afterMs, discover);
+      },
+    });
+  };
 }

@@ -34,6 +34,8 @@ export async function meetRegistrars(
   const asked = new Set<PeerId>();
   try {
     await condition(discovery.joined, (joined) => joined, { signal });
+    // A node without seeds has joined at once, although mDNS may be about to find its peers.
+    await condition(discovery.searched, (searched) => searched, { signal });
     // A registrar may tell of peers that rank higher, if this node has just joined.
     for (;;) {
       const next = registrarsOf(environment, topic).filter((peer) => !asked.has(peer));

@@ -176,3 +176,30 @@ describe("between nodes", () => {
       expect([got.losses, publisher.logged, subscriber.logged]).toEqual([[], [], []]);
     }));
 });
+
+// The answer comes before the services exist, soon after, or so late that the nodes meet after the shortest search.
+describe.each([0, 50, 295])(
+  "a new node that discovers its peer after %i ms",
+  (discoversAfterMs) => {
+    it("delivers what it publishes just before it closes", () =>
+      inCluster(async (cluster) => {
+        const { values, losses } = await collect(await cluster.node(), "a");
+        const script = await cluster.node({ seededWith: "none", discoversAfterMs });
+        await script.topics.publish(Numbers, "a", 1);
+        await script.close();
+        expect({ values, losses }).toEqual({ values: [1], losses: [] });
+      }));
+
+    it("gets what is published once it has subscribed", () =>
+      inCluster(async (cluster) => {
+        const old = await cluster.node();
+        await old.topics.publish(Numbers, "a", 0);
+        await cluster.sleep(1_000);
+        const node = await cluster.node({ seededWith: "none", discoversAfterMs });
+        const { values, losses } = await collect(node, "a");
+        await old.topics.publish(Numbers, "a", 1);
+        await cluster.sleep(3_000);
+        expect({ values, losses }).toEqual({ values: [1], losses: [] });
+      }));
+  },
+);

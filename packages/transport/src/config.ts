@@ -214,3 +214,6 @@ export const ticketChanges = { perSecond: 4, burst: 64 } as const;
 
 /** Revocations in one message. */
 export const revocationsAtOnce = 256;
+
+/** How many discovered peers are remembered until a service listens for them. */
+export const discoveredEarlyMax = 16;

@@ -83,6 +83,8 @@ export interface ServiceContext {
    * that the program has connected to (`node.connect()`).
    */
   onDiscovered(found: (addresses: readonly string[], isSeed: boolean) => void): Disposable;
+  /** True if the transport looks for peers by itself (mDNS), so that a node without seeds may not be alone. */
+  readonly isDiscovering: boolean;
   /** True for an address with a DNS name that may stand for several nodes: see {@link resolve}. */
   isName(address: string): boolean;
   /**

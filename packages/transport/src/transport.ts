@@ -17,6 +17,8 @@ import type { ServiceContext } from "./service.ts";
  * `@mosaik/transport/conformance`.
  */
 export interface Transport {
+  /** True if it looks for peers by itself (mDNS), and reports them to {@link TransportListener.discovered}. */
+  readonly isDiscovering?: boolean;
   /** The id of this node. */
   readonly peer: PeerId;
   /** The addresses of this node, as multiaddrs without its id. */

@@ -96,6 +96,7 @@ export class Process {
       coordinates: { settled: undefined, isOutdated: () => false },
       onDisconnect: () => ({ [Symbol.dispose]: () => {} }),
       onDiscovered: () => ({ [Symbol.dispose]: () => {} }),
+      isDiscovering: false,
       isName: () => false,
       resolve: async (address) => [address],
       onExit: () => ({ [Symbol.dispose]: () => {} }),

@@ -13,6 +13,7 @@ import {
 import { type GateInit, NodeGate } from "../access/gate.ts";
 import { decodeRevocation, type RevocationOutcome, Revocations } from "../access/revocations.ts";
 import {
+  discoveredEarlyMax,
   reachabilityLimits,
   revocationsMax,
   simultaneousDialMs,
@@ -63,6 +64,8 @@ export class ConnectionManager {
   readonly #loopbacks: Loopbacks;
   readonly #lost = new Set<(peer: PeerId, reason: CloseReason) => void>();
   readonly #discovered = new Set<(addresses: readonly string[], isSeed: boolean) => void>();
+  /** What the transport discovered before a service listened: the answers to its first query can be that fast. */
+  readonly #discoveredEarly: (readonly string[])[] = [];
   readonly #exiting = new Set<() => void>();
   readonly #open = new WatchSource<ReadonlyMap<PeerId, ConnectionInfo>>(new Map());
   readonly #history: ConnectionHistory;
@@ -80,6 +83,7 @@ export class ConnectionManager {
     | "revocations"
     | "onDisconnect"
     | "onDiscovered"
+    | "isDiscovering"
     | "isName"
     | "resolve"
     | "onExit"
@@ -176,7 +180,16 @@ export class ConnectionManager {
         revocations.withoutRevoked([ticket], environment.clock.now()).length === 0,
       revocations: this.#revocationTexts,
       onDisconnect: (lost) => addListener(this.#lost, lost),
-      onDiscovered: (found) => addListener(this.#discovered, found),
+      onDiscovered: (found) => {
+        const early = this.#discoveredEarly.splice(0);
+        if (early.length > 0) {
+          environment.clock.soon(() => {
+            for (const addresses of early) if (this.#discovered.has(found)) found(addresses, false);
+          });
+        }
+        return addListener(this.#discovered, found);
+      },
+      isDiscovering: transport.isDiscovering ?? false,
       isName: (address) => transport.names?.isName(address) ?? false,
       resolve: (address) => this.#resolve(address),
       onExit: (exiting) => addListener(this.#exiting, exiting),
@@ -257,6 +270,8 @@ export class ConnectionManager {
         else managed.accept(channel);
       },
       discovered: (addresses) => {
+        if (this.#discovered.size === 0 && this.#discoveredEarly.length < discoveredEarlyMax)
+          this.#discoveredEarly.push(addresses);
         for (const found of [...this.#discovered]) found(addresses, false);
       },
       exiting: () => {

@@ -105,6 +105,10 @@ class Libp2pTransport implements Transport {
     return this.#addresses;
   }
 
+  get isDiscovering(): boolean {
+    return this.#settings.mdns;
+  }
+
   async start(listener: TransportListener): Promise<void> {
     this.#closed.signal.throwIfAborted();
     this.#listener = listener;
