@@ -12,7 +12,8 @@ import { type Count, type Counters, defineCounters } from "./counters.ts";
 export interface RateLimitStoreOptions {
   /**
    * The name of the map that holds the counters. Limiters with the same name and the same `windowMs` count together,
-   * so give each limiter of an application its own name. Default: `"rate-limits"`.
+   * so give each limiter of an application its own name. The node logs a warning if two without a name count together.
+   * Default: `"rate-limits"`.
    */
   readonly name?: string | undefined;
   /**
@@ -33,6 +34,9 @@ const optionNames: OptionNames<RateLimitStoreOptions> = {
   limit: true,
   timeoutMs: true,
 };
+
+/** The latest store without a `name` for each node and length of window. */
+const unnamedStores = new WeakMap<StoreNode["data"], Map<number, RateLimitStore>>();
 
 /**
  * A store for express-rate-limit that counts the requests of all processes together, exactly once each. A client's
@@ -59,14 +63,18 @@ export class RateLimitStore implements Store {
   readonly prefix: string;
   readonly #open: () => Promise<Counters>;
   readonly #withinTime: TimeLimit;
+  readonly #data: StoreNode["data"];
+  readonly #isNamed: boolean;
   #windowMs: number | undefined;
 
   /** It contacts no data node before the first request. @throws `TypeError` or `RangeError` for an invalid option. */
   constructor(node: StoreNode, options: RateLimitStoreOptions = {}) {
     checkOptions("new RateLimitStore()", options, optionNames);
     const { name = defaultNames.rateLimits, limit, timeoutMs } = options;
-    this.#open = openOnFirstUse("new RateLimitStore()", node, defineCounters(name, limit));
+    this.#open = openOnFirstUse("new RateLimitStore()", node, defineCounters(name, limit), limit);
     this.#withinTime = createTimeLimit(node.data.client.context.clock, name, timeoutMs);
+    this.#data = node.data;
+    this.#isNamed = options.name !== undefined;
     this.prefix = `${name}:`;
   }
 
@@ -76,6 +84,7 @@ export class RateLimitStore implements Store {
       throw new RangeError(`windowMs must be a positive number of milliseconds, got ${windowMs}`);
     }
     this.#windowMs = storedTtlMs("windowMs", windowMs);
+    if (!this.#isNamed) this.#warnIfShared(this.#windowMs);
   }
 
   /** Counts a request, and returns the client's count with the end of its window. A key may have any length. */
@@ -104,6 +113,22 @@ export class RateLimitStore implements Store {
   /** Forgets the requests of all clients, for all limiters with this `name`. */
   async resetAll(): Promise<void> {
     await this.#use((counters, wait) => counters.clear(wait));
+  }
+
+  /** It does not throw, because tests and hot reloads create the same limiter several times on one node. */
+  #warnIfShared(windowMs: number): void {
+    const stores = unnamedStores.get(this.#data) ?? new Map<number, RateLimitStore>();
+    unnamedStores.set(this.#data, stores);
+    const other = stores.get(windowMs) ?? this;
+    stores.set(windowMs, this);
+    const { log, lifecycle } = this.#data.client.context;
+    if (other === this || lifecycle.hasHotReloads) return;
+    log
+      .child("rate-limit")
+      .warn(
+        "two rate limiters without a name have the same windowMs, so each counts the requests of the other too: give each RateLimitStore its own name, or both the same name if they should count together",
+        { windowMs },
+      );
   }
 
   #use<Result>(work: (counters: Counters, wait: WaitOptions) => Promise<Result>): Promise<Result> {

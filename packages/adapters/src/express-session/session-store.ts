@@ -87,7 +87,7 @@ export class SessionStore extends expressSession.Store {
     checkInteger("ttlMs", ttlMs, 1, ttlMsMax);
     checkInteger("touchAfterMs", touchAfterMs, 0);
     const definition = defineMap(name, { schema: v.string(), codec: cborCodec, limit });
-    this.#open = openOnFirstUse("new SessionStore()", node, definition);
+    this.#open = openOnFirstUse("new SessionStore()", node, definition, limit);
     this.#log = node.data.client.context.log.child("sessions");
     this.#ttlMs = ttlMs;
     this.#touchAfterMs = touchAfterMs;

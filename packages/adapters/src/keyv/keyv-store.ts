@@ -21,7 +21,8 @@ export interface KeyvStoreOptions {
   readonly name?: string | undefined;
   /**
    * The most entries or bytes. Give a cache a limit such as `{ bytes: 50e6, whenFull: "evict" }`, so that it cannot fill
-   * the key space. Default: only the quota of the key space.
+   * the key space. It applies to all stores with the same `name`, so it needs a `name`, and those stores need the same
+   * limit. Default: only the quota of the key space.
    */
   readonly limit?: CacheLimitOptions | undefined;
   /**
@@ -79,7 +80,13 @@ export class KeyvStore {
     checkOptions("new KeyvStore()", options, optionNames);
     const { name = defaultNames.keyv, limit, timeoutMs } = options;
     const map = defineMap(name, { key: keySchema, schema: valueSchema, codec: cborCodec, limit });
-    this.#open = openOnFirstUse("new KeyvStore()", node, map);
+    // Stores in other processes use the default map too, and may hold entries that must not be evicted.
+    if (limit !== undefined && options.name === undefined) {
+      throw new TypeError(
+        'a KeyvStore with a limit needs a name, such as { name: "cache", limit }, because the limit applies to all stores of that name',
+      );
+    }
+    this.#open = openOnFirstUse("new KeyvStore()", node, map, limit);
     const { clock, log } = node.data.client.context;
     this.#name = name;
     this.#withinTime = createTimeLimit(clock, name, timeoutMs);

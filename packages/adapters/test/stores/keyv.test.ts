@@ -104,7 +104,9 @@ it("a negative TTL deletes an entry, and a TTL or a value of the wrong type is r
 
 it("a cache with a limit evicts its oldest entries", async () => {
   await using node = await createTestNode();
-  const keyv = new Keyv6(new KeyvStore(node, { limit: { entries: 2, whenFull: "evict" } }));
+  const keyv = new Keyv6(
+    new KeyvStore(node, { name: "cache", limit: { entries: 2, whenFull: "evict" } }),
+  );
   for (const key of ["a", "b", "c"]) await keyv.set(key, key);
   expect(await keyv.getMany(["a", "b", "c"])).toEqual([undefined, "b", "c"]);
 });
@@ -156,4 +158,15 @@ it("without a quorum each library fails or misses as the guide says, and the sto
 
   await restore();
   expect(await loud5.get("key")).toBe("kept");
+});
+
+it("the limit of one store cannot evict the entries of a store with another limit", async () => {
+  await using node = await createTestNode();
+  const limit = { entries: 5, whenFull: "evict" } as const;
+  expect(() => new KeyvStore(node, { limit })).toThrow("with a limit needs a name");
+  new KeyvStore(node, { name: "cache", limit });
+  new KeyvStore(node, { name: "cache", limit: { whenFull: "evict", entries: 5 } });
+  expect(() => new KeyvStore(node, { name: "cache" })).toThrow(
+    'has no limit, but another store uses the map "cache" with the limit {"entries":5,"whenFull":"evict"}',
+  );
 });

@@ -1,7 +1,8 @@
+import { type Logger, silentLogger } from "@mosaik/primitives";
 import express from "express";
 import { type Options, rateLimit } from "express-rate-limit";
 import { createTestCluster, createTestNode, type TestNode } from "mosaik/testing";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { RateLimitStore } from "../../src/express-rate-limit/index.ts";
 import { storedKey } from "../../src/stores/limits.ts";
 import { loseQuorum, spaceOf } from "./cluster.ts";
@@ -118,4 +119,18 @@ it("a window that cannot be kept is refused, and so is every request after that"
     expect(() => store.init({ windowMs })).toThrow(/windowMs must be a positive number/);
   }
   await expect(store.increment("ann")).rejects.toThrow(/positive windowMs/);
+});
+
+it("warns if two limiters count together only because neither has a name", async () => {
+  const warn = vi.fn();
+  const log: Logger = { ...silentLogger, warn, child: () => log };
+  await using node = await createTestNode({ log });
+  storeOf(node, 1_000).init({ windowMs: 1_000 });
+  storeOf(node, 2_000);
+  storeOf(node, 1_000, "shared");
+  storeOf(node, 1_000, "shared");
+  expect(warn).not.toHaveBeenCalled();
+  storeOf(node, 1_000);
+  expect(warn).toHaveBeenCalledOnce();
+  expect(warn.mock.lastCall?.[0]).toContain("its own name");
 });
