@@ -2,6 +2,7 @@ import type { Discovery } from "@mosaik/discovery";
 import {
   backoffMs,
   type Clock,
+  Deadline,
   detached,
   isMosaikError,
   type Logger,
@@ -15,7 +16,7 @@ import {
 import { defineTopic, type Loss, type Topics } from "@mosaik/topics";
 import { ClientHolds } from "./client-hold.ts";
 import { ClientWrites } from "./client-writes.ts";
-import { askAgainBackoff, joinHoldMsMax } from "./config.ts";
+import { answerPartBytes, askAgainBackoff, introductionMsMax, joinHoldMsMax } from "./config.ts";
 import { Outbox } from "./outbox.ts";
 import { Servers, serverId } from "./servers.ts";
 import {
@@ -23,6 +24,7 @@ import {
   encodeServerMessage,
   headerOf,
   type Notice,
+  type ReplyPart,
   type ServerAnswer,
   type ServerMessage,
   type ServerQuestion,
@@ -61,6 +63,16 @@ interface Request {
   readonly waitingFor: Map<string, number>;
   readonly timer: Timer;
   retry?: Timer;
+  /** The replies that are arriving in parts, by their servers. */
+  arriving?: Map<string, PartialReply>;
+}
+
+interface PartialReply {
+  readonly reply: number;
+  readonly parts: Uint8Array[];
+  bytes: number;
+  /** Whether a part has arrived since the question was last due to be repeated. */
+  hasGrown: boolean;
 }
 
 /** A subscription that may not be in effect yet. */
@@ -98,6 +110,9 @@ export class Cluster {
   readonly #logBudget: TokenBucket;
   /** Resolves with the other servers when this one has found them and can hear them. `undefined` from then on. */
   #starting: Promise<string[]> | undefined;
+  /** Resolves when the other servers count this one. `undefined` from then on. */
+  #introducing: Promise<void> | undefined;
+  readonly #closed = new AbortController();
   #failures = 0;
   #sequence: number;
 
@@ -117,6 +132,7 @@ export class Cluster {
     this.#replies = this.subscribe(subjects.server(serverId(node.peer, this.#servers.slot)));
     this.#questions = this.subscribe(subjects.servers);
     this.#starting = this.#start();
+    this.#introducing = this.#introduce();
   }
 
   async #start(): Promise<string[]> {
@@ -130,6 +146,18 @@ export class Cluster {
       this.report(error);
     }
     return [...this.#servers.others.keys()];
+  }
+
+  async #introduce(): Promise<void> {
+    await this.#starting;
+    using deadline = new Deadline(this.clock, introductionMsMax, { signal: this.#closed.signal });
+    try {
+      await this.#servers.introduce(deadline.signal);
+    } catch (error) {
+      // A server that is out of reach has probably gone. If not, it learns of this one by gossip.
+      this.log.debug("not all Socket.IO servers were told of this one", { error });
+    }
+    this.#introducing = undefined;
   }
 
   /** The other servers. All calls of one turn get the same answer, which Socket.IO's count of acknowledgements needs. */
@@ -147,6 +175,7 @@ export class Cluster {
     this.#namespaces.delete(name);
     if (this.#namespaces.size > 0) return;
     this.isClosed = true;
+    this.#closed.abort();
     this.writes.flush();
     this.holds.releaseAll();
     this.#servers.close();
@@ -165,8 +194,11 @@ export class Cluster {
       // A node that closes just after it has started, as a script does, has lost nothing.
       if (!isMosaikError(error, "CLOSED")) this.report(error);
     });
+    // A join is complete only when the others also ask this server. The cluster's own two subscriptions come before
+    // the introduction, and so do not wait for it.
+    const known = this.#introducing ? Promise.all([subscribing, this.#introducing]) : subscribing;
     const interest: Interest = {
-      pending: subscribing.then(() => {
+      pending: known.then(() => {
         interest.pending = undefined;
       }),
       close: () => void subscribing.then((made) => made?.close()).catch(this.report),
@@ -221,7 +253,11 @@ export class Cluster {
     request.retry = this.clock.after(delayMs, () => {
       this.#askAgainLater(id, request, question, attempt + 1);
       const frame = this.#encode({ kind: "request", request: id, question });
-      this.#send([...request.waitingFor.keys()].map(subjects.server), frame, this.report);
+      const silent = [...request.waitingFor.keys()].filter(
+        (server) => !request.arriving?.get(server)?.hasGrown,
+      );
+      for (const partial of request.arriving?.values() ?? []) partial.hasGrown = false;
+      this.#send(silent.map(subjects.server), frame, this.report);
     });
   }
 
@@ -293,6 +329,7 @@ export class Cluster {
     const message = decodeServerMessage(frame);
     if (message.kind === "reply")
       this.#onAnswer(message.request, serverId(publisher, slot), message.answer);
+    else if (message.kind === "part") this.#onPart(serverId(publisher, slot), message);
     else if (message.kind === "request")
       this.#onQuestion(message.request, serverId(publisher, slot), message.question);
     else this.#namespaces.get(message.target.namespace)?.onNotice(message);
@@ -303,7 +340,9 @@ export class Cluster {
       const notBefore = question.kind === "emit-with-ack" ? this.#whenJoinsAreKnown() : undefined;
       try {
         const frame = this.#encode({ kind: "reply", request, answer });
-        this.#send([subjects.server(sender)], frame, onFailure, notBefore);
+        if (question.kind === "fetch" && frame.length > answerPartBytes)
+          this.#sendInParts(sender, request, frame).catch(onFailure);
+        else this.#send([subjects.server(sender)], frame, onFailure, notBefore);
       } catch (error) {
         onFailure(error);
       }
@@ -322,6 +361,37 @@ export class Cluster {
     } catch (error) {
       fail(error);
     }
+  }
+
+  /** Each part waits for room on the link, which would drop messages if it got all of them at once. */
+  async #sendInParts(server: string, request: number, frame: Uint8Array): Promise<void> {
+    const { node, topic } = this.#init;
+    const reply = this.#sequence;
+    const totalBytes = frame.length;
+    // The answer must not overtake what this server has sent before.
+    await new Promise<void>((resolve) => this.#outbox.add(0, resolve));
+    for (let offset = 0; offset < totalBytes && !this.isClosed; offset += answerPartBytes) {
+      const bytes = frame.subarray(offset, offset + answerPartBytes);
+      const part = this.#encode({ kind: "part", request, reply, offset, totalBytes, bytes });
+      await node.topics.publish(topic, subjects.server(server), part);
+    }
+  }
+
+  #onPart(server: string, { request: id, reply, offset, totalBytes, bytes }: ReplyPart): void {
+    const request = this.#requests.get(id);
+    if (!request?.waitingFor.has(server)) return;
+    request.arriving ??= new Map();
+    if (offset === 0) request.arriving.set(server, { reply, parts: [], bytes: 0, hasGrown: true });
+    const partial = request.arriving.get(server);
+    // After a lost part the reply stops growing, and so the question is repeated.
+    if (partial?.reply !== reply || partial.bytes !== offset) return;
+    partial.parts.push(bytes);
+    partial.bytes += bytes.length;
+    partial.hasGrown = true;
+    if (partial.bytes < totalBytes) return;
+    request.arriving.delete(server);
+    const whole = decodeServerMessage(Buffer.concat(partial.parts));
+    if (whole.kind === "reply") this.#onAnswer(id, server, whole.answer);
   }
 
   #onAnswer(id: number, server: string, { values, isLast, error }: ServerAnswer): void {

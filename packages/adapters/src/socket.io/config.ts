@@ -26,3 +26,9 @@ export const askAgainBackoff: BackoffPolicy = { firstMs: 1_000, longestMs: 8_000
 
 /** So many broadcasts in one turn of the event loop are written to their clients at once. Further ones are batched. */
 export const unbatchedBroadcastsMax = 16;
+
+/** How long the joins on a new server wait for a server that does not take note of it, in milliseconds. */
+export const introductionMsMax = 2_000;
+
+/** A larger answer to `fetchSockets()` is sent in parts of this many bytes, because a message can have only 4 MiB. */
+export const answerPartBytes = 256 * 2 ** 10;

@@ -26,6 +26,9 @@ export class Servers {
   readonly #ownId: Digest;
   readonly #taken: Set<Digest>;
   readonly #watch: Disposable;
+  /** Servers offer this id from their creation on, so that those which start together find each other. */
+  readonly #memberId: Digest;
+  readonly #membership: Disposable;
   #offer: Disposable | undefined;
 
   constructor(discovery: Discovery, topic: string, onGone: (server: string) => void) {
@@ -44,6 +47,8 @@ export class Servers {
       );
     }
     this.#ownId = ownId;
+    this.#memberId = digest("mosaik/socket.io/1", topic, "member");
+    this.#membership = discovery.offer(offerKind, this.#memberId);
     this.#taken.add(ownId);
     this.others = this.#find(discovery.catalog.value);
     this.#watch = discovery.catalog.subscribe((catalog) => {
@@ -58,7 +63,33 @@ export class Servers {
     this.#offer = this.#discovery.offer(offerKind, this.#ownId);
   }
 
+  /**
+   * Resolves when the other servers have this node's entry, and so count this server. Gossip alone would take long
+   * enough for a client to connect here, and to be missing from their `fetchSockets()`.
+   *
+   * @throws The first failure to reach a server, after all have been tried.
+   */
+  async introduce(signal: AbortSignal): Promise<void> {
+    const told = new Set<PeerId>();
+    const failures: unknown[] = [];
+    const tell = async (peer: PeerId): Promise<void> => {
+      told.add(peer);
+      // The first call may join a session that began before this server was announced.
+      await this.#discovery.sync(peer, { signal });
+      await this.#discovery.sync(peer, { signal });
+    };
+    // Each of them may know of further servers.
+    while (!signal.aborted) {
+      const members = this.#discovery.catalog.value.offering(offerKind, this.#memberId);
+      const next = members.filter(({ peer }) => !told.has(peer));
+      if (next.length === 0) break;
+      await Promise.all(next.map(({ peer }) => tell(peer).catch((error) => failures.push(error))));
+    }
+    if (failures.length > 0) throw failures[0];
+  }
+
   close(): void {
+    this.#membership[Symbol.dispose]();
     this.#watch[Symbol.dispose]();
     this.#offer?.[Symbol.dispose]();
     this.#taken.delete(this.#ownId);

@@ -33,8 +33,20 @@ export interface ServerAnswer {
   readonly error?: string;
 }
 
+/** A piece of the frame of a reply that is too large for one message. */
+export interface ReplyPart {
+  readonly kind: "part";
+  readonly request: number;
+  /** The number of the reply. A question that was repeated has several replies, whose parts must not be mixed. */
+  readonly reply: number;
+  readonly offset: number;
+  readonly totalBytes: number;
+  readonly bytes: Uint8Array;
+}
+
 export type ServerMessage =
   | Notice
+  | ReplyPart
   | { readonly kind: "request"; readonly request: number; readonly question: ServerQuestion }
   | { readonly kind: "reply"; readonly request: number; readonly answer: ServerAnswer };
 

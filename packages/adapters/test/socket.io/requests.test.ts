@@ -61,6 +61,28 @@ describe("requests", () => {
     expect(await a.io.fetchSockets()).toMatchObject([{ id: bob.id }]);
   });
 
+  test("fetchSockets gets an answer of more than 4 MiB, once, although a part of it is lost", async () => {
+    const { a, b } = await startSite({ adapter: { requestTimeoutMs: 20_000 } });
+    const bob = await b.connect();
+    const text = "0123456789".repeat(450_000);
+    bob.remote.data = { text };
+    const publish = b.node.topics.publish.bind(b.node.topics);
+    vi.spyOn(b.node.topics, "publish").mockImplementationOnce(publish).mockResolvedValueOnce();
+    const sockets = await a.io.fetchSockets();
+    expect(sockets.map(({ id, data }) => [id, data.text === text])).toEqual([[bob.id, true]]);
+    expect([...a.errors, ...b.errors]).toEqual([]);
+  });
+
+  test("all servers ask a new server as soon as a join on it has resolved", async () => {
+    const { a, b, c, network, startNode, serve } = await startSite();
+    network.change({ latencyMs: [10, 10] });
+    const nodes = [await startNode(), await startNode()];
+    const fresh = await Promise.all(nodes.map((node) => serve(node)));
+    await Promise.all(fresh.map(({ io }) => io.sockets.adapter.addAll("id", new Set(["x"]))));
+    const counts = [a, b, c, ...fresh].map(({ io }) => io.sockets.adapter.serverCount());
+    expect(await Promise.all(counts)).toEqual([5, 5, 5, 5, 5]);
+  });
+
   test("a server can ask in the turn in which it is created", async () => {
     const { a, startNode, serve } = await startSite();
     const ann = await a.connect();
