@@ -74,6 +74,10 @@ export class Exchange {
     this.#isClosing = true;
     for (const subscriber of this.#subscribers.values()) subscriber.close();
     await Promise.all([...this.#publishers.values()].map((publisher) => publisher.close()));
+    for (const [id, publisher] of this.#publishers) {
+      // A node that subscribes to its own topic may well be meant to run alone.
+      if (publisher.topic.kind === "topic" && !this.#subscribers.has(id)) publisher.warnIfAlone();
+    }
     this.#closed.abort();
     this.#server[Symbol.dispose]();
   }

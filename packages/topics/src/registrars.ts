@@ -15,6 +15,7 @@ import {
 } from "@mosaik/primitives";
 import { registrarCount, registrarRetry } from "./config.ts";
 import type { TopicsEnvironment } from "./environment.ts";
+import type { TopicIdentity } from "./rights.ts";
 
 /** The kinds of offers by which the catalog says that a node uses a topic. */
 export const offerKinds = { publish: "topic.publisher", subscribe: "topic.subscriber" } as const;
@@ -25,7 +26,7 @@ export const offerKinds = { publish: "topic.publisher", subscribe: "topic.subscr
  */
 export async function meetRegistrars(
   environment: TopicsEnvironment,
-  topic: Digest,
+  { id: topic, name, kind: topicKind }: TopicIdentity,
   kind: string,
 ): Promise<void> {
   const { context, discovery, tuning, closed } = environment;
@@ -46,7 +47,11 @@ export async function meetRegistrars(
     await condition(discovery.catalog, () => !discovery.isAsking(kind, topic), { signal });
   } catch (error) {
     // The node goes on with the peers that it knows. A subscriber that is found later is told that it missed messages.
-    context.log.debug("not all registrars of a topic have answered", { error });
+    if (closed.aborted) return;
+    context.log.warn(
+      "this node could not learn within tuning.topics.peerWaitMs who else uses a topic or presence, so it goes on with the peers that it knows: raise that time if nodes start slowly",
+      { [topicKind]: name, error },
+    );
   }
 }
 

@@ -80,7 +80,8 @@ export class Topics implements Service {
    * stored. Those of one node and topic keep their order, and arrive at most once.
    *
    * Resolves when the message is queued. Await it in a loop: it then waits for nodes that are merely busy, so that they
-   * miss nothing. It never waits for a slow subscription, and for a stalled node only about a second.
+   * miss nothing. It never waits for a slow subscription, and for a stalled node only about a second. Close the node
+   * before the process exits, or messages that are still queued are lost.
    *
    * @param subject - Tokens separated by dots, such as `room.42`, without wildcards or whitespace.
    * @throws `RangeError` if the subject is not valid; `INVALID_VALUE`; `TOO_LARGE` above 4 MiB; `CLOSED`. Nothing was

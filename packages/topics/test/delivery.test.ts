@@ -1,10 +1,26 @@
-import { InMemoryMeter } from "@mosaik/primitives";
+import { InMemoryMeter, rawCodec } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { defineTopic, topicsMetrics } from "../src/index.ts";
 import { collect, inCluster, Numbers, range } from "./cluster.ts";
 
 describe("on one node", () => {
+  it.each(["a", "*"])("gives a subscription to %s a value that no other has changed", (pattern) =>
+    inCluster(async (cluster) => {
+      const { topics } = await cluster.node();
+      const Bytes = defineTopic("bytes", { codec: rawCodec });
+      const seen: unknown[] = [];
+      const onMessage = ({ value }: { value: Uint8Array }): void => {
+        seen.push(value[0]);
+        value.fill(9);
+      };
+      await topics.subscribe(Bytes, "a", { onMessage });
+      await topics.subscribe(Bytes, pattern, { onMessage });
+      await topics.publish(Bytes, "a", Uint8Array.of(1));
+      expect(seen).toEqual([1, 1]);
+    }),
+  );
+
   it("delivers to the subscriptions whose patterns match", () =>
     inCluster(async (cluster) => {
       const node = await cluster.node();

@@ -2,6 +2,8 @@ import { jsonCodec, rawCodec } from "@mosaik/primitives";
 import { expect, it } from "vitest";
 import { z } from "zod";
 import { defineTopic, type Loss, type TopicSubscription } from "../src/index.ts";
+import { offerKinds } from "../src/registrars.ts";
+import { TopicProtocol } from "../src/wire.ts";
 import { collect, inCluster, type Node, Numbers, range } from "./cluster.ts";
 
 const Blocks = defineTopic("blocks", { codec: rawCodec });
@@ -140,4 +142,33 @@ it("warns of a publisher with another codec, and does not wait for it", () =>
     await publisher.topics.publish(defineTopic("numbers", { codec: jsonCodec }), "a", 1);
     await cluster.within(500, collect(node, "a"));
     expect(node.logged).toEqual([expect.stringContaining("another codec")]);
+  }));
+
+it("tells each subscription once of a publisher to which no link comes about", () =>
+  inCluster(async (cluster) => {
+    const node = await cluster.node();
+    const early = await collect(node, "a");
+    const silent = await cluster.manual();
+    silent.context.serve(TopicProtocol, (link) => link.listen({ message() {}, closed() {} }));
+    silent.discovery.offer(offerKinds.publish, Numbers.id);
+    await cluster.sleep(3_000);
+    const all = [early, await collect(node, "a"), await collect(node, "b")];
+    await cluster.sleep(4_000);
+    const once = [{ count: undefined, reason: "disconnected", publisher: silent.peer }];
+    expect(all.map(({ losses }) => losses)).toEqual([once, once, once]);
+  }));
+
+it("warns if it gives up looking for the other users of a topic", () =>
+  inCluster(async (cluster) => {
+    const node = await cluster.node({ seeds: ["/memory/99"] });
+    await collect(node, "a");
+    expect(node.logged).toEqual([expect.stringContaining("who else uses a topic")]);
+  }));
+
+it("warns if a node that only publishes closes without having discovered another", () =>
+  inCluster(async (cluster) => {
+    const script = await cluster.node({ discoversAfterMs: 60_000 });
+    await script.topics.publish(Numbers, "a", 1);
+    await script.close();
+    expect(script.logged).toEqual([expect.stringContaining("nobody has received its messages")]);
   }));

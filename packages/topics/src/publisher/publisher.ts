@@ -58,6 +58,8 @@ export class Publisher {
   /** The end of the last turn in which a message was published, in monotonic time. */
   #publishedAt: number | undefined;
   #isEnding = false;
+  /** True if this node knew no other when it stopped waiting for subscribers, and none has linked since. */
+  #isAlone = false;
 
   constructor(environment: TopicsEnvironment, topic: TopicIdentity, snapshot?: StateSnapshot) {
     const { context, discovery } = environment;
@@ -95,6 +97,7 @@ export class Publisher {
     const earlier = this.#links.get(link.peer);
     const accepted = new SubscriberLink(this, link, info);
     this.#links.set(link.peer, accepted);
+    this.#isAlone = false;
     earlier?.close("cancelled");
     if (this.#isEnding) accepted.end();
     return accepted;
@@ -141,6 +144,17 @@ export class Publisher {
     this.#warnings.warn(
       "a subscriber discards the messages of this node: it must match allow.publish, and have the grant if the network checks grants",
       { peer, grant: grantFor(this.topic, "publish", pattern) },
+    );
+  }
+
+  /** Logs that mDNS has found nobody for the messages. No subscriber can notice that, because none knows this node. */
+  warnIfAlone(): void {
+    const { context, discovery } = this.environment;
+    const isStillAlone = this.#isAlone && discovery.catalog.value.peers.size === 0;
+    if (!context.isDiscovering || !isStillAlone) return;
+    this.#warnings.warn(
+      "this node closes without having found another by mDNS, so nobody has received its messages: check the network's name, or pass seeds",
+      { published: this.#published },
     );
   }
 
@@ -219,13 +233,14 @@ export class Publisher {
       discovery.catalog.value
         .offering(offerKinds.subscribe, this.topic.id)
         .flatMap(({ peer }) => (this.#answered?.has(peer) ? [] : peer));
-    await meetRegistrars(this.environment, this.topic.id, offerKinds.subscribe);
+    await meetRegistrars(this.environment, this.topic, offerKinds.subscribe);
     if (!this.#isEnding) {
       // Subscribers link when they see the offer. Gossip brings it to all, but a few are faster told directly.
       for (const peer of missing().slice(0, registrarCount)) discovery.sync(peer).catch(() => {});
       using _ = discovery.catalog.subscribe(() => this.#onLinksChange?.());
       await this.#until(() => missing().length === 0, tuning.peerWaitMs);
     }
+    this.#isAlone = discovery.catalog.value.peers.size === 0;
     this.#answered = undefined;
     this.#release();
   }

@@ -29,14 +29,14 @@ export interface Receiver {
   miss(loss: Loss): void;
 }
 
-/** A message that has arrived at this node. All receivers share it, so that it is decoded once. */
+/** A message that has arrived at this node. All receivers share it, but each decodes a value of its own. */
 export class Incoming {
   readonly publisher: PeerId;
   readonly subject: string;
   /** The encoded value. Until `compact()`, it may be a view of everything that arrived with it. */
   bytes: Uint8Array;
-  #format: TopicFormat<unknown> | undefined;
-  #value: unknown;
+  /** True if it has several receivers. */
+  isShared = false;
 
   constructor(publisher: PeerId, subject: string, bytes: Uint8Array) {
     this.publisher = publisher;
@@ -46,18 +46,13 @@ export class Incoming {
 
   /** @throws `INVALID_VALUE`. */
   decode<Value>(format: TopicFormat<Value>): Value {
-    if (this.#format !== format) {
-      this.#value = decodeTopicValue(format, this.bytes);
-      this.#format = format;
-    }
-    return this.#value as Value; // decoded with this format
+    // A codec may return a view of the bytes, through which one receiver could change the message for the others.
+    return decodeTopicValue(format, this.isShared ? new Uint8Array(this.bytes) : this.bytes);
   }
 
   /** Lets go of all memory but the message's own bytes, for a message that has to wait. */
   compact(): void {
     const { bytes } = this;
     if (bytes.byteLength < bytes.buffer.byteLength) this.bytes = new Uint8Array(bytes);
-    this.#format = undefined;
-    this.#value = undefined;
   }
 }

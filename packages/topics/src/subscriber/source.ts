@@ -36,6 +36,10 @@ export class Source implements LinkListener<LinkMessage> {
   #link: TopicLink | undefined;
   #opening: AbortController | undefined;
   #retry: Timer | undefined;
+  /** Runs while the publisher has not answered on a link. */
+  #silence: Timer | undefined;
+  /** While that lasts: the subscriptions that had begun by this monotonic time have been told of it. */
+  #toldUntil = Number.NEGATIVE_INFINITY;
   #failures = 0;
   #credit = new ReceiveCredit(windowBytes, payloadBytesMax);
   #unanswered: Unanswered[] = [];
@@ -104,8 +108,9 @@ export class Source implements LinkListener<LinkMessage> {
     if (this.#applied < change) this.#isAwaited = false;
   }
 
-  /** Tells a receiver that joins a pattern that the publisher has refused it. */
-  tellIfRefused(pattern: string, receiver: Receiver): void {
+  /** Tells a receiver that joins a pattern what the others, which began at `settledAt`, know already. */
+  tellNewReceiver(pattern: string, receiver: Receiver, settledAt: number): void {
+    if (settledAt <= this.#toldUntil) receiver.miss(this.#unknownLoss("disconnected"));
     if (this.#refused.has(pattern)) receiver.miss(this.#unknownLoss("not-allowed"));
   }
 
@@ -141,6 +146,7 @@ export class Source implements LinkListener<LinkMessage> {
 
   close(): void {
     this.#isClosed = true;
+    this.#endSilence();
     this.#retry?.cancel();
     this.#opening?.abort();
     this.#link?.close("going-away");
@@ -178,6 +184,7 @@ export class Source implements LinkListener<LinkMessage> {
       case "end":
         for (const { add } of this.#unanswered.splice(0)) this.#tellLate(add, message.idleMs);
         this.#standing = "ended";
+        this.#endSilence();
         return this.#link?.close("done");
       default:
         return this.#link?.close("protocol-violation");
@@ -222,6 +229,7 @@ export class Source implements LinkListener<LinkMessage> {
     const { context } = environment;
     this.#retry?.cancel();
     this.#opening?.abort();
+    if (this.#silence === undefined) this.#watchSilence();
     const opening = new AbortController();
     this.#opening = opening;
     let link: TopicLink;
@@ -262,11 +270,33 @@ export class Source implements LinkListener<LinkMessage> {
   #refuse(link: TopicLink): void {
     const { topic, warnings } = this.#subscriber;
     this.#standing = "refused";
+    this.#endSilence();
     warnings.warn(
       "a node publishes without the right to, so its messages are not accepted: it must match allow.publish, and have the grant if the network checks grants",
       { peer: this.#peer, grant: grantFor(topic, "publish", ">") },
     );
     link.close("not-allowed");
+  }
+
+  /**
+   * Only the publisher's answer can say whether messages were missed, but that may come late or never. So each
+   * subscription that has begun without the publisher is told once in the meantime.
+   */
+  #watchSilence(): void {
+    const { context, tuning } = this.#subscriber.environment;
+    this.#silence = context.clock.after(tuning.peerWaitMs, () => {
+      this.#watchSilence();
+      const after = this.#toldUntil;
+      // A subscription may still begin in this same millisecond. It belongs to the next round.
+      this.#toldUntil = context.clock.monotonic() - 1;
+      this.#subscriber.tellDisconnected(this.#peer, after, this.#toldUntil);
+    });
+  }
+
+  #endSilence(): void {
+    this.#silence?.cancel();
+    this.#silence = undefined;
+    this.#toldUntil = Number.NEGATIVE_INFINITY;
   }
 
   #openLater(): void {
@@ -280,6 +310,7 @@ export class Source implements LinkListener<LinkMessage> {
     const answered = this.#unanswered.shift();
     if (answered === undefined) return this.#link?.close("protocol-violation");
     this.#failures = 0;
+    this.#endSilence();
     this.#standing = "publishing";
     this.#applied = answered.completes ?? this.#applied;
     if (this.#unanswered.length === 0) this.#isAwaited = true;

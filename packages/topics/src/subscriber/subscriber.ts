@@ -102,7 +102,8 @@ export class Subscriber {
     if (interest !== undefined) {
       if (interest.receivers instanceof Set) interest.receivers.add(receiver);
       else interest.receivers = new Set([interest.receivers, receiver]);
-      for (const source of this.#sources.values()) source.tellIfRefused(pattern, receiver);
+      for (const source of this.#sources.values())
+        source.tellNewReceiver(pattern, receiver, interest.change.settledAt);
       return interest.change.settled.promise;
     }
     const change = this.#change();
@@ -178,11 +179,16 @@ export class Subscriber {
     for (const receiver of receiversOf(interest)) receiver.miss(loss);
   }
 
-  /** Tells all subscriptions that have begun that they may have missed messages of a publisher. */
-  tellDisconnected(publisher: PeerId): void {
+  /** Tells the subscriptions that began within a time, by default all, that they may have missed messages of a publisher. */
+  tellDisconnected(
+    publisher: PeerId,
+    after: number = Number.NEGATIVE_INFINITY,
+    until: number = this.environment.context.clock.monotonic(),
+  ): void {
     const loss: Loss = { count: undefined, reason: "disconnected", publisher };
-    const now = this.environment.context.clock.monotonic();
-    for (const pattern of [...this.#interests.keys()]) this.tell(pattern, loss, now);
+    for (const { pattern, change } of [...this.#interests.values()]) {
+      if (change.settledAt > after) this.tell(pattern, loss, until);
+    }
   }
 
   /** Resolves the changes that no publisher is waited for any more. */
@@ -261,6 +267,14 @@ export class Subscriber {
     if (change.settledAt !== Number.POSITIVE_INFINITY) return;
     const { context, tuning } = this.environment;
     change.timer = context.clock.after(tuning.peerWaitMs, () => {
+      // Presence has no notice of losses, so only the log can say that a list is incomplete.
+      if (this.topic.kind === "presence") {
+        const late = [...this.#sources].filter(([, source]) => source.awaitedAfter < change.number);
+        this.warnings.warn(
+          "some nodes have not answered within tuning.topics.peerWaitMs, so their presence entries may be absent",
+          { peers: late.map(([peer]) => peer) },
+        );
+      }
       for (const source of this.#sources.values()) source.stopWaitingFor(change.number);
       this.settle();
     });
@@ -277,7 +291,7 @@ export class Subscriber {
 
   async #findPublishers(): Promise<void> {
     const { catalog } = this.environment.discovery;
-    await meetRegistrars(this.environment, this.topic.id, offerKinds.publish);
+    await meetRegistrars(this.environment, this.topic, offerKinds.publish);
     if (this.#isClosed) return;
     this.#resources.push(catalog.subscribe((changed) => this.#follow(changed)));
     this.#follow(catalog.value);
@@ -302,6 +316,7 @@ export class Subscriber {
 }
 
 function deliver(message: Incoming, interests: readonly Interest[]): void {
+  message.isShared = interests.length > 1 || interests[0]?.receivers instanceof Set;
   for (const { receivers } of interests) {
     if (!(receivers instanceof Set)) receivers.receive(message);
     // A copy, so that a handler which subscribes again does not get the same message for ever.

@@ -9,7 +9,7 @@ import type { Subscriber } from "./subscriber.ts";
 export interface TopicMessage<Value> {
   /** The subject to which it was published. */
   readonly subject: string;
-  /** The subscriptions of a node may share this object, so do not change it. */
+  /** Each subscription gets its own copy, which it may change. */
   readonly value: Value;
   /** The node that published it. */
   readonly publisher: PeerId;

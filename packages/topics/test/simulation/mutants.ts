@@ -77,7 +77,7 @@ export const mutants: readonly Mutant<Plan>[] = [
     "silent-disconnect",
     "a broken link is not told to the subscriptions",
     suffers("kill", "lossy", "isolate"),
-    ["for (const pattern of [...this.#interests.keys()]) this.tell(pattern, loss, now);", ""],
+    ["if (change.settledAt > after) this.tell(pattern, loss, until);", ""],
     ["if (idleMs === undefined) return;", "return;"],
   ),
   mutant(
