@@ -105,7 +105,7 @@ test.skipIf(executablePath === undefined)(
 
 test.each([
   ["leader election", /locks|keyspace/],
-  ["pub/sub", /streams|index/],
+  ["pub/sub", /topics/],
   ["job queue", /job-queue|jobs/],
   ["service discovery", /functions|presence|discovery|index/],
 ])("the search finds %s", async (query, expected) => {
