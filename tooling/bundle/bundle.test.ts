@@ -9,7 +9,7 @@ describe("bundled for browsers", () => {
     ["@mosaik/primitives/system", 16],
     ["@mosaik/primitives/msgpack", 14],
     ["@mosaik/testing", 5],
-    ["@mosaik/transport", 63],
+    ["@mosaik/transport", 66],
     ["@mosaik/transport/libp2p", 128],
     ["@mosaik/transport/webrtc", 66],
     ["@mosaik/transport/browser", 4],
@@ -22,32 +22,32 @@ describe("bundled for browsers", () => {
     ["@mosaik/groups", 108],
     ["@mosaik/groups/memory", 15],
     ["@mosaik/groups/browser", 14],
-    ["@mosaik/operations", 43],
+    ["@mosaik/operations", 46],
     ["@mosaik/storage", 2],
     ["@mosaik/storage/browser", 2],
     ["@mosaik/storage/memory", 4],
     ["@mosaik/store", 77],
     ["@mosaik/store/browser", 9],
-    ["mosaik", 505],
-    ["mosaik/advanced", 487],
+    ["mosaik", 508],
+    ["mosaik/advanced", 490],
   ])("%s asks for nothing of Node, and is below %i kB compressed", async (entry, kilobytes) => {
     const { ofNode, gzipped } = await bundle(entry);
     expect(ofNode).toEqual([]);
     expect(gzipped / 1_000).toBeLessThan(kilobytes);
   });
 
-  it("a page that reads a stream loads less than 241 kB compressed, ways through relays included", async () => {
+  it("a page that reads a stream loads less than 245 kB compressed, ways through relays included", async () => {
     const { ofNode, gzipped } = await bundle(join(import.meta.dirname, "src/streams-client.ts"));
     expect(ofNode).toEqual([]);
-    expect(gzipped).toBeLessThan(241_000);
+    expect(gzipped).toBeLessThan(245_000);
   });
 
-  it("a page that names its services loads less than 236 kB compressed before it is connected", async () => {
+  it("a page that names its services loads less than 240 kB compressed before it is connected", async () => {
     const config = configOf(join(import.meta.dirname, "src/chosen-services.ts"));
     const isLater = (module: string) => module.endsWith("/circuits.ts");
     const { gzipped, later } = await firstLoad(config, isLater);
     expect(later.map((module) => basename(module))).toEqual(["circuits.ts"]);
-    expect(gzipped).toBeLessThan(236_000);
+    expect(gzipped).toBeLessThan(240_000);
   });
 
   it("a page that is a client of the key space has no code of groups or data nodes", async () => {

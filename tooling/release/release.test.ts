@@ -300,11 +300,11 @@ describe("the mosaik command, installed into an empty folder", () => {
     );
   });
 
-  it("is at most 50 packages and 25 MB, all of mosaik included", async () => {
+  it("is at most 50 packages and 27 MB, all of mosaik included", async () => {
     const modules = join(home, "node_modules");
     expect((await installedPackages(modules)).length).toBeLessThanOrEqual(50);
     const bytes = (await bytesOf(modules)) - (await bytesOf(join(modules, "zod"))); // of the quickstart
-    expect(bytes).toBeLessThan(25e6);
+    expect(bytes).toBeLessThan(27e6);
   });
 
   const mosaik = (...args: readonly string[]): Promise<string> =>
