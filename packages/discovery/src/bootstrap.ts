@@ -99,6 +99,16 @@ export class Bootstrap {
     return this.#searched;
   }
 
+  /** True while a seed is being dialled, has failed at most once, or is connected and answers pings. */
+  get isReachingSeed(): boolean {
+    const { connections } = this.#context;
+    return [...this.#contacts.values()].some((contact) => {
+      if (!isSeed(contact) || contact.isResolved) return false;
+      if (contact.peer === undefined) return contact.isDialling || contact.attempts < 2;
+      return connections.value.get(contact.peer)?.isResponsive === true;
+    });
+  }
+
   /** Adds peers of an earlier run, each with its addresses: they are dialled while no peer is connected. */
   remember(peers: readonly (readonly string[])[]): void {
     const waitMs = this.#contacts.size === 0 ? 0 : bootstrapLimits.seedsFirstMs;

@@ -128,6 +128,11 @@ export interface Discovery extends Service {
    */
   readonly joined: Watch<boolean>;
   /**
+   * True while this node has not joined yet, but is connecting to a seed or exchanging catalogs with one. It is false
+   * while all seeds refuse or do not answer, although the node keeps trying them.
+   */
+  readonly isJoining: boolean;
+  /**
    * True once the nodes that answered the first query by mDNS are in the catalog, which takes 0.3 to 1.5 seconds.
    * Without mDNS it is true from the start. `joined` does not wait for this, so that a lone node starts at once.
    */

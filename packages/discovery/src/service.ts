@@ -208,6 +208,10 @@ class RunningDiscovery implements Discovery {
     return this.#joined;
   }
 
+  get isJoining(): boolean {
+    return !this.#joined.value && this.#bootstrap.isReachingSeed;
+  }
+
   get searched(): Discovery["searched"] {
     return this.#bootstrap.searched;
   }

@@ -11,6 +11,11 @@ export interface TopicsTuning {
    * else uses the topic. Default: 2,000.
    */
   readonly peerWaitMs?: number | undefined;
+  /**
+   * How long each of these waits may last instead while the first link to a peer is still being set up, and nothing
+   * shows that the peer is paused, dead or out of reach, in milliseconds. Default: 15,000.
+   */
+  readonly connectWaitMs?: number | undefined;
   /** How many bytes may wait at this node for one subscribing node of one topic. Default: 32 MiB. */
   readonly queueBytes?: number | undefined;
   /** How many bytes may wait in the buffers of all subscriptions of this node together. Default: 128 MiB. */
@@ -26,6 +31,7 @@ export interface TopicsOptions {
 /** The defaults of {@link TopicsTuning}. */
 export const topicsDefaults: Readonly<Record<keyof TopicsTuning, number>> = {
   peerWaitMs: 2_000,
+  connectWaitMs: 15_000,
   queueBytes: 32 * mib,
   totalBufferBytes: 128 * mib,
 };
@@ -84,6 +90,12 @@ export const registrarRetry: BackoffPolicy & { readonly failuresMax: number } = 
   longestMs: 200,
   failuresMax: 4,
 };
+
+/**
+ * How often a wait that has outlasted `peerWaitMs` checks that its peers are still connecting, and after how many failed
+ * attempts a peer counts as out of reach. One is too few, because a dial can time out on a busy machine.
+ */
+export const connectChecks = { intervalMs: 100, failuresMax: 2 } as const;
 
 /** The delays before a subscriber links to a publisher again. */
 export const relinkBackoff: BackoffPolicy = { firstMs: 50, longestMs: 5_000 };

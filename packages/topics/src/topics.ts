@@ -117,7 +117,7 @@ export class Topics implements Service {
   /**
    * Subscribes to the subjects that match a pattern. Once this has resolved, whatever any connected node publishes
    * arrives, or the subscription is told that it has missed messages. A publisher that does not answer is waited for
-   * 2 seconds at most.
+   * 2 seconds, or up to 15 seconds while the first link to it is still being set up.
    *
    * @param pattern - A subject in which `*` stands for any one token, and a final `>` for one or more tokens.
    * @throws `RangeError` if the pattern is not valid; `CLOSED`; the reason of `signal` if it aborts first.

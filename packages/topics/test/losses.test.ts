@@ -151,8 +151,8 @@ it("tells each subscription once of a publisher to which no link comes about", (
     const silent = await cluster.manual();
     silent.context.serve(TopicProtocol, (link) => link.listen({ message() {}, closed() {} }));
     silent.discovery.offer(offerKinds.publish, Numbers.id);
-    await cluster.sleep(3_000);
-    const all = [early, await collect(node, "a"), await collect(node, "b")];
+    await cluster.sleep(16_000);
+    const all = [early, await collect(node, "a"), await cluster.within(15_100, collect(node, "b"))];
     await cluster.sleep(4_000);
     const once = [{ count: undefined, reason: "disconnected", publisher: silent.peer }];
     expect(all.map(({ losses }) => losses)).toEqual([once, once, once]);
@@ -161,7 +161,7 @@ it("tells each subscription once of a publisher to which no link comes about", (
 it("warns if it gives up looking for the other users of a topic", () =>
   inCluster(async (cluster) => {
     const node = await cluster.node({ seeds: ["/memory/99"] });
-    await collect(node, "a");
+    await cluster.within(2_100, collect(node, "a"));
     expect(node.logged).toEqual([expect.stringContaining("who else uses a topic")]);
   }));
 

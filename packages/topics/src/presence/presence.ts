@@ -103,7 +103,7 @@ export interface Presence extends Service {
    * Lists the entries of all connected nodes whose subjects match a pattern, in no particular order. It takes one round
    * trip to the nodes that track entries. A node that has not answered after `tuning.topics.peerWaitMs`, by default
    * 2 seconds, is not waited for, so its entries may be absent. So are those of a node that refuses this one, which is
-   * logged as a warning.
+   * logged as a warning. A node to which the first link is still being set up is waited for up to 15 seconds.
    *
    * @param pattern - A subject, in which `*` matches one token and a final `>` matches one or more.
    * @throws `TypeError` or `RangeError` if the pattern is not valid. `CLOSED`

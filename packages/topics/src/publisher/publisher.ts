@@ -1,10 +1,18 @@
 import type { PeerInfo } from "@mosaik/discovery";
-import { type Counter, detached, OncePerTurn, type PeerId, waitAtMost } from "@mosaik/primitives";
+import {
+  type Counter,
+  detached,
+  OncePerTurn,
+  type PeerId,
+  type Timer,
+  waitAtMost,
+} from "@mosaik/primitives";
 import { itemCost } from "@mosaik/streams/advanced";
 import type { CloseReason } from "@mosaik/transport";
 import { backlogBytes, drainMs, registrarCount, turnBytes } from "../config.ts";
 import { type PublishedTopic, topicsMetrics } from "../diagnostics.ts";
 import type { TopicsEnvironment } from "../environment.ts";
+import { limitPeerWait } from "../peer-wait.ts";
 import { meetRegistrars, offerKinds } from "../registrars.ts";
 import { grantFor, type TopicIdentity } from "../rights.ts";
 import { PatternMap } from "../subjects.ts";
@@ -180,7 +188,10 @@ export class Publisher {
     this.#isEnding = true;
     this.#offer[Symbol.dispose]();
     for (const link of [...this.#links.values()]) link.end();
-    await this.#until(() => this.#links.size === 0, context.lifecycle.limitMs(drainMs));
+    await this.#until(
+      () => this.#links.size === 0,
+      (giveUp) => context.clock.after(context.lifecycle.limitMs(drainMs), giveUp),
+    );
     this.#reviews[Symbol.dispose]();
     for (const link of [...this.#links.values()]) {
       const message = "the node closes before a subscriber has confirmed its last messages";
@@ -228,7 +239,7 @@ export class Publisher {
   }
 
   async #awaitSubscribers(): Promise<void> {
-    const { discovery, tuning } = this.environment;
+    const { discovery } = this.environment;
     const missing = (): PeerId[] =>
       discovery.catalog.value
         .offering(offerKinds.subscribe, this.topic.id)
@@ -238,19 +249,29 @@ export class Publisher {
       // Subscribers link when they see the offer. Gossip brings it to all, but a few are faster told directly.
       for (const peer of missing().slice(0, registrarCount)) discovery.sync(peer).catch(() => {});
       using _ = discovery.catalog.subscribe(() => this.#onLinksChange?.());
-      await this.#until(() => missing().length === 0, tuning.peerWaitMs);
+      await this.#until(
+        () => missing().length === 0,
+        (giveUp) =>
+          limitPeerWait(
+            this.environment,
+            (mayAnswer) => !this.#isEnding && missing().some(mayAnswer),
+            giveUp,
+          ),
+      );
     }
     this.#isAlone = discovery.catalog.value.peers.size === 0;
     this.#answered = undefined;
     this.#release();
   }
 
-  async #until(isDone: () => boolean, withinMs: number): Promise<void> {
+  async #until(isDone: () => boolean, limit: (giveUp: () => void) => Timer): Promise<void> {
     if (isDone()) return;
     const done = Promise.withResolvers<void>();
     const check = (): void => void (isDone() && done.resolve());
     this.#onLinksChange = check;
-    await waitAtMost(this.environment.context.clock, withinMs, done.promise);
+    const timer = limit(done.resolve);
+    await done.promise;
+    timer.cancel();
     if (this.#onLinksChange === check) this.#onLinksChange = undefined;
   }
 

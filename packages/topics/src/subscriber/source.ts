@@ -5,6 +5,7 @@ import type { CloseReason, LinkListener } from "@mosaik/transport";
 import { deniedSubjectsMax, relinkBackoff, windowBytes } from "../config.ts";
 import type { SubscribedTopic } from "../diagnostics.ts";
 import { readMessageFrames } from "../frames.ts";
+import { limitPeerWait, type MayAnswer } from "../peer-wait.ts";
 import { grantFor, rightTo, rightToSome } from "../rights.ts";
 import {
   inMessageParts,
@@ -71,6 +72,11 @@ export class Source implements LinkListener<LinkMessage> {
     if (this.#standing === "refused") return "not-allowed";
     if (this.#link === undefined) return "unlinked";
     return this.#isAwaited ? "linked" : "lagging";
+  }
+
+  /** True while the first link to this run of the publisher is being set up, and is still worth waiting for. */
+  isConnecting(mayAnswer: MayAnswer): boolean {
+    return this.#isAwaited && this.#applied === 0 && mayAnswer(this.#peer);
   }
 
   /** Takes the publisher's catalog entry, which is `undefined` if it no longer offers the topic. */
@@ -280,11 +286,15 @@ export class Source implements LinkListener<LinkMessage> {
 
   /**
    * Only the publisher's answer can say whether messages were missed, but that may come late or never. So each
-   * subscription that has begun without the publisher is told once in the meantime.
+   * subscription that has begun without the publisher is told once in the meantime. A publisher that is still
+   * connecting gets more time, because it holds its first messages back.
    */
   #watchSilence(): void {
-    const { context, tuning } = this.#subscriber.environment;
-    this.#silence = context.clock.after(tuning.peerWaitMs, () => {
+    const { environment } = this.#subscriber;
+    const { context } = environment;
+    const isConnecting = (mayAnswer: MayAnswer): boolean =>
+      this.#toldUntil === Number.NEGATIVE_INFINITY && this.isConnecting(mayAnswer);
+    this.#silence = limitPeerWait(environment, isConnecting, () => {
       this.#watchSilence();
       const after = this.#toldUntil;
       // A subscription may still begin in this same millisecond. It belongs to the next round.

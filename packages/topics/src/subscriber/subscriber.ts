@@ -10,6 +10,7 @@ import {
 import type { CloseReason } from "@mosaik/transport";
 import { type SubscribedTopic, topicsMetrics } from "../diagnostics.ts";
 import type { TopicsEnvironment } from "../environment.ts";
+import { limitPeerWait, type MayAnswer } from "../peer-wait.ts";
 import { meetRegistrars, offerKinds } from "../registrars.ts";
 import type { TopicIdentity } from "../rights.ts";
 import { PatternMap } from "../subjects.ts";
@@ -265,13 +266,14 @@ export class Subscriber {
 
   #limitWait(change: Change): void {
     if (change.settledAt !== Number.POSITIVE_INFINITY) return;
-    const { context, tuning } = this.environment;
-    change.timer = context.clock.after(tuning.peerWaitMs, () => {
+    const isConnecting = (mayAnswer: MayAnswer): boolean =>
+      [...this.#sources.values()].some((source) => source.isConnecting(mayAnswer));
+    change.timer = limitPeerWait(this.environment, isConnecting, () => {
       // Presence has no notice of losses, so only the log can say that a list is incomplete.
       if (this.topic.kind === "presence") {
         const late = [...this.#sources].filter(([, source]) => source.awaitedAfter < change.number);
         this.warnings.warn(
-          "some nodes have not answered within tuning.topics.peerWaitMs, so their presence entries may be absent",
+          "some nodes have not answered in time, so their presence entries may be absent",
           { peers: late.map(([peer]) => peer) },
         );
       }
