@@ -1,3 +1,4 @@
+import { inspect } from "node:util";
 import { type Logger, type Random, randomInteger, silentLogger, sleep } from "@mosaik/primitives";
 import { z } from "zod";
 import type { Client, Cluster } from "../../../keyspace/test/cluster.ts";
@@ -110,7 +111,7 @@ export class WorkerProcess {
       ...silentLogger,
       warn: (message, about) => {
         stage.trace(`${name} warns: ${message}`);
-        if (JSON.stringify(about ?? {}).includes("reason of job")) facts.failuresLogged++;
+        if (inspect(about).includes("reason of job")) facts.failuresLogged++;
       },
       child: () => log,
     };
