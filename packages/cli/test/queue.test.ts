@@ -1,5 +1,5 @@
 import { createNode, defineQueue, type JobWorker, type Node } from "mosaik";
-import { afterAll, beforeAll, test } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 import { z } from "zod";
 import { authorities } from "./authority.ts";
 import { asAuthority } from "./invoke.ts";
@@ -49,8 +49,20 @@ test("queues and their failed jobs are listed, and jobs are sent back", async ()
   isBroken = false;
   await golden("retry", ["mails", "bob"], ["mails"], ["mails", "ann"]);
   await golden("remove", ["mails", "ann"], ["mails", "ann"]);
-  const later = ["mails", '"zoe"', "--id", "zoe", "--delay", "5m", "--priority", "-1"];
+  const later = [
+    "mails",
+    '"zoe"',
+    "--id",
+    "zoe",
+    "--delay",
+    "5m",
+    "--priority",
+    "-1",
+    "--key",
+    "acme",
+  ];
   await golden("add", later, later, ["mails", "zoe"], ["letters", '"zoe"']);
+  expect(await (await node.open(Mails)).get("zoe")).toMatchObject({ key: "acme", priority: -1 });
   await golden("cancel", ["mails", "zoe"], ["mails", "zoe"]);
   await (await node.open(Mails)).add("max", { id: "max", delayMs: 300_000 });
   await golden("promote", ["mails", "max"], ["mails", "zoe"]);

@@ -88,13 +88,13 @@ describe("a function", () => {
 describe("a queue", () => {
   test("stores a job, and gives its state and its result", async () => {
     const added = await shop.send("POST /queues/mails/jobs", {
-      json: { value: { to: "ann" }, delayMs: 5_000 },
+      json: { value: { to: "ann" }, key: "acme", delayMs: 5_000 },
     });
     expect(added.status).toBe(202);
     const job = `GET /queues/mails/jobs/${added.body.id}`;
     expect(await shop.send(`${job}/result?waitMs=100`)).toMatchObject({
       status: 202,
-      body: { state: "delayed" },
+      body: { state: "delayed", key: "acme" },
     });
     expect(await shop.send(`${job}/result`)).toMatchObject({ status: 200, body: "sent to ann" });
     expect((await shop.send(job)).body).toMatchObject({ state: "completed", value: { to: "ann" } });

@@ -29,6 +29,17 @@ export interface JobRate {
   readonly perMs: number;
 }
 
+/** The limits that hold for each `key` of a queue, on all workers together. Jobs without a key have none of them. */
+export interface JobKeyLimits {
+  /**
+   * The most jobs of one key that have started and not ended, including those that wait for a retry or sleep. With
+   * `Infinity`, keys only take turns. Default: 1.
+   */
+  readonly concurrency?: number | undefined;
+  /** The rate limit of each key. Every run counts, including retries. Default: no rate limit. */
+  readonly rate?: JobRate | undefined;
+}
+
 /** Which ended jobs a queue keeps. A job is removed as soon as it exceeds either limit. Each may be `Infinity`. */
 export interface JobRetention {
   /** How many of the latest jobs are kept. */
@@ -59,6 +70,8 @@ export interface QueueOptions<Value, Result, Input = Value, Returned = Result> {
    * or loses its lease, even if its handler ignores its signal. Default: no limit.
    */
   readonly globalConcurrency?: number | undefined;
+  /** The limits for the jobs that share a `key`. Default: one at a time, without a rate limit. */
+  readonly perKey?: JobKeyLimits | undefined;
   /**
    * The most unfinished jobs: waiting, delayed and running. Adding or retrying another fails with `REJECTED`, whose
    * `data.reason` is `full`. Default: no limit.
@@ -98,6 +111,7 @@ const queueOptions: OptionNames<QueueOptions<never, never>> = {
   timeoutMs: true,
   rate: true,
   globalConcurrency: true,
+  perKey: true,
   capacity: true,
   retain: true,
   retainFailed: true,
@@ -108,8 +122,8 @@ const queueOptions: OptionNames<QueueOptions<never, never>> = {
  * becomes a dead letter.
  *
  * A queue is identified by its name alone, and releases may differ in every option but `codec`. `retry` and `timeoutMs`
- * are those of the worker that runs the job. `rate`, `globalConcurrency` and the retention are those of the worker that
- * was started last. `capacity` is that of the node that adds the job.
+ * are those of the worker that runs the job. `rate`, `globalConcurrency`, `perKey` and the retention are those of the
+ * worker that was started last. `capacity` is that of the node that adds the job.
  *
  * @throws `TypeError` for an unknown option, and `RangeError` for an option that is out of range.
  * @example
@@ -170,7 +184,7 @@ export function defineQueue<Value, Result = unknown, Input = Value, Returned = R
 }
 
 function readRules(options: Omit<QueueOptions<never, never>, "schema" | "result">): WorkerRules {
-  const { rate, globalConcurrency } = options;
+  const { rate, globalConcurrency, perKey } = options;
   const defaults = defaultQueueRules;
   const retain = readRetention("retain", options.retain, defaults.retainJobs, defaults.retainMs);
   const retainFailed = readRetention(
@@ -179,11 +193,14 @@ function readRules(options: Omit<QueueOptions<never, never>, "schema" | "result"
     defaults.retainFailedJobs,
     defaults.retainFailedMs,
   );
-  checkOptions("rate", rate, { jobs: true, perMs: true });
-  if (rate !== undefined) {
-    checkInteger("rate.jobs", rate.jobs, 1);
-    checkInteger("rate.perMs", rate.perMs, 1, queueLimits.durationMs);
-  }
+  checkRate("rate", rate);
+  checkOptions("perKey", perKey, { concurrency: true, rate: true });
+  checkRate("perKey.rate", perKey?.rate);
+  const keyConcurrency = orEndless(
+    perKey?.concurrency ?? defaults.keyConcurrency,
+    Number.MAX_SAFE_INTEGER,
+  );
+  checkInteger("perKey.concurrency", keyConcurrency, 1);
   if (globalConcurrency !== undefined) checkInteger("globalConcurrency", globalConcurrency, 1);
   return {
     settings: readSettings(options) ?? {},
@@ -195,8 +212,18 @@ function readRules(options: Omit<QueueOptions<never, never>, "schema" | "result"
       rateJobs: rate?.jobs ?? 0,
       rateMs: rate?.perMs ?? 0,
       concurrency: globalConcurrency ?? 0,
+      keyConcurrency,
+      keyRateJobs: perKey?.rate?.jobs ?? 0,
+      keyRateMs: perKey?.rate?.perMs ?? 0,
     },
   };
+}
+
+function checkRate(name: string, rate: JobRate | undefined): void {
+  checkOptions(name, rate, { jobs: true, perMs: true });
+  if (rate === undefined) return;
+  checkInteger(`${name}.jobs`, rate.jobs, 1);
+  checkInteger(`${name}.perMs`, rate.perMs, 1, queueLimits.durationMs);
 }
 
 function readRetention(

@@ -8,6 +8,7 @@ export {
 } from "@mosaik/keyspace/queue";
 export {
   defineQueue,
+  type JobKeyLimits,
   type JobRate,
   type JobRetention,
   type QueueDefinition,

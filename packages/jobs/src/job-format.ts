@@ -18,6 +18,7 @@ import { type QueueSpans, queueSpans } from "./spans.ts";
 /** The names of {@link JobOptions}. */
 export const jobOptions: OptionNames<JobOptions> = {
   id: true,
+  key: true,
   priority: true,
   delayMs: true,
   at: true,
@@ -62,8 +63,8 @@ export class JobFormat<Value, Result> {
 
   /** @throws `TypeError` or `RangeError` for a bad option; `INVALID_VALUE` or `TOO_LARGE` for a bad value. */
   newJob(value: unknown, options: JobOptions | undefined, context: IdSources): NewJob {
-    const { id, priority, delayMs, at, replace } = options ?? {};
-    const key = encodeJobId(id === undefined ? newJobId(context) : id);
+    const { id, key, priority, delayMs, at, replace } = options ?? {};
+    const encodedId = encodeJobId(id === undefined ? newJobId(context) : id);
     if (priority !== undefined) checkPriority(priority);
     checkDueTime({ delayMs, at });
     if (replace === true && id === undefined)
@@ -72,8 +73,9 @@ export class JobFormat<Value, Result> {
     const { capacity } = this;
     // What is not set is left out, because every data node would have to decode and check it.
     return {
-      id: key,
+      id: encodedId,
       value: this.encodeValue(value, id),
+      ...(key !== undefined && { key: encodeJobKey(key) }),
       ...(priority !== undefined && { priority }),
       // A delay that was computed from a time may have passed, and may have a fraction.
       ...(delayMs !== undefined && { delayMs: Math.max(0, Math.ceil(delayMs)) }),
@@ -109,12 +111,14 @@ export class JobFormat<Value, Result> {
   }
 
   /** Never fails for a result that cannot be read. */
-  status({ id: key, record, version }: Omit<StoredJob, "value">): JobStatus<Result> {
-    const id = decodeJobId(key);
-    const { state, priority, attempt, failures, losses, error, output, atMs } = decodeJob(record);
+  status({ id: encodedId, record, version }: Omit<StoredJob, "value">): JobStatus<Result> {
+    const id = decodeJobId(encodedId);
+    const { state, key, priority, attempt, failures, losses, error, output, atMs } =
+      decodeJob(record);
     const status = {
       id,
       state,
+      ...(key !== null && { key: String(decodeKey(key)) }),
       priority,
       attempt,
       failures,
@@ -179,6 +183,15 @@ export function encodeJobId(id: string): Key {
   if (id.length > 0 && id.length <= queueLimits.idLength) return encodeKey(id);
   throw new RangeError(
     `the id of a job must have 1 to ${queueLimits.idLength} characters, got ${id.length}`,
+  );
+}
+
+/** @throws `TypeError` or `RangeError` if a value cannot be the key of a job. */
+function encodeJobKey(key: string): Key {
+  checkType("the key of a job", "a string", key, typeof key === "string");
+  if (key.length > 0 && key.length <= queueLimits.keyLength) return encodeKey(key);
+  throw new RangeError(
+    `the key of a job must have 1 to ${queueLimits.keyLength} characters, got ${key.length}`,
   );
 }
 

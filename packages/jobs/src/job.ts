@@ -5,6 +5,8 @@ export interface JobStatus<Result = unknown> {
   /** Unique among the jobs that the queue has, including completed jobs and dead letters. */
   readonly id: string;
   readonly state: JobState;
+  /** Present if the job was added with a `key`. */
+  readonly key?: string;
   /** Jobs with a higher priority start first. */
   readonly priority: number;
   /** How often the job has been given to a worker; 0 before the first run. */
@@ -59,7 +61,16 @@ export interface JobOptions {
    * Default: a new, unique id that begins with the time.
    */
   readonly id?: string | undefined;
-  /** An integer. Jobs with a higher priority start first, and equal ones in the order of adding. Default: 0. */
+  /**
+   * A key of 1 to 256 characters, such as a customer or a tenant. Jobs with the same key run one at a time and in the
+   * order of adding, or within the `perKey` limits of the queue, and keys take turns. A job holds its key from its first
+   * start until it ends, **also while it waits for a retry or sleeps**. Default: none.
+   */
+  readonly key?: string | undefined;
+  /**
+   * An integer. Jobs with a higher priority start first, and equal ones in the order of adding. A job never overtakes
+   * a job with the same `key`. Default: 0.
+   */
   readonly priority?: number | undefined;
   /** How long the job waits before it may start, in milliseconds. Default: 0. */
   readonly delayMs?: number | undefined;

@@ -279,7 +279,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
 
   /**
    * The jobs in a state: waiting jobs in the order in which they will start, running jobs by worker, and the others by
-   * `atMs`. The dead letters are the jobs in the state `failed`.
+   * `atMs`. Waiting jobs with a `key` come last, key by key. The dead letters are the jobs in the state `failed`.
    *
    * Jobs are read a page at a time, so a job that changes meanwhile may be missed or appear twice. If this node cannot
    * read the value of a job, its `value` is `undefined`, and `unreadable` says why.
@@ -503,6 +503,6 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   }
 }
 
-function sizeOf({ id, value, trace }: NewJob): number {
-  return id.length + value.byteLength + (trace?.byteLength ?? 0);
+function sizeOf({ id, key, value, trace }: NewJob): number {
+  return id.length + (key?.length ?? 0) + value.byteLength + (trace?.byteLength ?? 0);
 }

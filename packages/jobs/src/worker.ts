@@ -175,7 +175,7 @@ export class Worker<Value> implements JobWorker {
     const reportsMs = Math.min(Math.max(endMs - clock.monotonic(), least), most);
     // An assignment that is still on its way counts against the rate limit, unless the worker stays to decline it.
     const hasHeardAll = (): boolean =>
-      this.#init.rules.rateJobs === 0 ||
+      this.#init.rules.rateJobs + this.#init.rules.keyRateJobs === 0 ||
       (!this.#isBusy && (this.#registration === undefined || !this.#hasNews()));
     await until(reportsMs, () => this.#reports.size + this.#held.size === 0 && hasHeardAll());
     if (this.#reports.size > 0) {

@@ -58,6 +58,7 @@ function add(environment: Environment) {
     .argument("<name>", nameText)
     .argument("<value>", "value of the job as JSON")
     .option("--id <id>", "id that deduplicates the job (default: a new one)")
+    .option("--key <key>", "jobs with the same key run in order, and keys take turns")
     .option(
       "--priority <number>",
       "jobs with a higher priority start first (default: 0)",

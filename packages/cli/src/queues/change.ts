@@ -80,6 +80,7 @@ export async function addJobToQueue(
   value: string,
   options: ActFlags & {
     readonly id?: string | undefined;
+    readonly key?: string | undefined;
     readonly priority?: number | undefined;
     readonly delay?: number | undefined;
   },
@@ -90,7 +91,8 @@ export async function addJobToQueue(
   await withNode(environment, options, async (session) => {
     await using dataNode = await openToWrite(environment, options, session);
     await getQueue(session, dataNode, queue);
-    const input = { queue, id, value, priority, delayMs };
+    const { key } = options;
+    const input = { queue, id, value, priority, delayMs, ...(key !== undefined && { key }) };
     const { isNew } = await paced(session.deadline, (signal) =>
       dataNode.act(AddJobAction, input, { signal }),
     );

@@ -17,7 +17,7 @@ import {
   type RouteRequest,
 } from "../route.ts";
 
-const { idLength, priority: priorityMax, durationMs } = queueLimits;
+const { idLength, keyLength, priority: priorityMax, durationMs } = queueLimits;
 
 const JobId = v.pipe(v.string(), v.minLength(1), v.maxLength(idLength));
 const NewJob = v.strictObject({
@@ -32,6 +32,7 @@ const NewJob = v.strictObject({
       ),
     ),
   ),
+  key: v.optional(v.pipe(v.string(), v.minLength(1), v.maxLength(keyLength))),
   priority: v.optional(
     v.pipe(v.number(), v.integer(), v.minValue(-priorityMax), v.maxValue(priorityMax)),
   ),
@@ -65,6 +66,12 @@ function newJobSchema(value: JsonSchema): JsonSchema {
         ...idSchema,
         description: "While the queue has a job with this id, adding another has no effect.",
       },
+      key: {
+        type: "string",
+        minLength: 1,
+        maxLength: keyLength,
+        description: "Jobs with the same key run in order, and keys take turns.",
+      },
       priority: {
         type: "integer",
         minimum: -priorityMax,
@@ -89,6 +96,7 @@ function jobSchema(value: JsonSchema, result: JsonSchema): JsonSchema {
     properties: {
       id: { type: "string" },
       state: { type: "string", enum: jobStates },
+      key: { type: "string" },
       value,
       result,
       progress: { description: "What the handler last reported, while the job is running." },
@@ -106,10 +114,11 @@ function jobSchema(value: JsonSchema, result: JsonSchema): JsonSchema {
 
 /** The job's error is left out. It has a stack and may hold secrets, like the undeclared error of a function. */
 function jobReply(status: number, job: Job<unknown>): HttpReply {
-  const { id, state, value, result, progress, priority, attempt, failures, atMs } = job;
+  const { id, state, key, value, result, progress, priority, attempt, failures, atMs } = job;
   return jsonReply(status, {
     id,
     state,
+    key,
     value,
     result,
     progress,

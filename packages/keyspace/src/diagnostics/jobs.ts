@@ -156,11 +156,17 @@ export function queueCall(
 /** The call that adds a job. @throws `RangeError` if there is no such queue, or the value cannot be encoded. */
 export function addJobCall(
   machine: KeyspaceMachine,
-  { queue: name, id, value, priority, delayMs }: Infer<typeof AddJobAction.input>,
+  { queue: name, id, key, value, priority, delayMs }: Infer<typeof AddJobAction.input>,
 ): Call {
   const queue = getQueue(machine, name);
   return call(queue, addJobs, [
-    { id: encodeKey(id), value: valueBytes(queue, value), priority, delayMs },
+    {
+      id: encodeKey(id),
+      key: key === undefined ? undefined : encodeKey(key),
+      value: valueBytes(queue, value),
+      priority,
+      delayMs,
+    },
   ]);
 }
 

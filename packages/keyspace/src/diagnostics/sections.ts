@@ -243,6 +243,7 @@ export const AddJobAction = defineAction("keyspace.add-job", {
     id: v.pipe(v.string(), v.minLength(1), v.maxLength(queueLimits.idLength)),
     /** A value as `parseValue` reads it. */
     value: v.string(),
+    key: v.optional(v.pipe(v.string(), v.minLength(1), v.maxLength(queueLimits.keyLength))),
     priority: v.optional(v.pipe(v.number(), v.safeInteger())),
     delayMs: v.optional(count),
   }),

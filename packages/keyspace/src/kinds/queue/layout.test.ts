@@ -17,6 +17,8 @@ const job: JobRecord = {
   settings: null,
   output: null,
   trace: null,
+  key: null,
+  holdsKey: false,
 };
 
 it("a job stores bytes for a trace context only if it has one", () => {
@@ -24,4 +26,11 @@ it("a job stores bytes for a trace context only if it has one", () => {
   // Twelve small numbers, and a zero each for the missing error, settings and output.
   expect([encodeJob(job).length, encodeJob(traced).length]).toEqual([15, 15 + 1 + 25]);
   expect([job, traced].map((each) => decodeJob(encodeJob(each)))).toEqual([job, traced]);
+});
+
+it("a job stores bytes for a key only if it has one", () => {
+  const keyed = { ...job, priority: -3, key: "ann\xff", holdsKey: true };
+  // A zero for the missing trace context, the length of the key, and the key.
+  expect(encodeJob(keyed).length).toBe(encodeJob(job).length + 1 + 1 + 4);
+  expect(decodeJob(encodeJob(keyed))).toEqual(keyed);
 });

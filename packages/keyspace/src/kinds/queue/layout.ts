@@ -9,6 +9,11 @@
  * | `v` id | the value of the job, which is written once |
  * | `e` order, number | a {@link JobError} of the job with that order |
  * | `w` rank, order, id | nothing: the index of waiting jobs |
+ * | `w` line, order, id | the rank of a waiting job with a key; the lines sort after all ranks |
+ * | `K` key | the {@link KeyRecord} of a key that is in use |
+ * | `T` rank, turn, key | nothing: the index of the keys whose first job may start |
+ * | `R` time, token | the key of a run that has started by then, while it counts against the rate limit of that key |
+ * | `L` | the next key to which changed limits have to be applied |
  * | `g` second | the {@link AgeRecord} of the jobs that have been waiting since that second |
  * | `d` time, rank, order, id | nothing: the index of delayed jobs |
  * | `c`, `f` or `x` time, order, id | nothing: the indexes of completed, failed and cancelled jobs |
@@ -27,9 +32,12 @@ import {
   counterKeyBytes,
   type Key,
   prefixRange,
+  type Range,
   type ReadonlyTable,
   readCounter,
+  readKey,
   take,
+  writeKey,
 } from "../../table.ts";
 import { decodeData, encodeData } from "../../wire.ts";
 import { leasePrefix } from "../leases.ts";
@@ -107,6 +115,11 @@ export interface QueueRules {
   readonly rateMs: number;
   /** The most jobs that are running on all workers together; 0 if there is no limit. */
   readonly concurrency: number;
+  /** The most jobs that hold one key at a time. */
+  readonly keyConcurrency: number;
+  /** The most jobs of one key that start within `keyRateMs`; 0 if there is no limit. */
+  readonly keyRateJobs: number;
+  readonly keyRateMs: number;
 }
 
 /** The settings that one job has in place of those of its worker's definition. */
@@ -140,8 +153,35 @@ export interface QueueHead {
   recentStarts: number;
   /** When the timer expires; 0 if it is not set. */
   wakeAt: number;
+  readonly keys: KeyCounters;
   /** `undefined` until the first worker has joined. */
   rules: QueueRules | undefined;
+}
+
+/** What the head of a queue knows about the jobs with keys. */
+interface KeyCounters {
+  /** The number of waiting jobs that have a key. */
+  waiting: number;
+  /** The number of entries in the index of turns. */
+  turns: number;
+  /** The turn of the jobs without a key. */
+  plainTurn: number;
+  /** The number of runs that count against the rate limits of their keys. */
+  recentStarts: number;
+}
+
+/** A key that is in use. */
+export interface KeyRecord {
+  /** It stands for the key in the index of waiting jobs, where the key and an id together could be too long. */
+  readonly number: number;
+  /** The number of its waiting jobs, and of the jobs that hold it. A job can be both. */
+  waiting: number;
+  holders: number;
+  /** The number of runs that count against its rate limit. */
+  recentStarts: number;
+  /** The rank of its first job, and its place among the keys of that rank. Both are 0 if that job may not start. */
+  rank: number;
+  turn: number;
 }
 
 /** What changes about a job. Its value is stored apart. */
@@ -171,6 +211,10 @@ export interface JobRecord {
   readonly output: Uint8Array | null;
   /** The trace context of the code that added it. A job without one stores no byte for it. */
   readonly trace: Uint8Array | null;
+  /** Its key, encoded like an id. A job without one stores no byte for it. */
+  readonly key: Key | null;
+  /** Whether it has a key, and has started since it was added or retried. It then holds the key until it ends. */
+  readonly holdsKey: boolean;
 }
 
 /** A worker. Its number is the version of the write in which it joined. */
@@ -235,6 +279,10 @@ export const queueKeys = {
   freeWorker: "o",
   lease: "l",
   starts: "r",
+  keyRecord: "K",
+  turn: "T",
+  keyStarts: "R",
+  review: "L",
   timer: "t",
 } as const;
 
@@ -275,7 +323,26 @@ export function errorKeys(job: JobRecord): Key[] {
   return Array.from({ length: kept }, (_, at) => errorKey(job, job.errors - kept + at));
 }
 
-/** The key of a job in the index of its state. */
+/** In the index of waiting jobs, the numbers from this one on are not ranks, but stand for the lines of keys. */
+const firstLine = 3e15;
+
+/** The end of the waiting jobs that have no key. */
+export const plainWaitingEnd: Key = indexPrefixes.waiting + counterKey(firstLine);
+
+/** The entries of the waiting jobs of a key. Those of the jobs that hold the key come first. */
+export function lineRange({ number }: KeyRecord): { all: Range; holdersEnd: Key } {
+  const at = (part: number): Key =>
+    indexPrefixes.waiting + counterKey(firstLine + 2 * number + part);
+  return { all: { start: at(0), end: at(2) }, holdersEnd: at(1) };
+}
+
+/** The key of a waiting job that has a key in the index of waiting jobs. */
+export function lineKey({ number }: KeyRecord, id: Key, { holdsKey, order }: JobRecord): Key {
+  const part = firstLine + 2 * number + (holdsKey ? 0 : 1);
+  return indexPrefixes.waiting + counterKey(part) + counterKey(order) + id;
+}
+
+/** The key of a job in the index of its state. A waiting job with a key has a {@link lineKey} instead. */
 export function indexKey(id: Key, job: JobRecord): Key {
   const { state, order, atMs } = job;
   if (state === "running") return assignmentKey(job.worker, job.token, id);
@@ -320,7 +387,7 @@ export function encodeAssignment(assignment: JobAssignment): Uint8Array {
       Number(isRateLimited),
       Number(assignment.needsReceipt),
     ],
-    withTrace([settings && encodeData(settings), value], assignment.trace),
+    withTrailing([settings && encodeData(settings), value], [assignment.trace]),
   );
 }
 
@@ -360,11 +427,11 @@ export function encodeJob(job: JobRecord): Uint8Array {
     settings,
     output,
   } = job;
-  const sign = Number(priority < 0);
+  const flags = Number(priority < 0) + 2 * Number(job.holdsKey);
   return pack(
     [
       jobStates.indexOf(state),
-      sign,
+      flags,
       Math.abs(priority),
       order,
       addedIn,
@@ -376,9 +443,9 @@ export function encodeJob(job: JobRecord): Uint8Array {
       token,
       errors,
     ],
-    withTrace(
+    withTrailing(
       [error === "" ? null : encodeData(error), settings && encodeData(settings), output],
-      job.trace,
+      [job.trace, job.key === null ? null : bytesOfKey(job.key)],
     ),
   );
 }
@@ -386,9 +453,11 @@ export function encodeJob(job: JobRecord): Uint8Array {
 /** Decodes the record of a job. */
 export function decodeJob(bytes: Uint8Array): JobRecord {
   const next = new Unpacker(bytes);
+  const state = jobStates[next.number()] as JobState; // an index that `encodeJob` has written
+  const flags = next.number();
   return {
-    state: jobStates[next.number()] as JobState, // an index that `encodeJob` has written
-    priority: next.number() === 1 ? -next.number() : next.number(),
+    state,
+    priority: (flags & 1) !== 0 ? -next.number() : next.number(),
     order: next.number(),
     addedIn: next.number(),
     atMs: next.number(),
@@ -402,15 +471,54 @@ export function decodeJob(bytes: Uint8Array): JobRecord {
     settings: decodeOptional<JobSettings>(next.bytes()),
     output: next.bytes(),
     trace: next.trailingBytes(),
+    key: optionalKey(next.trailingBytes()),
+    holdsKey: (flags & 2) !== 0,
   };
 }
 
-function withTrace(
+/** Appends the byte strings that most records lack, and leaves out the missing ones at the end. */
+function withTrailing(
   strings: (Uint8Array | null)[],
-  trace: Uint8Array | null,
+  trailing: readonly (Uint8Array | null)[],
 ): (Uint8Array | null)[] {
-  if (trace !== null) strings.push(trace);
+  const last = trailing.findLastIndex((bytes) => bytes !== null);
+  for (let at = 0; at <= last; at++) strings.push(trailing[at] ?? null);
   return strings;
+}
+
+/** The bytes of a key, to be stored as a value. */
+export function bytesOfKey(key: Key): Uint8Array {
+  const bytes = new Uint8Array(key.length);
+  writeKey(key, bytes, 0);
+  return bytes;
+}
+
+/** The key that {@link bytesOfKey} has encoded. */
+export function keyInBytes(bytes: Uint8Array): Key {
+  return readKey(bytes, 0, bytes.length);
+}
+
+function optionalKey(bytes: Uint8Array | null): Key | null {
+  return bytes && keyInBytes(bytes);
+}
+
+/** Encodes the record of a key. */
+export function encodeKeyRecord(record: KeyRecord): Uint8Array {
+  const { number, waiting, holders, recentStarts, rank, turn } = record;
+  return pack([number, waiting, holders, recentStarts, rank, turn]);
+}
+
+/** Decodes the record of a key. */
+export function decodeKeyRecord(bytes: Uint8Array): KeyRecord {
+  const next = new Unpacker(bytes);
+  return {
+    number: next.number(),
+    waiting: next.number(),
+    holders: next.number(),
+    recentStarts: next.number(),
+    rank: next.number(),
+    turn: next.number(),
+  };
 }
 
 function decodeOptional<Value>(bytes: Uint8Array | null): Value | null {
@@ -496,17 +604,22 @@ export function encodeQueueHead(head: QueueHead): Uint8Array {
     longStuck,
     recentStarts,
     wakeAt,
+    head.keys.waiting,
+    head.keys.turns,
+    head.keys.plainTurn,
+    head.keys.recentStarts,
     Number(rules !== undefined),
   ];
   if (rules !== undefined) {
     numbers.push(rules.retainJobs, rules.retainMs, rules.retainFailedJobs, rules.retainFailedMs);
     numbers.push(rules.rateJobs, rules.rateMs, rules.concurrency);
+    numbers.push(rules.keyConcurrency, rules.keyRateJobs, rules.keyRateMs);
   }
   return pack(numbers);
 }
 
-/** The head of a queue that has none yet: each of its 13 numbers is 0. */
-const emptyHead = new Uint8Array(13);
+/** The head of a queue that has none yet: it has a 0 for each number, and some to spare. */
+const emptyHead = new Uint8Array(32);
 
 /** Reads the head of a queue. The result is a copy that the caller may change. */
 export function readQueueHead(table: ReadonlyTable): QueueHead {
@@ -526,6 +639,12 @@ export function readQueueHead(table: ReadonlyTable): QueueHead {
     longStuck: next.number(),
     recentStarts: next.number(),
     wakeAt: next.number(),
+    keys: {
+      waiting: next.number(),
+      turns: next.number(),
+      plainTurn: next.number(),
+      recentStarts: next.number(),
+    },
     rules: next.number() === 1 ? unpackRules(next) : undefined,
   };
 }
@@ -539,6 +658,9 @@ function unpackRules(next: Unpacker): QueueRules {
     rateJobs: next.number(),
     rateMs: next.number(),
     concurrency: next.number(),
+    keyConcurrency: next.number(),
+    keyRateJobs: next.number(),
+    keyRateMs: next.number(),
   };
 }
 

@@ -4,6 +4,8 @@ const KiB = 1_024;
 export const queueLimits: {
   /** The longest id of a job, in characters. */
   readonly idLength: number;
+  /** The longest key of a job, in characters. */
+  readonly keyLength: number;
   /** The longest name of a schedule, in characters. With a time appended, it is the id of a job. */
   readonly scheduleNameLength: number;
   /** The largest encoded value of a job, in bytes. It leaves room for the rest of the write that adds the job. */
@@ -38,6 +40,7 @@ export const queueLimits: {
   readonly timeoutMs: number;
 } = {
   idLength: 256,
+  keyLength: 256,
   scheduleNameLength: 200,
   valueBytes: 500 * KiB,
   outputBytes: 256 * KiB,
@@ -66,4 +69,7 @@ export const defaultQueueRules = {
   rateJobs: 0,
   rateMs: 0,
   concurrency: 0,
+  keyConcurrency: 1,
+  keyRateJobs: 0,
+  keyRateMs: 0,
 } as const;

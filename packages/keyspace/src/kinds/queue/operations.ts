@@ -69,6 +69,11 @@ const batchOf = <Item>(item: v.GenericSchema<unknown, Item>) =>
 
 // A character of an id takes up to three bytes.
 const idSchema = v.pipe(keySchema, v.maxLength(4 * queueLimits.idLength), v.check(isEncodedText));
+const jobKeySchema = v.pipe(
+  keySchema,
+  v.maxLength(4 * queueLimits.keyLength),
+  v.check(isEncodedText),
+);
 const durationSchema = upTo(queueLimits.durationMs);
 const positiveSchema = v.pipe(counterSchema, v.minValue(1));
 const workerStateSchema = v.object({
@@ -92,6 +97,7 @@ const timeSchema = v.pipe(v.number(), v.integer(), v.minValue(-8.64e15), v.maxVa
 const newJobSchema = v.object({
   id: idSchema,
   value: valueSchema,
+  key: v.optional(jobKeySchema),
   priority: v.optional(prioritySchema),
   delayMs: v.optional(durationSchema),
   atMs: v.optional(timeSchema),
@@ -141,7 +147,13 @@ export const addJob: WriteOperation<NewJob, AddOutput> = defineWrite(
     const output = readAdded(table, job.id);
     if (!isNew && !context.mayRead) {
       // A node that may only add could otherwise read any job by adding one with the same id.
-      const blank = { ...decodeJob(output.record), error: "", output: null, trace: null };
+      const blank = {
+        ...decodeJob(output.record),
+        error: "",
+        output: null,
+        trace: null,
+        key: null,
+      };
       return { ...output, record: encodeJob(blank), existingValue: job.value };
     }
     const existingValue = isNew ? undefined : table.get(queueKeys.value + job.id)?.value;
@@ -269,6 +281,9 @@ export const registerWorker: WriteOperation<
       rateJobs: counterSchema,
       rateMs: durationSchema,
       concurrency: counterSchema,
+      keyConcurrency: positiveSchema,
+      keyRateJobs: counterSchema,
+      keyRateMs: durationSchema,
     }),
     isNew: v.boolean(),
   }),

@@ -13,6 +13,7 @@ import {
 } from "../../table.ts";
 import { decodeData, encodeData } from "../../wire.ts";
 import { leasesCollection, readLease } from "../leases.ts";
+import { KeyLines } from "./key-lines.ts";
 import {
   assignmentKey,
   assignmentPrefix,
@@ -36,6 +37,7 @@ import {
   type JobRecord,
   type JobSettings,
   nothing,
+  plainWaitingEnd,
   type QueueHead,
   type QueueMode,
   type QueueRules,
@@ -53,6 +55,8 @@ import { WaitingAges } from "./waiting-ages.ts";
 export interface NewJob {
   readonly id: Key;
   readonly value: Uint8Array;
+  /** Jobs with the same key run in order, within the limits of that key. */
+  readonly key?: Key | undefined;
   readonly priority?: number | undefined;
   readonly delayMs?: number | undefined;
   /** The calendar time at which it may start, in milliseconds since 1970. It takes the place of `delayMs`. */
@@ -123,6 +127,7 @@ export class QueueWrite {
    */
   readonly #newlyWaiting = new Map<Key, number>();
   readonly #ages: WaitingAges;
+  readonly #keys: KeyLines;
   readonly #workers = new Map<number, WorkerRecord>();
   #mode: QueueMode;
 
@@ -131,6 +136,8 @@ export class QueueWrite {
     this.#context = context;
     this.#head = readQueueHead(table);
     this.#ages = new WaitingAges(table);
+    const wakeBy = (atMs: number): void => this.#wakeBy(atMs);
+    this.#keys = new KeyLines({ table, context, head: this.#head, ages: this.#ages, wakeBy });
     this.#mode = decodeMode(table.get(queueKeys.mode)?.value);
   }
 
@@ -173,6 +180,8 @@ export class QueueWrite {
       settings,
       output: null,
       trace: job.trace ?? null,
+      key: job.key ?? null,
+      holdsKey: false,
     });
     return true;
   }
@@ -186,7 +195,14 @@ export class QueueWrite {
     const job = this.#job(id);
     if (job?.state !== "failed" && job?.state !== "cancelled") return false;
     this.#checkRoom(capacity);
-    this.#move(id, job, { ...job, ...withoutRun, ...this.#dueIn(0), failures: 0, losses: 0 });
+    this.#move(id, job, {
+      ...job,
+      ...withoutRun,
+      ...this.#dueIn(0),
+      failures: 0,
+      losses: 0,
+      holdsKey: false,
+    });
     return true;
   }
 
@@ -234,6 +250,7 @@ export class QueueWrite {
   /** Stores the rules of a worker. Unless `replaces` is set, rules that the queue has already stay. */
   setRules(rules: QueueRules, replaces: boolean): void {
     if (!replaces && this.#head.rules !== undefined) return;
+    this.#keys.changeRules(rules);
     this.#head.rules = rules;
     this.#expireEnded();
   }
@@ -334,6 +351,7 @@ export class QueueWrite {
    */
   started([token, startBy]: StartedRun): void {
     const startedBy = this.#context.now + 1; // the time is rounded down
+    this.#keys.started(token, startBy, startedBy);
     if (startedBy < startBy && this.#table.delete(startKey(startBy, token))) {
       this.#table.put(startKey(startedBy, token), nothing);
     }
@@ -342,6 +360,7 @@ export class QueueWrite {
   /** Does what has become due, now that the timer has expired, and sets the timer anew. */
   wake(): void {
     this.#head.wakeAt = 0;
+    this.#keys.review();
     for (const id of this.#takeDue("delayed", 0)) {
       const job = this.#indexedJob(id);
       this.#move(id, job, { ...job, state: "waiting" });
@@ -352,8 +371,10 @@ export class QueueWrite {
   /** Starts the jobs that can start, applies the retention, and stores the records. */
   finish(): void {
     const table = this.#table;
+    this.#keys.forgetStarts();
     this.#startJobs();
     this.#storeNewlyWaiting();
+    this.#keys.store();
     this.#ages.store();
     for (const state of endStates) this.#trim(state);
     for (const [id, job] of this.#changedJobs) table.put(queueKeys.job + id, encodeJob(job));
@@ -395,11 +416,19 @@ export class QueueWrite {
 
   /** The index of running jobs consists of the assignments, which are made and removed elsewhere. */
   #index(id: Key, job: JobRecord): void {
+    if (job.key !== null) {
+      this.#keys.enter(job.key, id, job);
+      if (job.state === "waiting") return;
+    }
     if (job.state === "waiting") this.#newlyWaiting.set(indexKey(id, job), job.atMs);
     else if (job.state !== "running") this.#table.put(indexKey(id, job), nothing);
   }
 
   #unindex(id: Key, job: JobRecord): void {
+    if (job.key !== null) {
+      this.#keys.leave(job.key, id, job);
+      if (job.state === "waiting") return;
+    }
     if (job.state === "running") return;
     const key = indexKey(id, job);
     if (job.state === "waiting") {
@@ -417,9 +446,9 @@ export class QueueWrite {
     this.#newlyWaiting.clear();
   }
 
-  /** Returns a function that reads the first keys of the index of waiting jobs, from a key on. */
+  /** Returns a function that reads the first waiting jobs without a key from their index, from an entry on. */
   #waitingReader(): (start: Key, limit: number) => Key[] {
-    if (this.#head.counts.waiting === this.#newlyWaiting.size) {
+    if (this.#head.counts.waiting - this.#head.keys.waiting === this.#newlyWaiting.size) {
       // The workers keep up, so no job was waiting before this write.
       const sorted = [...this.#newlyWaiting.keys()].sort(compareKeys);
       let at = 0;
@@ -430,7 +459,7 @@ export class QueueWrite {
       };
     }
     this.#storeNewlyWaiting();
-    const { end } = prefixRange(indexPrefixes.waiting);
+    const end = plainWaitingEnd;
     return (start, limit) => take(this.#table, { start, end }, limit).map(([key]) => key);
   }
 
@@ -526,9 +555,11 @@ export class QueueWrite {
       const free = this.#nextFreeWorker(head.lastWorker);
       if (free === undefined) return;
       const { slots, assigned, turnJobs } = this.#freeWorker(free);
-      const keys = readWaiting(start, Math.min(turnJobs, slots - assigned));
-      if (keys.length === 0) return;
-      for (const key of keys) {
+      const limit = Math.min(turnJobs, slots - assigned);
+      const plain = readWaiting(start, limit);
+      let hasFound = false;
+      for (const key of head.keys.waiting === 0 ? plain : this.#keys.inTurns(plain, start, limit)) {
+        hasFound = true;
         if (!this.#mayStartAnother(handedOut)) return;
         const id = idInIndex(key);
         const rank = readCounter(key, 1);
@@ -544,6 +575,7 @@ export class QueueWrite {
         if (isSuspect) break;
         if (this.#freeWorker(free).awaitedToken !== 0) break;
       }
+      if (!hasFound) return;
     }
   }
 
@@ -586,9 +618,19 @@ export class QueueWrite {
     const token = this.#context.nextToken();
     const attempt = job.attempt + 1;
     const atMs = this.#context.now;
-    this.#move(id, job, { ...job, state: "running", atMs, attempt, worker: number, token });
+    const holdsKey = job.key !== null;
+    this.#move(id, job, {
+      ...job,
+      state: "running",
+      atMs,
+      attempt,
+      worker: number,
+      token,
+      holdsKey,
+    });
     const startBy = atMs + worker.startWithinMs;
-    const isRateLimited = this.#rules().rateJobs > 0;
+    const hasQueueRate = this.#rules().rateJobs > 0;
+    const isRateLimited = this.#keys.takeTurn(job, token, startBy) || hasQueueRate;
     const { failures, settings } = job;
     const waitedMs = atMs - job.atMs;
     // Assignments that queue up on a slow link would all arrive too late to start, and be declined again and again.
@@ -609,7 +651,7 @@ export class QueueWrite {
         value,
       }),
     );
-    if (isRateLimited) {
+    if (hasQueueRate) {
       this.#table.put(startKey(startBy, token), nothing);
       this.#head.recentStarts++;
     }
@@ -687,9 +729,9 @@ export class QueueWrite {
   #forgetDeclined(number: number, token: number, id: Key): void {
     const entry = this.#table.get(assignmentKey(number, token, id));
     const assignment = entry && decodeAssignment(entry.value);
-    if (assignment?.isRateLimited && this.#table.delete(startKey(assignment.startBy, token))) {
-      this.#head.recentStarts--;
-    }
+    if (!assignment?.isRateLimited) return;
+    if (this.#table.delete(startKey(assignment.startBy, token))) this.#head.recentStarts--;
+    this.#keys.declined(token, assignment.startBy);
   }
 
   /** Removes the starts that no longer count. The window slides, so the limit holds for every period of its length. */
