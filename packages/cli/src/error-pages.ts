@@ -56,6 +56,10 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
     meaning: "All attempts of a job have failed. The queue keeps it as a dead letter.",
     hint: "read the error, remove its cause, then send the job back: mosaik queue retry QUEUE JOB",
   },
+  STEP_FAILED: {
+    meaning: "All attempts of a step of a job have failed.",
+    hint: "remove the cause, then let the job continue at that step: mosaik queue retry QUEUE JOB",
+  },
   JOB_CANCELLED: {
     meaning: "The job was cancelled, or it was replaced or removed while it was running.",
     hint: "if a cancelled job should run after all, send it back: mosaik queue retry QUEUE JOB",

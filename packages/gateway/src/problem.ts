@@ -108,6 +108,7 @@ export const problemKinds: Readonly<Record<ProblemCode, ProblemKind>> = {
     status: 424,
     detail: "All attempts of the job have failed. `mosaik queue` shows its errors.",
   },
+  STEP_FAILED: { status: 424, detail: "All attempts of a step of the job have failed." },
   OVERLOADED: {
     status: 429,
     detail: "Too many requests are pending, so this one was not accepted.",

@@ -25,6 +25,8 @@ export const turnMs = 20;
 export const latestRunWeight = 1 / 16;
 /** A handler that ignores its aborted signal for this long appears in the health verdict, in milliseconds. */
 export const longStuckMs = 60_000;
+/** How long a run whose handler has thrown waits for its other steps to be recorded, in milliseconds. */
+export const stepsGraceMs = 10_000;
 /** The events that may wait for the reader of `worker.events()`. Beyond that the oldest are dropped. */
 export const workerEventsMax = 1_000;
 /** The pause before a worker repeats a request that has failed. */

@@ -33,10 +33,12 @@ import {
   removeJobs,
   retryJobs,
   setQueueMode,
+  signalJob,
 } from "@mosaik/keyspace/queue";
-import { checkInteger, checkOptions, checkType, inSpan, waitOptions } from "@mosaik/primitives";
+import { checkInteger, checkOptions, checkType, inSpan, type Schema, waitOptions } from "@mosaik/primitives";
 import { inBatches } from "./batches.ts";
 import { workerLeaseMsDefault, workerLeaseMsMax, workerLeaseMsMin } from "./config.ts";
+import { checkSignal, checkStepName, type SignalDefinition, StepValues } from "./define-signal.ts";
 import type { AddedJob, Job, JobOptions } from "./job.ts";
 import {
   checkPriority,
@@ -46,6 +48,8 @@ import {
   jobOptions,
 } from "./job-format.ts";
 import { jobIdAttribute, tracedJob } from "./spans.ts";
+import type { JobStep } from "./step-api.ts";
+import { readTimeline } from "./timeline.ts";
 import { type AwaitedJob, waitForOutput } from "./wait-for.ts";
 import { type QueueEvent, QueueWatch, type QueueWatchOptions } from "./watch.ts";
 import { Worker, type WorkerInit } from "./worker.ts";
@@ -263,12 +267,60 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     return this.#run(getJobErrors, encodeJobId(id), options);
   }
 
+  /**
+   * The steps and waits of a job, in the order in which they were first recorded. A step is listed once its first
+   * attempt has ended. The list is empty if the queue does not have the job.
+   *
+   * @example
+   * ```ts
+   * import { createNode, defineQueue } from "mosaik";
+   * import { z } from "zod";
+   *
+   * await using node = await createNode({ network: "shop", data: "memory" });
+   * const orders = await node.open(defineQueue("orders", { schema: z.number() }));
+   * orders.work((price, run) => run.step("tax", () => price * 0.2));
+   * const job = await orders.add(100);
+   * await orders.waitFor(job);
+   * for (const { name, state, result } of await orders.steps(job.id)) {
+   *   console.log(name, state, result); // tax completed 20
+   * }
+   * ```
+   */
+  async steps(id: string, options?: WaitOptions): Promise<JobStep[]> {
+    checkOptions("steps()", options, waitOptions);
+    return readTimeline(this.#client, this.#queue, id, options?.signal);
+  }
+
+  /**
+   * Sends a signal to a job, and resolves once it is stored. If the job is not waiting for it yet, the signal is kept
+   * until it does. It needs the right to manage the queue. `defineSignal` has an example.
+   *
+   * @param signal - its definition, or only its name. With a name, the value is first checked by the job's worker.
+   * @returns false if the job has ended, or the queue does not have it.
+   * @throws `INVALID_VALUE` or `TOO_LARGE` for the value, and `REJECTED` if the job keeps 1,000 signals already. After
+   * `UNKNOWN_OUTCOME` it may have been sent, and sending it again may end a second wait.
+   */
+  async signal<SignalValue = unknown, SignalInput = unknown>(
+    id: string,
+    signal: SignalDefinition<SignalValue, SignalInput> | string,
+    value: NoInfer<SignalInput>,
+    options?: WaitOptions,
+  ): Promise<boolean> {
+    checkOptions("signal()", options, waitOptions);
+    if (typeof signal === "string") checkStepName("a signal", signal);
+    else checkSignal("signal()", signal);
+    const { name, schema } = typeof signal === "string" ? { name: signal } : signal;
+    const values = new StepValues(this.name, `signal "${name}"`, schema as Schema | undefined);
+    const input = { id: encodeJobId(id), signal: name, value: values.encode(value, id) };
+    return this.#run(signalJob, input, options);
+  }
+
   /** The number of jobs in each state. The counts are stored, so this is cheap for a queue of any size. */
   async counts(options?: WaitOptions): Promise<JobCounts> {
     checkOptions("counts()", options, waitOptions);
-    const { waiting, delayed, running, completed, failed, cancelled } = (await this.status(options))
+    const { waiting, delayed, running, sleeping, completed, failed, cancelled } = (await this.status(options))
       .counts;
-    return { waiting, delayed, running, completed, failed, cancelled };
+    return { waiting, delayed, running, sleeping, completed, failed, cancelled };
   }
 
   /** The mode of the queue, its {@link counts}, its workers and stuck handlers, and the age of its oldest waiting job. */
@@ -278,8 +330,9 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   }
 
   /**
-   * The jobs in a state: waiting jobs in the order in which they will start, running jobs by worker, and the others by
-   * `atMs`. Waiting jobs with a `key` come last, key by key. The dead letters are the jobs in the state `failed`.
+   * The jobs in a state: waiting jobs in the order in which they will start, running jobs by worker, sleeping jobs by the
+   * time at which they wake, and the others by `atMs`. Waiting jobs with a `key` come last, key by key. The dead letters
+   * are the jobs in the state `failed`.
    *
    * Jobs are read a page at a time, so a job that changes meanwhile may be missed or appear twice. If this node cannot
    * read the value of a job, its `value` is `undefined`, and `unreadable` says why.
@@ -324,7 +377,8 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   }
 
   /**
-   * Lets a dead letter or a cancelled job wait again, with all its attempts. Returns false for any other job.
+   * Lets a dead letter or a cancelled job wait again, with all its attempts. Returns false for any other job. A workflow
+   * keeps its completed steps, and the failed steps that have ended it get all their attempts again.
    *
    * @throws `REJECTED` if the queue has reached its `capacity`.
    */
@@ -347,7 +401,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   }
 
   /**
-   * Cancels a waiting, delayed or running job. It stays in the state `cancelled` for as long as `retain` says, and keeps
+   * Cancels a job that has not ended. It stays in the state `cancelled` for as long as `retain` says, and keeps
    * its id. If it is running, the signal of its run aborts with `JOB_CANCELLED`, and its result is ignored. This call
    * does not wait for the handler to stop.
    *

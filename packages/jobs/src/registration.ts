@@ -25,6 +25,8 @@ export interface RegistrationListener {
   assigned(token: number, id: Key, assignment: JobAssignment | undefined): void;
   /** The job of an earlier assignment was cancelled, replaced or removed. */
   revoked(token: number): void;
+  /** An earlier assignment was stored again, because the journal of its job has a new outcome. */
+  touched(token: number): void;
   /** An assignment is gone, because its run was reported or the lease has ended. */
   deleted(token: number): void;
   /** Changes were missed, among which may be the end of the registration. */
@@ -117,5 +119,6 @@ export class Registration {
       this.#lastToken = token;
       this.#listener.assigned(token, idInIndex(key), assignment);
     } else if (assignment === undefined) this.#listener.revoked(token);
+    else this.#listener.touched(token);
   }
 }

@@ -11,6 +11,8 @@ import {
   type JobAssignment,
   type JobSettings,
   type Report,
+  type StepReceipt,
+  type StepReport,
 } from "@mosaik/keyspace/queue";
 import {
   checkType,
@@ -19,12 +21,19 @@ import {
   MosaikError,
   type Span,
   type Timer,
+  waitAtMost,
 } from "@mosaik/primitives";
+import { stepsGraceMs } from "./config.ts";
 import { describeFailure, isPermanent, requestedDelayMs } from "./failure.ts";
 import { decodeJobId, type JobFormat } from "./job-format.ts";
+import { Journal } from "./journal.ts";
 import { mergeSettings, retryDelayMs } from "./settings.ts";
 import { jobIdAttribute } from "./spans.ts";
+import { Steps } from "./steps.ts";
 import type { JobHandler, JobRun, WorkerEvent } from "./worker-api.ts";
+
+/** Why the steps and waits end that a handler has left behind. It is shared, because a stack is slow to capture. */
+const handlerReturned = new MosaikError("CLOSED", "the handler of the job has returned");
 
 /** What all runs of a worker share. */
 export interface RunInit<Value> {
@@ -40,12 +49,14 @@ export interface RunInit<Value> {
 export interface JobRunListener {
   /** The run has made progress, or has ended by itself. */
   report(report: Report): void;
+  /** Sends a report about a step with the next write. */
+  step(report: StepReport): Promise<StepReceipt>;
   emit(event: WorkerEvent): void;
   /** The run has ended, although its handler has not returned. */
   outlived(): void;
 }
 
-/** One call of the handler. It ends once: with the outcome of the handler, with its timeout, or when it is aborted. */
+/** One call of the handler. It ends once: with the outcome of the handler, with its timeout, or when it is suspended or aborted. */
 export class Run<Value> {
   readonly #init: RunInit<Value>;
   readonly #listener: JobRunListener;
@@ -59,6 +70,12 @@ export class Run<Value> {
   /** It ends with the run, even if the handler goes on. */
   #span: Span | undefined;
   #hasEnded = false;
+  /** Why the run has ended, unless it was completed or suspended. */
+  #failure: { readonly error: unknown } | undefined;
+  /** It is created when it is first needed, because most jobs have no steps. */
+  #workflow: { readonly journal: Journal; readonly steps: Steps } | undefined;
+  /** Frees the slot of the handler. Only its first call counts. */
+  #release: (() => void) | undefined;
 
   constructor(
     init: RunInit<Value>,
@@ -79,7 +96,8 @@ export class Run<Value> {
   /**
    * Calls the handler. It never rejects.
    *
-   * @param returned - called with its duration when the handler has returned or thrown, which may be long after the run has ended.
+   * @param returned - called with its duration when the handler has returned, thrown or been suspended, which may be
+   * long after the run has ended.
    */
   async execute(returned: (tookMs: number) => void): Promise<void> {
     const { client, queue, format, handler } = this.#init;
@@ -96,14 +114,78 @@ export class Run<Value> {
     this.#span = span;
     const handle = () => handler(format.decodeValue(value, this.#id), this.#forHandler());
     const startedMs = clock.monotonic();
+    this.#release = () => {
+      this.#release = undefined;
+      const tookMs = clock.monotonic() - startedMs;
+      returned(tookMs);
+      meter.histogram(queueMetrics.runTime, queue.name).observe(tookMs / 1_000);
+    };
     try {
+      if (this.#assignment.hasRecords) {
+        const { journal } = this.#openWorkflow();
+        await journal.load();
+        journal.throwIfEnded();
+      }
       this.#complete(await detached(span === undefined ? handle : () => span.run(handle)));
     } catch (thrown) {
-      this.#fail(thrown, isPermanent(thrown));
+      const { steps, journal } = this.#workflow ?? {};
+      // Parallel steps that have begun would otherwise run again, or have an effect that no record tells of.
+      if (steps?.hasAttempts) await journal?.busy(waitAtMost(clock, stepsGraceMs, steps.finish()));
+      this.#fail(thrown, isPermanent(thrown) || steps?.isStepFailure(thrown) === true);
     }
-    const tookMs = clock.monotonic() - startedMs;
-    returned(tookMs);
-    meter.histogram(queueMetrics.runTime, queue.name).observe(tookMs / 1_000);
+    // A step that has lost a race keeps the slot until its function returns, as a handler does.
+    if (this.#workflow?.steps.hasAttempts) await this.#workflow.steps.finish();
+    this.#release?.();
+  }
+
+  /** Reads what has happened to the job's journal, because a signal has arrived or a child has ended. */
+  refresh(): void {
+    this.#workflow?.journal.refresh();
+  }
+
+  #openWorkflow(): { readonly journal: Journal; readonly steps: Steps } {
+    if (this.#workflow !== undefined) return this.#workflow;
+    const { client, queue } = this.#init;
+    const id = this.#key;
+    const token = this.#token;
+    const journal = new Journal({
+      client,
+      queue,
+      id,
+      token,
+      send: (change) => this.#listener.step({ id, token, change }),
+      suspend: (sequence) => this.#suspend(sequence),
+      fail: (error) => this.#failAndAbort(error, true),
+    });
+    const steps = new Steps({
+      client,
+      queue,
+      journal,
+      id: this.#id,
+      key: id,
+      token,
+      journalNumber: this.#assignment.journal,
+      settings: this.#settings,
+      span: this.#span,
+    });
+    this.#workflow = { journal, steps };
+    if (this.#hasEnded) this.#closeWorkflow();
+    return this.#workflow;
+  }
+
+  #closeWorkflow(): void {
+    if (this.#workflow === undefined || this.#workflow.journal.isSuspended) return;
+    const reason = this.#failure === undefined ? handlerReturned : this.#failure.error;
+    this.#workflow.journal.close(reason);
+    this.#workflow.steps.abort(reason);
+  }
+
+  /** The promises that the handler awaits never settle. Nothing refers to them any more, so the handler is collected. */
+  #suspend(sequence: number): void {
+    if (!this.#end()) return;
+    this.#listener.emit({ kind: "suspended", id: this.#id, attempt: this.#assignment.attempt });
+    this.#listener.report({ kind: "suspended", id: this.#key, token: this.#token, sequence });
+    this.#release?.();
   }
 
   /** Takes the job from the run, unless the run has ended. Nothing is reported. */
@@ -137,14 +219,23 @@ export class Run<Value> {
         const output = format.encodeProgress(value, this.#id);
         if (!this.#hasEnded) this.#listener.report({ kind: "progress", id, token, output });
       },
+      step: (name, run, options) => this.#openWorkflow().steps.step(name, run, options),
+      sleep: (name, ms) => this.#openWorkflow().steps.sleep(name, ms),
+      waitForSignal: (awaited, options) => this.#openWorkflow().steps.waitForSignal(awaited, options),
       transaction: async (callback, options) => {
+        if (this.#workflow?.steps.isInStep) {
+          throw new TypeError(
+            "run.transaction() cannot be used while a step is running, because it would not commit together with " +
+              "the step; write run.step(name, (step) => step.transaction(…))",
+          );
+        }
         checkType(
           "the callback of transaction()",
           "a function",
           callback,
           typeof callback === "function",
         );
-        return runTransaction(
+        const committing = runTransaction(
           client,
           async (tx) => {
             signal.throwIfAborted();
@@ -156,6 +247,7 @@ export class Run<Value> {
           options,
           [call(queue, checkRun, { id, token })],
         );
+        return this.#workflow?.journal.busy(committing) ?? committing;
       },
     };
   }
@@ -180,7 +272,12 @@ export class Run<Value> {
       "TIMEOUT",
       `the job ran for longer than its timeoutMs of ${timeoutMs} ms`,
     );
-    this.#fail(error, false);
+    this.#failAndAbort(error, false);
+  }
+
+  #failAndAbort(error: Error, isFinal: boolean): void {
+    if (this.#hasEnded) return;
+    this.#fail(error, isFinal);
     this.#abortHandler(error);
   }
 
@@ -195,12 +292,14 @@ export class Run<Value> {
       backoffMs === undefined
         ? undefined
         : (requestedDelayMs(thrown, client.time().wallMs) ?? backoffMs);
+    const blamed = retryInMs === undefined ? this.#workflow?.steps.blamedFor(thrown) : undefined;
     this.#listener.report({
       kind: "failed",
       id: this.#key,
       token: this.#token,
       error,
       retryInMs: retryInMs ?? null,
+      ...(blamed !== undefined && { blamed }),
     });
     this.#listener.emit({ kind: "failed", id: this.#id, attempt, error: thrown, retryInMs });
     meter.counter(queueMetrics.failures, queue.name).add();
@@ -220,7 +319,9 @@ export class Run<Value> {
   #end(failure?: { readonly error: unknown }): boolean {
     if (this.#hasEnded) return false;
     this.#hasEnded = true;
+    this.#failure = failure;
     this.#timeout?.cancel();
+    this.#closeWorkflow();
     if (failure !== undefined) this.#span?.fail(failure.error);
     this.#span?.end();
     return true;

@@ -20,6 +20,15 @@ export function queueSpans(destination: string): QueueSpans {
   };
 }
 
+/** Describes the span of one attempt of a step. Its name ends at the first colon, after which loops put ids. */
+export function stepSpan(queue: string, step: string): SpanDescription {
+  return {
+    name: `step ${step.split(":", 1)[0]}`,
+    kind: "internal",
+    attributes: { "messaging.destination.name": queue },
+  };
+}
+
 /** The attribute with the id of a job. */
 export const jobIdAttribute = "messaging.message.id";
 

@@ -1,10 +1,11 @@
 import type { Transaction, TransactionOptions, WaitOptions } from "@mosaik/keyspace";
+import type { JobSteps } from "./step-api.ts";
 
 /** One run of a job, as its handler sees it. */
-export interface JobRun {
+export interface JobRun extends JobSteps {
   /** The id of the job. */
   readonly id: string;
-  /** The number of this run among the runs of the job, from 1. */
+  /** The number of this run among the runs of the job, from 1. Resuming after a wait continues the same attempt. */
   readonly attempt: number;
   /**
    * A fencing token: no other run has it, even of a job with the same id, and every later run has a higher one. Pass
@@ -27,9 +28,11 @@ export interface JobRun {
   /**
    * Runs a transaction as `node.transaction` does, but it commits only while this run still holds its job. A worker that
    * was paused or cut off therefore cannot overwrite what a later run has done. The job can still run again after the
-   * commit, for example if the process then crashes, so let the transaction check whether its work is done.
+   * commit, for example if the process then crashes, so let the transaction check whether its work is done. In a workflow
+   * it runs again at every resume; `step.transaction` commits exactly once.
    *
-   * @throws `LEASE_LOST`, or the reason of `signal`, if the run has lost its job; nothing is written then. Otherwise as
+   * @throws `LEASE_LOST`, or the reason of `signal`, if the run has lost its job; nothing is written then. `TypeError`
+   * while a step is running. Otherwise as
    * `node.transaction`.
    * @example
    * ```ts
@@ -73,11 +76,13 @@ export interface CloseWorkerOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-/** What `worker.events()` yields. Every `started` is followed by one `completed`, `failed` or `aborted` of its run. */
+/** What `worker.events()` yields. Every `started` is followed by one `completed`, `suspended`, `failed` or `aborted` of its run. */
 export type WorkerEvent =
   | { readonly kind: "started"; readonly id: string; readonly attempt: number }
   /** The handler has returned. Its result is on its way to the data nodes. */
   | { readonly kind: "completed"; readonly id: string; readonly attempt: number }
+  /** The handler waits for a time, a signal or a child. Its job sleeps, and another run will continue it. */
+  | { readonly kind: "suspended"; readonly id: string; readonly attempt: number }
   /** The run has thrown `error`, or timed out. Without `retryInMs`, its job becomes a dead letter. */
   | {
       readonly kind: "failed";

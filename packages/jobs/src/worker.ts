@@ -7,6 +7,8 @@ import {
   registerWorker,
   reportRuns,
   type StartedRun,
+  type StepReceipt,
+  type StepReport,
   type WorkerState,
 } from "@mosaik/keyspace/queue";
 import {
@@ -30,6 +32,7 @@ import {
   closeReleaseMs,
   closeReportsMs,
   closeTimeoutMsDefault,
+  jobBatchBytes,
   latestRunWeight,
   longStuckMs,
   turnMs,
@@ -63,6 +66,13 @@ interface PendingReport {
   readonly report: Report;
 }
 
+/** A report about a step that the data nodes have not confirmed. */
+interface PendingStep {
+  readonly worker: number;
+  readonly step: StepReport;
+  confirmed(receipt: StepReceipt): void;
+}
+
 /**
  * A worker. The data nodes push assignments to it, and it reports how each run has ended.
  *
@@ -82,6 +92,8 @@ export class Worker<Value> implements JobWorker {
   readonly #longStuck = new Set<number>();
   /** The latest report of each run, by its token. */
   readonly #reports = new Map<number, PendingReport>();
+  /** The reports about steps, in the order in which they have arisen. */
+  readonly #steps = new Set<PendingStep>();
   /** The starts that the rate limit has not heard of. */
   readonly #started: StartedRun[] = [];
   readonly #startDeadline: StartDeadline;
@@ -100,6 +112,7 @@ export class Worker<Value> implements JobWorker {
   #receivedToken = 0;
   #hasJoined = false;
   #isBusy = false;
+  #isTurnOfSteps = false;
   #failures = 0;
   #pause: Timer | undefined;
   #state: "working" | "stopping" | "closed" = "working";
@@ -177,7 +190,7 @@ export class Worker<Value> implements JobWorker {
     const hasHeardAll = (): boolean =>
       this.#init.rules.rateJobs + this.#init.rules.keyRateJobs === 0 ||
       (!this.#isBusy && (this.#registration === undefined || !this.#hasNews()));
-    await until(reportsMs, () => this.#reports.size + this.#held.size === 0 && hasHeardAll());
+    await until(reportsMs, () => this.#reports.size + this.#steps.size + this.#held.size === 0 && hasHeardAll());
     if (this.#reports.size > 0) {
       const jobs = this.#reports.size;
       log.warn(
@@ -196,6 +209,7 @@ export class Worker<Value> implements JobWorker {
     this.#pause?.cancel();
     for (const timer of this.#stuckTimers.values()) timer.cancel();
     this.#reports.clear();
+    this.#steps.clear();
     for (const stream of [...this.#streams]) stream.end();
     this.#changed();
   }
@@ -240,7 +254,8 @@ export class Worker<Value> implements JobWorker {
   async #send(): Promise<void> {
     if (this.#isBusy || this.#pause !== undefined || this.#state === "closed") return;
     const registration = this.#registration;
-    const [first] = this.#reports.values();
+    const [firstStep] = this.#steps;
+    const [first = firstStep] = this.#reports.values();
     let request: Promise<void>;
     if (first !== undefined) request = this.#report(first.worker);
     else if (registration === undefined && this.#state === "working") request = this.#join();
@@ -299,6 +314,7 @@ export class Worker<Value> implements JobWorker {
         this.#decline(token);
         run?.abort(new MosaikError("JOB_CANCELLED", "the job was cancelled, replaced or removed"));
       },
+      touched: (token) => this.#held.get(token)?.run?.refresh(),
       deleted: (token) => {
         if (this.#held.has(token)) lease.lose("the data nodes have ended it");
       },
@@ -339,17 +355,30 @@ export class Worker<Value> implements JobWorker {
   async #report(worker: number): Promise<void> {
     const { client, queue } = this.#init;
     const own = [...this.#reports.values()].filter((pending) => pending.worker === worker);
-    const [batch = []] = inBatches(own, ({ report }) => bytesOf(report));
+    const ownSteps = [...this.#steps].filter((pending) => pending.worker === worker);
+    let [batch = []] = inBatches(own, ({ report }) => bytesOf(report));
+    let [stepBatch = []] = inBatches(ownSteps, ({ step }) => bytesOfStep(step));
+    // The largest result of a job and that of a step do not fit into one write, so large ones take turns.
+    if (batch[0] && stepBatch[0] && bytesOfStep(stepBatch[0].step) > jobBatchBytes) {
+      this.#isTurnOfSteps = !this.#isTurnOfSteps;
+      if (this.#isTurnOfSteps) batch = [];
+      else stepBatch = [];
+    }
     const reports = batch.map(({ report }) => report);
+    const steps = stepBatch.length > 0 && { steps: stepBatch.map(({ step }) => step) };
     // These are sent only once. If they get lost, the rate limit assumes the latest possible starts.
     const started = this.#started.splice(0, queueLimits.batchJobs);
     const answered = this.#startDeadline.beginRequest();
     const state = this.#ownState();
     this.#confirmed = undefined;
-    const { isRegistered, now } = await client.run(
-      call(queue, reportRuns, { worker, state, started, reports }),
+    const { isRegistered, now, receipts = [] } = await client.run(
+      call(queue, reportRuns, { worker, state, started, reports, ...steps }),
     );
     answered(now);
+    for (const [at, receipt] of receipts.entries()) {
+      const pending = stepBatch[at];
+      if (pending !== undefined && this.#steps.delete(pending)) pending.confirmed(receipt);
+    }
     for (const pending of batch) {
       const { token } = pending.report;
       if (this.#reports.get(token) === pending) this.#reports.delete(token);
@@ -372,6 +401,11 @@ export class Worker<Value> implements JobWorker {
     }
     const listener = {
       report: (report: Report) => this.#addReport(report),
+      step: (step: StepReport) =>
+        new Promise<StepReceipt>((confirmed) => {
+          this.#steps.add({ worker: held.registration.number, step, confirmed });
+          this.#changed();
+        }),
       emit: (event: WorkerEvent) => this.#emit(event),
       outlived: () => this.#watchStuck(token),
     };
@@ -414,8 +448,15 @@ export class Worker<Value> implements JobWorker {
   }
 }
 
+function bytesOfStep({ id, change }: StepReport): number {
+  const { name = "", error = "", output, target } = change ?? {};
+  return 2 * (id.length + name.length) + 3 * error.length + (output?.length ?? 0) + (target?.length ?? 0);
+}
+
 function bytesOf(report: Report): number {
   // A character takes up to three bytes in UTF-8.
-  if (report.kind === "failed") return 2 * report.id.length + 3 * report.error.length;
+  if (report.kind === "failed") {
+    return 2 * (report.id.length + (report.blamed?.join("").length ?? 0)) + 3 * report.error.length;
+  }
   return 2 * report.id.length + ("output" in report ? (report.output?.byteLength ?? 0) : 0);
 }

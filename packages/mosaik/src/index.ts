@@ -72,6 +72,7 @@ export {
 } from "@mosaik/groups";
 export {
   defineQueue,
+  defineSignal,
   type Job,
   type JobRun,
   type JobWorker,

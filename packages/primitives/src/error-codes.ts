@@ -61,6 +61,11 @@ export type ErrorCode =
    */
   | "JOB_FAILED"
   /**
+   * A step of a job has used up its attempts, or has thrown a `PermanentError`. `data.step` names it, and `data.error`
+   * describes its last error. Catch it in the handler to go another way; otherwise the job becomes a dead letter.
+   */
+  | "STEP_FAILED"
+  /**
    * The job was cancelled, so it has no result. It is also the reason of a run's aborted signal after
    * its job was cancelled, replaced or removed. Stop the work; retry the job if it should run after all.
    */

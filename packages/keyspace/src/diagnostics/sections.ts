@@ -91,6 +91,7 @@ const collection = v.object({
         waiting: count,
         delayed: count,
         running: count,
+        sleeping: count,
         completed: count,
         failed: count,
         cancelled: count,

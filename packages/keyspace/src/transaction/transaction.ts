@@ -113,17 +113,20 @@ export function transactionService(): ServiceFactory<Transact, { data: Keyspace 
   };
 }
 
+type Fences<Value> = readonly Call[] | ((value: Value) => readonly Call[]);
+
 /**
  * Runs a transaction as `node.transaction` does.
  *
  * @param fences - calls that go first in the commit, and refuse it by throwing, such as the check that a job still
- * belongs to its run. They are also carried out if the transaction writes nothing.
+ * belongs to its run. They are also carried out if the transaction writes nothing. A function makes them from the
+ * result of the callback.
  */
 export function runTransaction<Value>(
   client: KeyspaceClient,
   callback: (tx: Transaction) => Value | PromiseLike<Value>,
   options: TransactionOptions = {},
-  fences: readonly Call[] = [],
+  fences: Fences<Value> = [],
 ): Promise<Value> {
   const span = client.context.tracer?.start(transactionSpan);
   return inSpan(span, () => runAttempts(client, callback, options, fences, span));
@@ -139,13 +142,12 @@ async function runAttempts<Value>(
   client: KeyspaceClient,
   callback: (tx: Transaction) => Value | PromiseLike<Value>,
   options: TransactionOptions,
-  fences: readonly Call[],
+  fences: Fences<Value>,
   span: Span | undefined,
 ): Promise<Value> {
   checkArguments(callback, options);
   const { timeoutMs = transactionTimeoutMs, signal, lock } = options;
   const { clock, random } = client.context;
-  const allFences = lock === undefined ? fences : [lock.lease.check, ...fences];
   const conflicts = { count: 0, last: undefined as MosaikError | undefined };
   const reason = () => timedOut(timeoutMs, conflicts.count, conflicts.last);
   using deadline = new Deadline(clock, timeoutMs, { signal, reason });
@@ -166,6 +168,8 @@ async function runAttempts<Value>(
     if (conflict === undefined) {
       if (!result.ok) throw result.error;
       checkCanGoOn();
+      const ownFences = typeof fences === "function" ? fences(result.value) : fences;
+      const allFences = lock === undefined ? ownFences : [lock.lease.check, ...ownFences];
       try {
         await commit(client, attempt, allFences, signal);
         return result.value;

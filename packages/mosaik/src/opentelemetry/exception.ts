@@ -7,6 +7,7 @@ import { type ErrorCode, isMosaikError } from "@mosaik/primitives";
 const withheldMessages: Partial<Record<ErrorCode, string>> = {
   INVALID_VALUE: "a value does not fit its schema or codec",
   UNREADABLE_VALUE: "a result or a stored value does not fit its schema or codec",
+  STEP_FAILED: "a step has failed; see the span of its last attempt",
   JOB_FAILED: "the job has failed; see the span of its last attempt",
 };
 

@@ -1,4 +1,5 @@
 // What `@mosaik/jobs` needs of the queue kind. It is exported as `@mosaik/keyspace/queue`.
+export type { StepChange, StepReceipt, StepReport } from "./journals.ts";
 export {
   assignmentPrefix,
   decodeAssignment,
@@ -41,3 +42,5 @@ export {
   setQueueMode,
 } from "./operations.ts";
 export type { NewJob, Report, StartedRun, WorkerState } from "./queue-write.ts";
+export { decodeStep, type StepKind, type StepRecord } from "./step-layout.ts";
+export { commitStep, listSteps, readSteps, type StepPage, signalJob } from "./step-operations.ts";

@@ -16,6 +16,9 @@
  * | `L` | the next key to which changed limits have to be applied |
  * | `g` second | the {@link AgeRecord} of the jobs that have been waiting since that second |
  * | `d` time, rank, order, id | nothing: the index of delayed jobs |
+ * | `Z` time, order, id | nothing: the index of sleeping jobs |
+ * | `J` journal, … | the steps, waits and signals of a job; see step-layout.ts |
+ * | `G` journal | nothing: a journal whose job is gone, and whose entries are still being deleted |
  * | `c`, `f` or `x` time, order, id | nothing: the indexes of completed, failed and cancelled jobs |
  * | `a` worker, token, id | an {@link JobAssignment}, or nothing if it was revoked; each worker follows its own prefix |
  * | `k` worker | the {@link WorkerRecord} |
@@ -50,21 +53,23 @@ import { pack, Unpacker } from "./packing.ts";
  * - `waiting`: it starts as soon as a worker has a free slot.
  * - `delayed`: it waits for its start time, or for its next attempt.
  * - `running`: a worker has it.
+ * - `sleeping`: its handler waits for a time, a signal or a child. It holds no worker.
  * - `completed`: its handler has returned.
  * - `failed`: it is a dead letter, and runs again only if it is retried.
  * - `cancelled`: it was cancelled, and runs again only if it is retried.
  */
-export type JobState = "waiting" | "delayed" | "running" | "completed" | "failed" | "cancelled";
+export type JobState = "waiting" | "delayed" | "running" | "sleeping" | "completed" | "failed" | "cancelled";
 
 /** All states of a job. */
 export const jobStates: readonly [
   "waiting",
   "delayed",
   "running",
+  "sleeping",
   "completed",
   "failed",
   "cancelled",
-] = ["waiting", "delayed", "running", "completed", "failed", "cancelled"];
+] = ["waiting", "delayed", "running", "sleeping", "completed", "failed", "cancelled"];
 
 /** The states of jobs that have ended, to which the retention applies. */
 export const endStates: readonly ["completed", "failed", "cancelled"] = [
@@ -215,6 +220,25 @@ export interface JobRecord {
   readonly key: Key | null;
   /** Whether it has a key, and has started since it was added or retried. It then holds the key until it ends. */
   readonly holdsKey: boolean;
+  /** It is missing until the job has a step, a wait or a signal, and no byte is stored for it until then. */
+  readonly flow: Flow | null;
+}
+
+/** What a job with steps knows about its journal. */
+export interface Flow {
+  /** The number under which its entries are stored. At first it is the order of the job. */
+  readonly journal: number;
+  /** The number of its records, and the bytes that count against its limit. */
+  readonly records: number;
+  readonly bytes: number;
+  /** The sequence of its latest outcome. */
+  readonly sequence: number;
+  /** The number of signals that have arrived early. */
+  readonly signals: number;
+  /** While the job is sleeping, the time at which it wakes; 0 if only an event can wake it. */
+  readonly wakeAt: number;
+  /** Whether its last run was suspended, so that the next run continues the same attempt. */
+  readonly isResuming: boolean;
 }
 
 /** A worker. Its number is the version of the write in which it joined. */
@@ -261,6 +285,9 @@ export interface JobAssignment {
   readonly isRateLimited: boolean;
   /** Whether the worker gets no more jobs until it has reported that this assignment has arrived. */
   readonly needsReceipt: boolean;
+  /** The number of the job's journal, and whether that has records, which the run must read first. */
+  readonly journal: number;
+  readonly hasRecords: boolean;
   readonly value: Uint8Array;
   readonly trace: Uint8Array | null;
 }
@@ -284,6 +311,8 @@ export const queueKeys = {
   keyStarts: "R",
   review: "L",
   timer: "t",
+  journal: "J",
+  discarded: "G",
 } as const;
 
 /** The prefix of the index of each state. The assignments are the index of running jobs. */
@@ -291,6 +320,7 @@ export const indexPrefixes: Readonly<Record<JobState, Key>> = {
   waiting: "w",
   delayed: "d",
   running: queueKeys.assignment,
+  sleeping: "Z",
   completed: "c",
   failed: "f",
   cancelled: "x",
@@ -323,6 +353,9 @@ export function errorKeys(job: JobRecord): Key[] {
   return Array.from({ length: kept }, (_, at) => errorKey(job, job.errors - kept + at));
 }
 
+/** The time in the index for a sleeping job that waits for no time. */
+export const never: number = Number.MAX_SAFE_INTEGER;
+
 /** In the index of waiting jobs, the numbers from this one on are not ranks, but stand for the lines of keys. */
 const firstLine = 3e15;
 
@@ -346,6 +379,9 @@ export function lineKey({ number }: KeyRecord, id: Key, { holdsKey, order }: Job
 export function indexKey(id: Key, job: JobRecord): Key {
   const { state, order, atMs } = job;
   if (state === "running") return assignmentKey(job.worker, job.token, id);
+  if (state === "sleeping") {
+    return indexPrefixes.sleeping + counterKey(job.flow?.wakeAt || never) + counterKey(order) + id;
+  }
   const time = state === "waiting" ? "" : counterKey(atMs);
   // One write wakes only a batch of the jobs that are due together, so the most urgent jobs must be in the first batch.
   const rank = hasEnded(state) ? "" : counterKey(rankOf(job));
@@ -386,6 +422,8 @@ export function encodeAssignment(assignment: JobAssignment): Uint8Array {
       startBy,
       Number(isRateLimited),
       Number(assignment.needsReceipt),
+      assignment.journal,
+      Number(assignment.hasRecords),
     ],
     withTrailing([settings && encodeData(settings), value], [assignment.trace]),
   );
@@ -403,6 +441,8 @@ export function decodeAssignment(bytes: Uint8Array): JobAssignment | undefined {
     startBy: next.number(),
     isRateLimited: next.number() === 1,
     needsReceipt: next.number() === 1,
+    journal: next.number(),
+    hasRecords: next.number() === 1,
     settings: decodeOptional<JobSettings>(next.bytes()),
     value: next.bytes() ?? nothing,
     trace: next.trailingBytes(),
@@ -445,7 +485,7 @@ export function encodeJob(job: JobRecord): Uint8Array {
     ],
     withTrailing(
       [error === "" ? null : encodeData(error), settings && encodeData(settings), output],
-      [job.trace, job.key === null ? null : bytesOfKey(job.key)],
+      [job.trace, job.key === null ? null : bytesOfKey(job.key), job.flow && encodeFlow(job.flow)],
     ),
   );
 }
@@ -473,6 +513,26 @@ export function decodeJob(bytes: Uint8Array): JobRecord {
     trace: next.trailingBytes(),
     key: optionalKey(next.trailingBytes()),
     holdsKey: (flags & 2) !== 0,
+    flow: decodeFlow(next.trailingBytes()),
+  };
+}
+
+function encodeFlow(flow: Flow): Uint8Array {
+  const { journal, records, bytes, sequence, signals, wakeAt, isResuming } = flow;
+  return pack([journal, records, bytes, sequence, signals, wakeAt, Number(isResuming)]);
+}
+
+function decodeFlow(bytes: Uint8Array | null): Flow | null {
+  if (bytes === null) return null;
+  const next = new Unpacker(bytes);
+  return {
+    journal: next.number(),
+    records: next.number(),
+    bytes: next.number(),
+    sequence: next.number(),
+    signals: next.number(),
+    wakeAt: next.number(),
+    isResuming: next.number() === 1,
   };
 }
 
@@ -587,14 +647,30 @@ export function checkWorker(table: ReadonlyTable, worker: number, peer: string):
   throw new MosaikError("NOT_ALLOWED", `the worker ${worker} belongs to another node`);
 }
 
+/** The job that a run holds. @throws `LEASE_LOST` if it no longer does, and `NOT_ALLOWED` for the run of another node. */
+export function heldJob(
+  table: ReadonlyTable,
+  { id, token }: { readonly id: Key; readonly token: number },
+  peer: string,
+): JobRecord {
+  const entry = table.get(queueKeys.job + id);
+  const job = entry && decodeJob(entry.value);
+  if (job?.state !== "running" || job.token !== token) {
+    throw new MosaikError("LEASE_LOST", "this run no longer holds its job, so nothing was written");
+  }
+  checkWorker(table, job.worker, peer);
+  return job;
+}
+
 /** Encodes the head of a queue. */
 export function encodeQueueHead(head: QueueHead): Uint8Array {
   const { counts, workers, lastWorker, stuck, longStuck, recentStarts, wakeAt, rules } = head;
-  const { waiting, delayed, running, completed, failed, cancelled } = counts;
+  const { waiting, delayed, running, sleeping, completed, failed, cancelled } = counts;
   const numbers = [
     waiting,
     delayed,
     running,
+    sleeping,
     completed,
     failed,
     cancelled,
@@ -629,6 +705,7 @@ export function readQueueHead(table: ReadonlyTable): QueueHead {
       waiting: next.number(),
       delayed: next.number(),
       running: next.number(),
+      sleeping: next.number(),
       completed: next.number(),
       failed: next.number(),
       cancelled: next.number(),

@@ -38,6 +38,20 @@ export const queueLimits: {
   readonly suspectRetryMs: number;
   /** The longest `timeoutMs`, which is the longest time that a timer of JavaScript can wait: almost 25 days. */
   readonly timeoutMs: number;
+  /** The longest name of a step, a wait or a signal, in characters. */
+  readonly stepNameLength: number;
+  /** The most steps and waits of one job. Every resume reads and replays all of them. */
+  readonly steps: number;
+  /** The most bytes that the names, results and errors of a job's steps, and its signals, have together. */
+  readonly journalBytes: number;
+  /** The most signals that a job keeps until it waits for them. */
+  readonly keptSignals: number;
+  /** The most failed steps that one retry of a job runs again. */
+  readonly blamedSteps: number;
+  /** The most waits of one job that end together because their time has come. Its run asks for the rest. */
+  readonly dueWaits: number;
+  /** The most entries of journals that one operation deletes. A timer continues with the rest. */
+  readonly sweptEntries: number;
 } = {
   idLength: 256,
   keyLength: 256,
@@ -57,6 +71,13 @@ export const queueLimits: {
   idleWorkerWaitMs: 60_000,
   suspectRetryMs: 1_000,
   timeoutMs: 2 ** 31 - 1,
+  stepNameLength: 200,
+  steps: 10_000,
+  journalBytes: 16 * 1_024 * KiB,
+  keptSignals: 1_000,
+  blamedSteps: 32,
+  dueWaits: 32,
+  sweptEntries: 4_096,
 };
 
 /** The rules of a queue whose definition names none, and of one that has not had a worker yet. */

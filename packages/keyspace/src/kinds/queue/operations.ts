@@ -1,9 +1,8 @@
 import { formatIsoTime, invariant, MosaikError, traceBytesMax } from "@mosaik/primitives";
 import * as v from "valibot";
 import { pageBytesMax } from "../../config.ts";
-import { decodeKey, encodeKey } from "../../encoding/key-format.ts";
+import { encodeKey } from "../../encoding/key-format.ts";
 import {
-  bytesSchema,
   type CollectionRef,
   counterSchema,
   defineRead,
@@ -11,7 +10,6 @@ import {
   type Kind,
   keySchema,
   type ReadOperation,
-  type WriteContext,
   type WriteOperation,
 } from "../../operation.ts";
 import { need, type Requirement } from "../../rights.ts";
@@ -21,13 +19,14 @@ import {
   keyAfter,
   prefixRange,
   type ReadonlyTable,
-  type Table,
 } from "../../table.ts";
 import { findOwnLease, leaseIdSchema, leasesCollection } from "../leases.ts";
+import type { StepReceipt, StepReport } from "./journals.ts";
 import {
   checkWorker,
   decodeJob,
   encodeJob,
+  heldJob,
   idInIndex,
   indexPrefixes,
   type JobError,
@@ -42,12 +41,14 @@ import {
 } from "./layout.ts";
 import { queueLimits } from "./limits.ts";
 import {
+  change,
   type NewJob,
-  QueueWrite,
   type Report,
   type StartedRun,
   type WorkerState,
 } from "./queue-write.ts";
+import { bytesUpTo, durationSchema, errorSchema, isEncodedText, outputSchema, positiveSchema, runEntries, stepChangeSchema, stepNameSchema, upTo } from "./schemas.ts";
+import { commitStep, listSteps, readSteps, signalJob } from "./step-operations.ts";
 
 /** A job as it travels to a client. */
 export interface StoredJob {
@@ -58,12 +59,6 @@ export interface StoredJob {
   readonly value: Uint8Array;
 }
 
-const upTo = (max: number) => v.pipe(counterSchema, v.maxValue(max));
-const bytesUpTo = (max: number) =>
-  v.pipe(
-    bytesSchema,
-    v.check((bytes) => bytes.byteLength <= max),
-  );
 const batchOf = <Item>(item: v.GenericSchema<unknown, Item>) =>
   v.pipe(v.array(item), v.maxLength(queueLimits.batchJobs));
 
@@ -74,8 +69,6 @@ const jobKeySchema = v.pipe(
   v.maxLength(4 * queueLimits.keyLength),
   v.check(isEncodedText),
 );
-const durationSchema = upTo(queueLimits.durationMs);
-const positiveSchema = v.pipe(counterSchema, v.minValue(1));
 const workerStateSchema = v.object({
   slots: upTo(queueLimits.concurrency),
   stuck: upTo(queueLimits.concurrency),
@@ -85,7 +78,6 @@ const workerStateSchema = v.object({
   receivedToken: counterSchema,
 });
 const valueSchema = bytesUpTo(queueLimits.valueBytes);
-const outputSchema = bytesUpTo(queueLimits.outputBytes);
 const prioritySchema = v.pipe(
   v.number(),
   v.integer(),
@@ -113,15 +105,16 @@ const newJobSchema = v.object({
   replace: v.optional(v.boolean()),
   capacity: v.optional(counterSchema),
 });
-const runEntries = { id: keySchema, token: positiveSchema };
 const reportSchema = v.variant("kind", [
   v.object({ kind: v.literal("completed"), ...runEntries, output: v.nullable(outputSchema) }),
   v.object({ kind: v.literal("progress"), ...runEntries, output: outputSchema }),
   v.object({ kind: v.literal("declined"), ...runEntries }),
+  v.object({ kind: v.literal("suspended"), ...runEntries, sequence: counterSchema }),
   v.object({
     kind: v.literal("failed"),
     ...runEntries,
-    error: v.pipe(v.string(), v.maxLength(queueLimits.errorLength)),
+    error: errorSchema,
+    blamed: v.optional(v.pipe(v.array(stepNameSchema), v.maxLength(queueLimits.blamedSteps))),
     retryInMs: v.nullable(durationSchema),
   }),
 ]);
@@ -301,15 +294,16 @@ export const registerWorker: WriteOperation<
   "always",
 );
 
-/** Applies the reports of a worker. Returns the time, and whether the worker is still registered. */
+/** Applies the reports of a worker. Returns the time, whether the worker is still registered, and a receipt for each step. */
 export const reportRuns: WriteOperation<
   {
     readonly worker: number;
     readonly state: WorkerState;
     readonly started: readonly StartedRun[];
     readonly reports: readonly Report[];
+    readonly steps?: readonly StepReport[] | undefined;
   },
-  { readonly isRegistered: boolean; readonly now: number }
+  { readonly isRegistered: boolean; readonly now: number; readonly receipts?: readonly StepReceipt[] }
 > = defineWrite(
   "queue.report",
   "work",
@@ -318,25 +312,24 @@ export const reportRuns: WriteOperation<
     state: workerStateSchema,
     started: batchOf(v.tuple([counterSchema, counterSchema])),
     reports: batchOf(reportSchema),
+    steps: v.optional(batchOf(v.object({ ...runEntries, change: v.optional(stepChangeSchema) }))),
   }),
-  (table, { worker, state, started, reports }, context) =>
+  (table, { worker, state, started, reports, steps }, context) =>
     change(table, context, (queue) => {
       checkWorker(table, worker, context.peer);
       for (const run of started) queue.started(run);
+      const receipts = steps?.map((step) => queue.journals.report(worker, step));
       for (const report of reports) queue.report(worker, report);
-      return { isRegistered: queue.update(worker, state), now: context.now };
+      const output = { isRegistered: queue.update(worker, state), now: context.now };
+      return receipts === undefined ? output : { ...output, receipts };
     }),
   "always",
 );
 
 /** Fails with `LEASE_LOST` unless a run still holds its job. As a part of a write, it fences the whole write. */
 export const checkRun: ReadOperation<{ readonly id: Key; readonly token: number }, void> =
-  defineRead("queue.check-run", "work", v.object(runEntries), (table, { id, token }, { peer }) => {
-    const entry = table.get(queueKeys.job + id);
-    const job = entry && decodeJob(entry.value);
-    if (job?.state === "running" && job.token === token)
-      return checkWorker(table, job.worker, peer);
-    throw new MosaikError("LEASE_LOST", "this run no longer holds its job, so nothing was written");
+  defineRead("queue.check-run", "work", v.object(runEntries), (table, run, { peer }) => {
+    heldJob(table, run, peer);
   });
 
 /** Reads one job. */
@@ -419,6 +412,10 @@ export const queueKind: Kind = {
     getJobErrors,
     getQueueStatus,
     readJobPage,
+    commitStep,
+    signalJob,
+    readSteps,
+    listSteps,
   ],
   // A worker follows its assignments. It may see those of other workers too, whose jobs it could have been given.
   needToRead: (range, queue) =>
@@ -428,17 +425,6 @@ export const queueKind: Kind = {
   leaseEnded: (table, { id, reason }, context) =>
     change(table, context, (queue) => queue.leave(id, reason === "lost")),
 };
-
-function change<Output>(
-  table: Table,
-  context: WriteContext,
-  run: (queue: QueueWrite) => Output,
-): Output {
-  const queue = new QueueWrite(table, context);
-  const output = run(queue);
-  queue.finish();
-  return output;
-}
 
 function readAdded(table: ReadonlyTable, id: Key): AddOutput {
   const entry = table.get(queueKeys.job + id);
@@ -454,11 +440,3 @@ export function readJob(table: ReadonlyTable, id: Key): StoredJob | undefined {
   return { id, record: record.value, version: record.version, value: value.value };
 }
 
-/** An id that no client could decode would break every worker and every listing that meets it. */
-function isEncodedText(id: Key): boolean {
-  try {
-    return typeof decodeKey(id) === "string";
-  } catch {
-    return false;
-  }
-}

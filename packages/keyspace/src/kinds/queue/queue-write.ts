@@ -13,6 +13,7 @@ import {
 } from "../../table.ts";
 import { decodeData, encodeData } from "../../wire.ts";
 import { leasesCollection, readLease } from "../leases.ts";
+import { Journals } from "./journals.ts";
 import { KeyLines } from "./key-lines.ts";
 import {
   assignmentKey,
@@ -36,6 +37,7 @@ import {
   type JobError,
   type JobRecord,
   type JobSettings,
+  never,
   nothing,
   plainWaitingEnd,
   type QueueHead,
@@ -94,7 +96,15 @@ export type Report = { readonly id: Key; readonly token: number } & (
   | { readonly kind: "progress"; readonly output: Uint8Array }
   | { readonly kind: "completed"; readonly output: Uint8Array | null }
   /** Without `retryInMs`, the job becomes a dead letter. */
-  | { readonly kind: "failed"; readonly error: string; readonly retryInMs: number | null }
+  | {
+      readonly kind: "failed";
+      readonly error: string;
+      readonly retryInMs: number | null;
+      /** The failed steps that have caused it, which a retry of the dead letter runs again. */
+      readonly blamed?: readonly Key[] | undefined;
+    }
+  /** The handler only waits, and has seen the outcomes of its journal up to `sequence`. */
+  | { readonly kind: "suspended"; readonly sequence: number }
   /** The handler was never called, or its job was taken away. It does not count as an attempt. */
   | { readonly kind: "declined" }
 );
@@ -130,6 +140,7 @@ export class QueueWrite {
   readonly #keys: KeyLines;
   readonly #workers = new Map<number, WorkerRecord>();
   #mode: QueueMode;
+  #journals: Journals | undefined;
 
   constructor(table: Table, context: WriteContext) {
     this.#table = table;
@@ -139,6 +150,17 @@ export class QueueWrite {
     const wakeBy = (atMs: number): void => this.#wakeBy(atMs);
     this.#keys = new KeyLines({ table, context, head: this.#head, ages: this.#ages, wakeBy });
     this.#mode = decodeMode(table.get(queueKeys.mode)?.value);
+  }
+
+  /** The steps, waits and signals of the jobs. */
+  get journals(): Journals {
+    this.#journals ??= new Journals(this.#table, this.#context, {
+      job: (id) => this.#job(id),
+      change: (id, job) => this.#changedJobs.set(id, job),
+      move: (id, before, after) => this.#move(id, before, after),
+      wakeBy: (atMs) => this.#wakeBy(atMs),
+    });
+    return this.#journals;
   }
 
   /**
@@ -160,6 +182,7 @@ export class QueueWrite {
       // The record is overwritten rather than deleted, so those who wait for the job get the result of its replacement.
       this.#revoke(id, unfinished);
       this.#deleteErrors(unfinished);
+      this.journals.discard(unfinished);
     } else if (existing !== undefined) this.remove(id);
     const context = this.#context;
     const due = this.#dueIn(atMs === undefined ? delayMs : Math.ceil(atMs - context.wallMs));
@@ -182,6 +205,7 @@ export class QueueWrite {
       trace: job.trace ?? null,
       key: job.key ?? null,
       holdsKey: false,
+      flow: null,
     });
     return true;
   }
@@ -202,6 +226,7 @@ export class QueueWrite {
       failures: 0,
       losses: 0,
       holdsKey: false,
+      flow: this.journals.forRetry(job),
     });
     return true;
   }
@@ -232,6 +257,7 @@ export class QueueWrite {
     this.#table.delete(queueKeys.job + id);
     this.#table.delete(queueKeys.value + id);
     this.#deleteErrors(job);
+    this.journals.discard(job);
     this.#head.counts[job.state]--;
     this.#revoke(id, job);
     this.#unindex(id, job);
@@ -335,8 +361,12 @@ export class QueueWrite {
       case "declined":
         this.#move(id, job, { ...job, ...withoutRun, ...this.#dueIn(0), attempt: job.attempt - 1 });
         break;
+      case "suspended":
+        this.journals.suspend(id, report.sequence);
+        break;
       case "failed": {
-        const { error, retryInMs } = report;
+        const { error, retryInMs, blamed } = report;
+        if (blamed !== undefined) this.journals.blame(job, blamed);
         const next =
           retryInMs === null ? ({ state: "failed", atMs } as const) : this.#dueIn(retryInMs);
         const failed = { ...this.#withError(job, error), failures: job.failures + 1 };
@@ -365,6 +395,8 @@ export class QueueWrite {
       const job = this.#indexedJob(id);
       this.#move(id, job, { ...job, state: "waiting" });
     }
+    for (const id of this.#takeDue("sleeping", 0)) this.journals.wake(id);
+    this.journals.sweep();
     this.#expireEnded();
   }
 
@@ -411,6 +443,7 @@ export class QueueWrite {
     this.#index(id, after);
     this.#changedJobs.set(id, after);
     if (after.state === "delayed") this.#wakeBy(after.atMs);
+    if (after.state === "sleeping" && after.flow?.wakeAt) this.#wakeBy(after.flow.wakeAt);
     if (hasEnded(after.state)) this.#wakeBy(after.atMs + this.#retention(after.state).forMs);
   }
 
@@ -464,8 +497,8 @@ export class QueueWrite {
   }
 
   #checkRoom(capacity = Number.POSITIVE_INFINITY): void {
-    const { waiting, delayed, running } = this.#head.counts;
-    if (waiting + delayed + running < capacity) return;
+    const { waiting, delayed, running, sleeping } = this.#head.counts;
+    if (waiting + delayed + running + sleeping < capacity) return;
     const message = `the queue is full: its capacity is ${capacity} unfinished jobs; try again later, or start more workers`;
     throw new MosaikError("REJECTED", message, { data: { reason: "full", capacity } });
   }
@@ -616,7 +649,8 @@ export class QueueWrite {
     invariant(value !== undefined, "every job has a value");
     const worker = this.#freeWorker(number);
     const token = this.#context.nextToken();
-    const attempt = job.attempt + 1;
+    const attempt = job.flow?.isResuming ? job.attempt : job.attempt + 1;
+    const flow = job.flow && { ...job.flow, isResuming: false };
     const atMs = this.#context.now;
     const holdsKey = job.key !== null;
     this.#move(id, job, {
@@ -627,6 +661,7 @@ export class QueueWrite {
       worker: number,
       token,
       holdsKey,
+      flow,
     });
     const startBy = atMs + worker.startWithinMs;
     const hasQueueRate = this.#rules().rateJobs > 0;
@@ -648,6 +683,8 @@ export class QueueWrite {
         startBy,
         isRateLimited,
         needsReceipt,
+        journal: flow?.journal ?? job.order,
+        hasRecords: flow !== null && flow.records > 0,
         value,
       }),
     );
@@ -779,7 +816,7 @@ export class QueueWrite {
   }
 
   /** A batch of the jobs in a state whose time lies `afterMs` in the past. It sets the timer for the next such job. */
-  #takeDue(state: "delayed" | EndState, afterMs: number): Key[] {
+  #takeDue(state: "delayed" | "sleeping" | EndState, afterMs: number): Key[] {
     const due: Key[] = [];
     let nextAt: number | undefined;
     for (const [key] of this.#table.scan(prefixRange(indexPrefixes[state]))) {
@@ -790,7 +827,7 @@ export class QueueWrite {
       }
       due.push(idInIndex(key));
     }
-    if (nextAt !== undefined) this.#wakeBy(nextAt);
+    if (nextAt !== undefined && nextAt !== never) this.#wakeBy(nextAt);
     return due;
   }
 
@@ -811,6 +848,18 @@ export class QueueWrite {
     for (const [key] of this.#table.scan(range)) return key;
     return undefined;
   }
+}
+
+/** Makes changes to a queue as one {@link QueueWrite}. */
+export function change<Output>(
+  table: Table,
+  context: WriteContext,
+  run: (queue: QueueWrite) => Output,
+): Output {
+  const queue = new QueueWrite(table, context);
+  const output = run(queue);
+  queue.finish();
+  return output;
 }
 
 function readWorker(table: Table, number: number): WorkerRecord | undefined {

@@ -1,0 +1,107 @@
+import { Values } from "@mosaik/keyspace";
+import { queueLimits } from "@mosaik/keyspace/queue";
+import {
+  checkDefineArguments,
+  checkInteger,
+  checkSchemas,
+  checkType,
+  MosaikError,
+  type Schema,
+  type SchemaOption,
+} from "@mosaik/primitives";
+
+/** Options of {@link defineSignal}. */
+export interface SignalOptions<Value, Input = Value> {
+  /** The schema of the signal's value, from any Standard Schema library. */
+  readonly schema: SchemaOption<Value, Input>;
+}
+
+/** A signal that can be sent to a job, from {@link defineSignal}. */
+export interface SignalDefinition<Value, Input = Value> {
+  readonly kind: "signal";
+  readonly name: string;
+  readonly schema: SchemaOption<Value, Input>;
+}
+
+/**
+ * Defines a signal: a message for one job, which `queue.signal()` sends and `run.waitForSignal()` waits for. It can be
+ * used with any queue. Its value is encoded with superjson, and may have up to 256 KiB.
+ *
+ * @param name - 1 to 200 characters.
+ * @throws `TypeError` or `RangeError` for a bad name or option.
+ * @example
+ * ```ts
+ * import { createNode, defineQueue, defineSignal } from "mosaik";
+ * import { z } from "zod";
+ *
+ * const Approval = defineSignal("approval", { schema: z.boolean() });
+ * await using node = await createNode({ network: "shop", data: "memory" });
+ * const refunds = await node.open(defineQueue("refunds", { schema: z.number() }));
+ * refunds.work(async (amount, run) => {
+ *   const approval = await run.waitForSignal(Approval, { timeoutMs: 86_400_000 });
+ *   return !approval.timedOut && approval.value ? amount : 0;
+ * });
+ * const job = await refunds.add(30);
+ * await refunds.signal(job.id, Approval, true);
+ * console.log(await refunds.waitFor(job)); // 30
+ * ```
+ */
+export function defineSignal<Value, Input = Value>(
+  name: string,
+  options: SignalOptions<Value, Input>,
+): SignalDefinition<Value, Input> {
+  checkDefineArguments("defineSignal", name, options, { schema: true });
+  checkStepName("a signal", name);
+  const owner = `defineSignal("${name}")`;
+  checkType(`schema of ${owner}`, "a schema", options.schema, options.schema !== undefined);
+  checkSchemas(owner, options, ["schema"]);
+  return { kind: "signal", name, schema: options.schema };
+}
+
+/** @throws `TypeError` or `RangeError` if a value cannot be the name of a step, a wait or a signal. */
+export function checkStepName(owner: string, name: string): void {
+  const isText = typeof name === "string" && name.isWellFormed();
+  checkType(`the name of ${owner}`, "a string", name, isText);
+  checkInteger(`the length of the name of ${owner}`, name.length, 1, queueLimits.stepNameLength);
+}
+
+/** @throws `TypeError` for anything but the definition of a signal. */
+export function checkSignal(owner: string, signal: { readonly kind: "signal" }): void {
+  checkType(`the signal of ${owner}`, "the result of defineSignal()", signal, signal?.kind === "signal");
+}
+
+/**
+ * Encodes and decodes the value of a signal or the result of a step. Neither uses the queue's codec, which may know
+ * only the queue's own types. No bytes stand for `undefined`.
+ */
+export class StepValues<Value> {
+  readonly #values: Values<Value>;
+  readonly #schema: Schema<Value> | undefined;
+  readonly #field: string;
+
+  constructor(queue: string, field: string, schema?: Schema<Value>) {
+    this.#values = new Values(queue, schema, undefined, field);
+    this.#schema = schema;
+    this.#field = field;
+  }
+
+  /** @throws `INVALID_VALUE` or `TOO_LARGE`. */
+  encode(value: unknown, id: string): Uint8Array {
+    const bytes = this.#values.encodeOptional(value, id) ?? new Uint8Array(0);
+    if (bytes.byteLength <= queueLimits.outputBytes) return bytes;
+    const message =
+      `the ${this.#field} has ${bytes.byteLength} bytes, but at most ${queueLimits.outputBytes} are allowed; ` +
+      "store it elsewhere and pass a reference";
+    throw new MosaikError("TOO_LARGE", message, {
+      data: { field: this.#field, bytes: bytes.byteLength },
+    });
+  }
+
+  /** @throws `UNREADABLE_VALUE`, or `INVALID_VALUE` if the schema does not allow a missing value. */
+  decode(bytes: Uint8Array | null, id: string): Value {
+    if (bytes !== null && bytes.byteLength > 0) return this.#values.decode(bytes, id);
+    // The schema refuses a missing value, or fills in its default.
+    const filled = this.#schema && this.#values.encodeOptional(undefined, id);
+    return filled === undefined ? (undefined as Value) : this.#values.decode(filled, id);
+  }
+}

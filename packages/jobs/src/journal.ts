@@ -1,0 +1,351 @@
+import { type CollectionRef, call, encodeKey, type Key, type KeyspaceClient } from "@mosaik/keyspace";
+import {
+  decodeStep,
+  queueLimits,
+  readSteps,
+  type StepChange,
+  type StepKind,
+  type StepPage,
+  type StepReceipt,
+  type StepRecord,
+} from "@mosaik/keyspace/queue";
+import { backoffMs, OncePerTurn, sleep, type Timer } from "@mosaik/primitives";
+import { workerBackoff } from "./config.ts";
+import { PermanentError } from "./failure.ts";
+
+/** What a run needs to know of a record. */
+export type SeenRecord = Omit<StepRecord, "number" | "startedAt" | "endedAt">;
+
+/** What a {@link Journal} needs of its run. */
+export interface JournalInit {
+  readonly client: KeyspaceClient;
+  readonly queue: CollectionRef;
+  readonly id: Key;
+  readonly token: number;
+  /** Sends a change with the worker's next write. The promise may never settle if the run loses its job. */
+  send(change: StepChange | undefined): Promise<StepReceipt>;
+  /** The handler only waits, and has seen the outcomes up to `sequence`. */
+  suspend(sequence: number): void;
+  /** Makes the job a dead letter. The handler cannot prevent that by catching the error. */
+  fail(error: PermanentError): void;
+}
+
+interface Waiter {
+  resolve(record: SeenRecord): void;
+  reject(reason: unknown): void;
+}
+
+/**
+ * The records of a job, as one run sees them.
+ *
+ * 1. Outcomes are handed to the handler in the order of their sequences, one in each turn of the event loop. The handler
+ *    has then reacted to one before it gets the next, so every run sees the same winner of a race.
+ * 2. An outcome is handed out only after all earlier ones are known, and so only after it has been stored.
+ * 3. The run is suspended when nothing is under way, and the handler awaits a record that has not ended.
+ */
+export class Journal {
+  readonly #init: JournalInit;
+  readonly #records = new Map<Key, SeenRecord>();
+  /** The names that this run has used. */
+  readonly #claimed = new Set<Key>();
+  /** The waits that the handler has begun, but does not await yet. */
+  readonly #unawaited = new Set<Key>();
+  readonly #waiters = new Map<Key, Waiter>();
+  /** Ends the waits for receipts when the run ends. */
+  readonly #sending = new Set<(reason: unknown) => void>();
+  readonly #turn: OncePerTurn;
+  /** All outcomes up to this sequence are known. */
+  #sequence = 0;
+  /** The time of the key space minus the monotonic time, as of the latest read. */
+  #clockOffsetMs: number | undefined;
+  /** The monotonic times at which the records that wait for a time are due. */
+  readonly #dueAt = new Map<Key, number>();
+  #timer: Timer | undefined;
+  #busy = 0;
+  #isReading = false;
+  #needsRead = false;
+  #end: { readonly reason: unknown } | "suspended" | undefined;
+
+  constructor(init: JournalInit) {
+    this.#init = init;
+    this.#turn = new OncePerTurn(init.client.context.clock, () => this.#advance());
+  }
+
+  /** Whether the run was suspended. Nothing that its handler calls settles any more. */
+  get isSuspended(): boolean {
+    return this.#end === "suspended";
+  }
+
+  /** Reads the records of earlier runs. It keeps trying, and returns early if the run ends. */
+  load(): Promise<void> {
+    return this.#readUntilCurrent(true);
+  }
+
+  /** Reads the outcomes that this run has not seen yet. */
+  refresh(): void {
+    this.#needsRead = true;
+    if (!this.#isReading) void this.#readUntilCurrent(false);
+  }
+
+  /**
+   * Takes a name for a step or a wait, and returns its key.
+   *
+   * @throws the reason if the run has ended. A name that cannot be used ends the run first.
+   */
+  claim(name: string, kind: StepKind): Key {
+    this.throwIfEnded();
+    const key = encodeKey(name);
+    const recorded = this.#records.get(key);
+    if (this.#claimed.has(key)) {
+      this.fail(
+        `the name "${name}" is used for two steps or waits of this job, but each needs its own; in a loop, add the ` +
+          `number or the id of the item, as in "${name}:1", and give a repeated waitForSignal() the option "name"`,
+      );
+    }
+    if (recorded !== undefined && recorded.kind !== kind) {
+      this.fail(
+        `"${name}" was recorded as a ${recorded.kind}, but the handler now uses that name for a ${kind}; give it a new name`,
+      );
+    }
+    if (recorded === undefined && this.#claimed.size >= queueLimits.steps) this.failAsFull();
+    this.#claimed.add(key);
+    return key;
+  }
+
+  /** The record with a name, as far as it is known. */
+  get(name: Key): SeenRecord | undefined {
+    return this.#records.get(name);
+  }
+
+  /** All known records. */
+  records(): ReadonlyMap<Key, SeenRecord> {
+    return this.#records;
+  }
+
+  /** Stores a change with the worker's next write. @throws the reason if the run ends first. */
+  async store(change: StepChange): Promise<void> {
+    const receipt = await this.#send(change);
+    if (receipt[0] === "full") this.failAsFull();
+    if (receipt.length === 1) return; // the run is stale, and its worker is about to abort it
+    const [outcome, sequence] = receipt;
+    const isWaiting = change.state === "waiting";
+    if (isWaiting && change.dueInMs !== undefined && !this.#hasOutcome(change.name)) {
+      this.#dueAt.set(change.name, this.#init.client.context.clock.monotonic() + change.dueInMs);
+    }
+    if (outcome === "stored" && !isWaiting && sequence === this.#sequence + 1) {
+      this.#learn(change.name, recordOf(change, sequence));
+      this.#sequence = sequence;
+    } else if (sequence > this.#sequence) this.refresh();
+  }
+
+  /**
+   * The record with a name, once it has an outcome and its turn has come. Each outcome is handed out once. For a step
+   * that has attempts left, the outcome is that its next attempt is due.
+   */
+  outcome(name: Key): Promise<SeenRecord> {
+    return new Promise((resolve, reject) => {
+      this.throwIfEnded();
+      this.#waiters.set(name, { resolve, reject });
+      this.#turn.schedule();
+    });
+  }
+
+  /** Drops an outcome that has been handed out, because the record is about to get another. */
+  forget(name: Key): void {
+    this.#records.delete(name);
+  }
+
+  /**
+   * Makes a wait count as a reason to suspend only once the handler awaits it. A handler may begin a wait, and go on
+   * with other work that the journal cannot see.
+   */
+  whenAwaited<Value>(name: Key, promise: Promise<Value>): Promise<Value> {
+    this.#unawaited.add(name);
+    return ObservedPromise.of(promise, () => {
+      if (this.#unawaited.delete(name)) this.#turn.schedule();
+    });
+  }
+
+  /** Keeps the run from being suspended until a promise has settled. */
+  async busy<Value>(work: Promise<Value>): Promise<Value> {
+    this.#busy++;
+    try {
+      return await work;
+    } finally {
+      this.#busy--;
+      this.#turn.schedule();
+    }
+  }
+
+  /** Makes the job a dead letter, because its handler has to be changed. */
+  fail(message: string, cause?: unknown): never {
+    const error = new PermanentError(message, cause === undefined ? undefined : { cause });
+    this.#init.fail(error);
+    throw error;
+  }
+
+  /** @throws the reason if the run has ended in another way than by being suspended. */
+  throwIfEnded(): void {
+    if (typeof this.#end === "object") throw this.#end.reason;
+  }
+
+  /** Rejects everything that the handler waits for, now that the run has ended. */
+  close(reason: unknown): void {
+    if (this.#end !== undefined) return;
+    this.#end = { reason };
+    this.#timer?.cancel();
+    for (const { reject } of this.#waiters.values()) reject(reason);
+    for (const reject of this.#sending) reject(reason);
+    this.#waiters.clear();
+  }
+
+  /** Makes the job a dead letter, because its journal has reached a limit. */
+  failAsFull(): never {
+    return this.fail(
+      `the job has more than ${queueLimits.steps} steps and waits, or their results have more than ` +
+        `${queueLimits.journalBytes} bytes together; do more in each step, store large results elsewhere, or let a ` +
+        "new job continue the work",
+    );
+  }
+
+  #send(change: StepChange | undefined): Promise<StepReceipt> {
+    return this.busy(
+      new Promise((resolve, reject) => {
+        this.throwIfEnded();
+        this.#sending.add(reject);
+        void this.#init.send(change).then((receipt) => {
+          this.#sending.delete(reject);
+          resolve(receipt);
+        });
+      }),
+    );
+  }
+
+  #learn(name: Key, record: SeenRecord): void {
+    this.#records.set(name, record);
+    if (record.sequence > 0 || record.dueAt === 0) this.#dueAt.delete(name);
+    else this.#dueAt.set(name, record.dueAt - (this.#clockOffsetMs ?? 0));
+  }
+
+  #hasOutcome(name: Key): boolean {
+    return (this.#records.get(name)?.sequence ?? 0) > 0;
+  }
+
+  /** Hands out the earliest outcome that the handler has asked for. Without one, it suspends the run if it can. */
+  #advance(): void {
+    if (this.#end !== undefined) return;
+    let next: { name: Key; record: SeenRecord; waiter: Waiter } | undefined;
+    let isAwaiting = false;
+    for (const [name, waiter] of this.#waiters) {
+      const record = this.#records.get(name);
+      if (record === undefined || record.sequence === 0 || record.sequence > this.#sequence) {
+        isAwaiting ||= !this.#unawaited.has(name);
+      } else if (next === undefined || record.sequence < next.record.sequence) {
+        next = { name, record, waiter };
+      }
+    }
+    this.#timer?.cancel();
+    if (next !== undefined) {
+      this.#waiters.delete(next.name);
+      next.waiter.resolve(next.record);
+      this.#turn.schedule();
+    } else if (isAwaiting && this.#busy === 0 && !this.#isReading) {
+      this.#end = "suspended";
+      this.#init.suspend(this.#sequence);
+    } else this.#setTimer();
+  }
+
+  /** The data nodes keep the time only for sleeping jobs. A run that goes on beside a wait has to ask when it is due. */
+  #setTimer(): void {
+    let firstAt = Number.POSITIVE_INFINITY;
+    for (const dueAt of this.#dueAt.values()) firstAt = Math.min(firstAt, dueAt);
+    if (firstAt === Number.POSITIVE_INFINITY || this.#sending.size > 0 || this.#isReading) return;
+    const { clock } = this.#init.client.context;
+    // The pause keeps a clock that is ahead from asking without end.
+    const inMs = Math.min(Math.max(Math.ceil(firstAt - clock.monotonic()), 5), queueLimits.timeoutMs);
+    this.#timer = clock.after(inMs, () => {
+      this.#send(undefined).then(
+        ([, sequence = 0]) => sequence > this.#sequence && this.refresh(),
+        () => {}, // the run has ended
+      );
+    });
+  }
+
+  async #readUntilCurrent(isFirst: boolean): Promise<void> {
+    const { clock, random } = this.#init.client.context;
+    this.#isReading = true;
+    let readsAll = isFirst;
+    for (let failures = 0; this.#end === undefined && (readsAll || this.#needsRead); ) {
+      this.#needsRead = false;
+      try {
+        await this.#read(readsAll ? null : this.#sequence);
+        readsAll = false;
+      } catch {
+        // If the data nodes stay away or the job is lost, the worker ends the run, and with it this loop.
+        this.#needsRead = true;
+        await sleep(clock, backoffMs(workerBackoff, ++failures, random));
+      }
+    }
+    this.#isReading = false;
+    this.#turn.schedule();
+  }
+
+  async #read(after: number | null): Promise<void> {
+    const { client, queue, id, token } = this.#init;
+    let sequence: number | undefined;
+    for (let start: Key | undefined = ""; start !== undefined; ) {
+      const page: StepPage = await client.run(call(queue, readSteps, { id, token, start, after }));
+      this.#clockOffsetMs = page.now - client.context.clock.monotonic();
+      // A record on an earlier page may have ended since that was read, so only the first page says what is complete.
+      sequence ??= page.sequence;
+      if (page.sequence > sequence) this.#needsRead = true;
+      for (const [name, bytes] of page.records) {
+        const record = decodeStep(bytes);
+        if (after === null || record.sequence > this.#sequence) this.#learn(name, record);
+      }
+      start = page.next;
+    }
+    this.#sequence = Math.max(this.#sequence, sequence ?? 0);
+  }
+}
+
+/** The record that the data nodes have made of a change that has ended it. */
+function recordOf(change: StepChange, sequence: number): SeenRecord {
+  return {
+    kind: change.kind,
+    state: change.state,
+    sequence,
+    dueAt: 0,
+    attempts: change.attempts ?? 0,
+    hasCompensation: change.hasCompensation === true,
+    output: change.output ?? null,
+    error: change.error ?? "",
+    target: change.target ?? null,
+  };
+}
+
+/** A promise that tells when somebody begins to wait for it. */
+class ObservedPromise<Value> extends Promise<Value> {
+  #observed: (() => void) | undefined;
+
+  static override get [Symbol.species](): PromiseConstructor {
+    return Promise;
+  }
+
+  static of<Value>(source: Promise<Value>, observed: () => void): Promise<Value> {
+    const promise = new ObservedPromise<Value>((resolve) => resolve(source));
+    // It may be rejected before the handler gets to it, which must not crash the process.
+    promise.catch(() => {});
+    promise.#observed = observed;
+    return promise;
+  }
+
+  // biome-ignore lint/suspicious/noThenProperty: `await` calls it, which is the purpose of this class
+  override then<Fulfilled = Value, Rejected = never>(
+    fulfilled?: ((value: Value) => Fulfilled | PromiseLike<Fulfilled>) | null,
+    rejected?: ((reason: unknown) => Rejected | PromiseLike<Rejected>) | null,
+  ): Promise<Fulfilled | Rejected> {
+    this.#observed?.();
+    return super.then(fulfilled, rejected);
+  }
+}

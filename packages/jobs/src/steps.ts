@@ -1,0 +1,386 @@
+import {
+  type CollectionRef,
+  call,
+  type Key,
+  type KeyspaceClient,
+  runTransaction,
+  type Transaction,
+  type TransactionOptions,
+} from "@mosaik/keyspace";
+import { commitStep, type JobSettings, queueLimits, type StepChange } from "@mosaik/keyspace/queue";
+import {
+  checkOptions,
+  checkType,
+  detached,
+  encodeUtf8,
+  equalBytes,
+  inSpan,
+  inspectable,
+  isMosaikError,
+  MosaikError,
+  type OptionNames,
+  type Schema,
+  type Span,
+} from "@mosaik/primitives";
+import { checkSignal, checkStepName, type SignalDefinition, StepValues } from "./define-signal.ts";
+import { describeFailure, isPermanent, requestedDelayMs } from "./failure.ts";
+import type { Journal, SeenRecord } from "./journal.ts";
+import { mergeSettings, readSettings, retryDelayMs } from "./settings.ts";
+import { jobIdAttribute, stepSpan } from "./spans.ts";
+import type { SignalOutcome, SignalWaitOptions, Step, StepOptions } from "./step-api.ts";
+
+/** What {@link Steps} need to know of their run. */
+export interface StepsInit {
+  readonly client: KeyspaceClient;
+  readonly queue: CollectionRef;
+  readonly journal: Journal;
+  /** The id of the job, and its encoded form. */
+  readonly id: string;
+  readonly key: Key;
+  readonly token: number;
+  /** The number of the job's journal. No other job of the key space has it. */
+  readonly journalNumber: number;
+  readonly settings: JobSettings;
+  readonly span: Span | undefined;
+}
+
+/** A step that has been claimed. */
+interface StepPlan<Value> {
+  readonly name: string;
+  readonly key: Key;
+  readonly kind: "step" | "compensation";
+  readonly run: (step: Step) => Value | PromiseLike<Value>;
+  readonly settings: JobSettings;
+}
+
+/** An attempt of a step that is under way. */
+interface Attempt {
+  readonly number: number;
+  readonly startedMs: number;
+  /** The encoded result with which a transaction has completed the step. */
+  committed: Uint8Array | undefined;
+}
+
+const stepOptions: OptionNames<StepOptions> = { retry: true };
+const signalWaitOptions: OptionNames<SignalWaitOptions> = { timeoutMs: true, name: true };
+
+/** The steps, sleeps and waits for signals of one run. */
+export class Steps {
+  readonly #init: StepsInit;
+  readonly #journal: Journal;
+  readonly #results: StepValues<unknown>;
+  /** The attempts that are under way, until their outcomes are stored. */
+  readonly #attempts = new Set<Promise<void>>();
+  /** The number of functions of steps that have not returned. */
+  #running = 0;
+  #controller: AbortController | undefined;
+  /** The errors that this run has made for its failed steps, with their names. */
+  readonly #failures = new Map<unknown, Key>();
+  /** The failed steps after which the handler has begun no other step, and so has not dealt with. */
+  #unhandled: Key[] = [];
+  #hasHandlerEnded = false;
+
+  constructor(init: StepsInit) {
+    this.#init = init;
+    this.#journal = init.journal;
+    this.#results = new StepValues(init.queue.name, "result of a step");
+  }
+
+  /** Whether the function of a step is running. */
+  get isInStep(): boolean {
+    return this.#running > 0;
+  }
+
+  /** `run.step()`. */
+  step<Value>(
+    name: string,
+    run: (step: Step) => Value | PromiseLike<Value>,
+    options: StepOptions | undefined,
+    kind: "step" | "compensation" = "step",
+  ): Promise<Value> {
+    if (kind === "step") checkStepName("a step", name);
+    checkType(`the function of the step "${name}"`, "a function", run, typeof run === "function");
+    checkOptions("step()", options, stepOptions);
+    const own = options && readSettings({ retry: options.retry });
+    const settings = mergeSettings(this.#init.settings, own ?? null);
+    return this.begin(name, kind, (key) => this.#runStep({ name, key, kind, run, settings }));
+  }
+
+  /** `run.sleep()`. */
+  sleep(name: string, ms: number): Promise<void> {
+    checkStepName("a sleep", name);
+    const dueInMs = readDuration(`the time of the sleep "${name}"`, ms);
+    return this.begin(name, "sleep", async (key) => {
+      await this.#wait({ name: key, kind: "sleep", state: "waiting", dueInMs });
+    });
+  }
+
+  /** `run.waitForSignal()`. */
+  waitForSignal<Value, Input>(
+    signal: SignalDefinition<Value, Input>,
+    options: SignalWaitOptions | undefined,
+  ): Promise<SignalOutcome<Value>> {
+    checkSignal("waitForSignal()", signal);
+    checkOptions("waitForSignal()", options, signalWaitOptions);
+    const { name = signal.name, timeoutMs = Number.POSITIVE_INFINITY } = options ?? {};
+    checkStepName("a wait", name);
+    const timeout = timeoutMs !== Number.POSITIVE_INFINITY && {
+      dueInMs: readDuration("timeoutMs", timeoutMs),
+    };
+    const target = encodeUtf8(signal.name);
+    const schema = signal.schema as Schema<Value>; // only the type of its input is forgotten
+    const values = new StepValues(this.#init.queue.name, `signal "${signal.name}"`, schema);
+    return this.begin(name, "signal", (key) =>
+      this.#receive({ name: key, kind: "signal", state: "waiting", target, ...timeout }, values),
+    );
+  }
+
+  /** Claims a name, and does the work for it. The promise never settles once the run is suspended. */
+  begin<Value>(
+    name: string,
+    kind: SeenRecord["kind"],
+    work: (key: Key) => Promise<Value>,
+  ): Promise<Value> {
+    const { client, queue, id } = this.#init;
+    if (this.#journal.isSuspended) {
+      client.context.log.warn(
+        "a handler has begun a step after its job went to sleep, so that step waits until the job wakes; await only steps and waits beside a wait",
+        { queue: queue.name, id, step: name },
+      );
+    }
+    if (this.#journal.isSuspended || this.#hasHandlerEnded) return new Promise(() => {});
+    const key = this.#journal.claim(name, kind);
+    this.#unhandled = [];
+    return this.#journal.whenAwaited(key, work(key));
+  }
+
+  /** Begins no more steps, and resolves when the attempts that are under way have ended. */
+  async finish(): Promise<void> {
+    this.#hasHandlerEnded = true;
+    await Promise.allSettled(this.#attempts);
+  }
+
+  /** Whether an attempt is under way. */
+  get hasAttempts(): boolean {
+    return this.#attempts.size > 0;
+  }
+
+  /** Tells the functions of the steps that the run has ended. */
+  abort(reason: unknown): void {
+    if (this.#running === 0) return;
+    this.#controller ??= new AbortController();
+    detached(() => this.#controller?.abort(reason));
+  }
+
+  /** Whether an error is the failure of a step of this run. Another attempt of the job would only get it again. */
+  isStepFailure(thrown: unknown): boolean {
+    return this.#failures.has(thrown);
+  }
+
+  /** The failed steps that have made the handler throw an error. */
+  blamedFor(thrown: unknown): Key[] {
+    const cause = this.#failures.get(thrown) ?? this.#failures.get(causeOf(thrown));
+    const names = cause === undefined ? this.#unhandled : [cause, ...this.#unhandled];
+    return [...new Set(names)].slice(0, queueLimits.blamedSteps);
+  }
+
+  async #wait(change: StepChange): Promise<SeenRecord> {
+    if (this.#journal.get(change.name) === undefined) await this.#journal.store(change);
+    return this.#journal.outcome(change.name);
+  }
+
+  async #receive<Value>(wait: StepChange, values: StepValues<Value>): Promise<SignalOutcome<Value>> {
+    const { client, queue, id } = this.#init;
+    const { name, kind } = wait;
+    for (let record = await this.#wait(wait); ; record = await this.#journal.outcome(name)) {
+      if (record.state === "timed-out") return { timedOut: true };
+      const isAccepted = record.attempts > 0;
+      try {
+        const value = values.decode(record.output, id);
+        // This is stored before any later step, so a later release cannot drop a value that has been acted on.
+        if (!isAccepted) this.#journal.store({ name, kind, state: "completed" }).catch(() => {});
+        return { timedOut: false, value };
+      } catch (error) {
+        if (isAccepted) {
+          const message = "a signal that the job has received no longer fits its schema; let the schema accept the former values too";
+          this.#journal.fail(message, error);
+        }
+        client.context.log.warn("a signal does not fit its schema, and was dropped", {
+          queue: queue.name,
+          id,
+          error,
+        });
+        this.#journal.forget(name);
+        const dropped = `a signal was dropped: ${error}`.slice(0, queueLimits.errorLength).toWellFormed();
+        await this.#journal.store({ ...wait, rejects: record.sequence, error: dropped });
+      }
+    }
+  }
+
+  async #runStep<Value>(plan: StepPlan<Value>): Promise<Value> {
+    const journal = this.#journal;
+    let record = journal.get(plan.key) && (await journal.outcome(plan.key));
+    while (record === undefined || record.state === "waiting") {
+      if (this.#hasHandlerEnded) return new Promise(() => {});
+      journal.forget(plan.key);
+      const attempt = this.#attempt(plan, (record?.attempts ?? 0) + 1);
+      this.#attempts.add(attempt);
+      try {
+        await journal.busy(attempt);
+      } finally {
+        this.#attempts.delete(attempt);
+      }
+      record = await journal.outcome(plan.key);
+    }
+    // The first run also gets a decoded copy, so that it cannot behave differently from a later run.
+    if (record.state === "completed") return this.#results.decode(record.output, this.#init.id) as Value;
+    const { error, attempts } = record;
+    const message = `the step "${plan.name}" has failed: ${error.split("\n", 1)[0]}`;
+    const failure = new MosaikError("STEP_FAILED", message, {
+      cause: error,
+      data: { step: plan.name, attempts, error },
+    });
+    this.#failures.set(failure, plan.key);
+    this.#unhandled.push(plan.key);
+    throw failure;
+  }
+
+  /** Calls the function of a step, and stores how that has ended. */
+  async #attempt<Value>(plan: StepPlan<Value>, number: number): Promise<void> {
+    const { client, id, span: runSpan } = this.#init;
+    const { clock, tracer } = client.context;
+    const attempt: Attempt = { number, startedMs: clock.monotonic(), committed: undefined };
+    const span = runSpan?.run(() => tracer?.start(stepSpan(this.#init.queue.name, plan.name)));
+    span?.set(jobIdAttribute, id);
+    span?.set("mosaik.step.name", plan.name);
+    span?.set("mosaik.step.attempt", number);
+    let result: Value;
+    this.#running++;
+    try {
+      result = await inSpan(span, () => plan.run(this.#forFunction(plan, attempt)));
+    } catch (thrown) {
+      this.#running--;
+      return this.#storeFailure(plan, attempt, thrown);
+    }
+    this.#running--;
+    const output = this.#encode(plan, result);
+    if (attempt.committed === undefined) {
+      return this.#journal.store(this.#completion(plan, attempt, output));
+    }
+    if (result !== undefined && !equalBytes(output, attempt.committed)) {
+      this.#journal.fail(
+        `the step "${plan.name}" has returned another value than its transaction, whose value is the recorded result; ` +
+          "compute the result inside the transaction, or after the step",
+      );
+    }
+    this.#journal.refresh();
+  }
+
+  async #storeFailure(plan: StepPlan<unknown>, attempt: Attempt, thrown: unknown): Promise<void> {
+    const { client, queue, id } = this.#init;
+    const { log, random } = client.context;
+    this.#journal.throwIfEnded();
+    if (attempt.committed !== undefined) {
+      const message = `the step "${plan.name}" has thrown after its transaction had completed it; move what follows the transaction into a step of its own`;
+      this.#journal.fail(message, thrown);
+    }
+    const backoffMs = isPermanent(thrown)
+      ? undefined
+      : retryDelayMs(plan.settings, attempt.number, random);
+    const dueInMs =
+      backoffMs === undefined
+        ? undefined
+        : (requestedDelayMs(thrown, client.time().wallMs) ?? backoffMs);
+    const facts = {
+      queue: queue.name,
+      id,
+      step: plan.name,
+      attempt: attempt.number,
+      error: inspectable(thrown),
+    };
+    if (dueInMs === undefined) log.warn("a step has failed for good", facts);
+    else log.warn("a step has failed, and will be retried", { ...facts, retryInMs: dueInMs });
+    await this.#journal.store({
+      ...this.#ended(plan, attempt),
+      error: describeFailure(thrown),
+      ...(dueInMs === undefined ? { state: "failed" } : { state: "waiting", dueInMs }),
+    });
+    // The run may end before this outcome is handed out, if a parallel step has failed first.
+    if (dueInMs === undefined) this.#unhandled.push(plan.key);
+  }
+
+  #ended({ key, kind }: StepPlan<unknown>, { number, startedMs }: Attempt) {
+    const tookMs = Math.round(this.#init.client.context.clock.monotonic() - startedMs);
+    return { name: key, kind, attempts: number, tookMs };
+  }
+
+  #completion(plan: StepPlan<unknown>, attempt: Attempt, output: Uint8Array): StepChange {
+    return { ...this.#ended(plan, attempt), state: "completed", output };
+  }
+
+  /** Another attempt would repeat the work of the step, and then fail in the same way. So the job fails at once. */
+  #encode({ name }: StepPlan<unknown>, result: unknown): Uint8Array {
+    try {
+      return this.#results.encode(result, this.#init.id);
+    } catch (cause) {
+      const message = `the result of the step "${name}" cannot be stored; return plain data of at most 256 KiB, such as an id`;
+      return this.#journal.fail(message, cause);
+    }
+  }
+
+  #forFunction(plan: StepPlan<unknown>, attempt: Attempt): Step {
+    const { queue, id, journalNumber } = this.#init;
+    // Most steps never ask for their signal, and creating one is slow.
+    const getSignal = (): AbortSignal => {
+      this.#controller ??= new AbortController();
+      return this.#controller.signal;
+    };
+    return {
+      attempt: attempt.number,
+      idempotencyKey: `${queue.name}:${id}:${journalNumber}:${plan.name}`,
+      get signal() {
+        return getSignal();
+      },
+      transaction: (callback, options) => this.#transact(plan, attempt, callback, options),
+    };
+  }
+
+  async #transact<Value>(
+    plan: StepPlan<unknown>,
+    attempt: Attempt,
+    callback: (tx: Transaction) => Value | PromiseLike<Value>,
+    options: TransactionOptions | undefined,
+  ): Promise<Value> {
+    const { client, queue, key: id, token } = this.#init;
+    let output: Uint8Array | undefined;
+    try {
+      this.#journal.throwIfEnded();
+      const value = await runTransaction(client, callback, options, (value) => {
+        // After a timeout the fence still passes, until the data nodes have heard of the failure.
+        this.#journal.throwIfEnded();
+        output = this.#encode(plan, value);
+        const change = this.#completion(plan, attempt, output);
+        return [call(queue, commitStep, { id, token, change })];
+      });
+      attempt.committed = output;
+      return value;
+    } catch (error) {
+      if (isMosaikError(error, "TOO_LARGE") && error.data?.field === "steps") this.#journal.failAsFull();
+      throw error;
+    }
+  }
+}
+
+/** Rounds a time span up. One that was computed from a time may have passed. */
+function readDuration(what: string, ms: number): number {
+  if (Number.isFinite(ms) && ms <= queueLimits.durationMs) return Math.max(0, Math.ceil(ms));
+  throw new RangeError(`${what} must be a number of milliseconds of at most 100 years, got ${String(ms)}`);
+}
+
+function causeOf(thrown: unknown): unknown {
+  try {
+    return thrown instanceof Error ? thrown.cause : undefined;
+  } catch {
+    return undefined; // a proxy or a getter that throws
+  }
+}

@@ -1,0 +1,56 @@
+import { type CollectionRef, call, decodeKey, type Key, type KeyspaceClient } from "@mosaik/keyspace";
+import { decodeStep, listSteps, type StepPage, type StepRecord } from "@mosaik/keyspace/queue";
+import { decodeUtf8 } from "@mosaik/primitives";
+import { StepValues } from "./define-signal.ts";
+import { encodeJobId } from "./job-format.ts";
+import type { JobStep } from "./step-api.ts";
+
+/** Reads the steps and waits of a job, in the order in which they were first stored. */
+export async function readTimeline(
+  client: KeyspaceClient,
+  queue: CollectionRef,
+  id: string,
+  signal: AbortSignal | undefined,
+): Promise<JobStep[]> {
+  const key = encodeJobId(id);
+  const records: [Key, StepRecord][] = [];
+  let last: StepPage | undefined;
+  for (let start: Key | undefined = ""; start !== undefined; start = last.next) {
+    const page: StepPage | null = await client.run(call(queue, listSteps, { id: key, start }), { signal });
+    if (page === null) return [];
+    // The job was replaced between two pages.
+    if (last !== undefined && page.journal !== last.journal) {
+      return readTimeline(client, queue, id, signal);
+    }
+    for (const [name, bytes] of page.records) records.push([name, decodeStep(bytes)]);
+    last = page;
+  }
+  const results = new StepValues(queue.name, "result of a step");
+  return records
+    .sort(([, a], [, b]) => a.number - b.number)
+    .map(([name, record]) => {
+      const step = describeStep(String(decodeKey(name)), record, last?.hasEnded === true);
+      try {
+        return { ...step, result: results.decode(record.output, id) };
+      } catch (error) {
+        return { ...step, unreadable: String(error) };
+      }
+    });
+}
+
+function describeStep(name: string, record: StepRecord, hasJobEnded: boolean): JobStep {
+  const { kind, startedAt, target } = record;
+  const state = record.state === "waiting" && hasJobEnded ? "abandoned" : record.state;
+  return {
+    name,
+    kind,
+    state,
+    startedAt,
+    endedAt: record.endedAt || undefined,
+    dueAt: (state === "waiting" && record.dueAt) || undefined,
+    attempts: kind === "signal" ? 0 : record.attempts,
+    result: undefined,
+    error: record.error || undefined,
+    ...(kind === "signal" && target !== null && { signal: decodeUtf8(target) }),
+  };
+}

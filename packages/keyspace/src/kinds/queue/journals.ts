@@ -1,0 +1,413 @@
+import { invariant, MosaikError } from "@mosaik/primitives";
+import type { WriteContext } from "../../operation.ts";
+import {
+  counterKey,
+  counterKeyBytes,
+  type Key,
+  prefixRange,
+  readCounter,
+  type Table,
+  take,
+} from "../../table.ts";
+import { decodeData, encodeData } from "../../wire.ts";
+import { type Flow, hasEnded, indexKey, type JobRecord, nothing, queueKeys } from "./layout.ts";
+import { queueLimits } from "./limits.ts";
+import {
+  decodeStep,
+  encodeStep,
+  journalPrefix,
+  type StepKind,
+  type StepRecord,
+  sectionPrefix,
+  signalPrefix,
+} from "./step-layout.ts";
+
+/** What a run says about one of its steps or waits. What does not apply is left out. */
+export interface StepChange {
+  readonly name: Key;
+  readonly kind: StepKind;
+  /** `waiting` begins a wait, or the pause after a failed attempt. For a signal, `completed` accepts its value. */
+  readonly state: "waiting" | "completed" | "failed";
+  /** The number of the attempt that has ended, and how long it took. */
+  readonly attempts?: number | undefined;
+  readonly tookMs?: number | undefined;
+  readonly dueInMs?: number | undefined;
+  readonly output?: Uint8Array | undefined;
+  readonly error?: string | undefined;
+  readonly target?: Uint8Array | undefined;
+  readonly hasCompensation?: boolean | undefined;
+  /** The sequence of a signal whose value the run cannot read. The value is dropped, and the wait goes on. */
+  readonly rejects?: number | undefined;
+}
+
+/** A change with the run that makes it. Without a change, the run only asks to end the waits that are due. */
+export interface StepReport {
+  readonly id: Key;
+  readonly token: number;
+  readonly change?: StepChange | undefined;
+}
+
+/**
+ * What has become of a {@link StepReport}. If it was stored as it was sent, and nothing else has happened to the journal,
+ * the run need not read anything.
+ */
+export type StepReceipt =
+  | readonly [outcome: "stored" | "ignored", sequence: number]
+  /** `stale`: the run no longer holds its job. `full`: the journal has reached a limit. */
+  | readonly [outcome: "stale" | "full"];
+
+/** How a wait has ended. */
+export type WaitOutcome = Pick<StepRecord, "state"> & Partial<Pick<StepRecord, "output" | "error">>;
+
+/** What {@link Journals} need of the write that they are a part of. */
+export interface JournalHost {
+  job(id: Key): JobRecord | undefined;
+  /** Stores a change that affects neither the state of a job nor its place in an index. */
+  change(id: Key, job: JobRecord): void;
+  move(id: Key, before: JobRecord, after: JobRecord): void;
+  wakeBy(atMs: number): void;
+}
+
+/**
+ * The part of a write to a queue that changes the journals of its jobs.
+ *
+ * 1. A record ends once, and gets the next sequence of its job then. Waits that are due end before anything else does.
+ * 2. A job sleeps only if its last run has seen every outcome, and the next outcome wakes it.
+ */
+export class Journals {
+  readonly #table: Table;
+  readonly #context: WriteContext;
+  readonly #host: JournalHost;
+  /** The number of entries of discarded journals that this write may still delete. */
+  #deletionsLeft = queueLimits.sweptEntries;
+
+  constructor(table: Table, context: WriteContext, host: JournalHost) {
+    this.#table = table;
+    this.#context = context;
+    this.#host = host;
+  }
+
+  /** A record of a job. */
+  read({ flow }: JobRecord, name: Key): StepRecord | undefined {
+    const entry = flow && this.#table.get(sectionPrefix(flow.journal, "step") + name);
+    return entry ? decodeStep(entry.value) : undefined;
+  }
+
+  /** Applies the report of a worker. Repeating it has no further effect. */
+  report(worker: number, { id, token, change }: StepReport): StepReceipt {
+    const job = this.#host.job(id);
+    // Like a result, the step of a run whose lease has ended counts until another run has started.
+    if (job === undefined || job.token !== token || job.worker !== worker) return ["stale"];
+    if (change !== undefined) return this.record(id, change);
+    this.#endDue(id);
+    return ["ignored", this.#flow(id).sequence];
+  }
+
+  /** Stores the outcome of an attempt, or begins a wait. The caller has checked that the run holds the job. */
+  record(id: Key, change: StepChange): StepReceipt {
+    this.#endDue(id);
+    const outcome = this.#apply(id, change);
+    return outcome === "full" ? [outcome] : [outcome, this.#flow(id).sequence];
+  }
+
+  /** Ends a wait and lets its job know. Returns false if the job has no such record that is waiting. */
+  end(id: Key, name: Key, outcome: WaitOutcome): boolean {
+    if (this.#host.job(id) === undefined) return false;
+    this.#endDue(id);
+    const step = this.read(this.#job(id), name);
+    const isWaiting = step?.state === "waiting";
+    if (isWaiting) this.#end(id, name, step, outcome);
+    this.#notify(id);
+    return isWaiting;
+  }
+
+  /**
+   * Gives a signal to a wait, or keeps it for a later one. Returns false if there is no such job, or it has ended.
+   *
+   * @throws `REJECTED` if the job cannot keep any more.
+   */
+  signal(id: Key, signal: Uint8Array, value: Uint8Array): boolean {
+    const job = this.#host.job(id);
+    if (job === undefined || hasEnded(job.state)) return false;
+    const { journal, signals, bytes, sequence } = this.#flow(id);
+    if (bytes + value.byteLength > queueLimits.journalBytes) {
+      const message = `the steps and signals of the job would exceed ${queueLimits.journalBytes} bytes; send a reference in place of the value`;
+      throw new MosaikError("REJECTED", message, { data: { reason: "full" } });
+    }
+    this.#endDue(id);
+    // An older wait may have lost a race, and would swallow a signal that the handler is waiting for now.
+    const waiters = { ...prefixRange(signalPrefix(journal, "waiter", signal)), reverse: true };
+    const [waiter] = take(this.#table, waiters, 1);
+    if (waiter !== undefined) {
+      const name = decodeData<Key>(waiter[1].value);
+      this.#end(id, name, this.#indexed(id, name), { state: "completed", output: value });
+    } else if (signals < queueLimits.keptSignals) {
+      const key = signalPrefix(journal, "inbox", signal) + counterKey(this.#context.nextToken());
+      this.#table.put(key, value);
+      this.#changeFlow(id, { signals: signals + 1, bytes: bytes + value.byteLength });
+    } else {
+      const message = `the job has ${signals} signals that it has not waited for yet, and keeps no more; try again later`;
+      throw new MosaikError("REJECTED", message, { data: { reason: "full" } });
+    }
+    if (this.#flow(id).sequence > sequence) this.#notify(id);
+    return true;
+  }
+
+  /** Ends a run that has nothing to do but wait, and has seen the outcomes up to `sequence`. */
+  suspend(id: Key, sequence: number): void {
+    this.#endDue(id);
+    const job = this.#job(id);
+    const flow = this.#flow(id);
+    const [timer] = take(this.#table, prefixRange(sectionPrefix(flow.journal, "timer")), 1);
+    const wakeAt = timer === undefined ? 0 : readCounter(timer[0], timeOffset);
+    this.#host.move(id, job, {
+      ...job,
+      // What has happened while the report was on its way would otherwise wake nobody.
+      state: flow.sequence > sequence ? "waiting" : "sleeping",
+      atMs: this.#context.now,
+      worker: 0,
+      token: 0,
+      output: null,
+      flow: { ...flow, wakeAt, isResuming: true },
+    });
+  }
+
+  /** Wakes a sleeping job whose time has come. */
+  wake(id: Key): void {
+    this.#endDue(id);
+    this.#notify(id);
+  }
+
+  /** Notes the failed steps that have made a job a dead letter. */
+  blame({ flow }: JobRecord, names: readonly Key[]): void {
+    if (flow === null) return;
+    for (const name of names) this.#table.put(sectionPrefix(flow.journal, "blamed") + name, nothing);
+  }
+
+  /**
+   * Forgets the failed steps that have made a job a dead letter, and returns the flow with which it is retried. A failure
+   * that the handler has dealt with stays, because the steps after it depend on it.
+   */
+  forRetry(job: JobRecord): Flow | null {
+    if (job.flow === null) return null;
+    const { journal } = job.flow;
+    let { bytes } = job.flow;
+    const prefix = sectionPrefix(journal, "blamed");
+    for (const [key] of take(this.#table, prefixRange(prefix), queueLimits.blamedSteps)) {
+      this.#table.delete(key);
+      const name = key.slice(prefix.length);
+      const step = this.read(job, name);
+      if (step?.state !== "failed" || !hasAttempts(step.kind)) continue;
+      const reset = { ...step, state: "waiting", sequence: 0, endedAt: 0, attempts: 0 } as const;
+      bytes += this.#store(journal, name, step, { ...reset, dueAt: this.#context.now });
+    }
+    return { ...job.flow, bytes, isResuming: false };
+  }
+
+  /** Deletes the journal of a job. What this write has no time for is left to {@link sweep}. */
+  discard({ flow }: JobRecord): void {
+    if (flow === null || this.#deleteSome(flow.journal)) return;
+    this.#table.put(queueKeys.discarded + counterKey(flow.journal), nothing);
+  }
+
+  /** Goes on deleting discarded journals. */
+  sweep(): void {
+    // Each journal that is found empty costs a little, so their number is bounded too.
+    const found = take(this.#table, prefixRange(queueKeys.discarded), queueLimits.batchJobs);
+    for (const [key] of found) {
+      if (!this.#deleteSome(readCounter(key, 1))) return;
+      this.#table.delete(key);
+    }
+    if (found.length === queueLimits.batchJobs) this.#host.wakeBy(this.#context.now);
+  }
+
+  /** Returns whether the journal is gone. Otherwise it sets the timer. */
+  #deleteSome(journal: number): boolean {
+    const entries = take(this.#table, prefixRange(journalPrefix(journal)), this.#deletionsLeft);
+    for (const [key] of entries) this.#table.delete(key);
+    this.#deletionsLeft -= entries.length;
+    if (this.#deletionsLeft > 0) return true;
+    this.#host.wakeBy(this.#context.now);
+    return false;
+  }
+
+  #apply(id: Key, change: StepChange): "stored" | "ignored" | "full" {
+    const { name, kind, state, attempts = 0, output = null, error = "" } = change;
+    const { now } = this.#context;
+    const job = this.#job(id);
+    const flow = this.#flow(id);
+    const before = this.read(job, name);
+    if (before?.kind === "signal") return this.#judgeSignal(id, before, change);
+    // A transaction may commit just after its attempt was reported as failed, because its outcome was unknown.
+    const isNews =
+      before === undefined ||
+      (before.state === "waiting" &&
+        hasAttempts(before.kind) &&
+        (state === "completed" || attempts > before.attempts));
+    if (!isNews) return "ignored";
+    const isWaiting = state === "waiting";
+    const step: StepRecord = {
+      kind,
+      state,
+      number: before?.number ?? flow.records,
+      sequence: isWaiting ? 0 : flow.sequence + 1,
+      startedAt: before?.startedAt ?? Math.max(0, now - (change.tookMs ?? 0)),
+      endedAt: isWaiting ? 0 : now,
+      dueAt: isWaiting && change.dueInMs !== undefined ? now + change.dueInMs : 0,
+      attempts,
+      hasCompensation: change.hasCompensation === true,
+      output,
+      error,
+      target: change.target ?? null,
+    };
+    const records = flow.records + Number(before === undefined);
+    const bytes = flow.bytes + sizeOf(name, step) - sizeOf(name, before);
+    if (records > queueLimits.steps || bytes > queueLimits.journalBytes) return "full";
+    this.#store(flow.journal, name, before, step);
+    const sequence = Math.max(flow.sequence, step.sequence);
+    // A job that makes progress is not what kills its workers, and over months it may lose many of them.
+    const losses = job.state === "running" && state === "completed" ? 0 : job.losses;
+    this.#host.change(id, { ...job, losses, flow: { ...flow, records, bytes, sequence } });
+    if (isWaiting) this.#takeEarlySignal(id, name, step);
+    return "stored";
+  }
+
+  /** Only a run has the schema of a signal, so it says whether the value that a wait has got is valid. */
+  #judgeSignal(id: Key, step: StepRecord, change: StepChange): "ignored" {
+    const { name, state, rejects, error = "" } = change;
+    if (step.state !== "completed" || step.attempts > 0) return "ignored";
+    if (state === "completed") this.#replace(id, name, step, { ...step, attempts: 1 });
+    else if (rejects === step.sequence) {
+      const reopened: StepRecord = {
+        ...step,
+        state: "waiting",
+        sequence: 0,
+        endedAt: 0,
+        output: null,
+        error,
+      };
+      this.#replace(id, name, step, reopened);
+      this.#takeEarlySignal(id, name, reopened);
+    }
+    return "ignored";
+  }
+
+  #takeEarlySignal(id: Key, name: Key, step: StepRecord): void {
+    if (step.kind !== "signal" || step.target === null) return;
+    const { journal, signals, bytes } = this.#flow(id);
+    const [early] = take(this.#table, prefixRange(signalPrefix(journal, "inbox", step.target)), 1);
+    if (early === undefined) return;
+    const [key, { value }] = early;
+    this.#table.delete(key);
+    this.#changeFlow(id, { signals: signals - 1, bytes: bytes - value.byteLength });
+    this.#end(id, name, step, { state: "completed", output: value });
+  }
+
+  /** Ends the waits of a job whose time has come, in the order of their times. */
+  #endDue(id: Key): void {
+    const { flow } = this.#job(id);
+    if (flow === null) return;
+    const start = sectionPrefix(flow.journal, "timer");
+    const end = start + counterKey(this.#context.now + 1);
+    for (const [key] of take(this.#table, { start, end }, queueLimits.dueWaits)) {
+      const name = key.slice(timeOffset + counterKeyBytes);
+      const step = this.#indexed(id, name);
+      const timedOut = step.kind === "sleep" ? "completed" : "timed-out";
+      this.#end(id, name, step, { state: hasAttempts(step.kind) ? "waiting" : timedOut });
+    }
+  }
+
+  #end(id: Key, name: Key, step: StepRecord, outcome: WaitOutcome): void {
+    const sequence = this.#flow(id).sequence + 1;
+    const endedAt = outcome.state === "waiting" ? 0 : this.#context.now;
+    this.#replace(id, name, step, { ...step, ...outcome, sequence, endedAt });
+    this.#changeFlow(id, { sequence });
+  }
+
+  /** Lets a job know that its journal has a new outcome. */
+  #notify(id: Key): void {
+    const job = this.#job(id);
+    if (job.state === "sleeping") {
+      this.#host.move(id, job, { ...job, state: "waiting", atMs: this.#context.now });
+    } else if (job.state === "running") {
+      // A worker follows only its assignments, and takes one that is stored again as the sign to read the journal.
+      const key = indexKey(id, job);
+      const assignment = this.#table.get(key);
+      if (assignment !== undefined) this.#table.put(key, assignment.value);
+    }
+  }
+
+  #replace(id: Key, name: Key, before: StepRecord, after: StepRecord): void {
+    const { journal, bytes } = this.#flow(id);
+    this.#changeFlow(id, { bytes: bytes + this.#store(journal, name, before, after) });
+  }
+
+  /** Stores a record with its index entries, and returns the number of bytes by which the journal has grown. */
+  #store(journal: number, name: Key, before: StepRecord | undefined, after: StepRecord): number {
+    for (const [key] of indexEntries(journal, name, before)) this.#table.delete(key);
+    for (const [key, value] of indexEntries(journal, name, after)) this.#table.put(key, value);
+    this.#table.put(sectionPrefix(journal, "step") + name, encodeStep(after));
+    return sizeOf(name, after) - sizeOf(name, before);
+  }
+
+  #changeFlow(id: Key, changes: Partial<Flow>): void {
+    this.#host.change(id, { ...this.#job(id), flow: { ...this.#flow(id), ...changes } });
+  }
+
+  #flow(id: Key): Flow {
+    return flowOf(this.#job(id));
+  }
+
+  #job(id: Key): JobRecord {
+    const job = this.#host.job(id);
+    invariant(job !== undefined, "only the journal of an existing job is changed");
+    return job;
+  }
+
+  #indexed(id: Key, name: Key): StepRecord {
+    const step = this.read(this.#job(id), name);
+    invariant(step !== undefined, "the indexes of a journal list only records that it has");
+    return step;
+  }
+}
+
+/** Where the time begins in the key of a timer. */
+const timeOffset = sectionPrefix(0, "timer").length;
+
+/** The flow of a job, or an empty one if it has none yet. */
+export function flowOf({ flow, order }: JobRecord): Flow {
+  return (
+    flow ?? {
+      journal: order,
+      records: 0,
+      bytes: 0,
+      sequence: 0,
+      signals: 0,
+      wakeAt: 0,
+      isResuming: false,
+    }
+  );
+}
+
+/** Whether a record stands for a function that a worker runs, and not for a wait. */
+function hasAttempts(kind: StepKind): boolean {
+  return kind === "step" || kind === "compensation";
+}
+
+function sizeOf(name: Key, step: StepRecord | undefined): number {
+  return step === undefined ? 0 : name.length + (step.output?.byteLength ?? 0) + step.error.length;
+}
+
+/** The entries by which a waiting record is found. */
+function indexEntries(journal: number, name: Key, step: StepRecord | undefined) {
+  const entries: [Key, Uint8Array][] = [];
+  if (step === undefined || step.sequence > 0) return entries;
+  if (step.dueAt > 0) {
+    entries.push([sectionPrefix(journal, "timer") + counterKey(step.dueAt) + name, nothing]);
+  }
+  if (step.kind === "signal" && step.target !== null) {
+    const key = signalPrefix(journal, "waiter", step.target) + counterKey(step.number);
+    entries.push([key, encodeData(name)]);
+  }
+  return entries;
+}

@@ -1,0 +1,64 @@
+// The schemas that several operations of a queue share.
+import * as v from "valibot";
+import { decodeKey } from "../../encoding/key-format.ts";
+import { bytesSchema, counterSchema, keySchema } from "../../operation.ts";
+import type { Key } from "../../table.ts";
+import type { StepChange } from "./journals.ts";
+import { queueLimits } from "./limits.ts";
+import { stepKinds } from "./step-layout.ts";
+
+type Schema<Output> = v.GenericSchema<unknown, Output>;
+
+/** A counter with a limit. */
+export const upTo = (max: number): Schema<number> => v.pipe(counterSchema, v.maxValue(max));
+/** Bytes with a limit. */
+export const bytesUpTo = (max: number): Schema<Uint8Array> =>
+  v.pipe(
+    bytesSchema,
+    v.check((bytes) => bytes.byteLength <= max),
+  );
+
+/** A time span in milliseconds. */
+export const durationSchema: Schema<number> = upTo(queueLimits.durationMs);
+/** A counter above 0. */
+export const positiveSchema: Schema<number> = v.pipe(counterSchema, v.minValue(1));
+/** An encoded result. */
+export const outputSchema: Schema<Uint8Array> = bytesUpTo(queueLimits.outputBytes);
+/** The description of an error. */
+export const errorSchema: Schema<string> = v.pipe(v.string(), v.maxLength(queueLimits.errorLength));
+/** The fields that name a run. */
+export const runEntries: { readonly id: Schema<Key>; readonly token: Schema<number> } = {
+  id: keySchema,
+  token: positiveSchema,
+};
+
+/** The encoded name of a step. A character takes up to three bytes, which leaves room for a prefix such as `undo:`. */
+export const stepNameSchema: Schema<Key> = v.pipe(
+  keySchema,
+  v.maxLength(4 * queueLimits.stepNameLength),
+  v.check(isEncodedText),
+);
+
+/** What a run says about a step. */
+export const stepChangeSchema: Schema<StepChange> = v.object({
+  name: stepNameSchema,
+  kind: v.picklist(stepKinds),
+  state: v.picklist(["waiting", "completed", "failed"]),
+  attempts: v.optional(counterSchema),
+  tookMs: v.optional(durationSchema),
+  dueInMs: v.optional(durationSchema),
+  output: v.optional(outputSchema),
+  error: v.optional(errorSchema),
+  target: v.optional(bytesUpTo(3 * queueLimits.stepNameLength)),
+  hasCompensation: v.optional(v.boolean()),
+  rejects: v.optional(counterSchema),
+});
+
+/** An id or a name that no client could decode would break every worker and every listing that meets it. */
+export function isEncodedText(key: Key): boolean {
+  try {
+    return typeof decodeKey(key) === "string";
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,127 @@
+/**
+ * How the journal of a job is stored: its steps, its waits, and the signals that it has not taken yet. All keys begin
+ * with `J` and the number of the journal, so that they are removed together.
+ *
+ * | rest of the key | value |
+ * |---|---|
+ * | `s` name | the {@link StepRecord} |
+ * | `t` time, name | nothing: the index of the records that wait for a time |
+ * | `w` signal, number | the name of a record that waits for the signal |
+ * | `i` signal, token | the value of a signal that has arrived early |
+ * | `b` name | nothing: a failed step that has made the job a dead letter, and that a retry runs again |
+ *
+ * @module
+ */
+import { counterKey, type Key, prefixRange, type ReadonlyTable } from "../../table.ts";
+import { decodeData, encodeData } from "../../wire.ts";
+import { type JobRecord, queueKeys } from "./layout.ts";
+import { pack, Unpacker } from "./packing.ts";
+
+/** What a record of a journal stands for. */
+export type StepKind = "step" | "sleep" | "signal" | "child" | "compensation";
+
+/** All kinds of records. */
+export const stepKinds: readonly StepKind[] = ["step", "sleep", "signal", "child", "compensation"];
+
+/** The state of a record. A step that is `waiting` has failed, and has attempts left. */
+export type RecordState = "waiting" | "completed" | "failed" | "timed-out";
+
+const recordStates: readonly RecordState[] = ["waiting", "completed", "failed", "timed-out"];
+
+/** A step or a wait of a job. */
+export interface StepRecord {
+  readonly kind: StepKind;
+  readonly state: RecordState;
+  /** Its place in the order in which the records of its job were first stored. */
+  readonly number: number;
+  /**
+   * Its place in the order in which they have ended, from 1; 0 while it waits. A step also gets one when its next attempt
+   * is due. Every run sees the outcomes in this order, so a race has the same winner each time.
+   */
+  readonly sequence: number;
+  readonly startedAt: number;
+  /** 0 while it waits. */
+  readonly endedAt: number;
+  /** When a sleep ends, a wait times out, or the next attempt of a step is due; 0 if there is no such time. */
+  readonly dueAt: number;
+  /** The attempts of a step that have ended. For a signal it is 1 once a run has accepted the value. */
+  readonly attempts: number;
+  readonly hasCompensation: boolean;
+  /** The result of a step, or the value of a signal. */
+  readonly output: Uint8Array | null;
+  /** The last error. */
+  readonly error: string;
+  /** What it waits for: the name of a signal in UTF-8. */
+  readonly target: Uint8Array | null;
+}
+
+const sections = { step: "s", timer: "t", waiter: "w", inbox: "i", blamed: "b" } as const;
+
+/** The prefix of all entries of a journal. */
+export function journalPrefix(journal: number): Key {
+  return queueKeys.journal + counterKey(journal);
+}
+
+/** The prefix of one section of a journal. */
+export function sectionPrefix(journal: number, section: keyof typeof sections): Key {
+  return journalPrefix(journal) + sections[section];
+}
+
+/** The prefix of the waits for a signal, or of its early values. The length keeps it from being a prefix of another's. */
+export function signalPrefix(journal: number, section: "waiter" | "inbox", signal: Uint8Array): Key {
+  return sectionPrefix(journal, section) + counterKey(signal.length) + String.fromCharCode(...signal);
+}
+
+/** Encodes a record of a journal. */
+export function encodeStep(step: StepRecord): Uint8Array {
+  return pack(
+    [
+      stepKinds.indexOf(step.kind),
+      recordStates.indexOf(step.state),
+      step.number,
+      step.sequence,
+      step.startedAt,
+      step.endedAt,
+      step.dueAt,
+      step.attempts,
+      Number(step.hasCompensation),
+    ],
+    [step.output, step.error === "" ? null : encodeData(step.error), step.target],
+  );
+}
+
+/** Decodes a record of a journal. */
+export function decodeStep(bytes: Uint8Array): StepRecord {
+  const next = new Unpacker(bytes);
+  return {
+    kind: stepKinds[next.number()] as StepKind, // indexes that `encodeStep` has written
+    state: recordStates[next.number()] as RecordState,
+    number: next.number(),
+    sequence: next.number(),
+    startedAt: next.number(),
+    endedAt: next.number(),
+    dueAt: next.number(),
+    attempts: next.number(),
+    hasCompensation: next.number() === 1,
+    output: next.bytes(),
+    error: decodeError(next.bytes()),
+    target: next.bytes(),
+  };
+}
+
+function decodeError(bytes: Uint8Array | null): string {
+  return bytes === null ? "" : decodeData<string>(bytes);
+}
+
+/** The records of a job with their encoded names, sorted by name, from the name `start` on. */
+export function* readStepRecords(
+  table: ReadonlyTable,
+  { flow }: JobRecord,
+  start: Key = "",
+): Generator<readonly [name: Key, record: StepRecord]> {
+  if (flow === null) return;
+  const prefix = sectionPrefix(flow.journal, "step");
+  for (const [key, entry] of table.scan({ ...prefixRange(prefix), start: prefix + start })) {
+    yield [key.slice(prefix.length), decodeStep(entry.value)];
+  }
+}
