@@ -73,7 +73,7 @@ export interface QueueOptions<Value, Result, Input = Value, Returned = Result> {
   /** The limits for the jobs that share a `key`. Default: one at a time, without a rate limit. */
   readonly perKey?: JobKeyLimits | undefined;
   /**
-   * The most unfinished jobs: waiting, delayed and running. Adding or retrying another fails with `REJECTED`, whose
+   * The most unfinished jobs: waiting, delayed, running and sleeping. Adding or retrying another fails with `REJECTED`, whose
    * `data.reason` is `full`. Default: no limit.
    */
   readonly capacity?: number | undefined;

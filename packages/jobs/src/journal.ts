@@ -50,6 +50,8 @@ export class Journal {
   readonly #claimed = new Set<Key>();
   /** The waits that the handler has begun, but does not await yet. */
   readonly #unawaited = new Set<Key>();
+  /** The records that the handler is about to ask for. Their outcomes may be known first, and keep their place. */
+  readonly #expected = new Set<Key>();
   readonly #waiters = new Map<Key, Waiter>();
   /** Ends the waits for receipts when the run ends. */
   readonly #sending = new Set<(reason: unknown) => void>();
@@ -145,14 +147,19 @@ export class Journal {
   outcome(name: Key): Promise<SeenRecord> {
     return new Promise((resolve, reject) => {
       this.throwIfEnded();
+      this.#expected.delete(name);
       this.#waiters.set(name, { resolve, reject });
       this.#turn.schedule();
     });
   }
 
-  /** Drops an outcome that has been handed out, because the record is about to get another. */
-  forget(name: Key): void {
+  /**
+   * Announces that a record is about to get a new outcome, for which {@link outcome} will be called. Later outcomes are
+   * not handed out before it.
+   */
+  expect(name: Key): void {
     this.#records.delete(name);
+    this.#expected.add(name);
   }
 
   /**
@@ -245,7 +252,7 @@ export class Journal {
       }
     }
     this.#timer?.cancel();
-    if (next !== undefined) {
+    if (next !== undefined && !this.#isExpectedBefore(next.record.sequence)) {
       this.#waiters.delete(next.name);
       next.waiter.resolve(next.record);
       this.#turn.schedule();
@@ -253,6 +260,14 @@ export class Journal {
       this.#end = "suspended";
       this.#init.suspend(this.#sequence);
     } else this.#setTimer();
+  }
+
+  #isExpectedBefore(sequence: number): boolean {
+    for (const name of this.#expected) {
+      const other = this.#records.get(name)?.sequence ?? 0;
+      if (other > 0 && other < sequence) return true;
+    }
+    return false;
   }
 
   /** The data nodes keep the time only for sleeping jobs. A run that goes on beside a wait has to ask when it is due. */

@@ -134,7 +134,11 @@ export class Run<Value> {
       this.#fail(thrown, isPermanent(thrown) || steps?.isStepFailure(thrown) === true);
     }
     // A step that has lost a race keeps the slot until its function returns, as a handler does.
-    if (this.#workflow?.steps.hasAttempts) await this.#workflow.steps.finish();
+    if (this.#workflow !== undefined) {
+      const { steps } = this.#workflow;
+      if (steps.isInStep && !this.#controller.signal.aborted) this.#listener.outlived();
+      await steps.finish();
+    }
     this.#release?.();
   }
 

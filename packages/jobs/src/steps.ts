@@ -151,7 +151,12 @@ export class Steps {
     if (this.#journal.isSuspended || this.#hasHandlerEnded) return new Promise(() => {});
     const key = this.#journal.claim(name, kind);
     this.#unhandled = [];
-    return this.#journal.whenAwaited(key, work(key));
+    const outcome = work(key).catch((error) => {
+      // What a handler has left behind must not become an unhandled rejection, which would crash the process.
+      if (this.#hasHandlerEnded) return new Promise<never>(() => {});
+      throw error;
+    });
+    return this.#journal.whenAwaited(key, outcome);
   }
 
   /** Begins no more steps, and resolves when the attempts that are under way have ended. */
@@ -185,7 +190,10 @@ export class Steps {
   }
 
   async #wait(change: StepChange): Promise<SeenRecord> {
-    if (this.#journal.get(change.name) === undefined) await this.#journal.store(change);
+    if (this.#journal.get(change.name) === undefined) {
+      this.#journal.expect(change.name);
+      await this.#journal.store(change);
+    }
     return this.#journal.outcome(change.name);
   }
 
@@ -210,7 +218,7 @@ export class Steps {
           id,
           error,
         });
-        this.#journal.forget(name);
+        this.#journal.expect(name);
         const dropped = `a signal was dropped: ${error}`.slice(0, queueLimits.errorLength).toWellFormed();
         await this.#journal.store({ ...wait, rejects: record.sequence, error: dropped });
       }
@@ -222,7 +230,7 @@ export class Steps {
     let record = journal.get(plan.key) && (await journal.outcome(plan.key));
     while (record === undefined || record.state === "waiting") {
       if (this.#hasHandlerEnded) return new Promise(() => {});
-      journal.forget(plan.key);
+      journal.expect(plan.key);
       const attempt = this.#attempt(plan, (record?.attempts ?? 0) + 1);
       this.#attempts.add(attempt);
       try {

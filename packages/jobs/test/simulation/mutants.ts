@@ -115,8 +115,8 @@ export const mutants: readonly Mutant<Plan>[] = [
     "undefined",
   ]),
   mutant("permanent-retried", "a PermanentError is retried", does("permanent"), [
-    "this.#fail(thrown, isPermanent(thrown));",
-    "this.#fail(thrown, false);",
+    "this.#fail(thrown, isPermanent(thrown) ||",
+    "this.#fail(thrown, false ||",
   ]),
   mutant(
     "unstorable-repeated",
@@ -149,8 +149,8 @@ export const mutants: readonly Mutant<Plan>[] = [
     ],
   ),
   mutant("no-capacity", "a full queue takes jobs", ({ capacity }) => capacity !== undefined, [
-    "if (waiting + delayed + running < capacity) return;",
-    "if (waiting + running < capacity) return;",
+    "if (waiting + delayed + running + sleeping < capacity) return;",
+    "if (waiting + running + sleeping < capacity) return;",
   ]),
   mutant("token-repeats", "a token is the number of the attempt, as seen by the handler", always, [
     "      token,\n      signal,",

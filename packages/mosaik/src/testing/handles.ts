@@ -9,6 +9,8 @@ const kinds: Readonly<Record<string, CallKind>> = {
   "node.schedule": "item",
   "node.lock": "lock",
 };
+/** The steps and waits of a job. Their promises notice when they are awaited, and may be rejected before that. */
+const steps = /^run\.(step|sleep|waitForSignal|startChild|waitForChild)$/;
 /** The methods that end something. After a crash there is nothing left for them to end. */
 const closers: readonly PropertyKey[] = ["close", "release", Symbol.asyncDispose, Symbol.dispose];
 /** The properties that hold data of the application. */
@@ -107,7 +109,21 @@ export class Handles {
       return isHandle(value) ? this.#proxy(value, what) : value;
     };
     if (!isPromise(result)) return returned(result);
+    if (steps.test(path)) return this.#step(what, result);
     return this.awaitable(what, kind, result.then(returned));
+  }
+
+  /** Follows the promise of a step or a wait without awaiting it, which would put its job to sleep too early. */
+  #step(what: string, result: Promise<unknown>): Promise<unknown> {
+    const settled = Promise.prototype.then.call(result);
+    const promise = new AwaitablePromise((resolve) => resolve(settled));
+    promise.catch(() => {});
+    const awaited = this.#driver.call(what, "call", this.#life, settled);
+    promise.onAwait = () => {
+      awaited();
+      result.catch(() => {});
+    };
+    return promise;
   }
 
   #argument(arg: unknown, key: PropertyKey, what: string): unknown {
@@ -115,7 +131,7 @@ export class Handles {
     if (typeof arg !== "object" || arg === null) return arg;
     const original = originals.get(arg);
     if (original !== undefined || !isPlain(arg)) return original ?? arg;
-    const listeners = methodsOf(arg).filter(([name]) => /^on[A-Z]/.test(name));
+    const listeners = methodsOf(arg).filter(([name]) => /^on[A-Z]|^compensate$/.test(name));
     if (listeners.length === 0) return arg;
     const watched = listeners.map(([name, run]) => [name, this.#callback(run, name, what)]);
     return { ...arg, ...Object.fromEntries(watched) };

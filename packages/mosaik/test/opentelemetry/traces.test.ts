@@ -343,6 +343,35 @@ describe("a job", () => {
   );
 
   it(
+    "has a span for each attempt of a step, and none for a step that is replayed",
+    traced(async ({ api, worker, span, tree, named }) => {
+      const mails = await api.open(Mails);
+      const job = await span("request", () => mails.add("ann"));
+      (await worker.open(Mails)).work(async (to, run) => {
+        await run.step("render", () => span("template"));
+        await run.step(`send:${to}`, ({ attempt }) => {
+          if (attempt === 1) throw new TypeError("no connection");
+        });
+      });
+      await mails.waitFor(job);
+      expect(tree()).toEqual([
+        "request",
+        "  add mails PRODUCER",
+        "    process mails CONSUMER",
+        "      step render",
+        "        template",
+        "      step send TypeError",
+        "    process mails CONSUMER",
+        "      step send",
+      ]);
+      expect(named("step send")[1]?.attributes).toMatchObject({
+        "mosaik.step.name": "send:ann",
+        "mosaik.step.attempt": 2,
+      });
+    }),
+  );
+
+  it(
     "has its own trace among jobs that share a write, however it was added",
     traced(async ({ network, api, worker, untraced, span }) => {
       const mails = await api.open(Mails);

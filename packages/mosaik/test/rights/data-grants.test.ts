@@ -7,7 +7,7 @@ import {
   readPage,
   setEntries,
 } from "@mosaik/keyspace";
-import { checkRun, idInIndex, reportRuns, tokenInAssignment } from "@mosaik/keyspace/queue";
+import { checkRun, commitStep, idInIndex, readSteps, reportRuns, tokenInAssignment } from "@mosaik/keyspace/queue";
 import { isMosaikError } from "@mosaik/primitives";
 import type { Grant } from "@mosaik/transport";
 import { describe, expect, test } from "vitest";
@@ -155,7 +155,11 @@ describe("a queue", () => {
     withDataNode(async ({ db, client }) => {
       const web = await (await client("add:queue:emails")).open(Emails);
       const worker = await (await client("work:queue:emails")).open(Emails);
-      worker.work((to) => `sent to ${to}`);
+      worker.work(async (to, run) => {
+        await run.step("render", (step) => step.transaction(() => {}));
+        await run.sleep("pause", 10);
+        return `sent to ${to}`;
+      });
       await web.add("ann", { id: "welcome" });
       expect(await (await db.open(Emails)).waitFor("welcome")).toBe("sent to ann");
 
@@ -164,6 +168,7 @@ describe("a queue", () => {
           queue.get("welcome"),
           queue.waitFor("welcome"),
           queue.counts(),
+          queue.steps("welcome"),
           queue.watch().next(),
           queue.schedules(),
         ];
@@ -173,6 +178,7 @@ describe("a queue", () => {
         const changes = [
           queue.pause(),
           queue.cancel("welcome"),
+          queue.signal("welcome", "approval", true),
           queue.remove("welcome"),
           queue.schedule("nightly", "0 3 * * *", "eve"),
           queue.unschedule("nightly"),
@@ -237,7 +243,13 @@ describe("a queue", () => {
       };
       const reports = [{ kind: "completed", ...run, output: null }] as const;
       const report = { worker: readCounter(key, 1), state, started: [], reports };
-      for (const stolen of [call(Emails, reportRuns, report), call(Emails, checkRun, run)]) {
+      const change = { name: encodeKey("send"), kind: "step", state: "completed" } as const;
+      for (const stolen of [
+        call(Emails, reportRuns, report),
+        call(Emails, checkRun, run),
+        call(Emails, commitStep, { ...run, change }),
+        call(Emails, readSteps, { ...run, start: "", after: null }),
+      ]) {
         await expect(data.client.write([stolen])).rejects.toThrow("belongs to another node");
       }
       expect((await emails.get("welcome"))?.state).toBe("running");

@@ -40,6 +40,23 @@ describe("time", () => {
     expect(new Date(node.now()).toISOString()).toBe("2031-05-06T07:08:09.000Z");
   });
 
+  test("advances through a workflow that sleeps for 30 days, and waits for the real work beside a wait", async () => {
+    const told = explanations();
+    await using node = await createTestNode();
+    const reports = await node.open(Reports);
+    reports.work(async (_, run) => {
+      const month = run.sleep("month", 30 * day);
+      await realSleep(10);
+      const first = await run.step("first", () => realSleep(10, node.now()));
+      await month;
+      return [first, await run.step("last", () => node.now())].map((at) =>
+        Math.floor((at - start) / minute),
+      );
+    });
+    expect(await reports.waitFor(await reports.add("sales"))).toEqual([0, 30 * 24 * 60]);
+    expect(told).toEqual([]);
+  });
+
   test("advances through a sleep of the test, but not through one of a handler or an endless one", async () => {
     await using node = await createTestNode();
     const reports = await node.open(Reports);
