@@ -373,7 +373,7 @@ export class Steps {
       attempt.committed = output;
       return value;
     } catch (error) {
-      if (isMosaikError(error, "TOO_LARGE") && error.data?.field === "steps") this.#journal.failAsFull();
+      if (isMosaikError(error, "TOO_LARGE") && error.data?.["field"] === "steps") this.#journal.failAsFull();
       throw error;
     }
   }

@@ -1,6 +1,7 @@
 import {
   type Call,
   call,
+  encodeKey,
   getEntry,
   keyspaceGroupKey,
   keyspaceMachine,

@@ -18,6 +18,7 @@ const job: JobRecord = {
   output: null,
   trace: null,
   key: null,
+  flow: null,
   holdsKey: false,
 };
 
