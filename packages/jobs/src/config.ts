@@ -27,6 +27,12 @@ export const latestRunWeight = 1 / 16;
 export const longStuckMs = 60_000;
 /** How long a run whose handler has thrown waits for its other steps to be recorded, in milliseconds. */
 export const stepsGraceMs = 10_000;
+/** How long a replayed handler may take to reach the next step that has to be undone, in milliseconds. */
+export const replayWaitMs = 10_000;
+/** How long a step that was interrupted may take to finish before the other steps are undone, in milliseconds. */
+export const interruptedStepMs = 60_000;
+/** After this many lost runs that were to compensate, an interrupted step is taken to be what kills the workers. */
+export const interruptedStepLosses = 3;
 /** The events that may wait for the reader of `worker.events()`. Beyond that the oldest are dropped. */
 export const workerEventsMax = 1_000;
 /** The pause before a worker repeats a request that has failed. */

@@ -18,7 +18,7 @@ import {
   type SchemaOption,
 } from "@mosaik/primitives";
 import type { JobOptions, JobRetry } from "./job.ts";
-import { decodeJobId, JobFormat, jobOptions } from "./job-format.ts";
+import { decodeJobId, JobFormat, jobOptions, queueFormats } from "./job-format.ts";
 import { Queue, type WorkerRules } from "./queue.ts";
 import { orEndless, readSettings } from "./settings.ts";
 import { jobIdAttribute, tracedJob } from "./spans.ts";
@@ -165,7 +165,7 @@ export function defineQueue<Value, Result = unknown, Input = Value, Returned = R
     capacity,
   );
   const queue = { name, kind: "queue", codec: format.codecId };
-  return {
+  const definition: QueueDefinition<Value, Result, Input, Returned> = {
     ...queue,
     schemas: { value: schema, result },
     createHandle: (client: KeyspaceClient) => new Queue(client, queue, format, rules),
@@ -181,6 +181,8 @@ export function defineQueue<Value, Result = unknown, Input = Value, Returned = R
       },
     }),
   };
+  queueFormats.set(definition, format);
+  return definition;
 }
 
 function readRules(options: Omit<QueueOptions<never, never>, "schema" | "result">): WorkerRules {

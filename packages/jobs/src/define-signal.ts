@@ -58,11 +58,17 @@ export function defineSignal<Value, Input = Value>(
   return { kind: "signal", name, schema: options.schema };
 }
 
+/** What the name of a compensation has before the name of its step. */
+export const undoPrefix = "undo:";
+
 /** @throws `TypeError` or `RangeError` if a value cannot be the name of a step, a wait or a signal. */
 export function checkStepName(owner: string, name: string): void {
   const isText = typeof name === "string" && name.isWellFormed();
   checkType(`the name of ${owner}`, "a string", name, isText);
   checkInteger(`the length of the name of ${owner}`, name.length, 1, queueLimits.stepNameLength);
+  if (name.startsWith(undoPrefix)) {
+    throw new RangeError(`names that begin with "${undoPrefix}" are reserved for compensations, got "${name}"`);
+  }
 }
 
 /** @throws `TypeError` for anything but the definition of a signal. */
@@ -83,6 +89,10 @@ export class StepValues<Value> {
     this.#values = new Values(queue, schema, undefined, field);
     this.#schema = schema;
     this.#field = field;
+  }
+
+  get codecId(): string {
+    return this.#values.codecId;
   }
 
   /** @throws `INVALID_VALUE` or `TOO_LARGE`. */

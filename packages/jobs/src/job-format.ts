@@ -1,5 +1,5 @@
 import { decodeKey, encodeKey, type Key, Values } from "@mosaik/keyspace";
-import { decodeJob, type NewJob, queueLimits, type StoredJob } from "@mosaik/keyspace/queue";
+import { decodeJob, isCompensating, type NewJob, queueLimits, type StoredJob } from "@mosaik/keyspace/queue";
 import {
   type Clock,
   type Codec,
@@ -26,6 +26,9 @@ export const jobOptions: OptionNames<JobOptions> = {
   timeoutMs: true,
   replace: "boolean",
 };
+
+/** The format of each definition that `defineQueue` has made. */
+export const queueFormats: WeakMap<object, JobFormat<unknown, unknown>> = new WeakMap();
 
 /** What the id of a job is made from. */
 interface IdSources {
@@ -113,11 +116,12 @@ export class JobFormat<Value, Result> {
   /** Never fails for a result that cannot be read. */
   status({ id: encodedId, record, version }: Omit<StoredJob, "value">): JobStatus<Result> {
     const id = decodeJobId(encodedId);
-    const { state, key, priority, attempt, failures, losses, error, output, atMs } =
-      decodeJob(record);
+    const job = decodeJob(record);
+    const { state, key, priority, attempt, failures, losses, error, output, atMs } = job;
     const status = {
       id,
       state,
+      compensating: isCompensating(job),
       ...(key !== null && { key: String(decodeKey(key)) }),
       priority,
       attempt,

@@ -7,6 +7,8 @@ export interface JobStatus<Result = unknown> {
   readonly state: JobState;
   /** Present if the job was added with a `key`. */
   readonly key?: string;
+  /** True while the job is undoing its steps, because it has failed for good or was cancelled. It ends after that. */
+  readonly compensating: boolean;
   /** Jobs with a higher priority start first. */
   readonly priority: number;
   /** How often the job has been given to a worker; 0 before the first run. */

@@ -1,6 +1,7 @@
 import { type CollectionRef, call, encodeKey, type Key, type KeyspaceClient } from "@mosaik/keyspace";
 import {
   decodeStep,
+  type Ending,
   queueLimits,
   readSteps,
   type StepChange,
@@ -55,6 +56,7 @@ export class Journal {
   readonly #waiters = new Map<Key, Waiter>();
   /** Ends the waits for receipts when the run ends. */
   readonly #sending = new Set<(reason: unknown) => void>();
+  readonly #untilEnded: ((reason: unknown) => void)[] = [];
   readonly #turn: OncePerTurn;
   /** All outcomes up to this sequence are known. */
   #sequence = 0;
@@ -63,6 +65,7 @@ export class Journal {
   /** The monotonic times at which the records that wait for a time are due. */
   readonly #dueAt = new Map<Key, number>();
   #timer: Timer | undefined;
+  #ending: Ending | undefined;
   #busy = 0;
   #isReading = false;
   #needsRead = false;
@@ -76,6 +79,11 @@ export class Journal {
   /** Whether the run was suspended. Nothing that its handler calls settles any more. */
   get isSuspended(): boolean {
     return this.#end === "suspended";
+  }
+
+  /** Why the job is undoing its steps, if it is. It is known once the records are loaded. */
+  get ending(): Ending | undefined {
+    return this.#ending;
   }
 
   /** Reads the records of earlier runs. It keeps trying, and returns early if the run ends. */
@@ -109,7 +117,7 @@ export class Journal {
         `"${name}" was recorded as a ${recorded.kind}, but the handler now uses that name for a ${kind}; give it a new name`,
       );
     }
-    if (recorded === undefined && this.#claimed.size >= queueLimits.steps) this.failAsFull();
+    if (recorded === undefined && kind !== "compensation" && this.#claimed.size >= queueLimits.steps) this.failAsFull();
     this.#claimed.add(key);
     return key;
   }
@@ -124,11 +132,20 @@ export class Journal {
     return this.#records;
   }
 
+  /** Resolves never, and rejects when the run ends. */
+  untilEnded(): Promise<never> {
+    return new Promise((_, reject) => {
+      this.throwIfEnded();
+      this.#untilEnded.push(reject);
+    });
+  }
+
   /** Stores a change with the worker's next write. @throws the reason if the run ends first. */
   async store(change: StepChange): Promise<void> {
     const receipt = await this.#send(change);
     if (receipt[0] === "full") this.failAsFull();
-    if (receipt.length === 1) return; // the run is stale, and its worker is about to abort it
+    // The run is stale, and its worker is about to abort it.
+    if (receipt.length === 1) return this.busy(this.untilEnded());
     const [outcome, sequence] = receipt;
     const isWaiting = change.state === "waiting";
     if (isWaiting && change.dueInMs !== undefined && !this.#hasOutcome(change.name)) {
@@ -202,7 +219,7 @@ export class Journal {
     this.#end = { reason };
     this.#timer?.cancel();
     for (const { reject } of this.#waiters.values()) reject(reason);
-    for (const reject of this.#sending) reject(reason);
+    for (const reject of [...this.#sending, ...this.#untilEnded]) reject(reason);
     this.#waiters.clear();
   }
 
@@ -313,6 +330,7 @@ export class Journal {
       this.#clockOffsetMs = page.now - client.context.clock.monotonic();
       // A record on an earlier page may have ended since that was read, so only the first page says what is complete.
       sequence ??= page.sequence;
+      this.#ending = page.ending;
       if (page.sequence > sequence) this.#needsRead = true;
       for (const [name, bytes] of page.records) {
         const record = decodeStep(bytes);

@@ -23,7 +23,9 @@ import {
   type Timer,
   waitAtMost,
 } from "@mosaik/primitives";
-import { stepsGraceMs } from "./config.ts";
+import { Children } from "./children.ts";
+import { Compensations } from "./compensations.ts";
+import { retryDefaults, stepsGraceMs } from "./config.ts";
 import { describeFailure, isPermanent, requestedDelayMs } from "./failure.ts";
 import { decodeJobId, type JobFormat } from "./job-format.ts";
 import { Journal } from "./journal.ts";
@@ -34,6 +36,13 @@ import type { JobHandler, JobRun, WorkerEvent } from "./worker-api.ts";
 
 /** Why the steps and waits end that a handler has left behind. It is shared, because a stack is slow to capture. */
 const handlerReturned = new MosaikError("CLOSED", "the handler of the job has returned");
+
+/** The parts of a run that only a job with steps needs. */
+interface Workflow {
+  readonly journal: Journal;
+  readonly steps: Steps;
+  readonly children: Children;
+}
 
 /** What all runs of a worker share. */
 export interface RunInit<Value> {
@@ -73,7 +82,7 @@ export class Run<Value> {
   /** Why the run has ended, unless it was completed or suspended. */
   #failure: { readonly error: unknown } | undefined;
   /** It is created when it is first needed, because most jobs have no steps. */
-  #workflow: { readonly journal: Journal; readonly steps: Steps } | undefined;
+  #workflow: Workflow | undefined;
   /** Frees the slot of the handler. Only its first call counts. */
   #release: (() => void) | undefined;
 
@@ -112,7 +121,8 @@ export class Run<Value> {
     span?.set(jobIdAttribute, this.#id);
     span?.set("mosaik.job.attempt", attempt);
     this.#span = span;
-    const handle = () => handler(format.decodeValue(value, this.#id), this.#forHandler());
+    const handleWith = (run: JobRun) => handler(format.decodeValue(value, this.#id), run);
+    const handle = () => this.#compensate(handleWith) ?? handleWith(this.#forHandler());
     const startedMs = clock.monotonic();
     this.#release = () => {
       this.#release = undefined;
@@ -147,7 +157,21 @@ export class Run<Value> {
     this.#workflow?.journal.refresh();
   }
 
-  #openWorkflow(): { readonly journal: Journal; readonly steps: Steps } {
+  /** Undoes the steps of a job that has failed for good or was cancelled. For any other job it returns `undefined`. */
+  #compensate(handle: (run: JobRun) => unknown): Promise<void> | undefined {
+    const ending = this.#workflow?.journal.ending;
+    if (ending === undefined) return undefined;
+    const { clock } = this.#init.client.context;
+    const { timeoutMs } = this.#settings;
+    const compensations = new Compensations({ ...this.#openWorkflow(), clock, ending, timeoutMs });
+    return compensations.run(handle, this.#forHandler());
+  }
+
+  get #isCompensating(): boolean {
+    return this.#workflow?.journal.ending !== undefined;
+  }
+
+  #openWorkflow(): Workflow {
     if (this.#workflow !== undefined) return this.#workflow;
     const { client, queue } = this.#init;
     const id = this.#key;
@@ -172,7 +196,8 @@ export class Run<Value> {
       settings: this.#settings,
       span: this.#span,
     });
-    this.#workflow = { journal, steps };
+    const children = new Children({ client, queue, id, token, journal, steps, span: this.#span });
+    this.#workflow = { journal, steps, children };
     if (this.#hasEnded) this.#closeWorkflow();
     return this.#workflow;
   }
@@ -226,6 +251,8 @@ export class Run<Value> {
       step: (name, run, options) => this.#openWorkflow().steps.step(name, run, options),
       sleep: (name, ms) => this.#openWorkflow().steps.sleep(name, ms),
       waitForSignal: (awaited, options) => this.#openWorkflow().steps.waitForSignal(awaited, options),
+      startChild: (name, queue, value, options) => this.#openWorkflow().children.start(name, queue, value, options),
+      waitForChild: (child) => this.#openWorkflow().children.waitFor(child),
       transaction: async (callback, options) => {
         if (this.#workflow?.steps.isInStep) {
           throw new TypeError(
@@ -260,7 +287,7 @@ export class Run<Value> {
     if (this.#hasEnded) return;
     let output: Uint8Array | null;
     try {
-      output = this.#init.format.encodeResult(result, this.#id);
+      output = this.#isCompensating ? null : this.#init.format.encodeResult(result, this.#id);
     } catch (cause) {
       // The work has been done, so another attempt would repeat it and then fail in the same way.
       const message = "the handler has succeeded, but its result cannot be stored";
@@ -291,7 +318,10 @@ export class Run<Value> {
     const { log, meter, random } = client.context;
     const { attempt, failures } = this.#assignment;
     const error = describeFailure(thrown);
-    const backoffMs = isFinal ? undefined : retryDelayMs(this.#settings, failures + 1, random);
+    // A job that gets only one attempt must not leave its steps as they are after one timeout.
+    const attempts = Math.max(this.#settings.attempts ?? 0, retryDefaults.attempts);
+    const settings = this.#isCompensating ? { ...this.#settings, attempts } : this.#settings;
+    const backoffMs = isFinal ? undefined : retryDelayMs(settings, failures + 1, random);
     const retryInMs =
       backoffMs === undefined
         ? undefined

@@ -1,7 +1,8 @@
 import type { Transaction, TransactionOptions } from "@mosaik/keyspace";
 import type { StepKind } from "@mosaik/keyspace/queue";
+import type { QueueDefinition } from "./define-queue.ts";
 import type { SignalDefinition } from "./define-signal.ts";
-import type { JobRetry } from "./job.ts";
+import type { JobOptions, JobRetry } from "./job.ts";
 
 /** One attempt of a step, as its function sees it. */
 export interface Step {
@@ -43,9 +44,47 @@ export interface Step {
 }
 
 /** Options of `run.step()`. */
-export interface StepOptions {
+export interface StepOptions<Value = unknown> {
   /** The attempts and the backoff of this step. What it leaves out is taken from the job. */
   readonly retry?: JobRetry | undefined;
+  /**
+   * Undoes the step if its job fails for good or is cancelled. Compensations run one at a time, starting with the step
+   * that ended last. Each is a step with the name `undo:NAME` and the same `retry`. If it fails for good, the others
+   * still run, and the job becomes a dead letter.
+   *
+   * Take the result from the first argument: the code after the step may not have run in the run that compensates.
+   *
+   * @example
+   * ```ts
+   * import { createNode, defineQueue, PermanentError } from "mosaik";
+   * import { z } from "zod";
+   *
+   * await using node = await createNode({ network: "shop", data: "memory" });
+   * const orders = await node.open(defineQueue("orders", { schema: z.number() }));
+   * orders.work(async (price, run) => {
+   *   await run.step("charge", () => ({ price }), {
+   *     compensate: (payment) => console.log(`refunded ${payment.price}`),
+   *   });
+   *   throw new PermanentError("out of stock");
+   * });
+   * await orders.waitFor(await orders.add(30)).catch(() => {}); // refunded 30
+   * ```
+   */
+  readonly compensate?: ((result: Value, step: Step) => unknown) | undefined;
+}
+
+/** Options of `run.startChild()`: those of `queue.add()`, except `replace`. */
+export type ChildOptions = Omit<JobOptions, "replace">;
+
+declare const childResult: unique symbol;
+
+/** A job that `run.startChild()` has started. */
+export interface ChildJob<Result = unknown> {
+  readonly id: string;
+  /** The name of its queue. */
+  readonly queue: string;
+  /** It exists only as a type. */
+  readonly [childResult]?: Result;
 }
 
 /** Options of `run.waitForSignal()`. */
@@ -95,7 +134,7 @@ export interface JobSteps {
   step<Value>(
     name: string,
     run: (step: Step) => Value | PromiseLike<Value>,
-    options?: StepOptions,
+    options?: StepOptions<NoInfer<Value>>,
   ): Promise<Value>;
   /**
    * Waits for a time, counted from the first run that gets here. Meanwhile the job is `sleeping`, and holds no worker.
@@ -127,6 +166,45 @@ export interface JobSteps {
     signal: SignalDefinition<Value, Input>,
     options?: SignalWaitOptions,
   ): Promise<SignalOutcome<Value>>;
+  /**
+   * Adds a job to any queue as a child of this job, once, however often this job resumes. The child is cancelled if this
+   * job fails for good or is cancelled, removed or replaced. It goes on if this job is completed.
+   *
+   * @throws `ALREADY_EXISTS` if the queue has a job with the given `id`. `REJECTED` while it is draining or full.
+   * `INVALID_VALUE` or `TOO_LARGE` for the value, and `INVALID_VALUE` for this job's `key` in this job's queue.
+   * `NOT_ALLOWED` without the grant to add to the queue. No child was started then.
+   * @example
+   * ```ts
+   * import { createNode, defineQueue } from "mosaik";
+   * import { z } from "zod";
+   *
+   * const Labels = defineQueue("labels", { schema: z.string(), result: z.string() });
+   * await using node = await createNode({ network: "shop", data: "memory" });
+   * (await node.open(Labels)).work((address) => `label for ${address}`);
+   * const orders = await node.open(defineQueue("orders", { schema: z.string() }));
+   * orders.work(async (address, run) => {
+   *   const child = await run.startChild("label", Labels, address, { priority: 1 });
+   *   return run.waitForChild(child);
+   * });
+   * console.log(await orders.waitFor(await orders.add("Main Street 1"))); // label for Main Street 1
+   * ```
+   */
+  startChild<Value, Result, Input, Returned>(
+    name: string,
+    queue: QueueDefinition<Value, Result, Input, Returned>,
+    value: NoInfer<Input>,
+    options?: ChildOptions,
+  ): Promise<ChildJob<Result>>;
+  /**
+   * Waits until a child has ended, and returns its result. Meanwhile this job is `sleeping`, and holds no worker. The
+   * outcome is stored with this job, so it does not depend on the retention of the child's queue.
+   *
+   * @throws `JOB_FAILED` if the child has become a dead letter, with its error in `data.error`. `JOB_CANCELLED` if it
+   * was cancelled or replaced. `NOT_FOUND` if it was removed, or its queue was dropped. `TOO_LARGE` if this job has no
+   * room for its result. Unless the handler catches these, this job becomes a dead letter at once, and retrying it also
+   * retries the child. `UNREADABLE_VALUE` if the result does not fit this node's schema.
+   */
+  waitForChild<Result>(child: ChildJob<Result>): Promise<Result>;
 }
 
 /** A step or a wait of a job, as `queue.steps()` lists it. */
@@ -151,6 +229,8 @@ export interface JobStep {
   readonly error: string | undefined;
   /** For a wait for a signal: the name of the signal. */
   readonly signal?: string;
+  /** For a child: the job. Its result is missing here if its queue has a codec of its own. */
+  readonly child?: ChildJob;
   /** Present if this node cannot decode the result, which is then `undefined`. It says why. */
   readonly unreadable?: string;
 }

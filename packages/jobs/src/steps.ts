@@ -51,6 +51,7 @@ interface StepPlan<Value> {
   readonly kind: "step" | "compensation";
   readonly run: (step: Step) => Value | PromiseLike<Value>;
   readonly settings: JobSettings;
+  readonly hasCompensation: boolean;
 }
 
 /** An attempt of a step that is under way. */
@@ -61,7 +62,7 @@ interface Attempt {
   committed: Uint8Array | undefined;
 }
 
-const stepOptions: OptionNames<StepOptions> = { retry: true };
+const stepOptions: OptionNames<StepOptions> = { retry: true, compensate: true };
 const signalWaitOptions: OptionNames<SignalWaitOptions> = { timeoutMs: true, name: true };
 
 /** The steps, sleeps and waits for signals of one run. */
@@ -95,7 +96,7 @@ export class Steps {
   step<Value>(
     name: string,
     run: (step: Step) => Value | PromiseLike<Value>,
-    options: StepOptions | undefined,
+    options: StepOptions<Value> | undefined,
     kind: "step" | "compensation" = "step",
   ): Promise<Value> {
     if (kind === "step") checkStepName("a step", name);
@@ -103,7 +104,10 @@ export class Steps {
     checkOptions("step()", options, stepOptions);
     const own = options && readSettings({ retry: options.retry });
     const settings = mergeSettings(this.#init.settings, own ?? null);
-    return this.begin(name, kind, (key) => this.#runStep({ name, key, kind, run, settings }));
+    const { compensate } = options ?? {};
+    const hasCompensation = compensate !== undefined;
+    checkType("compensate", "a function", compensate, !hasCompensation || typeof compensate === "function");
+    return this.begin(name, kind, (key) => this.#runStep({ name, key, kind, run, settings, hasCompensation }));
   }
 
   /** `run.sleep()`. */
@@ -177,6 +181,17 @@ export class Steps {
     detached(() => this.#controller?.abort(reason));
   }
 
+  /** Decodes the recorded result of a step. */
+  decodeResult(output: Uint8Array | null): unknown {
+    return this.#results.decode(output, this.#init.id);
+  }
+
+  /** Notes that an error stands for the recorded failure of a step or a child. */
+  noteFailure(error: Error, key: Key): void {
+    this.#failures.set(error, key);
+    this.#unhandled.push(key);
+  }
+
   /** Whether an error is the failure of a step of this run. Another attempt of the job would only get it again. */
   isStepFailure(thrown: unknown): boolean {
     return this.#failures.has(thrown);
@@ -227,11 +242,15 @@ export class Steps {
 
   async #runStep<Value>(plan: StepPlan<Value>): Promise<Value> {
     const journal = this.#journal;
-    let record = journal.get(plan.key) && (await journal.outcome(plan.key));
+    const known = journal.get(plan.key);
+    let record = known === undefined || hasOnlyBegun(known) ? known : await journal.outcome(plan.key);
     while (record === undefined || record.state === "waiting") {
       if (this.#hasHandlerEnded) return new Promise(() => {});
       journal.expect(plan.key);
-      const attempt = this.#attempt(plan, (record?.attempts ?? 0) + 1);
+      const attempt = 
+        record === undefined && plan.hasCompensation
+          ? this.#announceAndAttempt(plan)
+          : this.#attempt(plan, (record?.attempts ?? 0) + 1);
       this.#attempts.add(attempt);
       try {
         await journal.busy(attempt);
@@ -241,16 +260,22 @@ export class Steps {
       record = await journal.outcome(plan.key);
     }
     // The first run also gets a decoded copy, so that it cannot behave differently from a later run.
-    if (record.state === "completed") return this.#results.decode(record.output, this.#init.id) as Value;
+    if (record.state === "completed") return this.decodeResult(record.output) as Value;
     const { error, attempts } = record;
     const message = `the step "${plan.name}" has failed: ${error.split("\n", 1)[0]}`;
     const failure = new MosaikError("STEP_FAILED", message, {
       cause: error,
       data: { step: plan.name, attempts, error },
     });
-    this.#failures.set(failure, plan.key);
-    this.#unhandled.push(plan.key);
+    this.noteFailure(failure, plan.key);
     throw failure;
+  }
+
+  /** If the job fails or is cancelled during the attempt, only this record tells that there may be something to undo. */
+  async #announceAndAttempt<Value>(plan: StepPlan<Value>): Promise<void> {
+    const { key: name, kind } = plan;
+    await this.#journal.store({ name, kind, state: "waiting", hasCompensation: true });
+    return this.#attempt(plan, 1);
   }
 
   /** Calls the function of a step, and stores how that has ended. */
@@ -317,9 +342,9 @@ export class Steps {
     if (dueInMs === undefined) this.#unhandled.push(plan.key);
   }
 
-  #ended({ key, kind }: StepPlan<unknown>, { number, startedMs }: Attempt) {
+  #ended({ key, kind, hasCompensation }: StepPlan<unknown>, { number, startedMs }: Attempt) {
     const tookMs = Math.round(this.#init.client.context.clock.monotonic() - startedMs);
-    return { name: key, kind, attempts: number, tookMs };
+    return { name: key, kind, attempts: number, tookMs, ...(hasCompensation && { hasCompensation }) };
   }
 
   #completion(plan: StepPlan<unknown>, attempt: Attempt, output: Uint8Array): StepChange {
@@ -377,6 +402,11 @@ export class Steps {
       throw error;
     }
   }
+}
+
+/** True if a step has begun its first attempt, and has stored nothing since. */
+export function hasOnlyBegun({ state, dueAt }: SeenRecord): boolean {
+  return state === "waiting" && dueAt === 0;
 }
 
 /** Rounds a time span up. One that was computed from a time may have passed. */

@@ -1,6 +1,7 @@
 import { type CollectionRef, call, decodeKey, type Key, type KeyspaceClient } from "@mosaik/keyspace";
-import { decodeStep, listSteps, type StepPage, type StepRecord } from "@mosaik/keyspace/queue";
+import { decodeChild, decodeStep, listSteps, type StepPage, type StepRecord } from "@mosaik/keyspace/queue";
 import { decodeUtf8 } from "@mosaik/primitives";
+import { childJob } from "./children.ts";
 import { StepValues } from "./define-signal.ts";
 import { encodeJobId } from "./job-format.ts";
 import type { JobStep } from "./step-api.ts";
@@ -30,6 +31,9 @@ export async function readTimeline(
     .sort(([, a], [, b]) => a.number - b.number)
     .map(([name, record]) => {
       const step = describeStep(String(decodeKey(name)), record, last?.hasEnded === true);
+      if (record.kind === "child" && record.target !== null) {
+        if (decodeChild(record.target).queue.codec !== results.codecId) return step;
+      }
       try {
         return { ...step, result: results.decode(record.output, id) };
       } catch (error) {
@@ -48,9 +52,10 @@ function describeStep(name: string, record: StepRecord, hasJobEnded: boolean): J
     startedAt,
     endedAt: record.endedAt || undefined,
     dueAt: (state === "waiting" && record.dueAt) || undefined,
-    attempts: kind === "signal" ? 0 : record.attempts,
+    attempts: kind === "signal" || kind === "child" ? 0 : record.attempts,
     result: undefined,
     error: record.error || undefined,
     ...(kind === "signal" && target !== null && { signal: decodeUtf8(target) }),
+    ...(kind === "child" && target !== null && { child: childJob(target) }),
   };
 }

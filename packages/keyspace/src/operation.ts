@@ -231,6 +231,8 @@ export interface Kind {
     context: WriteContext,
     collection: CollectionRef,
   ): void;
+  /** Called in the write that drops a collection of this kind, while its entries are still there. */
+  dropping?(table: Table, context: WriteContext, collection: CollectionRef): void;
   /** Called in the write that ends a lease which was granted for a collection of this kind. */
   leaseEnded?(table: Table, lease: EndedLease, context: WriteContext): void;
 }

@@ -477,7 +477,9 @@ export class KeyspaceMachine
       create: (ref) => void store.create(ref),
       drop: (ref) => {
         const collection = store.find(ref);
-        if (collection !== undefined) store.drop(collection, version);
+        if (collection === undefined) return;
+        this.#registry.kindOf(ref).dropping?.(context.table(ref), context, ref);
+        store.drop(collection, version);
       },
       leaseEnded: (lease) => {
         // The collection may have been dropped while the lease was held, and its name may be in other use now.

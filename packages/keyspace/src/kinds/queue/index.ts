@@ -1,4 +1,7 @@
 // What `@mosaik/jobs` needs of the queue kind. It is exported as `@mosaik/keyspace/queue`.
+export { type Ending, isCompensating } from "./compensation.ts";
+export { type ChildFailure, decodeChild } from "./family-layout.ts";
+export { type ChildStart, startChild } from "./family-operations.ts";
 export type { StepChange, StepReceipt, StepReport } from "./journals.ts";
 export {
   assignmentPrefix,

@@ -10,12 +10,13 @@ import {
   take,
 } from "../../table.ts";
 import { decodeData, encodeData } from "../../wire.ts";
+import { startsOver } from "./compensation.ts";
 import { type Flow, hasEnded, indexKey, type JobRecord, nothing, queueKeys } from "./layout.ts";
 import { queueLimits } from "./limits.ts";
 import {
-  decodeStep,
   encodeStep,
   journalPrefix,
+  readStepRecord,
   type StepKind,
   type StepRecord,
   sectionPrefix,
@@ -57,7 +58,7 @@ export type StepReceipt =
   | readonly [outcome: "stale" | "full"];
 
 /** How a wait has ended. */
-export type WaitOutcome = Pick<StepRecord, "state"> & Partial<Pick<StepRecord, "output" | "error">>;
+export type WaitOutcome = Pick<StepRecord, "state"> & Partial<Pick<StepRecord, "output" | "error" | "attempts" | "target">>;
 
 /** What {@link Journals} need of the write that they are a part of. */
 export interface JournalHost {
@@ -88,9 +89,8 @@ export class Journals {
   }
 
   /** A record of a job. */
-  read({ flow }: JobRecord, name: Key): StepRecord | undefined {
-    const entry = flow && this.#table.get(sectionPrefix(flow.journal, "step") + name);
-    return entry ? decodeStep(entry.value) : undefined;
+  read(job: JobRecord, name: Key): StepRecord | undefined {
+    return readStepRecord(this.#table, job, name);
   }
 
   /** Applies the report of a worker. Repeating it has no further effect. */
@@ -108,6 +108,17 @@ export class Journals {
     this.#endDue(id);
     const outcome = this.#apply(id, change);
     return outcome === "full" ? [outcome] : [outcome, this.#flow(id).sequence];
+  }
+
+  /** Begins the wait for a child, or begins it again. Returns false if the journal is full. */
+  beginChild(id: Key, name: Key, target: Uint8Array): boolean {
+    const before = this.read(this.#job(id), name);
+    const begun = { kind: "child", state: "waiting", attempts: 1, target } as const;
+    if (before !== undefined) {
+      this.#replace(id, name, before, { ...before, ...begun, sequence: 0, endedAt: 0, error: "" });
+    } else if (this.#apply(id, { name, ...begun }) === "full") return false;
+    this.#changeFlow(id, { hasChildren: true });
+    return true;
   }
 
   /** Ends a wait and lets its job know. Returns false if the job has no such record that is waiting. */
@@ -186,22 +197,33 @@ export class Journals {
 
   /**
    * Forgets the failed steps that have made a job a dead letter, and returns the flow with which it is retried. A failure
-   * that the handler has dealt with stays, because the steps after it depend on it.
+   * that the handler has dealt with stays, because the steps after it depend on it. A job whose steps were undone gets a
+   * new journal.
    */
   forRetry(job: JobRecord): Flow | null {
     if (job.flow === null) return null;
-    const { journal } = job.flow;
-    let { bytes } = job.flow;
+    if (startsOver(job)) {
+      this.discard(job);
+      return { ...emptyFlow, journal: this.#context.nextToken(), hasParent: job.flow.hasParent };
+    }
+    const { journal, ending } = job.flow;
+    let { bytes, compensations } = job.flow;
     const prefix = sectionPrefix(journal, "blamed");
-    for (const [key] of take(this.#table, prefixRange(prefix), queueLimits.blamedSteps)) {
+    // Steps may have been blamed for the failure, and then compensations for the dead letter.
+    for (const [key] of take(this.#table, prefixRange(prefix), 2 * queueLimits.blamedSteps)) {
       this.#table.delete(key);
       const name = key.slice(prefix.length);
       const step = this.read(job, name);
-      if (step?.state !== "failed" || !hasAttempts(step.kind)) continue;
+      if (step?.state !== "failed") continue;
+      // Once some steps may have been undone, the job can only go on undoing the others.
+      if (ending !== null && step.kind !== "compensation") continue;
+      if (step.kind === "child") this.#store(journal, name, step, { ...step, attempts: 0 });
+      if (!hasAttempts(step.kind)) continue;
+      compensations += Number(step.hasCompensation);
       const reset = { ...step, state: "waiting", sequence: 0, endedAt: 0, attempts: 0 } as const;
       bytes += this.#store(journal, name, step, { ...reset, dueAt: this.#context.now });
     }
-    return { ...job.flow, bytes, isResuming: false };
+    return { ...job.flow, bytes, compensations, isResuming: false };
   }
 
   /** Deletes the journal of a job. What this write has no time for is left to {@link sweep}. */
@@ -262,12 +284,16 @@ export class Journals {
     };
     const records = flow.records + Number(before === undefined);
     const bytes = flow.bytes + sizeOf(name, step) - sizeOf(name, before);
-    if (records > queueLimits.steps || bytes > queueLimits.journalBytes) return "full";
+    // A job that has failed by filling its journal must still be able to undo each of its steps.
+    const room = flow.ending === null ? 1 : 2;
+    if (records > room * queueLimits.steps || bytes > room * queueLimits.journalBytes) return "full";
     this.#store(flow.journal, name, before, step);
     const sequence = Math.max(flow.sequence, step.sequence);
     // A job that makes progress is not what kills its workers, and over months it may lose many of them.
     const losses = job.state === "running" && state === "completed" ? 0 : job.losses;
-    this.#host.change(id, { ...job, losses, flow: { ...flow, records, bytes, sequence } });
+    const compensations = flow.compensations + mayNeedUndoing(step) - mayNeedUndoing(before);
+    const hasUndone = flow.hasUndone || kind === "compensation";
+    this.#host.change(id, { ...job, losses, flow: { ...flow, records, bytes, sequence, compensations, hasUndone } });
     if (isWaiting) this.#takeEarlySignal(id, name, step);
     return "stored";
   }
@@ -376,17 +402,27 @@ const timeOffset = sectionPrefix(0, "timer").length;
 
 /** The flow of a job, or an empty one if it has none yet. */
 export function flowOf({ flow, order }: JobRecord): Flow {
-  return (
-    flow ?? {
-      journal: order,
-      records: 0,
-      bytes: 0,
-      sequence: 0,
-      signals: 0,
-      wakeAt: 0,
-      isResuming: false,
-    }
-  );
+  return flow ?? { ...emptyFlow, journal: order };
+}
+
+const emptyFlow: Flow = {
+  journal: 0,
+  records: 0,
+  bytes: 0,
+  sequence: 0,
+  signals: 0,
+  wakeAt: 0,
+  isResuming: false,
+  hasParent: false,
+  hasChildren: false,
+  compensations: 0,
+  ending: null,
+  hasUndone: false,
+};
+
+/** 1 if a record counts among the `compensations` of its job, and otherwise 0. */
+function mayNeedUndoing(step: StepRecord | undefined): number {
+  return Number(step?.hasCompensation === true && step.state !== "failed");
 }
 
 /** Whether a record stands for a function that a worker runs, and not for a wait. */

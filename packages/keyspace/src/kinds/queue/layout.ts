@@ -18,6 +18,7 @@
  * | `d` time, rank, order, id | nothing: the index of delayed jobs |
  * | `Z` time, order, id | nothing: the index of sleeping jobs |
  * | `J` journal, … | the steps, waits and signals of a job; see step-layout.ts |
+ * | `P`, `C` or `U`, … | the links between parents and children; see family-layout.ts |
  * | `G` journal | nothing: a journal whose job is gone, and whose entries are still being deleted |
  * | `c`, `f` or `x` time, order, id | nothing: the indexes of completed, failed and cancelled jobs |
  * | `a` worker, token, id | an {@link JobAssignment}, or nothing if it was revoked; each worker follows its own prefix |
@@ -239,6 +240,15 @@ export interface Flow {
   readonly wakeAt: number;
   /** Whether its last run was suspended, so that the next run continues the same attempt. */
   readonly isResuming: boolean;
+  /** Whether it is the child of another job, and whether it has started children. */
+  readonly hasParent: boolean;
+  readonly hasChildren: boolean;
+  /** The number of its steps that have a compensation and have not failed. */
+  readonly compensations: number;
+  /** The state that it gets once its steps are undone; `null` unless that has begun and has not succeeded yet. */
+  readonly ending: "failed" | "cancelled" | null;
+  /** Whether a compensation has been recorded. */
+  readonly hasUndone: boolean;
 }
 
 /** A worker. Its number is the version of the write in which it joined. */
@@ -313,6 +323,9 @@ export const queueKeys = {
   timer: "t",
   journal: "J",
   discarded: "G",
+  parent: "P",
+  children: "C",
+  cascade: "U",
 } as const;
 
 /** The prefix of the index of each state. The assignments are the index of running jobs. */
@@ -517,9 +530,11 @@ export function decodeJob(bytes: Uint8Array): JobRecord {
   };
 }
 
+const endings = [null, "failed", "cancelled"] as const;
+
 function encodeFlow(flow: Flow): Uint8Array {
   const { journal, records, bytes, sequence, signals, wakeAt, isResuming } = flow;
-  return pack([journal, records, bytes, sequence, signals, wakeAt, Number(isResuming)]);
+  return pack([journal, records, bytes, sequence, signals, wakeAt, Number(isResuming), Number(flow.hasParent), Number(flow.hasChildren), flow.compensations, endings.indexOf(flow.ending), Number(flow.hasUndone)]);
 }
 
 function decodeFlow(bytes: Uint8Array | null): Flow | null {
@@ -533,6 +548,11 @@ function decodeFlow(bytes: Uint8Array | null): Flow | null {
     signals: next.number(),
     wakeAt: next.number(),
     isResuming: next.number() === 1,
+    hasParent: next.number() === 1,
+    hasChildren: next.number() === 1,
+    compensations: next.number(),
+    ending: endings[next.number()] ?? null,
+    hasUndone: next.number() === 1,
   };
 }
 

@@ -1,4 +1,4 @@
-import { formatIsoTime, invariant, MosaikError, traceBytesMax } from "@mosaik/primitives";
+import { formatIsoTime, invariant, MosaikError } from "@mosaik/primitives";
 import * as v from "valibot";
 import { pageBytesMax } from "../../config.ts";
 import { encodeKey } from "../../encoding/key-format.ts";
@@ -21,6 +21,7 @@ import {
   type ReadonlyTable,
 } from "../../table.ts";
 import { findOwnLease, leaseIdSchema, leasesCollection } from "../leases.ts";
+import { startChild, tellRelatives } from "./family-operations.ts";
 import type { StepReceipt, StepReport } from "./journals.ts";
 import {
   checkWorker,
@@ -47,7 +48,7 @@ import {
   type StartedRun,
   type WorkerState,
 } from "./queue-write.ts";
-import { bytesUpTo, durationSchema, errorSchema, isEncodedText, outputSchema, positiveSchema, runEntries, stepChangeSchema, stepNameSchema, upTo } from "./schemas.ts";
+import { durationSchema, errorSchema, newJobSchema, outputSchema, positiveSchema, prioritySchema, timeSchema, valueSchema, runEntries, stepChangeSchema, stepNameSchema, upTo } from "./schemas.ts";
 import { commitStep, listSteps, readSteps, signalJob } from "./step-operations.ts";
 
 /** A job as it travels to a client. */
@@ -62,13 +63,6 @@ export interface StoredJob {
 const batchOf = <Item>(item: v.GenericSchema<unknown, Item>) =>
   v.pipe(v.array(item), v.maxLength(queueLimits.batchJobs));
 
-// A character of an id takes up to three bytes.
-const idSchema = v.pipe(keySchema, v.maxLength(4 * queueLimits.idLength), v.check(isEncodedText));
-const jobKeySchema = v.pipe(
-  keySchema,
-  v.maxLength(4 * queueLimits.keyLength),
-  v.check(isEncodedText),
-);
 const workerStateSchema = v.object({
   slots: upTo(queueLimits.concurrency),
   stuck: upTo(queueLimits.concurrency),
@@ -76,34 +70,6 @@ const workerStateSchema = v.object({
   turnJobs: v.pipe(positiveSchema, v.maxValue(queueLimits.concurrency)),
   startWithinMs: durationSchema,
   receivedToken: counterSchema,
-});
-const valueSchema = bytesUpTo(queueLimits.valueBytes);
-const prioritySchema = v.pipe(
-  v.number(),
-  v.integer(),
-  v.minValue(-queueLimits.priority),
-  v.maxValue(queueLimits.priority),
-);
-/** The range of a `Date`. */
-const timeSchema = v.pipe(v.number(), v.integer(), v.minValue(-8.64e15), v.maxValue(8.64e15));
-const newJobSchema = v.object({
-  id: idSchema,
-  value: valueSchema,
-  key: v.optional(jobKeySchema),
-  priority: v.optional(prioritySchema),
-  delayMs: v.optional(durationSchema),
-  atMs: v.optional(timeSchema),
-  settings: v.optional(
-    v.object({
-      attempts: v.optional(positiveSchema),
-      backoffMs: v.optional(durationSchema),
-      backoffMaxMs: v.optional(durationSchema),
-      timeoutMs: v.optional(v.pipe(positiveSchema, v.maxValue(queueLimits.timeoutMs))),
-    }),
-  ),
-  trace: v.optional(bytesUpTo(traceBytesMax)),
-  replace: v.optional(v.boolean()),
-  capacity: v.optional(counterSchema),
 });
 const reportSchema = v.variant("kind", [
   v.object({ kind: v.literal("completed"), ...runEntries, output: v.nullable(outputSchema) }),
@@ -416,12 +382,14 @@ export const queueKind: Kind = {
     signalJob,
     readSteps,
     listSteps,
+    startChild,
   ],
   // A worker follows its assignments. It may see those of other workers too, whose jobs it could have been given.
   needToRead: (range, queue) =>
     isWithin(range, prefixRange(queueKeys.assignment)) ? need(queue, "work") : undefined,
   // The timer is the only entry that expires.
   expired: (table, _key, _entry, context) => change(table, context, (queue) => queue.wake()),
+  dropping: tellRelatives,
   leaseEnded: (table, { id, reason }, context) =>
     change(table, context, (queue) => queue.leave(id, reason === "lost")),
 };

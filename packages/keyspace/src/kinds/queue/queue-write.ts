@@ -13,6 +13,8 @@ import {
 } from "../../table.ts";
 import { decodeData, encodeData } from "../../wire.ts";
 import { leasesCollection, readLease } from "../leases.ts";
+import { applyCompensations, isCompensating } from "./compensation.ts";
+import { Family, type Notice, type Relay } from "./family.ts";
 import { Journals } from "./journals.ts";
 import { KeyLines } from "./key-lines.ts";
 import {
@@ -140,9 +142,12 @@ export class QueueWrite {
   readonly #keys: KeyLines;
   readonly #workers = new Map<number, WorkerRecord>();
   #mode: QueueMode;
+  readonly #relay: Relay;
   #journals: Journals | undefined;
+  #family: Family | undefined;
 
-  constructor(table: Table, context: WriteContext) {
+  constructor(table: Table, context: WriteContext, relay: Relay) {
+    this.#relay = relay;
     this.#table = table;
     this.#context = context;
     this.#head = readQueueHead(table);
@@ -161,6 +166,23 @@ export class QueueWrite {
       wakeBy: (atMs) => this.#wakeBy(atMs),
     });
     return this.#journals;
+  }
+
+  /** The parents and children of the jobs. */
+  get family(): Family {
+    this.#family ??= new Family(this.#table, this.#context, {
+      journals: this.journals,
+      job: (id) => this.#job(id),
+      change: (id, job) => this.#changedJobs.set(id, job),
+      cancel: (id) => this.cancel(id),
+      wakeBy: (atMs) => this.#wakeBy(atMs),
+    }, this.#relay);
+    return this.#family;
+  }
+
+  /** A job as this write has left it so far. */
+  job(id: Key): JobRecord | undefined {
+    return this.#job(id);
   }
 
   /**
@@ -207,6 +229,7 @@ export class QueueWrite {
       holdsKey: false,
       flow: null,
     });
+    if (unfinished?.flow) this.family.gone(unfinished, "replaced");
     return true;
   }
 
@@ -219,6 +242,8 @@ export class QueueWrite {
     const job = this.#job(id);
     if (job?.state !== "failed" && job?.state !== "cancelled") return false;
     this.#checkRoom(capacity);
+    const flow = this.journals.forRetry(job);
+    if (flow !== null && flow.ending === null && flow.journal === job.flow?.journal) this.family.keepChildren(job);
     this.#move(id, job, {
       ...job,
       ...withoutRun,
@@ -226,7 +251,7 @@ export class QueueWrite {
       failures: 0,
       losses: 0,
       holdsKey: false,
-      flow: this.journals.forRetry(job),
+      flow,
     });
     return true;
   }
@@ -239,10 +264,10 @@ export class QueueWrite {
     return true;
   }
 
-  /** Cancels a job, and returns false if there is none or it has ended. */
+  /** Cancels a job, and returns false if there is none, or it has ended or is undoing its steps. */
   cancel(id: Key): boolean {
     const job = this.#job(id);
-    if (job === undefined || hasEnded(job.state)) return false;
+    if (job === undefined || hasEnded(job.state) || isCompensating(job)) return false;
     this.#revoke(id, job);
     this.#move(id, job, { ...job, ...withoutRun, state: "cancelled", atMs: this.#context.now });
     return true;
@@ -261,6 +286,7 @@ export class QueueWrite {
     this.#head.counts[job.state]--;
     this.#revoke(id, job);
     this.#unindex(id, job);
+    if (job.flow !== null) this.family.gone(job, "removed");
     return true;
   }
 
@@ -397,6 +423,7 @@ export class QueueWrite {
     }
     for (const id of this.#takeDue("sleeping", 0)) this.journals.wake(id);
     this.journals.sweep();
+    this.family.resume();
     this.#expireEnded();
   }
 
@@ -432,8 +459,16 @@ export class QueueWrite {
     return job;
   }
 
-  /** Changes the state of a job. */
+  /** Changes the state of a job. Every end of a job passes through here, unless it is removed or replaced. */
   #move(id: Key, before: JobRecord | undefined, after: JobRecord): void {
+    if (after.flow === null || !hasEnded(after.state)) return this.#enter(id, before, after);
+    const job = applyCompensations(this.#table, after, this.#context.now);
+    this.#enter(id, before, job);
+    if (hasEnded(job.state)) this.family.ended(job);
+    if (after.state !== "completed") this.family.cancelChildren(job);
+  }
+
+  #enter(id: Key, before: JobRecord | undefined, after: JobRecord): void {
     const { counts } = this.#head;
     if (before !== undefined) {
       counts[before.state]--;
@@ -850,16 +885,30 @@ export class QueueWrite {
   }
 }
 
-/** Makes changes to a queue as one {@link QueueWrite}. */
+/** Makes changes to a queue as one {@link QueueWrite}, and carries their effects to the queues of parents and children. */
 export function change<Output>(
   table: Table,
   context: WriteContext,
   run: (queue: QueueWrite) => Output,
 ): Output {
-  const queue = new QueueWrite(table, context);
+  const relay: Relay = { notices: [], linksLeft: queueLimits.batchJobs };
+  const queue = new QueueWrite(table, context, relay);
   const output = run(queue);
   queue.finish();
+  while (relay.notices.length > 0) deliver(relay.notices.splice(0), context, relay);
   return output;
+}
+
+/** Each write is finished before the next begins, because two of them may be to the same queue. */
+function deliver(notices: readonly Notice[], context: WriteContext, relay: Relay): void {
+  // The name of a queue that was dropped may be in other use now.
+  const deliverable = notices.filter(({ queue }) => context.has(queue));
+  for (const [first, ...others] of Map.groupBy(deliverable, ({ queue }) => queue.name).values()) {
+    invariant(first !== undefined, "a group has a member");
+    const queue = new QueueWrite(context.table(first.queue), context, relay);
+    for (const notice of [first, ...others]) notice.deliver(queue.family);
+    queue.finish();
+  }
 }
 
 function readWorker(table: Table, number: number): WorkerRecord | undefined {

@@ -1,10 +1,12 @@
 // The schemas that several operations of a queue share.
+import { traceBytesMax } from "@mosaik/primitives";
 import * as v from "valibot";
 import { decodeKey } from "../../encoding/key-format.ts";
 import { bytesSchema, counterSchema, keySchema } from "../../operation.ts";
 import type { Key } from "../../table.ts";
 import type { StepChange } from "./journals.ts";
 import { queueLimits } from "./limits.ts";
+import type { NewJob } from "./queue-write.ts";
 import { stepKinds } from "./step-layout.ts";
 
 type Schema<Output> = v.GenericSchema<unknown, Output>;
@@ -32,6 +34,45 @@ export const runEntries: { readonly id: Schema<Key>; readonly token: Schema<numb
   token: positiveSchema,
 };
 
+// A character of an id takes up to three bytes.
+const idSchema = v.pipe(keySchema, v.maxLength(4 * queueLimits.idLength), v.check(isEncodedText));
+const jobKeySchema = v.pipe(
+  keySchema,
+  v.maxLength(4 * queueLimits.keyLength),
+  v.check(isEncodedText),
+);
+/** The encoded value of a job. */
+export const valueSchema: Schema<Uint8Array> = bytesUpTo(queueLimits.valueBytes);
+/** The priority of a job. */
+export const prioritySchema: Schema<number> = v.pipe(
+  v.number(),
+  v.integer(),
+  v.minValue(-queueLimits.priority),
+  v.maxValue(queueLimits.priority),
+);
+/** The range of a `Date`. */
+export const timeSchema: Schema<number> = v.pipe(v.number(), v.integer(), v.minValue(-8.64e15), v.maxValue(8.64e15));
+/** A job to add. */
+export const newJobSchema: Schema<NewJob> = v.object({
+  id: idSchema,
+  value: valueSchema,
+  key: v.optional(jobKeySchema),
+  priority: v.optional(prioritySchema),
+  delayMs: v.optional(durationSchema),
+  atMs: v.optional(timeSchema),
+  settings: v.optional(
+    v.object({
+      attempts: v.optional(positiveSchema),
+      backoffMs: v.optional(durationSchema),
+      backoffMaxMs: v.optional(durationSchema),
+      timeoutMs: v.optional(v.pipe(positiveSchema, v.maxValue(queueLimits.timeoutMs))),
+    }),
+  ),
+  trace: v.optional(bytesUpTo(traceBytesMax)),
+  replace: v.optional(v.boolean()),
+  capacity: v.optional(counterSchema),
+});
+
 /** The encoded name of a step. A character takes up to three bytes, which leaves room for a prefix such as `undo:`. */
 export const stepNameSchema: Schema<Key> = v.pipe(
   keySchema,
@@ -39,10 +80,10 @@ export const stepNameSchema: Schema<Key> = v.pipe(
   v.check(isEncodedText),
 );
 
-/** What a run says about a step. */
+/** What a run says about a step. Only the data nodes write the record of a child, because it names another job. */
 export const stepChangeSchema: Schema<StepChange> = v.object({
   name: stepNameSchema,
-  kind: v.picklist(stepKinds),
+  kind: v.picklist(stepKinds.filter((kind) => kind !== "child")),
   state: v.picklist(["waiting", "completed", "failed"]),
   attempts: v.optional(counterSchema),
   tookMs: v.optional(durationSchema),

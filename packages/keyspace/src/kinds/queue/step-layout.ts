@@ -9,6 +9,7 @@
  * | `w` signal, number | the name of a record that waits for the signal |
  * | `i` signal, token | the value of a signal that has arrived early |
  * | `b` name | nothing: a failed step that has made the job a dead letter, and that a retry runs again |
+ * | `c` | why the job is undoing its steps; see compensation.ts |
  *
  * @module
  */
@@ -23,7 +24,7 @@ export type StepKind = "step" | "sleep" | "signal" | "child" | "compensation";
 /** All kinds of records. */
 export const stepKinds: readonly StepKind[] = ["step", "sleep", "signal", "child", "compensation"];
 
-/** The state of a record. A step that is `waiting` has failed, and has attempts left. */
+/** The state of a record. A step that is `waiting` has failed and has attempts left, or has a compensation and has begun. */
 export type RecordState = "waiting" | "completed" | "failed" | "timed-out";
 
 const recordStates: readonly RecordState[] = ["waiting", "completed", "failed", "timed-out"];
@@ -44,18 +45,21 @@ export interface StepRecord {
   readonly endedAt: number;
   /** When a sleep ends, a wait times out, or the next attempt of a step is due; 0 if there is no such time. */
   readonly dueAt: number;
-  /** The attempts of a step that have ended. For a signal it is 1 once a run has accepted the value. */
+  /**
+   * The attempts of a step that have ended. For a signal it is 1 once a run has accepted the value. For a child it is 1,
+   * or 0 if the next run is to start it again.
+   */
   readonly attempts: number;
   readonly hasCompensation: boolean;
   /** The result of a step, or the value of a signal. */
   readonly output: Uint8Array | null;
   /** The last error. */
   readonly error: string;
-  /** What it waits for: the name of a signal in UTF-8. */
+  /** What it waits for: the name of a signal in UTF-8, or an encoded child. */
   readonly target: Uint8Array | null;
 }
 
-const sections = { step: "s", timer: "t", waiter: "w", inbox: "i", blamed: "b" } as const;
+const sections = { step: "s", timer: "t", waiter: "w", inbox: "i", blamed: "b", cause: "c" } as const;
 
 /** The prefix of all entries of a journal. */
 export function journalPrefix(journal: number): Key {
@@ -111,6 +115,12 @@ export function decodeStep(bytes: Uint8Array): StepRecord {
 
 function decodeError(bytes: Uint8Array | null): string {
   return bytes === null ? "" : decodeData<string>(bytes);
+}
+
+/** The record of a job with an encoded name. */
+export function readStepRecord(table: ReadonlyTable, { flow }: JobRecord, name: Key): StepRecord | undefined {
+  const entry = flow && table.get(sectionPrefix(flow.journal, "step") + name);
+  return entry ? decodeStep(entry.value) : undefined;
 }
 
 /** The records of a job with their encoded names, sorted by name, from the name `start` on. */

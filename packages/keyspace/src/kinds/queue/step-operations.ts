@@ -10,6 +10,7 @@ import {
   type WriteOperation,
 } from "../../operation.ts";
 import { type Key, keyAfter, type ReadonlyTable } from "../../table.ts";
+import { type Ending, readEnding } from "./compensation.ts";
 import type { StepChange, StepReceipt } from "./journals.ts";
 import { decodeJob, hasEnded, heldJob, type JobRecord, queueKeys } from "./layout.ts";
 import { queueLimits } from "./limits.ts";
@@ -26,6 +27,8 @@ export interface StepPage {
   /** Whether the job has ended, so that nothing waits any more. */
   readonly hasEnded: boolean;
   readonly now: number;
+  /** Present if the job is undoing its steps. */
+  readonly ending?: Ending;
   readonly next?: Key;
 }
 
@@ -103,7 +106,8 @@ function readStepPage(
 ): StepPage {
   const records: [Key, Uint8Array][] = [];
   const { journal = job.order, sequence = 0 } = job.flow ?? {};
-  const page = { records, journal, sequence, hasEnded: hasEnded(job.state), now };
+  const ending = readEnding(table, job);
+  const page = { records, journal, sequence, hasEnded: hasEnded(job.state), now, ...(ending && { ending }) };
   if (sequence <= after) return page;
   let bytes = 0;
   let left = pageEntriesMax;

@@ -1,0 +1,167 @@
+import { type CollectionRef, call, type Key, type KeyspaceClient } from "@mosaik/keyspace";
+import { type ChildFailure, type ChildStart, decodeChild, startChild } from "@mosaik/keyspace/queue";
+import {
+  backoffMs,
+  checkOptions,
+
+  type ErrorCode,
+  inSpan,
+  invariant,
+  isMosaikError,
+  MosaikError,
+  type Span,
+  sleep,
+} from "@mosaik/primitives";
+import { workerBackoff } from "./config.ts";
+import { checkStepName } from "./define-signal.ts";
+import { decodeJobId, type JobFormat, jobOptions, queueFormats } from "./job-format.ts";
+import type { Journal } from "./journal.ts";
+import { jobIdAttribute, tracedJob } from "./spans.ts";
+import type { ChildJob, ChildOptions } from "./step-api.ts";
+import type { Steps } from "./steps.ts";
+
+/** What {@link Children} need to know of their run. */
+export interface ChildrenInit {
+  readonly client: KeyspaceClient;
+  readonly queue: CollectionRef;
+  readonly id: Key;
+  readonly token: number;
+  readonly journal: Journal;
+  readonly steps: Steps;
+  readonly span: Span | undefined;
+}
+
+/** A child that this run has started, or has found in the journal. */
+interface Started {
+  readonly name: string;
+  readonly key: Key;
+  readonly format: JobFormat<unknown, unknown>;
+  /** It is missing until the handler waits for the child. */
+  result?: Promise<unknown>;
+}
+
+const { replace: _, ...childOptions } = jobOptions;
+
+const failureCodes: Record<ChildFailure, ErrorCode> = {
+  failed: "JOB_FAILED",
+  cancelled: "JOB_CANCELLED",
+  replaced: "JOB_CANCELLED",
+  removed: "NOT_FOUND",
+  "too-large": "TOO_LARGE",
+};
+
+/** The children of one run. */
+export class Children {
+  readonly #init: ChildrenInit;
+  readonly #started = new Map<string, Started>();
+
+  constructor(init: ChildrenInit) {
+    this.#init = init;
+  }
+
+  /** `run.startChild()`. */
+  start<Result>(
+    name: string,
+    queue: CollectionRef,
+    value: unknown,
+    options: ChildOptions | undefined,
+  ): Promise<ChildJob<Result>> {
+    checkStepName("a child", name);
+    const format = formatOf(queue);
+    checkOptions("startChild()", options, childOptions);
+    const { client, id, token, journal, steps, span: runSpan } = this.#init;
+    return steps.begin(name, "child", async (key) => {
+      // A record without an attempt is that of a child which has failed or was cancelled before this job was retried.
+      if (journal.get(key)?.attempts) return this.recorded(name, key, queue);
+      const job = format.newJob(value, options, client.context);
+      const span = runSpan?.run(() => client.context.tracer?.start(format.spans.add));
+      span?.set(jobIdAttribute, decodeJobId(job.id));
+      const target = { name: queue.name, codec: queue.codec };
+      const start = { id, token, name: key, queue: target, job: tracedJob(job, span) };
+      journal.forget(key);
+      const childId = await journal.busy(inSpan(span, () => this.#send(start)));
+      const child = { id: decodeJobId(childId), queue: queue.name };
+      this.#started.set(nameOf(child), { name, key, format });
+      return child;
+    });
+  }
+
+  /** A child that an earlier run has started. */
+  recorded<Result>(name: string, key: Key, queue: CollectionRef): ChildJob<Result> {
+    const target = this.#init.journal.get(key)?.target;
+    invariant(target != null, "the record of a child names the child");
+    const child = childJob(target);
+    this.#started.set(nameOf(child), { name, key, format: formatOf(queue) });
+    return child;
+  }
+
+  /** The name under which a child was started. @throws `TypeError` if it is not a child of this job. */
+  nameOf(child: ChildJob): string {
+    return this.#find(child).name;
+  }
+
+  /** `run.waitForChild()`. */
+  waitFor<Result>(child: ChildJob<Result>): Promise<Result> {
+    const started = this.#find(child);
+    started.result ??= this.#init.journal.whenAwaited(started.key, this.#resultOf(child, started));
+    return started.result as Promise<Result>; // it is decoded with the schema that has given the child its type
+  }
+
+  #find(child: ChildJob): Started {
+    const started = this.#started.get(nameOf(child));
+    if (started !== undefined) return started;
+    throw new TypeError(
+      "waitForChild() needs what `await run.startChild()` has returned in this job, outside of any step; " +
+        "for another job, use queue.waitFor()",
+    );
+  }
+
+  async #resultOf({ id, queue }: ChildJob, { name, key, format }: Started): Promise<unknown> {
+    const { state, output, error, target } = await this.#init.journal.outcome(key);
+    if (state === "completed") return format.decodeResult(output, id);
+    const failure = target && decodeChild(target).failure;
+    invariant(failure != null, "the record of a child that has no result says why");
+    const message = `the child "${name}" (job "${id}" in "${queue}") has no result: ${error.split("\n", 1)[0]}`;
+    const data = { queue, id, ...(failure === "failed" && { error }) };
+    const thrown = new MosaikError(failureCodes[failure], message, { data });
+    this.#init.steps.noteFailure(thrown, key);
+    throw thrown;
+  }
+
+  /** Keeps trying while the data nodes are away. They start the child once, however often they are asked. */
+  async #send(start: ChildStart): Promise<Key> {
+    const { client, queue, journal } = this.#init;
+    const { clock, random } = client.context;
+    for (let failures = 1; ; failures++) {
+      journal.throwIfEnded();
+      try {
+        return await client.run(call(queue, startChild, start));
+      } catch (error) {
+        if (!isMosaikError(error)) throw error;
+        // The handler must not take this for a refusal of the child, and go on without it.
+        if (error.code === "LEASE_LOST") return journal.untilEnded();
+        if (error.code === "TOO_LARGE" && error.data?.["field"] === "steps") journal.failAsFull();
+        if (!error.retryable && error.code !== "UNKNOWN_OUTCOME") throw error;
+        await sleep(clock, backoffMs(workerBackoff, failures, random));
+      }
+    }
+  }
+}
+
+/** The child that the `target` of a record names. */
+export function childJob(target: Uint8Array): { readonly id: string; readonly queue: string } {
+  const { id, queue } = decodeChild(target);
+  return { id: decodeJobId(id), queue: queue.name };
+}
+
+function formatOf(queue: CollectionRef): JobFormat<unknown, unknown> {
+  const format = queueFormats.get(queue);
+  if (format !== undefined) return format;
+  throw new TypeError(
+    "the queue of startChild() must be the result of defineQueue(), and not its name or an open queue",
+  );
+}
+
+function nameOf(child: ChildJob): string {
+  return JSON.stringify([child?.queue, child?.id]);
+}

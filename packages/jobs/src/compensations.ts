@@ -1,0 +1,139 @@
+import { decodeKey, encodeKey } from "@mosaik/keyspace";
+import type { Ending } from "@mosaik/keyspace/queue";
+import { type Clock, waitAtMost } from "@mosaik/primitives";
+import type { Children } from "./children.ts";
+import { interruptedStepLosses, interruptedStepMs, replayWaitMs } from "./config.ts";
+import { undoPrefix } from "./define-signal.ts";
+import { PermanentError } from "./failure.ts";
+import type { Journal, SeenRecord } from "./journal.ts";
+import { type FoundStep, Replay } from "./replay.ts";
+import type { Step } from "./step-api.ts";
+import { hasOnlyBegun, type Steps } from "./steps.ts";
+import type { JobRun } from "./worker-api.ts";
+
+/** What {@link Compensations} need to know of their run. */
+export interface CompensationsInit {
+  readonly clock: Clock;
+  readonly journal: Journal;
+  readonly steps: Steps;
+  readonly children: Children;
+  readonly ending: Ending;
+  /** The time limit of the run, in milliseconds. */
+  readonly timeoutMs: number | undefined;
+}
+
+/**
+ * A run that undoes the steps of a job which has failed for good or was cancelled. It finds the compensations by
+ * replaying the handler, finishes the steps that were interrupted, and then runs each compensation as a step. So a later
+ * run goes on where this one was lost.
+ */
+export class Compensations {
+  readonly #init: CompensationsInit;
+  /** The interrupted steps that have not ended, although their functions may have had an effect. */
+  readonly #unfinished = new Set<string>();
+
+  constructor(init: CompensationsInit) {
+    this.#init = init;
+  }
+
+  /** @throws `PermanentError` if a compensation has failed for good; the reason if the run ends first. */
+  async run(handle: (run: JobRun) => unknown, run: JobRun): Promise<void> {
+    const { clock, journal, ending, timeoutMs = Number.POSITIVE_INFINITY } = this.#init;
+    const wanted = new Set<string>();
+    for (const [key, record] of journal.records()) {
+      const name = String(decodeKey(key));
+      if (!record.hasCompensation || this.#hasCompensationEnded(name)) continue;
+      if (this.#wasInterrupted(record)) this.#unfinished.add(name);
+      if (record.state === "completed" || this.#unfinished.has(name)) wanted.add(name);
+    }
+    // The steps that are found must have time left to be undone.
+    const waitMs = Math.min(replayWaitMs, timeoutMs / 2);
+    const replay = new Replay({ ...this.#init, sequence: ending.sequence, wanted, waitMs });
+    const found = await replay.find(handle, run);
+    // What has ended the job by timeouts or crashes may be the interrupted step, which must not stop the compensations too.
+    if (ending.failures === 0 && ending.losses < interruptedStepLosses) {
+      const finishing = [...this.#unfinished].map((name) => this.#finish(name, found.get(name)));
+      await waitAtMost(clock, interruptedStepMs, Promise.all(finishing));
+    }
+    const placeOf = (name: string): number =>
+      this.#unfinished.has(name) ? Number.MAX_SAFE_INTEGER : (this.#record(name)?.sequence ?? 0);
+    for (const name of [...wanted].sort((a, b) => placeOf(b) - placeOf(a))) {
+      await this.#undo(name, found.get(name));
+    }
+    this.#throwIfAnyFailed();
+  }
+
+  #record(name: string): SeenRecord | undefined {
+    return this.#init.journal.get(encodeKey(name));
+  }
+
+  #hasCompensationEnded(name: string): boolean {
+    return (this.#record(undoPrefix + name)?.state ?? "waiting") !== "waiting";
+  }
+
+  /** Whether an attempt of a step may have been under way when the job failed or was cancelled. */
+  #wasInterrupted(record: SeenRecord): boolean {
+    const wasDue = record.sequence > 0 && record.sequence <= this.#init.ending.sequence;
+    return hasOnlyBegun(record) || (record.state === "waiting" && wasDue);
+  }
+
+  /** Gives an interrupted step one more attempt, because a compensation needs its result. */
+  async #finish(name: string, step: FoundStep | undefined): Promise<void> {
+    if (step === undefined) return;
+    const options = { ...step.options, retry: { attempts: 1 } };
+    await this.#settle(() => this.#init.steps.step(name, step.run, options));
+    this.#unfinished.delete(name);
+  }
+
+  async #undo(name: string, found: FoundStep | undefined): Promise<void> {
+    const { steps } = this.#init;
+    const { compensate, retry } = found?.options ?? {};
+    const isUnfinished = this.#unfinished.has(name);
+    const record = this.#record(name);
+    if (!isUnfinished && record?.state !== "completed") return;
+    // A release that keeps a step without its compensation has decided that there is nothing to undo.
+    if (found !== undefined && compensate === undefined) return;
+    const undo = async (step: Step): Promise<void> => {
+      if (compensate === undefined) {
+        throw new PermanentError(
+          "the handler did not reach this step when it was replayed; retry the job with a release that has the step",
+        );
+      }
+      if (isUnfinished) {
+        throw new PermanentError(
+          "the step was interrupted and could not be finished, so it may have had an effect that was not undone",
+        );
+      }
+      await compensate(steps.decodeResult(record?.output ?? null), step);
+    };
+    await this.#settle(() => steps.step(undoPrefix + name, undo, { retry }, "compensation"));
+  }
+
+  /** Waits for a step. If it fails, its record says so. */
+  async #settle(step: () => Promise<unknown>): Promise<void> {
+    try {
+      await step();
+    } catch (error) {
+      if (!this.#init.steps.isStepFailure(error)) throw error;
+    }
+  }
+
+  #throwIfAnyFailed(): void {
+    const { journal, steps, ending } = this.#init;
+    const failed = [...journal.records()].filter(
+      ([, { kind, state }]) => kind === "compensation" && state === "failed",
+    );
+    if (failed.length === 0) return;
+    const reasons = failed.map(
+      ([key, { error }]) =>
+        `"${String(decodeKey(key)).slice(undoPrefix.length)}" (${error.split("\n", 1)[0]})`,
+    );
+    const error = new PermanentError(
+      `the job ${ending.state === "failed" ? "has failed" : "was cancelled"}, and these steps could not be undone: ` +
+        `${reasons.join(", ")}; retrying the job runs their compensations again`,
+      ending.state === "failed" ? { cause: ending.error } : undefined,
+    );
+    for (const [key] of failed) steps.noteFailure(error, key);
+    throw error;
+  }
+}

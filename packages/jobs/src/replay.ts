@@ -1,0 +1,156 @@
+import { encodeKey } from "@mosaik/keyspace";
+import { queueLimits, type StepKind } from "@mosaik/keyspace/queue";
+import { type Clock, OncePerTurn, type Timer } from "@mosaik/primitives";
+import type { Children } from "./children.ts";
+import type { Journal, SeenRecord } from "./journal.ts";
+import type { JobSteps, Step, StepOptions } from "./step-api.ts";
+import type { Steps } from "./steps.ts";
+import type { JobRun } from "./worker-api.ts";
+
+/** What a {@link Replay} needs of its run. */
+export interface ReplayInit {
+  readonly clock: Clock;
+  readonly journal: Journal;
+  readonly steps: Steps;
+  readonly children: Children;
+  /** The sequence of the latest outcome that the handler may see. */
+  readonly sequence: number;
+  /** The names of the steps to find. */
+  readonly wanted: ReadonlySet<string>;
+  /** How long the handler may take to reach its next step, in milliseconds. */
+  readonly waitMs: number;
+}
+
+/** A step as the handler has passed it to `run.step()`. */
+export interface FoundStep {
+  readonly run: (step: Step) => unknown;
+  readonly options: StepOptions | undefined;
+}
+
+/**
+ * Runs a handler on the records of its job, to find the functions of some of its steps. Nothing new begins: what had
+ * not ended when the job failed or was cancelled never settles, and nothing settles once all steps are found.
+ */
+export class Replay {
+  readonly #init: ReplayInit;
+  readonly #found = new Map<string, FoundStep>();
+  readonly #seen = new Set<string>();
+  /** Lets the handler pass a step or a sleep that has no record. */
+  readonly #skips: (() => void)[] = [];
+  readonly #over = Promise.withResolvers<void>();
+  readonly #turn: OncePerTurn;
+  /** The number of recorded outcomes that are on their way to the handler. */
+  #pending = 0;
+  #timer: Timer | undefined;
+  #isOver = false;
+
+  constructor(init: ReplayInit) {
+    this.#init = init;
+    this.#turn = new OncePerTurn(init.clock, () => this.#advance());
+  }
+
+  /** Returns the wanted steps that the handler has reached. @throws the reason if the run ends first. */
+  async find(handle: (run: JobRun) => unknown, run: JobRun): Promise<ReadonlyMap<string, FoundStep>> {
+    if (this.#init.wanted.size === 0) return this.#found;
+    // The handler may well throw the error that has ended the job, while a parallel branch of it goes on.
+    new Promise((resolve) => resolve(handle({ ...run, ...this.#forHandler(run) }))).catch(() => {});
+    this.#turn.schedule();
+    try {
+      await Promise.race([this.#over.promise, this.#init.journal.untilEnded()]);
+    } finally {
+      this.#stop();
+    }
+    return this.#found;
+  }
+
+  #forHandler(run: JobRun): JobSteps {
+    const { children, wanted, journal } = this.#init;
+    return {
+      step: (name, perform, options) => {
+        if (!this.#isOver && wanted.has(name) && !this.#found.has(name)) {
+          // The compensation is only ever called with the result of this step.
+          this.#found.set(name, { run: perform, options: options as StepOptions | undefined });
+          if (this.#found.size === wanted.size) {
+            this.#stop();
+            return never();
+          }
+        }
+        return this.#replay(name, "step", () => run.step(name, perform, options));
+      },
+      sleep: (name, ms) => this.#replay(name, "sleep", () => run.sleep(name, ms)),
+      waitForSignal: (signal, options) =>
+        this.#replay(options?.name ?? signal.name, "signal", () => run.waitForSignal(signal, options)),
+      startChild: (name, queue) => {
+        const key = encodeKey(name);
+        if (this.#isOver || journal.get(key)?.kind !== "child") return this.#refuse();
+        return Promise.resolve(children.recorded(name, key, queue));
+      },
+      waitForChild: (child) => {
+        const record = journal.get(encodeKey(children.nameOf(child)));
+        if (this.#isOver || record === undefined || !this.#hadEnded(record)) return this.#refuse();
+        return this.#handOut(run.waitForChild(child));
+      },
+    };
+  }
+
+  #replay<Value>(name: string, kind: StepKind, recorded: () => Promise<Value>): Promise<Value> {
+    // A name that is used twice may be why the job has failed.
+    if (this.#isOver || this.#seen.has(name)) return this.#refuse();
+    this.#seen.add(name);
+    this.#turn.schedule();
+    const record = this.#init.journal.get(encodeKey(name));
+    if (record === undefined && kind !== "signal") {
+      // The step never ran, so it has no result, whatever its type says.
+      return new Promise((resolve) => this.#skips.push(() => resolve(undefined as Value)));
+    }
+    return record?.kind === kind && this.#hadEnded(record) ? this.#handOut(recorded()) : never();
+  }
+
+  /** Whether an earlier run can have acted on the outcome of a record. */
+  #hadEnded({ kind, state, sequence, attempts }: SeenRecord): boolean {
+    const isUnchecked = kind === "signal" && state === "completed" && attempts === 0;
+    return state !== "waiting" && sequence <= this.#init.sequence && !isUnchecked;
+  }
+
+  #handOut<Value>(outcome: Promise<Value>): Promise<Value> {
+    this.#pending++;
+    const passed = outcome.finally(() => {
+      this.#pending--;
+      this.#turn.schedule();
+      return this.#isOver ? never() : undefined;
+    });
+    // It may be rejected before the handler gets to it, which must not crash the process.
+    passed.catch(() => {});
+    return passed;
+  }
+
+  /** A compensation that waited for ever would keep its job from ending. */
+  #refuse(): Promise<never> {
+    if (!this.#init.steps.isInStep) return never();
+    throw new TypeError("a compensation cannot begin steps, waits or children of its own");
+  }
+
+  /** Decides what to do when the handler has got every recorded outcome that it has asked for. */
+  #advance(): void {
+    this.#timer?.cancel();
+    if (this.#isOver || this.#pending > 0) return;
+    // A step without a record may have been added by a later release, before the steps that are still wanted.
+    const skip = this.#skips.shift();
+    if (skip === undefined) this.#timer = this.#init.clock.after(this.#init.waitMs, () => this.#stop());
+    else if (this.#seen.size > 2 * queueLimits.steps) this.#stop(); // a loop that only a real result would end
+    else {
+      skip();
+      this.#turn.schedule();
+    }
+  }
+
+  #stop(): void {
+    this.#isOver = true;
+    this.#timer?.cancel();
+    this.#over.resolve();
+  }
+}
+
+function never(): Promise<never> {
+  return new Promise(() => {});
+}
