@@ -78,8 +78,9 @@ export class Children {
       span?.set(jobIdAttribute, decodeJobId(job.id));
       const target = { name: queue.name, codec: queue.codec };
       const start = { id, token, name: key, queue: target, job: tracedJob(job, span) };
-      journal.forget(key);
-      const childId = await journal.busy(inSpan(span, () => this.#send(start)));
+      journal.expect(key);
+      const sending = inSpan(span, () => this.#send(start));
+      const childId = await journal.busy(sending.finally(() => journal.release(key)));
       const child = { id: decodeJobId(childId), queue: queue.name };
       this.#started.set(nameOf(child), { name, key, format });
       return child;

@@ -179,6 +179,12 @@ export class Journal {
     this.#expected.add(name);
   }
 
+  /** Takes back {@link expect}, because the handler may never ask for the outcome. It has until the next turn to do so. */
+  release(name: Key): void {
+    this.#expected.delete(name);
+    this.#turn.schedule();
+  }
+
   /**
    * Makes a wait count as a reason to suspend only once the handler awaits it. A handler may begin a wait, and go on
    * with other work that the journal cannot see.

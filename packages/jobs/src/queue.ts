@@ -378,7 +378,8 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
 
   /**
    * Lets a dead letter or a cancelled job wait again, with all its attempts. Returns false for any other job. A workflow
-   * keeps its completed steps, and the failed steps that have ended it get all their attempts again.
+   * keeps its completed steps, and the failed steps that have ended it get all their attempts again. If its steps
+   * were undone, it starts over. If compensations have failed, only those run again.
    *
    * @throws `REJECTED` if the queue has reached its `capacity`.
    */
@@ -403,9 +404,10 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   /**
    * Cancels a job that has not ended. It stays in the state `cancelled` for as long as `retain` says, and keeps
    * its id. If it is running, the signal of its run aborts with `JOB_CANCELLED`, and its result is ignored. This call
-   * does not wait for the handler to stop.
+   * does not wait for the handler to stop. The job's unfinished children are cancelled too. If its steps have
+   * compensations, a worker runs those first, and the job is `cancelled` only afterwards.
    *
-   * @returns false if the job has ended already, or the queue does not have it.
+   * @returns false if the job has ended already or is `compensating`, or the queue does not have it.
    * @example
    * ```ts
    * import { createNode, defineQueue } from "mosaik";
@@ -429,7 +431,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
 
   /**
    * Removes a job in any state without leaving a record, and returns whether there was one. If it is running, the signal
-   * of its run aborts.
+   * of its run aborts. If it has not ended, its children are cancelled, but **its compensations do not run**.
    */
   async remove(id: string, options?: WaitOptions): Promise<boolean> {
     return (await this.#changeJobs("remove()", removeJobs, [id], options)) === 1;

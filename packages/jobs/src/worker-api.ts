@@ -79,7 +79,7 @@ export interface CloseWorkerOptions {
 /** What `worker.events()` yields. Every `started` is followed by one `completed`, `suspended`, `failed` or `aborted` of its run. */
 export type WorkerEvent =
   | { readonly kind: "started"; readonly id: string; readonly attempt: number }
-  /** The handler has returned. Its result is on its way to the data nodes. */
+  /** The handler has returned, or the compensations of its job have succeeded. The data nodes are about to hear of it. */
   | { readonly kind: "completed"; readonly id: string; readonly attempt: number }
   /** The handler waits for a time, a signal or a child. Its job sleeps, and another run will continue it. */
   | { readonly kind: "suspended"; readonly id: string; readonly attempt: number }

@@ -8,7 +8,7 @@ import {
   readPage,
   setEntries,
 } from "@mosaik/keyspace";
-import { checkRun, commitStep, idInIndex, readSteps, reportRuns, tokenInAssignment } from "@mosaik/keyspace/queue";
+import { checkRun, commitStep, idInIndex, readSteps, reportRuns, startChild, tokenInAssignment } from "@mosaik/keyspace/queue";
 import { isMosaikError } from "@mosaik/primitives";
 import type { Grant } from "@mosaik/transport";
 import { describe, expect, test } from "vitest";
@@ -210,6 +210,19 @@ describe("a queue", () => {
       });
     }));
 
+  test("lets a worker start a child only in a queue to which it may add", () =>
+    withDataNode(async ({ db, client }) => {
+      const Texts = defineQueue("texts", { schema: z.string(), result: z.string() });
+      (await db.open(Texts)).work((to) => `texted ${to}`);
+      const worker = await client("work:queue:emails", "add:queue:texts");
+      (await worker.open(Emails)).work(async (to, run) => {
+        const refused = await missing(run.startChild("again", Emails, to));
+        return `${refused}, ${await run.waitForChild(await run.startChild("text", Texts, to))}`;
+      });
+      const emails = await db.open(Emails);
+      expect(await emails.waitFor(await emails.add("ann"))).toBe("add:queue:emails, texted ann");
+    }));
+
   test("lets a worker read the assignments, and no range that reaches beyond them", () =>
     withDataNode(async ({ client }) => {
       const { data } = await client("work:queue:emails");
@@ -229,7 +242,7 @@ describe("a queue", () => {
       );
       await emails.add("ann", { id: "welcome" });
       await scene.world.sleep(500);
-      const { data } = await client("work:queue:emails");
+      const { data } = await client("work:queue:emails", "add:queue:emails");
       const [[key] = [""]] = (
         await data.client.run(call(Emails, readPage, { start: "a", end: "b" }))
       ).entries;
@@ -250,6 +263,7 @@ describe("a queue", () => {
         call(Emails, checkRun, run),
         call(Emails, commitStep, { ...run, change }),
         call(Emails, readSteps, { ...run, start: "", after: null }),
+        call(Emails, startChild, { ...run, name: change.name, queue: { name: Emails.name, codec: Emails.codec }, job: { id: change.name, value: new Uint8Array(1) } }),
       ]) {
         await expect(data.client.write([stolen])).rejects.toThrow("belongs to another node");
       }
