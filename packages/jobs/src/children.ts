@@ -1,9 +1,13 @@
 import { type CollectionRef, call, type Key, type KeyspaceClient } from "@mosaik/keyspace";
-import { type ChildFailure, type ChildStart, decodeChild, startChild } from "@mosaik/keyspace/queue";
+import {
+  type ChildFailure,
+  type ChildStart,
+  decodeChild,
+  startChild,
+} from "@mosaik/keyspace/queue";
 import {
   backoffMs,
   checkOptions,
-
   type ErrorCode,
   inSpan,
   invariant,

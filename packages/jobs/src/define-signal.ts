@@ -67,13 +67,20 @@ export function checkStepName(owner: string, name: string): void {
   checkType(`the name of ${owner}`, "a string", name, isText);
   checkInteger(`the length of the name of ${owner}`, name.length, 1, queueLimits.stepNameLength);
   if (name.startsWith(undoPrefix)) {
-    throw new RangeError(`names that begin with "${undoPrefix}" are reserved for compensations, got "${name}"`);
+    throw new RangeError(
+      `names that begin with "${undoPrefix}" are reserved for compensations, got "${name}"`,
+    );
   }
 }
 
 /** @throws `TypeError` for anything but the definition of a signal. */
 export function checkSignal(owner: string, signal: { readonly kind: "signal" }): void {
-  checkType(`the signal of ${owner}`, "the result of defineSignal()", signal, signal?.kind === "signal");
+  checkType(
+    `the signal of ${owner}`,
+    "the result of defineSignal()",
+    signal,
+    signal?.kind === "signal",
+  );
 }
 
 /**

@@ -19,7 +19,16 @@ export { defineSignal, type SignalDefinition, type SignalOptions } from "./defin
 export { PermanentError, RetryLaterError, type RetryLaterOptions } from "./failure.ts";
 export type { AddedJob, Job, JobOptions, JobRetry, JobStatus } from "./job.ts";
 export type { JobScheduleOptions, ListJobsOptions, Queue } from "./queue.ts";
-export type { ChildJob, ChildOptions, JobStep, JobSteps, SignalOutcome, SignalWaitOptions, Step, StepOptions } from "./step-api.ts";
+export type {
+  ChildJob,
+  ChildOptions,
+  JobStep,
+  JobSteps,
+  SignalOutcome,
+  SignalWaitOptions,
+  Step,
+  StepOptions,
+} from "./step-api.ts";
 export type { QueueChange, QueueEvent, QueueWatchOptions } from "./watch.ts";
 export type {
   CloseWorkerOptions,

@@ -1,5 +1,11 @@
 import { decodeKey, encodeKey, type Key, Values } from "@mosaik/keyspace";
-import { decodeJob, isCompensating, type NewJob, queueLimits, type StoredJob } from "@mosaik/keyspace/queue";
+import {
+  decodeJob,
+  isCompensating,
+  type NewJob,
+  queueLimits,
+  type StoredJob,
+} from "@mosaik/keyspace/queue";
 import {
   type Clock,
   type Codec,

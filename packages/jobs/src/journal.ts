@@ -1,4 +1,10 @@
-import { type CollectionRef, call, encodeKey, type Key, type KeyspaceClient } from "@mosaik/keyspace";
+import {
+  type CollectionRef,
+  call,
+  encodeKey,
+  type Key,
+  type KeyspaceClient,
+} from "@mosaik/keyspace";
 import {
   decodeStep,
   type Ending,
@@ -117,7 +123,12 @@ export class Journal {
         `"${name}" was recorded as a ${recorded.kind}, but the handler now uses that name for a ${kind}; give it a new name`,
       );
     }
-    if (recorded === undefined && kind !== "compensation" && this.#claimed.size >= queueLimits.steps) this.failAsFull();
+    if (
+      recorded === undefined &&
+      kind !== "compensation" &&
+      this.#claimed.size >= queueLimits.steps
+    )
+      this.failAsFull();
     this.#claimed.add(key);
     return key;
   }
@@ -300,7 +311,10 @@ export class Journal {
     if (firstAt === Number.POSITIVE_INFINITY || this.#sending.size > 0 || this.#isReading) return;
     const { clock } = this.#init.client.context;
     // The pause keeps a clock that is ahead from asking without end.
-    const inMs = Math.min(Math.max(Math.ceil(firstAt - clock.monotonic()), 5), queueLimits.timeoutMs);
+    const inMs = Math.min(
+      Math.max(Math.ceil(firstAt - clock.monotonic()), 5),
+      queueLimits.timeoutMs,
+    );
     this.#timer = clock.after(inMs, () => {
       this.#send(undefined).then(
         ([, sequence = 0]) => sequence > this.#sequence && this.refresh(),

@@ -35,7 +35,14 @@ import {
   setQueueMode,
   signalJob,
 } from "@mosaik/keyspace/queue";
-import { checkInteger, checkOptions, checkType, inSpan, type Schema, waitOptions } from "@mosaik/primitives";
+import {
+  checkInteger,
+  checkOptions,
+  checkType,
+  inSpan,
+  type Schema,
+  waitOptions,
+} from "@mosaik/primitives";
 import { inBatches } from "./batches.ts";
 import { workerLeaseMsDefault, workerLeaseMsMax, workerLeaseMsMin } from "./config.ts";
 import { checkSignal, checkStepName, type SignalDefinition, StepValues } from "./define-signal.ts";
@@ -318,8 +325,9 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   /** The number of jobs in each state. The counts are stored, so this is cheap for a queue of any size. */
   async counts(options?: WaitOptions): Promise<JobCounts> {
     checkOptions("counts()", options, waitOptions);
-    const { waiting, delayed, running, sleeping, completed, failed, cancelled } = (await this.status(options))
-      .counts;
+    const { waiting, delayed, running, sleeping, completed, failed, cancelled } = (
+      await this.status(options)
+    ).counts;
     return { waiting, delayed, running, sleeping, completed, failed, cancelled };
   }
 

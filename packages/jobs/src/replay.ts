@@ -50,7 +50,10 @@ export class Replay {
   }
 
   /** Returns the wanted steps that the handler has reached. @throws the reason if the run ends first. */
-  async find(handle: (run: JobRun) => unknown, run: JobRun): Promise<ReadonlyMap<string, FoundStep>> {
+  async find(
+    handle: (run: JobRun) => unknown,
+    run: JobRun,
+  ): Promise<ReadonlyMap<string, FoundStep>> {
     if (this.#init.wanted.size === 0) return this.#found;
     // The handler may well throw the error that has ended the job, while a parallel branch of it goes on.
     new Promise((resolve) => resolve(handle({ ...run, ...this.#forHandler(run) }))).catch(() => {});
@@ -79,7 +82,9 @@ export class Replay {
       },
       sleep: (name, ms) => this.#replay(name, "sleep", () => run.sleep(name, ms)),
       waitForSignal: (signal, options) =>
-        this.#replay(options?.name ?? signal.name, "signal", () => run.waitForSignal(signal, options)),
+        this.#replay(options?.name ?? signal.name, "signal", () =>
+          run.waitForSignal(signal, options),
+        ),
       startChild: (name, queue) => {
         const key = encodeKey(name);
         if (this.#isOver || journal.get(key)?.kind !== "child") return this.#refuse();
@@ -136,8 +141,10 @@ export class Replay {
     if (this.#isOver || this.#pending > 0) return;
     // A step without a record may have been added by a later release, before the steps that are still wanted.
     const skip = this.#skips.shift();
-    if (skip === undefined) this.#timer = this.#init.clock.after(this.#init.waitMs, () => this.#stop());
-    else if (this.#seen.size > 2 * queueLimits.steps) this.#stop(); // a loop that only a real result would end
+    if (skip === undefined)
+      this.#timer = this.#init.clock.after(this.#init.waitMs, () => this.#stop());
+    else if (this.#seen.size > 2 * queueLimits.steps)
+      this.#stop(); // a loop that only a real result would end
     else {
       skip();
       this.#turn.schedule();

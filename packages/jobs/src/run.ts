@@ -250,8 +250,10 @@ export class Run<Value> {
       },
       step: (name, run, options) => this.#openWorkflow().steps.step(name, run, options),
       sleep: (name, ms) => this.#openWorkflow().steps.sleep(name, ms),
-      waitForSignal: (awaited, options) => this.#openWorkflow().steps.waitForSignal(awaited, options),
-      startChild: (name, queue, value, options) => this.#openWorkflow().children.start(name, queue, value, options),
+      waitForSignal: (awaited, options) =>
+        this.#openWorkflow().steps.waitForSignal(awaited, options),
+      startChild: (name, queue, value, options) =>
+        this.#openWorkflow().children.start(name, queue, value, options),
       waitForChild: (child) => this.#openWorkflow().children.waitFor(child),
       transaction: async (callback, options) => {
         if (this.#workflow?.steps.isInStep) {

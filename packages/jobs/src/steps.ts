@@ -106,8 +106,15 @@ export class Steps {
     const settings = mergeSettings(this.#init.settings, own ?? null);
     const { compensate } = options ?? {};
     const hasCompensation = compensate !== undefined;
-    checkType("compensate", "a function", compensate, !hasCompensation || typeof compensate === "function");
-    return this.begin(name, kind, (key) => this.#runStep({ name, key, kind, run, settings, hasCompensation }));
+    checkType(
+      "compensate",
+      "a function",
+      compensate,
+      !hasCompensation || typeof compensate === "function",
+    );
+    return this.begin(name, kind, (key) =>
+      this.#runStep({ name, key, kind, run, settings, hasCompensation }),
+    );
   }
 
   /** `run.sleep()`. */
@@ -212,7 +219,10 @@ export class Steps {
     return this.#journal.outcome(change.name);
   }
 
-  async #receive<Value>(wait: StepChange, values: StepValues<Value>): Promise<SignalOutcome<Value>> {
+  async #receive<Value>(
+    wait: StepChange,
+    values: StepValues<Value>,
+  ): Promise<SignalOutcome<Value>> {
     const { client, queue, id } = this.#init;
     const { name, kind } = wait;
     for (let record = await this.#wait(wait); ; record = await this.#journal.outcome(name)) {
@@ -225,7 +235,8 @@ export class Steps {
         return { timedOut: false, value };
       } catch (error) {
         if (isAccepted) {
-          const message = "a signal that the job has received no longer fits its schema; let the schema accept the former values too";
+          const message =
+            "a signal that the job has received no longer fits its schema; let the schema accept the former values too";
           this.#journal.fail(message, error);
         }
         client.context.log.warn("a signal does not fit its schema, and was dropped", {
@@ -234,7 +245,9 @@ export class Steps {
           error,
         });
         this.#journal.expect(name);
-        const dropped = `a signal was dropped: ${error}`.slice(0, queueLimits.errorLength).toWellFormed();
+        const dropped = `a signal was dropped: ${error}`
+          .slice(0, queueLimits.errorLength)
+          .toWellFormed();
         await this.#journal.store({ ...wait, rejects: record.sequence, error: dropped });
       }
     }
@@ -243,11 +256,12 @@ export class Steps {
   async #runStep<Value>(plan: StepPlan<Value>): Promise<Value> {
     const journal = this.#journal;
     const known = journal.get(plan.key);
-    let record = known === undefined || hasOnlyBegun(known) ? known : await journal.outcome(plan.key);
+    let record =
+      known === undefined || hasOnlyBegun(known) ? known : await journal.outcome(plan.key);
     while (record === undefined || record.state === "waiting") {
       if (this.#hasHandlerEnded) return new Promise(() => {});
       journal.expect(plan.key);
-      const attempt = 
+      const attempt =
         record === undefined && plan.hasCompensation
           ? this.#announceAndAttempt(plan)
           : this.#attempt(plan, (record?.attempts ?? 0) + 1);
@@ -344,7 +358,13 @@ export class Steps {
 
   #ended({ key, kind, hasCompensation }: StepPlan<unknown>, { number, startedMs }: Attempt) {
     const tookMs = Math.round(this.#init.client.context.clock.monotonic() - startedMs);
-    return { name: key, kind, attempts: number, tookMs, ...(hasCompensation && { hasCompensation }) };
+    return {
+      name: key,
+      kind,
+      attempts: number,
+      tookMs,
+      ...(hasCompensation && { hasCompensation }),
+    };
   }
 
   #completion(plan: StepPlan<unknown>, attempt: Attempt, output: Uint8Array): StepChange {
@@ -398,7 +418,8 @@ export class Steps {
       attempt.committed = output;
       return value;
     } catch (error) {
-      if (isMosaikError(error, "TOO_LARGE") && error.data?.["field"] === "steps") this.#journal.failAsFull();
+      if (isMosaikError(error, "TOO_LARGE") && error.data?.["field"] === "steps")
+        this.#journal.failAsFull();
       throw error;
     }
   }
@@ -412,7 +433,9 @@ export function hasOnlyBegun({ state, dueAt }: SeenRecord): boolean {
 /** Rounds a time span up. One that was computed from a time may have passed. */
 function readDuration(what: string, ms: number): number {
   if (Number.isFinite(ms) && ms <= queueLimits.durationMs) return Math.max(0, Math.ceil(ms));
-  throw new RangeError(`${what} must be a number of milliseconds of at most 100 years, got ${String(ms)}`);
+  throw new RangeError(
+    `${what} must be a number of milliseconds of at most 100 years, got ${String(ms)}`,
+  );
 }
 
 function causeOf(thrown: unknown): unknown {

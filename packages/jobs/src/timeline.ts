@@ -1,5 +1,17 @@
-import { type CollectionRef, call, decodeKey, type Key, type KeyspaceClient } from "@mosaik/keyspace";
-import { decodeChild, decodeStep, listSteps, type StepPage, type StepRecord } from "@mosaik/keyspace/queue";
+import {
+  type CollectionRef,
+  call,
+  decodeKey,
+  type Key,
+  type KeyspaceClient,
+} from "@mosaik/keyspace";
+import {
+  decodeChild,
+  decodeStep,
+  listSteps,
+  type StepPage,
+  type StepRecord,
+} from "@mosaik/keyspace/queue";
 import { decodeUtf8 } from "@mosaik/primitives";
 import { childJob } from "./children.ts";
 import { StepValues } from "./define-signal.ts";
@@ -17,7 +29,9 @@ export async function readTimeline(
   const records: [Key, StepRecord][] = [];
   let last: StepPage | undefined;
   for (let start: Key | undefined = ""; start !== undefined; start = last.next) {
-    const page: StepPage | null = await client.run(call(queue, listSteps, { id: key, start }), { signal });
+    const page: StepPage | null = await client.run(call(queue, listSteps, { id: key, start }), {
+      signal,
+    });
     if (page === null) return [];
     // The job was replaced between two pages.
     if (last !== undefined && page.journal !== last.journal) {

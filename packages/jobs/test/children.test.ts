@@ -180,7 +180,9 @@ it.each([
     if (hasWorker) children.work((n) => n);
     parents.work((n, run) =>
       outcomeOf(
-        run.startChild("only", Children, n, { id: "same" }).then((child) => run.waitForChild(child)),
+        run
+          .startChild("only", Children, n, { id: "same" })
+          .then((child) => run.waitForChild(child)),
       ),
     );
     const first = await parents.add(1);
@@ -238,7 +240,9 @@ it.each<[string, (family: Family) => Promise<unknown>]>([
 it("one write cancels at most 256 children, and later writes cancel the rest", () =>
   withFamily({}, async ({ cluster, parents, children, Children, until }) => {
     parents.work(async (count, run) => {
-      await Promise.all(Array.from({ length: count }, (_, n) => run.startChild(`${n}`, Children, n)));
+      await Promise.all(
+        Array.from({ length: count }, (_, n) => run.startChild(`${n}`, Children, n)),
+      );
       await run.sleep("long", 1e9);
     });
     const job = await parents.add(600);
@@ -267,7 +271,9 @@ it("a parent hears of more children in a dropped queue than one write visits", (
 
 it("the child of a completed parent goes on, also after the parent is removed", () =>
   withFamily({}, async ({ parents, children, Children }) => {
-    parents.work(async (n, run) => (await run.startChild("later", Children, n, { id: "child" })).id);
+    parents.work(
+      async (n, run) => (await run.startChild("later", Children, n, { id: "child" })).id,
+    );
     const job = await parents.add(5);
     await parents.waitFor(job);
     await parents.remove(job.id);

@@ -211,7 +211,9 @@ it("a retry after the compensations starts over, with new idempotency keys and n
       const count = await run.step("charge", (step) => keys.push(step.idempotencyKey), {
         compensate: () => {},
       });
-      const label = await run.waitForChild(await run.startChild("label", Labels, count, { id: "l" }));
+      const label = await run.waitForChild(
+        await run.startChild("label", Labels, count, { id: "l" }),
+      );
       return count === 1 ? refuse() : label;
     });
     const job = await queue.add(1);

@@ -8,7 +8,15 @@ import {
   readPage,
   setEntries,
 } from "@mosaik/keyspace";
-import { checkRun, commitStep, idInIndex, readSteps, reportRuns, startChild, tokenInAssignment } from "@mosaik/keyspace/queue";
+import {
+  checkRun,
+  commitStep,
+  idInIndex,
+  readSteps,
+  reportRuns,
+  startChild,
+  tokenInAssignment,
+} from "@mosaik/keyspace/queue";
 import { isMosaikError } from "@mosaik/primitives";
 import type { Grant } from "@mosaik/transport";
 import { describe, expect, test } from "vitest";
@@ -263,7 +271,12 @@ describe("a queue", () => {
         call(Emails, checkRun, run),
         call(Emails, commitStep, { ...run, change }),
         call(Emails, readSteps, { ...run, start: "", after: null }),
-        call(Emails, startChild, { ...run, name: change.name, queue: { name: Emails.name, codec: Emails.codec }, job: { id: change.name, value: new Uint8Array(1) } }),
+        call(Emails, startChild, {
+          ...run,
+          name: change.name,
+          queue: { name: Emails.name, codec: Emails.codec },
+          job: { id: change.name, value: new Uint8Array(1) },
+        }),
       ]) {
         await expect(data.client.write([stolen])).rejects.toThrow("belongs to another node");
       }

@@ -28,7 +28,10 @@ export interface Ending {
 }
 
 /** Why a job is undoing its steps, or `undefined` if it is not. */
-export function readEnding(table: ReadonlyTable, { flow, failures, losses }: JobRecord): Ending | undefined {
+export function readEnding(
+  table: ReadonlyTable,
+  { flow, failures, losses }: JobRecord,
+): Ending | undefined {
   if (flow === null || flow.ending === null) return undefined;
   const { error, sequence } = readCause(table, flow.journal);
   return { state: flow.ending, error, sequence, failures, losses };

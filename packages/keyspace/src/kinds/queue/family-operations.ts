@@ -50,7 +50,10 @@ export const startChild: WriteOperation<ChildStart, Key> = defineWrite(
     const held = heldJob(table, start, context.peer);
     const record = readStepRecord(table, held, name);
     if (record !== undefined && (record.kind !== "child" || record.target === null)) {
-      throw new MosaikError("ALREADY_EXISTS", "the job has a step or a wait with the name of the child");
+      throw new MosaikError(
+        "ALREADY_EXISTS",
+        "the job has a step or a wait with the name of the child",
+      );
     }
     const earlier = record?.target ? decodeChild(record.target) : undefined;
     if (earlier !== undefined && record?.attempts !== 0) return earlier.id;

@@ -58,7 +58,8 @@ export type StepReceipt =
   | readonly [outcome: "stale" | "full"];
 
 /** How a wait has ended. */
-export type WaitOutcome = Pick<StepRecord, "state"> & Partial<Pick<StepRecord, "output" | "error" | "attempts" | "target">>;
+export type WaitOutcome = Pick<StepRecord, "state"> &
+  Partial<Pick<StepRecord, "output" | "error" | "attempts" | "target">>;
 
 /** What {@link Journals} need of the write that they are a part of. */
 export interface JournalHost {
@@ -192,7 +193,8 @@ export class Journals {
   /** Notes the failed steps that have made a job a dead letter. */
   blame({ flow }: JobRecord, names: readonly Key[]): void {
     if (flow === null) return;
-    for (const name of names) this.#table.put(sectionPrefix(flow.journal, "blamed") + name, nothing);
+    for (const name of names)
+      this.#table.put(sectionPrefix(flow.journal, "blamed") + name, nothing);
   }
 
   /**
@@ -286,14 +288,19 @@ export class Journals {
     const bytes = flow.bytes + sizeOf(name, step) - sizeOf(name, before);
     // A job that has failed by filling its journal must still be able to undo each of its steps.
     const room = flow.ending === null ? 1 : 2;
-    if (records > room * queueLimits.steps || bytes > room * queueLimits.journalBytes) return "full";
+    if (records > room * queueLimits.steps || bytes > room * queueLimits.journalBytes)
+      return "full";
     this.#store(flow.journal, name, before, step);
     const sequence = Math.max(flow.sequence, step.sequence);
     // A job that makes progress is not what kills its workers, and over months it may lose many of them.
     const losses = job.state === "running" && state === "completed" ? 0 : job.losses;
     const compensations = flow.compensations + mayNeedUndoing(step) - mayNeedUndoing(before);
     const hasUndone = flow.hasUndone || kind === "compensation";
-    this.#host.change(id, { ...job, losses, flow: { ...flow, records, bytes, sequence, compensations, hasUndone } });
+    this.#host.change(id, {
+      ...job,
+      losses,
+      flow: { ...flow, records, bytes, sequence, compensations, hasUndone },
+    });
     if (isWaiting) this.#takeEarlySignal(id, name, step);
     return "stored";
   }

@@ -59,7 +59,14 @@ import { pack, Unpacker } from "./packing.ts";
  * - `failed`: it is a dead letter, and runs again only if it is retried.
  * - `cancelled`: it was cancelled, and runs again only if it is retried.
  */
-export type JobState = "waiting" | "delayed" | "running" | "sleeping" | "completed" | "failed" | "cancelled";
+export type JobState =
+  | "waiting"
+  | "delayed"
+  | "running"
+  | "sleeping"
+  | "completed"
+  | "failed"
+  | "cancelled";
 
 /** All states of a job. */
 export const jobStates: readonly [
@@ -534,7 +541,20 @@ const endings = [null, "failed", "cancelled"] as const;
 
 function encodeFlow(flow: Flow): Uint8Array {
   const { journal, records, bytes, sequence, signals, wakeAt, isResuming } = flow;
-  return pack([journal, records, bytes, sequence, signals, wakeAt, Number(isResuming), Number(flow.hasParent), Number(flow.hasChildren), flow.compensations, endings.indexOf(flow.ending), Number(flow.hasUndone)]);
+  return pack([
+    journal,
+    records,
+    bytes,
+    sequence,
+    signals,
+    wakeAt,
+    Number(isResuming),
+    Number(flow.hasParent),
+    Number(flow.hasChildren),
+    flow.compensations,
+    endings.indexOf(flow.ending),
+    Number(flow.hasUndone),
+  ]);
 }
 
 function decodeFlow(bytes: Uint8Array | null): Flow | null {

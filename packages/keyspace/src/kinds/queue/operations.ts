@@ -13,13 +13,7 @@ import {
   type WriteOperation,
 } from "../../operation.ts";
 import { need, type Requirement } from "../../rights.ts";
-import {
-  isWithin,
-  type Key,
-  keyAfter,
-  prefixRange,
-  type ReadonlyTable,
-} from "../../table.ts";
+import { isWithin, type Key, keyAfter, prefixRange, type ReadonlyTable } from "../../table.ts";
 import { findOwnLease, leaseIdSchema, leasesCollection } from "../leases.ts";
 import { startChild, tellRelatives } from "./family-operations.ts";
 import type { StepReceipt, StepReport } from "./journals.ts";
@@ -48,7 +42,20 @@ import {
   type StartedRun,
   type WorkerState,
 } from "./queue-write.ts";
-import { durationSchema, errorSchema, newJobSchema, outputSchema, positiveSchema, prioritySchema, timeSchema, valueSchema, runEntries, stepChangeSchema, stepNameSchema, upTo } from "./schemas.ts";
+import {
+  durationSchema,
+  errorSchema,
+  newJobSchema,
+  outputSchema,
+  positiveSchema,
+  prioritySchema,
+  runEntries,
+  stepChangeSchema,
+  stepNameSchema,
+  timeSchema,
+  upTo,
+  valueSchema,
+} from "./schemas.ts";
 import { commitStep, listSteps, readSteps, signalJob } from "./step-operations.ts";
 
 /** A job as it travels to a client. */
@@ -269,7 +276,11 @@ export const reportRuns: WriteOperation<
     readonly reports: readonly Report[];
     readonly steps?: readonly StepReport[] | undefined;
   },
-  { readonly isRegistered: boolean; readonly now: number; readonly receipts?: readonly StepReceipt[] }
+  {
+    readonly isRegistered: boolean;
+    readonly now: number;
+    readonly receipts?: readonly StepReceipt[];
+  }
 > = defineWrite(
   "queue.report",
   "work",
@@ -407,4 +418,3 @@ export function readJob(table: ReadonlyTable, id: Key): StoredJob | undefined {
   if (record === undefined || value === undefined) return undefined;
   return { id, record: record.value, version: record.version, value: value.value };
 }
-

@@ -170,13 +170,18 @@ export class QueueWrite {
 
   /** The parents and children of the jobs. */
   get family(): Family {
-    this.#family ??= new Family(this.#table, this.#context, {
-      journals: this.journals,
-      job: (id) => this.#job(id),
-      change: (id, job) => this.#changedJobs.set(id, job),
-      cancel: (id) => this.cancel(id),
-      wakeBy: (atMs) => this.#wakeBy(atMs),
-    }, this.#relay);
+    this.#family ??= new Family(
+      this.#table,
+      this.#context,
+      {
+        journals: this.journals,
+        job: (id) => this.#job(id),
+        change: (id, job) => this.#changedJobs.set(id, job),
+        cancel: (id) => this.cancel(id),
+        wakeBy: (atMs) => this.#wakeBy(atMs),
+      },
+      this.#relay,
+    );
     return this.#family;
   }
 
@@ -243,7 +248,8 @@ export class QueueWrite {
     if (job?.state !== "failed" && job?.state !== "cancelled") return false;
     this.#checkRoom(capacity);
     const flow = this.journals.forRetry(job);
-    if (flow !== null && flow.ending === null && flow.journal === job.flow?.journal) this.family.keepChildren(job);
+    if (flow !== null && flow.ending === null && flow.journal === job.flow?.journal)
+      this.family.keepChildren(job);
     this.#move(id, job, {
       ...job,
       ...withoutRun,

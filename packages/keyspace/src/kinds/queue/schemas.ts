@@ -51,7 +51,12 @@ export const prioritySchema: Schema<number> = v.pipe(
   v.maxValue(queueLimits.priority),
 );
 /** The range of a `Date`. */
-export const timeSchema: Schema<number> = v.pipe(v.number(), v.integer(), v.minValue(-8.64e15), v.maxValue(8.64e15));
+export const timeSchema: Schema<number> = v.pipe(
+  v.number(),
+  v.integer(),
+  v.minValue(-8.64e15),
+  v.maxValue(8.64e15),
+);
 /** A job to add. */
 export const newJobSchema: Schema<NewJob> = v.object({
   id: idSchema,

@@ -59,7 +59,14 @@ export interface StepRecord {
   readonly target: Uint8Array | null;
 }
 
-const sections = { step: "s", timer: "t", waiter: "w", inbox: "i", blamed: "b", cause: "c" } as const;
+const sections = {
+  step: "s",
+  timer: "t",
+  waiter: "w",
+  inbox: "i",
+  blamed: "b",
+  cause: "c",
+} as const;
 
 /** The prefix of all entries of a journal. */
 export function journalPrefix(journal: number): Key {
@@ -72,8 +79,14 @@ export function sectionPrefix(journal: number, section: keyof typeof sections): 
 }
 
 /** The prefix of the waits for a signal, or of its early values. The length keeps it from being a prefix of another's. */
-export function signalPrefix(journal: number, section: "waiter" | "inbox", signal: Uint8Array): Key {
-  return sectionPrefix(journal, section) + counterKey(signal.length) + String.fromCharCode(...signal);
+export function signalPrefix(
+  journal: number,
+  section: "waiter" | "inbox",
+  signal: Uint8Array,
+): Key {
+  return (
+    sectionPrefix(journal, section) + counterKey(signal.length) + String.fromCharCode(...signal)
+  );
 }
 
 /** Encodes a record of a journal. */
@@ -118,7 +131,11 @@ function decodeError(bytes: Uint8Array | null): string {
 }
 
 /** The record of a job with an encoded name. */
-export function readStepRecord(table: ReadonlyTable, { flow }: JobRecord, name: Key): StepRecord | undefined {
+export function readStepRecord(
+  table: ReadonlyTable,
+  { flow }: JobRecord,
+  name: Key,
+): StepRecord | undefined {
   const entry = flow && table.get(sectionPrefix(flow.journal, "step") + name);
   return entry ? decodeStep(entry.value) : undefined;
 }

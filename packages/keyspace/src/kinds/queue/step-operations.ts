@@ -45,7 +45,9 @@ export const commitStep: WriteOperation<
   v.object({ ...runEntries, change: stepChangeSchema }),
   (table, input, context) => {
     heldJob(table, input, context.peer);
-    const receipt = change(table, context, (queue) => queue.journals.record(input.id, input.change));
+    const receipt = change(table, context, (queue) =>
+      queue.journals.record(input.id, input.change),
+    );
     if (receipt[0] === "stored") return receipt;
     if (receipt[0] === "ignored") {
       throw new MosaikError("ALREADY_EXISTS", "the step has ended already, so nothing was written");
@@ -107,7 +109,14 @@ function readStepPage(
   const records: [Key, Uint8Array][] = [];
   const { journal = job.order, sequence = 0 } = job.flow ?? {};
   const ending = readEnding(table, job);
-  const page = { records, journal, sequence, hasEnded: hasEnded(job.state), now, ...(ending && { ending }) };
+  const page = {
+    records,
+    journal,
+    sequence,
+    hasEnded: hasEnded(job.state),
+    now,
+    ...(ending && { ending }),
+  };
   if (sequence <= after) return page;
   let bytes = 0;
   let left = pageEntriesMax;
