@@ -160,8 +160,8 @@ export class Steps {
       );
     }
     if (this.#journal.isSuspended || this.#hasHandlerEnded) return new Promise(() => {});
-    const key = this.#journal.claim(name, kind);
     this.#unhandled = [];
+    const key = this.#journal.claim(name, kind);
     const outcome = work(key).catch((error) => {
       // What a handler has left behind must not become an unhandled rejection, which would crash the process.
       if (this.#hasHandlerEnded) return new Promise<never>(() => {});

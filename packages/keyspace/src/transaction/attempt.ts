@@ -10,7 +10,7 @@ import {
   type WriteContext,
 } from "../operation.ts";
 import { decodeData, encodeData } from "../wire.ts";
-import { DraftTable, Journal } from "./draft-table.ts";
+import { DraftTable, DraftJournal } from "./draft-table.ts";
 import { type Need, Snapshot } from "./snapshot.ts";
 
 /** A call that waits for its turn, or for the entries that it needs. */
@@ -33,7 +33,7 @@ export class Attempt implements TransactionExecutor {
   readonly #snapshot: Snapshot;
   readonly #tables = new Map<string, DraftTable>();
   readonly #deferred: Call[] = [];
-  #journal = new Journal();
+  #journal = new DraftJournal();
   #pending: PendingCall[] = [];
   #working: Promise<void> | undefined;
   #conflict: MosaikError | undefined;
@@ -156,7 +156,7 @@ export class Attempt implements TransactionExecutor {
     if (signal?.aborted) result = fail(signal.reason);
     else if (failure !== undefined) result = fail(failure.error);
     else {
-      const journal = new Journal();
+      const journal = new DraftJournal();
       result = this.#evaluate(call, journal);
       if (!result.ok || journal.needs.length > 0) journal.rollback();
       if (journal.needs.length > 0) return false;
@@ -174,7 +174,7 @@ export class Attempt implements TransactionExecutor {
   /** Runs the pending calls on trial to learn what they need, and fetches all of it together. */
   async #fetch(): Promise<void> {
     const wanted = new Map<DraftTable, { needs: Need[]; calls: Set<PendingCall> }>();
-    const journal = new Journal();
+    const journal = new DraftJournal();
     for (const pending of this.#pending.slice(0, lookAheadCallsMax)) {
       this.#evaluate(pending.call, journal);
       for (const [table, need] of journal.needs.splice(0)) {
@@ -199,7 +199,7 @@ export class Attempt implements TransactionExecutor {
     );
   }
 
-  #evaluate(call: Call, journal: Journal): Result<unknown, unknown> {
+  #evaluate(call: Call, journal: DraftJournal): Result<unknown, unknown> {
     this.#journal = journal;
     try {
       // The output is copied, so that a caller who changes it cannot change what later calls read.

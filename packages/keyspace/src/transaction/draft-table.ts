@@ -17,7 +17,7 @@ import { type KeySpan, RangeSet, spanOf } from "./range-set.ts";
 import { Fetched, type Need, type Snapshot } from "./snapshot.ts";
 
 /** What one run of an operation has done to the tables of an attempt. */
-export class Journal {
+export class DraftJournal {
   /** What it would have needed. If there is anything, the run is void. */
   readonly needs: (readonly [DraftTable, Need])[] = [];
   /** The steps that undo its writes. */
@@ -59,13 +59,13 @@ export class DraftTable implements Table {
   readonly collection: CollectionRef;
   readonly fetched: Fetched;
   readonly #snapshot: Snapshot;
-  readonly #journal: () => Journal;
+  readonly #journal: () => DraftJournal;
   /** The keys on which a result has depended. More may have been fetched, but that causes no conflict. */
   readonly #read = new RangeSet();
   #hasReadCount = false;
   #draft = newDraft(false);
 
-  constructor(collection: CollectionRef, snapshot: Snapshot, journal: () => Journal) {
+  constructor(collection: CollectionRef, snapshot: Snapshot, journal: () => DraftJournal) {
     this.collection = collection;
     this.#snapshot = snapshot;
     this.#journal = journal;

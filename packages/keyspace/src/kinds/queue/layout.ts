@@ -374,7 +374,7 @@ export function errorKeys(job: JobRecord): Key[] {
 }
 
 /** The time in the index for a sleeping job that waits for no time. */
-export const never: number = Number.MAX_SAFE_INTEGER;
+export const neverMs: number = Number.MAX_SAFE_INTEGER;
 
 /** In the index of waiting jobs, the numbers from this one on are not ranks, but stand for the lines of keys. */
 const firstLine = 3e15;
@@ -400,7 +400,7 @@ export function indexKey(id: Key, job: JobRecord): Key {
   const { state, order, atMs } = job;
   if (state === "running") return assignmentKey(job.worker, job.token, id);
   if (state === "sleeping") {
-    return indexPrefixes.sleeping + counterKey(job.flow?.wakeAt || never) + counterKey(order) + id;
+    return indexPrefixes.sleeping + counterKey(job.flow?.wakeAt || neverMs) + counterKey(order) + id;
   }
   const time = state === "waiting" ? "" : counterKey(atMs);
   // One write wakes only a batch of the jobs that are due together, so the most urgent jobs must be in the first batch.

@@ -39,7 +39,7 @@ import {
   type JobError,
   type JobRecord,
   type JobSettings,
-  never,
+  neverMs,
   nothing,
   plainWaitingEnd,
   type QueueHead,
@@ -868,7 +868,7 @@ export class QueueWrite {
       }
       due.push(idInIndex(key));
     }
-    if (nextAt !== undefined && nextAt !== never) this.#wakeBy(nextAt);
+    if (nextAt !== undefined && nextAt !== neverMs) this.#wakeBy(nextAt);
     return due;
   }
 
