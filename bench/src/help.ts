@@ -1,7 +1,7 @@
 /** The output of `pnpm bench help`. */
 export const help = `Side-by-side benchmarks: ours, the ceilings and the peers, in one run.
 
-  pnpm bench streams|sharing|confirmed|limits|topics|functions|actors|jobs|groups|data|size|replay|journal|engines|diagnostics|rights|discovery|browser|weight [--json] [--quick] [--case NAME]... [--side NAME]... [--profile FOLDER] [--page]
+  pnpm bench streams|sharing|confirmed|limits|topics|functions|actors|jobs|workflows|groups|data|size|replay|journal|engines|diagnostics|rights|discovery|browser|weight [--json] [--quick] [--case NAME]... [--side NAME]... [--profile FOLDER] [--page]
   pnpm bench list
   pnpm bench help
 
@@ -55,6 +55,12 @@ jobs      One process adds jobs to a queue and two others run them, with 1 and 6
           bullmqAlways    peer: BullMQ on a Redis that syncs its log before each answer
           bullmqEverysec  peer: the same, synced once a second: a crash can lose a second of jobs.
                           Both are left out with a line on stderr where no redis-server is on the PATH
+workflows One process starts workflows of five steps and two others run them; the time until the workflows
+          of a killed worker continue; what 100,000 sleeping workflows cost.
+          ours        jobs with run.step, on the disks of three data nodes
+          dbosQueue   peer: DBOS on one PostgreSQL server that syncs each commit, with a queue
+          dbosDirect  peer: the same without a queue: each worker runs the workflows that it starts.
+                      Both are left out with a line on stderr if the PostgreSQL server is not installed
 groups    Three members on loopback, each a process, replicate values of 64 bytes: writes on disk and
           in memory, strong and weak reads, with 1 to 1,024 on their way; a killed leader.
           ours    the public API of @mosaik/groups over the libp2p transport, called in a member

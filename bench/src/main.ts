@@ -28,6 +28,7 @@ import { benchCases as streamCases } from "./streams/cases.ts";
 import * as streamsReport from "./streams/report.ts";
 import { benchCases as topicCases } from "./topics/bench.ts";
 import { benchCases as weightCases } from "./weight/bench.ts";
+import { benchCases as workflowCases } from "./workflows/bench.ts";
 
 async function main(): Promise<number> {
   const { values, positionals } = parseArgs({
@@ -84,6 +85,7 @@ async function run(
       for (const { name } of functionCases) console.log(`functions ${name}`);
       for (const { name } of actorCases) console.log(`actors ${name}`);
       for (const { name } of jobCases) console.log(`jobs ${name}`);
+      for (const { name } of workflowCases) console.log(`workflows ${name}`);
       for (const { name } of groupCases) console.log(`groups ${name}`);
       for (const { name } of dataCases) console.log(`data ${name}`);
       for (const { name } of sizeCases) console.log(`size ${name}`);
@@ -112,6 +114,8 @@ async function run(
       return exitCode(await runCases(actorCases, options, print(figuresReport("actors"))));
     case "jobs":
       return exitCode(await runCases(jobCases, options, print(figuresReport("jobs"))));
+    case "workflows":
+      return exitCode(await runCases(workflowCases, options, print(figuresReport("workflows"))));
     case "groups":
       return exitCode(await benchGroups(options, print(groupsReport)));
     case "data":
