@@ -7,6 +7,7 @@ const simulations: Readonly<Record<string, string>> = {
   streams: "../packages/store/test/model/main.ts",
   topics: "../packages/topics/test/simulation/main.ts",
   verdict: "../packages/cli/test/plant/main.ts",
+  workflows: "../packages/jobs/test/simulation/workflows/main.ts",
 };
 
 const [what = ""] = process.argv.slice(2);

@@ -24,6 +24,8 @@ export const benchCases: readonly BenchCase[] = [
 const program = new URL("./worker.ts", import.meta.url);
 /** Data of all sides goes to the disk that this repository is on. */
 const diskFolder = fileURLToPath(new URL("../../node_modules/.cache/workflows", import.meta.url));
+/** DBOS uses a deprecated call of its PostgreSQL driver, of which each process would warn. */
+const flags = ["--expose-gc", "--no-deprecation"];
 const concurrency = 64;
 /** The steps that a workflow has recorded when it begins to sleep, or starts its endless step. */
 const earlySteps = 2;
@@ -38,7 +40,7 @@ class Team {
   #removeFolder: (() => Promise<void>) | undefined;
 
   constructor(side: SideName, seats: Seats) {
-    const start = (role: string) => seats.start<Calls>(program, `${side}-${role}`, ["--expose-gc"]);
+    const start = (role: string) => seats.start<Calls>(program, `${side}-${role}`, flags);
     this.#side = side;
     this.starter = start("starter");
     this.workers = [start("worker-1"), start("worker-2")];

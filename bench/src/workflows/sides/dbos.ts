@@ -30,7 +30,7 @@ export async function openDbos(
     listenQueues: hasQueue && concurrency > 0 ? [queueName] : [],
   });
   await DBOS.launch();
-  if (!hasQueue) return { start: order, isBusy: async () => false };
+  if (!hasQueue) return { start: (kind) => order(kind), isBusy: async () => false };
   if (concurrency > 0) {
     await DBOS.registerQueue(queueName, {
       workerConcurrency: concurrency,

@@ -1,0 +1,195 @@
+import { type Clock, isMosaikError, type Random, randomInteger, sleep } from "@mosaik/primitives";
+import { z } from "zod";
+import {
+  defineQueue,
+  defineSignal,
+  type JobRun,
+  PermanentError,
+  type StepRun,
+} from "../../../src/index.ts";
+import type { Journal } from "./journal.ts";
+import {
+  type Instruction,
+  type Plan,
+  type QueueName,
+  type StepCall,
+  undoName,
+  type Work,
+  type Workflow,
+} from "./plan.ts";
+
+/** The attempts of each step and each compensation. */
+export const stepAttempts = 2;
+
+/** The definition of a queue. The value of a job is the serial number of its workflow. */
+export function defineWorkflows(name: QueueName, { forgetsLabels }: Plan) {
+  const retain = { jobs: name === "labels" && forgetsLabels ? 0 : 1_000 };
+  return defineQueue<number, number>(name, {
+    schema: z.number(),
+    result: z.number(),
+    retry: { attempts: 10, backoffMs: 100, backoffMaxMs: 200 },
+    retain,
+    retainFailed: retain,
+  });
+}
+
+/** A queue without workers, in which each transaction leaves the number of its execution. */
+export const Ledger = defineQueue("ledger", { schema: z.number() });
+
+/** The definition of a signal. */
+export const signalNamed = (name: string) => defineSignal(name, { schema: z.number() });
+
+/** A watch does not show values, so the priority of a job carries its serial number. */
+export const priorityOf = (serial: number): number => 1_000 - serial;
+/** The inverse of {@link priorityOf}. */
+export const serialOf = (priority: number): number => 1_000 - priority;
+
+/** What a handler needs of its process. */
+export interface Host {
+  readonly plan: Plan;
+  readonly journal: Journal;
+  readonly random: Random;
+  readonly clock: Clock;
+  readonly release: 1 | 2;
+  now(): number;
+  trace(line: string): void;
+  /** Begins the faults of a boundary. It resolves once the process goes on, which is never if it was killed. */
+  reach(serial: number, boundary: string): Promise<void>;
+}
+
+/** One run of a workflow, which does what its instructions say and notes all that it sees. */
+export class Handler {
+  readonly #host: Host;
+  readonly #workflow: Workflow;
+  readonly #run: JobRun;
+  readonly #children = new Map<string, Parameters<JobRun["waitForChild"]>[0]>();
+
+  constructor(host: Host, workflow: Workflow, run: JobRun) {
+    this.#host = host;
+    this.#workflow = workflow;
+    this.#run = run;
+  }
+
+  async handle(): Promise<number> {
+    const { serial, instructions, ending } = this.#workflow;
+    this.#trace(`starts attempt ${this.#run.attempt}`);
+    for (const instruction of instructions) {
+      await this.#host.reach(serial, `before ${instruction.name}`);
+      if (instruction.kind === "step" && (instruction.release ?? this.#host.release) !== this.#host.release)
+        continue;
+      await this.#observe(instruction);
+    }
+    await this.#host.reach(serial, "ending");
+    this.#host.journal.endings.add(serial);
+    if (ending === "throws") throw new PermanentError("planned");
+    if (ending === "step-fails") await this.#step({ kind: "step", name: "last", work: "fails" });
+    if (ending === "hangs") await this.#run.waitForSignal(signalNamed("never"));
+    return serial;
+  }
+
+  /** Every branch takes the same number of microtasks from its record to its race, so the records alone decide. */
+  async #observe(instruction: Instruction): Promise<string> {
+    const { journal } = this.#host;
+    const outcome = await this.#perform(instruction).then(
+      (value) => (typeof value === "object" ? outcomeOf(value) : (value ?? "done")),
+      (error: unknown) => {
+        const isOwn = instruction.kind === "step" || instruction.kind === "child";
+        if (isOwn && isMosaikError(error) && caughtCodes.includes(error.code)) return error.code;
+        throw error;
+      },
+    );
+    const executions = journal.executions.length;
+    journal.observations.push({ ...this.#occasion(instruction.name), outcome, executions });
+    this.#trace(`gets ${outcome} from ${instruction.name}`);
+    return instruction.name;
+  }
+
+  #perform(instruction: Instruction): Promise<Result | void> {
+    const { journal } = this.#host;
+    const { name } = instruction;
+    const run = this.#run;
+    switch (instruction.kind) {
+      case "step":
+        return this.#step(instruction);
+      case "sleep":
+        journal.waits.push(this.#occasion(name));
+        return run.sleep(name, instruction.ms);
+      case "signal":
+        journal.waits.push(this.#occasion(name));
+        return run.waitForSignal(signalNamed(instruction.signal), {
+          name,
+          timeoutMs: instruction.timeoutMs,
+        });
+      case "start":
+        return this.#startChild(name, instruction.child);
+      case "child": {
+        const child = this.#children.get(instruction.started);
+        if (child === undefined) throw new Error(`the plan starts no child ${instruction.started}`);
+        return run.waitForChild(child) as Promise<number>; // all queues have numbers as results
+      }
+      case "race":
+        return Promise.race(instruction.branches.map((branch) => this.#observe(branch)));
+      case "all":
+        return Promise.all(instruction.branches.map((branch) => this.#observe(branch))).then(String);
+      case "stumble":
+        if (journal.stumbles.some((one) => one.name === name)) return Promise.resolve();
+        journal.stumbles.push(this.#occasion(name));
+        return Promise.reject(new Error("planned"));
+    }
+  }
+
+  async #startChild(name: string, serial: number): Promise<string> {
+    const { plan } = this.#host;
+    const queue = defineWorkflows(plan.workflows[serial]?.queue ?? "orders", plan);
+    const id = serial % 2 === 0 ? `child ${serial}` : undefined;
+    const child = await this.#run.startChild(name, queue, serial, { id, priority: priorityOf(serial) });
+    this.#children.set(name, child);
+    return child.id;
+  }
+
+  #step({ name, work, compensation }: StepCall): Promise<number> {
+    return this.#run.step(name, (step) => this.#execute(name, work, step, undefined), {
+      retry: { attempts: stepAttempts },
+      compensate:
+        compensation && ((result, step) => this.#execute(undoName(name), compensation, step, result)),
+    });
+  }
+
+  async #execute(name: string, work: Work, step: StepRun, undoes: number | undefined): Promise<number> {
+    const { journal, clock, random, reach } = this.#host;
+    const { serial } = this.#workflow;
+    const { attempt, idempotencyKey } = step;
+    const number = journal.executions.length;
+    journal.executions.push({ ...this.#occasion(name), number, attempt, idempotencyKey, undoes });
+    this.#trace(`executes ${name} as ${number}, attempt ${attempt}`);
+    await reach(serial, `entering ${name}`);
+    if (work === "transaction") {
+      return step.transaction(async (tx) => {
+        await tx.open(Ledger).add(number);
+        await reach(serial, `leaving ${name}`);
+        return number;
+      });
+    }
+    // It ignores its signal, so that a run which has lost its job still tries to record the step.
+    if (work === "slow") await sleep(clock, randomInteger(random, 50, 600));
+    await reach(serial, `leaving ${name}`);
+    if (work === "fails" || (work === "flaky" && attempt === 1)) throw new Error("planned");
+    return number;
+  }
+
+  #occasion(name: string) {
+    return { serial: this.#workflow.serial, name, token: this.#run.token, atMs: this.#host.now() };
+  }
+
+  #trace(what: string): void {
+    this.#host.trace(`runs workflow ${this.#workflow.serial} with token ${this.#run.token}: ${what}`);
+  }
+}
+
+type SignalResult = { readonly timedOut: true } | { readonly timedOut: false; readonly value: number };
+type Result = number | string | SignalResult;
+
+const outcomeOf = (result: SignalResult): number | string => (result.timedOut ? "timed out" : result.value);
+
+/** The errors of steps and children, after which the workflow goes on. */
+const caughtCodes: readonly string[] = ["STEP_FAILED", "JOB_FAILED", "JOB_CANCELLED", "NOT_FOUND"];
