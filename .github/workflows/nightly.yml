@@ -32,6 +32,10 @@ jobs:
             run: pnpm sim topics --seeds 10000 --from "$FROM"
           - name: planted bugs in topics and presence
             run: pnpm sim topics --mutants
+          - name: workflows
+            run: pnpm sim workflows --seeds 10000 --from "$FROM"
+          - name: planted bugs in workflows
+            run: pnpm sim workflows --mutants
           - name: streams in processes
             run: pnpm soak streams --minutes 30 --seed "$FROM"
           - name: shared data in processes

@@ -1,6 +1,7 @@
 import { globSync, readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { mutants, plantable } from "./simulation/mutants.ts";
+import { mutants as workflowMutants } from "./simulation/workflows/mutants.ts";
 
 it("every patch of a planted bug matches exactly one place in the sources", () => {
   const sources = plantable
@@ -8,7 +9,7 @@ it("every patch of a planted bug matches exactly one place in the sources", () =
     .filter((file) => !file.endsWith(".test.ts"))
     .map((file) => readFileSync(file, "utf8"))
     .join("\n");
-  const mismatches = mutants
+  const mismatches = [...mutants, ...workflowMutants]
     .flatMap(({ name, patches }) =>
       patches.map(({ from }) => ({ name, places: sources.split(from).length - 1 })),
     )

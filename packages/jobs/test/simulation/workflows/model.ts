@@ -178,7 +178,7 @@ function* checkCompensations(workflow: Workflow, journal: Journal): Generator<st
   const state = end?.job?.state;
   if (state === "completed" && undoings.length > 0) yield "is completed, although it has undone a step";
   const [first] = undoings;
-  const forward = own.find(({ undoes, token }) => undoes === undefined && first && token >= first.token);
+  const forward = own.find(({ undoes, token, number }) => undoes === undefined && first && token >= first.token && number > first.number);
   if (forward !== undefined) yield `ran the step ${forward.name} while it was compensating`;
 
   // The branches of one instruction may have ended in any order, so they share a place.
