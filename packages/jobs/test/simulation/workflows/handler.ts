@@ -5,7 +5,7 @@ import {
   defineSignal,
   type JobRun,
   PermanentError,
-  type StepRun,
+  type Step,
 } from "../../../src/index.ts";
 import type { Journal } from "./journal.ts";
 import {
@@ -155,7 +155,7 @@ export class Handler {
     });
   }
 
-  async #execute(name: string, work: Work, step: StepRun, undoes: number | undefined): Promise<number> {
+  async #execute(name: string, work: Work, step: Step, undoes: number | undefined): Promise<number> {
     const { journal, clock, random, reach } = this.#host;
     const { serial } = this.#workflow;
     const { attempt, idempotencyKey } = step;
