@@ -63,6 +63,7 @@ export class Handler {
   readonly #workflow: Workflow;
   readonly #run: JobRun;
   readonly #children = new Map<string, Parameters<JobRun["waitForChild"]>[0]>();
+  #hasEnded = false;
 
   constructor(host: Host, workflow: Workflow, run: JobRun) {
     this.#host = host;
@@ -71,6 +72,14 @@ export class Handler {
   }
 
   async handle(): Promise<number> {
+    try {
+      return await this.#follow();
+    } finally {
+      this.#hasEnded = true;
+    }
+  }
+
+  async #follow(): Promise<number> {
     const { serial, instructions, ending } = this.#workflow;
     this.#trace(`starts attempt ${this.#run.attempt}`);
     for (const instruction of instructions) {
@@ -93,7 +102,9 @@ export class Handler {
     const outcome = await this.#perform(instruction).then(
       (value) => (typeof value === "object" ? outcomeOf(value) : (value ?? "done")),
       (error: unknown) => {
-        const isOwn = instruction.kind === "step" || instruction.kind === "child";
+        // Once the run is over, all that it has left behind rejects with the reason for that.
+        const isOver = this.#hasEnded || this.#run.signal.aborted;
+        const isOwn = !isOver && (instruction.kind === "step" || instruction.kind === "child");
         if (isOwn && isMosaikError(error) && caughtCodes.includes(error.code)) return error.code;
         throw error;
       },
