@@ -118,7 +118,8 @@ async function measureRate(options: BenchOptions, seats: Seats): Promise<Figures
     // Each turn has as many workflows as the side can finish in `roundMs`, judging by its last turn.
     let workflowsPerSecond = 200;
     const turn = async () => {
-      workflowsPerSecond = await team.run(2 * Math.ceil((workflowsPerSecond * roundMs) / 2_000));
+      const each = Math.max(2 * concurrency, Math.ceil((workflowsPerSecond * roundMs) / 2_000));
+      workflowsPerSecond = await team.run(each * team.workers.length);
       return { workflowsPerSecond };
     };
     for (const endMs = performance.now() + warmUpMs; performance.now() < endMs; ) await turn();

@@ -83,8 +83,15 @@ export class Journal {
     return this.executions.filter((one) => one.serial === serial && one.name === name);
   }
 
+  /**
+   * What the runs of a workflow have got from an instruction. A run that compensates passes over instructions without
+   * a record, so it counts only if an ordinary run has got something too.
+   */
   observationsOf(serial: number, name: string): Observation[] {
-    return this.observations.filter((one) => one.serial === serial && one.name === name);
+    const all = this.observations.filter((one) => one.serial === serial && one.name === name);
+    // The token of a run is higher than the version of every earlier write.
+    const since = this.changesOf(serial).find(({ job }) => job?.compensating)?.job?.version;
+    return all.some(({ token }) => since === undefined || token < since) ? all : [];
   }
 }
 
