@@ -7,7 +7,8 @@ export const plantable: readonly string[] = ["keyspace", "jobs"].map((name) =>
   join(import.meta.dirname, "..", "..", "..", name, "src", "/"),
 );
 
-function mutant(
+/** A planted bug that replaces pieces of the sources. */
+export function mutant<Plan>(
   name: string,
   bug: string,
   needs: (plan: Plan) => boolean,

@@ -1,1 +1,145 @@
-export const mutants = [];
+import type { Mutant } from "../../../../groups/test/campaign.ts";
+import { mutant } from "../mutants.ts";
+import { type Fault, type Instruction, type Plan, partsOf, type Workflow } from "./plan.ts";
+
+const always = (): boolean => true;
+const isRandom = (plan: Plan): boolean => !plan.isSweep;
+const hasWorkflow =
+  (wanted: (workflow: Workflow, plan: Plan) => boolean) =>
+  (plan: Plan): boolean =>
+    plan.workflows.some((workflow) => wanted(workflow, plan));
+const hasPart = (wanted: (part: Instruction) => boolean) =>
+  hasWorkflow((workflow) => partsOf(workflow).some(wanted));
+const strikes =
+  (fault: Fault, ...boundaries: readonly string[]) =>
+  (plan: Plan): boolean =>
+    plan.strikes.some((strike) => strike.fault === fault && boundaries.includes(strike.boundary));
+const isUndone = (plan: Plan): boolean => plan.isSweep && plan.workflows[0]?.ending !== "returns";
+
+/** Bugs that the simulation must find, at least one for each promise of the model. */
+export const mutants: readonly Mutant<Plan>[] = [
+  // A workflow ends exactly once.
+  mutant("lost-wake-up", "a signal that crosses the report of a suspension wakes nobody", isRandom, [
+    'flow.sequence > sequence ? "waiting" : "sleeping"',
+    '"sleeping"',
+  ]),
+  mutant("no-alarm", "a sleeping job is never woken by its time", always, [
+    "this.journals.wake(id);",
+    ";",
+  ]),
+  mutant("keeps-slot", "a suspended run keeps the slot of its worker", isRandom, [
+    "token: this.#token, sequence });\n    this.#release?.();",
+    "token: this.#token, sequence });",
+  ]),
+  mutant("ends-twice", "a job is shown as ended before it compensates", isUndone, [
+    'const fresh = { state: "waiting", atMs: now,',
+    'const fresh = { state: "completed", atMs: now,',
+  ]),
+  mutant(
+    "resume-uses-attempt",
+    "each resume counts as an attempt",
+    (plan) => plan.strikes.length === 0,
+    ["job.flow?.isResuming ? job.attempt : job.attempt + 1", "job.attempt + 1"],
+  ),
+
+  // No recorded step runs again, and its transaction commits once.
+  mutant("no-load", "a run does not read the records of earlier runs", always, [
+    "await journal.load();",
+    "journal.refresh();",
+  ]),
+  mutant(
+    "unfenced-record",
+    "a run that has lost its job can still record a step",
+    (plan) => plan.strikes.some(({ fault }) => fault === "deafen-worker" || fault === "pause-worker"),
+    ["job === undefined || job.token !== token || job.worker !== worker) return [", "job === undefined) return ["],
+  ),
+  mutant(
+    "record-after-commit",
+    "a step is recorded after its transaction, and not with it",
+    strikes("kill-worker", "leaving reserve", "leaving print"),
+    ["return [call(queue, commitStep, { id, token, change })];", "return [];"],
+    ["attempt.committed = output;", ""],
+  ),
+  mutant("unstable-key", "the idempotency key differs from run to run", always, [
+    "journalNumber: this.#assignment.journal,",
+    "journalNumber: token,",
+  ]),
+  mutant("extra-attempt", "a step gets one attempt too many", hasPart((part) => part.kind === "step" && part.work === "fails"), [
+    "retryDelayMs(plan.settings, attempt.number, random)",
+    "retryDelayMs(plan.settings, attempt.number - 1, random)",
+  ]),
+
+  // Waits, signals and races.
+  mutant("other-winner", "a resumed run gets the outcomes in another order", hasPart(({ kind }) => kind === "race"), [
+    "record.sequence < next.record.sequence",
+    "record.sequence > next.record.sequence",
+  ]),
+  mutant("short-sleep", "a sleep ends after half of its time", always, [
+    "now + change.dueInMs",
+    "now + Math.floor(change.dueInMs / 2)",
+  ]),
+  mutant("early-signal-lost", "a wait ignores the signals that came before it", isRandom, [
+    "if (isWaiting) this.#takeEarlySignal(id, name, step);",
+    "if (isWaiting && step.dueAt === 0) this.#takeEarlySignal(id, name, step);",
+  ]),
+  mutant("signal-twice", "an early signal is given to every wait", isRandom, [
+    "const [key, { value }] = early;\n    this.#table.delete(key);",
+    "const [, { value }] = early;",
+  ], ["signals: signals - 1, bytes: bytes - value.byteLength", ""]),
+
+  // No parent waits for ever.
+  mutant(
+    "removed-child",
+    "the parent of a removed child waits for ever",
+    hasWorkflow(({ parent, intervention }) => parent !== undefined && intervention?.kind === "remove"),
+    ['this.family.gone(job, "removed");', ";"],
+  ),
+  mutant(
+    "failed-child",
+    "the parent of a dead letter waits for ever",
+    hasWorkflow(({ parent, ending }) => parent !== undefined && ending === "throws"),
+    ["if (hasEnded(job.state)) this.family.ended(job);", 'if (job.state === "completed") this.family.ended(job);'],
+  ),
+  mutant(
+    "cancelled-as-failed",
+    "a parent takes a cancelled child for a dead letter",
+    hasWorkflow(({ parent, intervention }) => parent !== undefined && intervention?.kind === "cancel"),
+    ['cancelled: "JOB_CANCELLED",', 'cancelled: "JOB_FAILED",'],
+  ),
+  mutant(
+    "orphans",
+    "the children of a cancelled parent go on",
+    hasWorkflow(({ parent, ending }) => parent !== undefined && ending === "hangs"),
+    ["this.family.cancelChildren(job);", ";"],
+  ),
+  mutant("cancels-on-success", "a parent that completes cancels its children", isRandom, [
+    'if (after.state !== "completed") this.family',
+    "this.family",
+  ]),
+
+  // Compensations.
+  mutant("undo-forwards", "compensations run in the order of their steps", isUndone, [
+    "placeOf(b) - placeOf(a)",
+    "placeOf(a) - placeOf(b)",
+  ]),
+  mutant("cancel-undoes-nothing", "a cancelled job runs no compensations", isUndone, [
+    '(state !== "failed" && state !== "cancelled")',
+    'state !== "failed"',
+  ]),
+  mutant(
+    "added-step-blocks-undo",
+    "a step that a release has added hides the compensations after it",
+    (plan) => isUndone(plan) && strikes("deploy", "ending")(plan),
+    ["const skip = this.#skips.shift();", "const skip = undefined;"],
+  ),
+
+  // Keys, and what is left behind.
+  mutant("journal-stays", "the records of a job outlive it", always, [
+    "this.journals.discard(job);",
+    "",
+  ]),
+  mutant("link-stays", "the link of a child to its parent outlives both", always, [
+    "this.#table.delete(parentKey(job.order));",
+    ";",
+  ]),
+];
