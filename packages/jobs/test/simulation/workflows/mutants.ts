@@ -134,6 +134,12 @@ export const mutants: readonly Mutant<Plan>[] = [
   ),
 
   // Keys, and what is left behind.
+  mutant(
+    "sleeper-frees-key",
+    "a job gives up its key while it sleeps",
+    ({ workflows }) => workflows.filter(({ key }) => key !== undefined).length > 1,
+    ["job.holdsKey && !hasEnded(job.state);", 'job.holdsKey && !hasEnded(job.state) && job.state !== "sleeping";'],
+  ),
   mutant("journal-stays", "the records of a job outlive it", always, [
     "this.journals.discard(job);",
     "",
