@@ -182,8 +182,10 @@ export class Family {
   #hear(link: Link, reported: ChildEnd, attempts: number): void {
     if (!this.#table.delete(childKey(link))) return;
     const { parent, child, journal, name } = link;
-    const flow = this.#host.job(parent.id)?.flow;
-    if (flow?.journal !== journal) return;
+    const job = this.#host.job(parent.id);
+    const flow = job?.flow;
+    // A completed job never changes. Its watchers would otherwise see it complete once more for each child that it left.
+    if (flow?.journal !== journal || job?.state === "completed") return;
     const bytes = "output" in reported ? (reported.output?.byteLength ?? 0) : 0;
     const end = bytes > 0 && flow.bytes + bytes > queueLimits.journalBytes ? tooLarge : reported;
     this.#host.journals.end(
