@@ -172,9 +172,6 @@ const sweep = (["returns", "step-fails", "hangs"] as const).flatMap((ending) => 
   );
 });
 
-/** The seeds from 1 to this number contain the whole sweep. */
-export const sweepSeeds = 2 * sweep.length;
-
 /** Writes random workflows. */
 class Author {
   readonly workflows: Workflow[] = [];
@@ -286,7 +283,10 @@ class Author {
   }
 }
 
-/** The plan of a seed. Even seeds go through the sweep, and odd seeds have random workflows with several faults. */
+/**
+ * The plan of a seed. Even seeds go through the sweep, so any 1,000 seeds in a row contain all of it. Odd seeds have
+ * random workflows with several faults.
+ */
 export function planOf(seed: number): Plan {
   const random = seededRandom(seed);
   const swept = seed % 2 === 0 ? sweep[(seed / 2) % sweep.length] : undefined;
