@@ -201,7 +201,15 @@ function* checkLimits(journal: Journal, plan: Plan): Generator<string> {
       yield `${rate.jobs + 1} runs started within ${run.startedMs - earlier.startedMs} ms`;
     }
   }
-  const counts = { waiting: 0, delayed: 0, running: 0, sleeping: 0, completed: 0, failed: 0, cancelled: 0 };
+  const counts = {
+    waiting: 0,
+    delayed: 0,
+    running: 0,
+    sleeping: 0,
+    completed: 0,
+    failed: 0,
+    cancelled: 0,
+  };
   // The rules of a queue arrive with its first worker.
   let hasRules = false;
   let hasGrown = false;

@@ -84,7 +84,10 @@ export class Handler {
     this.#trace(`starts attempt ${this.#run.attempt}`);
     for (const instruction of instructions) {
       await this.#host.reach(serial, `before ${instruction.name}`);
-      if (instruction.kind === "step" && (instruction.release ?? this.#host.release) !== this.#host.release)
+      if (
+        instruction.kind === "step" &&
+        (instruction.release ?? this.#host.release) !== this.#host.release
+      )
         continue;
       await this.#observe(instruction);
     }
@@ -141,7 +144,9 @@ export class Handler {
       case "race":
         return Promise.race(instruction.branches.map((branch) => this.#observe(branch)));
       case "all":
-        return Promise.all(instruction.branches.map((branch) => this.#observe(branch))).then(String);
+        return Promise.all(instruction.branches.map((branch) => this.#observe(branch))).then(
+          String,
+        );
       case "stumble":
         if (journal.stumbles.some((one) => one.name === name)) return Promise.resolve();
         journal.stumbles.push(this.#occasion(name));
@@ -153,7 +158,10 @@ export class Handler {
     const { plan } = this.#host;
     const queue = defineWorkflows(plan.workflows[serial]?.queue ?? "orders", plan);
     const id = serial % 2 === 0 ? `child ${serial}` : undefined;
-    const child = await this.#run.startChild(name, queue, serial, { id, priority: priorityOf(serial) });
+    const child = await this.#run.startChild(name, queue, serial, {
+      id,
+      priority: priorityOf(serial),
+    });
     this.#children.set(name, child);
     return child.id;
   }
@@ -162,11 +170,17 @@ export class Handler {
     return this.#run.step(name, (step) => this.#execute(name, work, step, undefined), {
       retry: { attempts: stepAttempts },
       compensate:
-        compensation && ((result, step) => this.#execute(undoName(name), compensation, step, result)),
+        compensation &&
+        ((result, step) => this.#execute(undoName(name), compensation, step, result)),
     });
   }
 
-  async #execute(name: string, work: Work, step: Step, undoes: number | undefined): Promise<number> {
+  async #execute(
+    name: string,
+    work: Work,
+    step: Step,
+    undoes: number | undefined,
+  ): Promise<number> {
     const { journal, clock, random, reach } = this.#host;
     const { serial } = this.#workflow;
     const { attempt, idempotencyKey } = step;
@@ -193,14 +207,19 @@ export class Handler {
   }
 
   #trace(what: string): void {
-    this.#host.trace(`runs workflow ${this.#workflow.serial} with token ${this.#run.token}: ${what}`);
+    this.#host.trace(
+      `runs workflow ${this.#workflow.serial} with token ${this.#run.token}: ${what}`,
+    );
   }
 }
 
-type SignalResult = { readonly timedOut: true } | { readonly timedOut: false; readonly value: number };
+type SignalResult =
+  | { readonly timedOut: true }
+  | { readonly timedOut: false; readonly value: number };
 type Result = number | string | SignalResult;
 
-const outcomeOf = (result: SignalResult): number | string => (result.timedOut ? "timed out" : result.value);
+const outcomeOf = (result: SignalResult): number | string =>
+  result.timedOut ? "timed out" : result.value;
 
 /** The errors of steps and children, after which the workflow goes on. */
 const caughtCodes: readonly string[] = ["STEP_FAILED", "JOB_FAILED", "JOB_CANCELLED", "NOT_FOUND"];

@@ -23,7 +23,8 @@ export function checkJournal(journal: Journal, plan: Plan): string[] {
   ];
 }
 
-const stepsOf = (workflow: Workflow): StepCall[] => partsOf(workflow).filter((part) => part.kind === "step");
+const stepsOf = (workflow: Workflow): StepCall[] =>
+  partsOf(workflow).filter((part) => part.kind === "step");
 
 /** Whether the application or the end of its parent may have cancelled a workflow. */
 function mayBeCancelled({ serial, parent }: Workflow, journal: Journal): boolean {
@@ -58,24 +59,32 @@ function* checkEnd(workflow: Workflow, journal: Journal, plan: Plan): Generator<
       yield "is completed, although its handler has not returned";
     if (journal.cancelled.has(serial)) yield "is completed, although it was cancelled";
   }
-  if (job.state === "cancelled" && !mayBeCancelled(workflow, journal)) yield "was cancelled by nobody";
+  if (job.state === "cancelled" && !mayBeCancelled(workflow, journal))
+    yield "was cancelled by nobody";
   const hasFailedToUndo = stepsOf(workflow).some(
-    ({ name, compensation }) => compensation === "fails" && journal.executionsOf(serial, undoName(name)).length > 0,
+    ({ name, compensation }) =>
+      compensation === "fails" && journal.executionsOf(serial, undoName(name)).length > 0,
   );
   const isPlanned = (ending === "throws" || ending === "step-fails") && journal.endings.has(serial);
   if (job.state === "failed" && !isPlanned && !hasFailedToUndo && job.losses < lossesMax)
     yield `has failed with ${job.error}`;
-  if (job.state === "cancelled" && hasFailedToUndo) yield "is no dead letter, although a compensation has failed";
+  if (job.state === "cancelled" && hasFailedToUndo)
+    yield "is no dead letter, although a compensation has failed";
   if (job.state !== "completed") return;
   const stumbles = journal.stumbles.filter((one) => one.serial === serial).length;
-  if (plan.strikes.length === 0 && (job.failures > stumbles || job.losses > 0 || job.attempt > 1 + stumbles))
+  if (
+    plan.strikes.length === 0 &&
+    (job.failures > stumbles || job.losses > 0 || job.attempt > 1 + stumbles)
+  )
     yield `has used up attempts by resuming: ${job.attempt} attempts, ${job.failures} failures, ${job.losses} losses`;
 }
 
 /** Every run gets the same from an instruction, be it a result, an error, a signal or the winner of a race. */
 function* checkReplay(workflow: Workflow, journal: Journal): Generator<string> {
   for (const { kind, name } of partsOf(workflow)) {
-    const outcomes = new Set(journal.observationsOf(workflow.serial, name).map(({ outcome }) => outcome));
+    const outcomes = new Set(
+      journal.observationsOf(workflow.serial, name).map(({ outcome }) => outcome),
+    );
     if (outcomes.size > 1) yield `got both ${[...outcomes].join(" and ")} from the ${kind} ${name}`;
   }
 }
@@ -98,21 +107,30 @@ function* checkSteps(workflow: Workflow, journal: Journal): Generator<string> {
         (recorded && token >= recorded.token && number > recorded.number) ||
         (seen && token >= seen.token && number >= seen.executions),
     );
-    if (again !== undefined) yield `ran the recorded step ${name} again, as execution ${again.number}`;
+    if (again !== undefined)
+      yield `ran the recorded step ${name} again, as execution ${again.number}`;
     if (recorded !== undefined && executions.some(({ token }) => token > recorded.token))
       yield `has recorded ${name} from a run that had lost the job`;
-    if (recorded !== undefined && !executions.includes(recorded)) yield `got another step's result from ${name}`;
+    if (recorded !== undefined && !executions.includes(recorded))
+      yield `got another step's result from ${name}`;
     if (executions.some(({ attempt }) => attempt > stepAttempts) && !name.startsWith(undoName("")))
       yield `has tried ${name} more than ${stepAttempts} times`;
-    if (seen !== undefined && work !== "transaction" && (seen.outcome === "STEP_FAILED") !== (work === "fails"))
+    if (
+      seen !== undefined &&
+      work !== "transaction" &&
+      (seen.outcome === "STEP_FAILED") !== (work === "fails")
+    )
       yield `got ${seen.outcome} from the step ${name}, which is ${work}`;
     const listed = timeline?.find((entry) => entry.name === name);
     if (timeline && typeof seen?.outcome === "number" && listed?.result !== seen.outcome)
       yield `got ${seen.outcome} from ${name}, but its timeline has ${listed?.result}`;
 
     if (work !== "transaction") continue;
-    const commits = journal.commits.filter((number) => executions.some((one) => one.number === number));
-    if (commits.length > 1) yield `has committed the transaction of ${name} ${commits.length} times`;
+    const commits = journal.commits.filter((number) =>
+      executions.some((one) => one.number === number),
+    );
+    if (commits.length > 1)
+      yield `has committed the transaction of ${name} ${commits.length} times`;
     else if ((recorded !== undefined || timeline !== undefined) && commits[0] !== recorded?.number)
       yield `has recorded execution ${recorded?.number} of ${name}, but committed ${commits[0]}`;
   }
@@ -132,19 +150,23 @@ function* checkWaits(workflow: Workflow, journal: Journal, plan: Plan): Generato
     if (seen === undefined || begun === undefined) continue;
     if (part.kind === "signal" && typeof seen.outcome === "number") {
       const sent = journal.signals[seen.outcome];
-      if (sent?.serial !== serial || sent.signal !== part.signal) yield `got a wrong signal from ${name}`;
+      if (sent?.serial !== serial || sent.signal !== part.signal)
+        yield `got a wrong signal from ${name}`;
       if (received.has(seen.outcome)) yield `got the signal ${seen.outcome} twice`;
       received.add(seen.outcome);
       continue;
     }
     const ms = part.kind === "sleep" ? part.ms : (part.timeoutMs ?? Number.POSITIVE_INFINITY);
     const earliestMs = begun.atMs + (isClockSteady ? ms - clockSlackMs : 0);
-    if (seen.atMs < earliestMs) yield `has waited only ${seen.atMs - begun.atMs} of ${ms} ms in ${name}`;
+    if (seen.atMs < earliestMs)
+      yield `has waited only ${seen.atMs - begun.atMs} of ${ms} ms in ${name}`;
     const isMissed =
       part.kind === "signal" &&
       journal.signals.some(
         (sent) =>
-          sent.serial === serial && sent.signal === part.signal && (sent.acknowledgedMs ?? earliestMs) < earliestMs,
+          sent.serial === serial &&
+          sent.signal === part.signal &&
+          (sent.acknowledgedMs ?? earliestMs) < earliestMs,
       );
     if (isMissed) yield `has timed out in ${name}, although its signal came in time`;
   }
@@ -163,7 +185,8 @@ function* checkChildren(workflow: Workflow, journal: Journal): Generator<string>
     if (seen === undefined) continue;
     const end = journal.endOf(start.child);
     const wanted = end && (end.job ? (codes[end.job.state] ?? start.child) : "NOT_FOUND");
-    if (seen.outcome !== wanted) yield `got ${seen.outcome} from its child ${start.child}, not ${wanted}`;
+    if (seen.outcome !== wanted)
+      yield `got ${seen.outcome} from its child ${start.child}, not ${wanted}`;
   }
 }
 
@@ -176,9 +199,13 @@ function* checkCompensations(workflow: Workflow, journal: Journal): Generator<st
     .sort((a, b) => a.token - b.token || a.number - b.number);
   const end = journal.endOf(serial);
   const state = end?.job?.state;
-  if (state === "completed" && undoings.length > 0) yield "is completed, although it has undone a step";
+  if (state === "completed" && undoings.length > 0)
+    yield "is completed, although it has undone a step";
   const [first] = undoings;
-  const forward = own.find(({ undoes, token, number }) => undoes === undefined && first && token >= first.token && number > first.number);
+  const forward = own.find(
+    ({ undoes, token, number }) =>
+      undoes === undefined && first && token >= first.token && number > first.number,
+  );
   if (forward !== undefined) yield `ran the step ${forward.name} while it was compensating`;
 
   // The branches of one instruction may have ended in any order, so they share a place.
@@ -211,9 +238,12 @@ function* checkIdempotencyKeys({ executions }: Journal): Generator<string> {
   const stepOf = ({ serial, name }: Execution): string => `${name} of workflow ${serial}`;
   for (const execution of executions) {
     const isWrong = executions.some(
-      (other) => (stepOf(other) === stepOf(execution)) !== (other.idempotencyKey === execution.idempotencyKey),
+      (other) =>
+        (stepOf(other) === stepOf(execution)) !==
+        (other.idempotencyKey === execution.idempotencyKey),
     );
-    if (isWrong) return yield `the idempotency key of ${stepOf(execution)} changes, or is not its own`;
+    if (isWrong)
+      return yield `the idempotency key of ${stepOf(execution)} changes, or is not its own`;
   }
 }
 

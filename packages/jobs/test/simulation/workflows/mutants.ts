@@ -19,10 +19,12 @@ const isUndone = (plan: Plan): boolean => plan.isSweep && plan.workflows[0]?.end
 /** Bugs that the simulation must find, at least one for each promise of the model. */
 export const mutants: readonly Mutant<Plan>[] = [
   // A workflow ends exactly once.
-  mutant("lost-wake-up", "a signal that crosses the report of a suspension wakes nobody", isRandom, [
-    'flow.sequence > sequence ? "waiting" : "sleeping"',
-    '"sleeping"',
-  ]),
+  mutant(
+    "lost-wake-up",
+    "a signal that crosses the report of a suspension wakes nobody",
+    isRandom,
+    ['flow.sequence > sequence ? "waiting" : "sleeping"', '"sleeping"'],
+  ),
   mutant("no-alarm", "a sleeping job is never woken by its time", always, [
     "this.journals.wake(id);",
     ";",
@@ -50,8 +52,12 @@ export const mutants: readonly Mutant<Plan>[] = [
   mutant(
     "unfenced-record",
     "a run that has lost its job can still record a step",
-    (plan) => plan.strikes.some(({ fault }) => fault === "deafen-worker" || fault === "pause-worker"),
-    ["job === undefined || job.token !== token || job.worker !== worker) return [", "job === undefined) return ["],
+    (plan) =>
+      plan.strikes.some(({ fault }) => fault === "deafen-worker" || fault === "pause-worker"),
+    [
+      "job === undefined || job.token !== token || job.worker !== worker) return [",
+      "job === undefined) return [",
+    ],
   ),
   mutant(
     "record-after-commit",
@@ -64,16 +70,23 @@ export const mutants: readonly Mutant<Plan>[] = [
     "journalNumber: this.#assignment.journal,",
     "journalNumber: token,",
   ]),
-  mutant("extra-attempt", "a step gets one attempt too many", hasPart((part) => part.kind === "step" && part.work === "fails"), [
-    "retryDelayMs(plan.settings, attempt.number, random)",
-    "retryDelayMs(plan.settings, attempt.number - 1, random)",
-  ]),
+  mutant(
+    "extra-attempt",
+    "a step gets one attempt too many",
+    hasPart((part) => part.kind === "step" && part.work === "fails"),
+    [
+      "retryDelayMs(plan.settings, attempt.number, random)",
+      "retryDelayMs(plan.settings, attempt.number - 1, random)",
+    ],
+  ),
 
   // Waits, signals and races.
-  mutant("other-winner", "a resumed run gets the outcomes in another order", hasPart(({ kind }) => kind === "race"), [
-    "record.sequence < next.record.sequence",
-    "record.sequence > next.record.sequence",
-  ]),
+  mutant(
+    "other-winner",
+    "a resumed run gets the outcomes in another order",
+    hasPart(({ kind }) => kind === "race"),
+    ["record.sequence < next.record.sequence", "record.sequence > next.record.sequence"],
+  ),
   mutant("short-sleep", "a sleep ends after half of its time", always, [
     "now + change.dueInMs",
     "now + Math.floor(change.dueInMs / 2)",
@@ -82,28 +95,41 @@ export const mutants: readonly Mutant<Plan>[] = [
     "if (isWaiting) this.#takeEarlySignal(id, name, step);",
     "if (isWaiting && step.dueAt === 0) this.#takeEarlySignal(id, name, step);",
   ]),
-  mutant("signal-twice", "an early signal is given to every wait", isRandom, [
-    "const [key, { value }] = early;\n    this.#table.delete(key);",
-    "const [, { value }] = early;",
-  ], ["signals: signals - 1, bytes: bytes - value.byteLength", ""]),
+  mutant(
+    "signal-twice",
+    "an early signal is given to every wait",
+    isRandom,
+    [
+      "const [key, { value }] = early;\n    this.#table.delete(key);",
+      "const [, { value }] = early;",
+    ],
+    ["signals: signals - 1, bytes: bytes - value.byteLength", ""],
+  ),
 
   // No parent waits for ever.
   mutant(
     "removed-child",
     "the parent of a removed child waits for ever",
-    hasWorkflow(({ parent, intervention }) => parent !== undefined && intervention?.kind === "remove"),
+    hasWorkflow(
+      ({ parent, intervention }) => parent !== undefined && intervention?.kind === "remove",
+    ),
     ['this.family.gone(job, "removed");', ";"],
   ),
   mutant(
     "failed-child",
     "the parent of a dead letter waits for ever",
     hasWorkflow(({ parent, ending }) => parent !== undefined && ending === "throws"),
-    ["if (hasEnded(job.state)) this.family.ended(job);", 'if (job.state === "completed") this.family.ended(job);'],
+    [
+      "if (hasEnded(job.state)) this.family.ended(job);",
+      'if (job.state === "completed") this.family.ended(job);',
+    ],
   ),
   mutant(
     "cancelled-as-failed",
     "a parent takes a cancelled child for a dead letter",
-    hasWorkflow(({ parent, intervention }) => parent !== undefined && intervention?.kind === "cancel"),
+    hasWorkflow(
+      ({ parent, intervention }) => parent !== undefined && intervention?.kind === "cancel",
+    ),
     ['cancelled: "JOB_CANCELLED",', 'cancelled: "JOB_FAILED",'],
   ),
   mutant(
@@ -138,7 +164,10 @@ export const mutants: readonly Mutant<Plan>[] = [
     "sleeper-frees-key",
     "a job gives up its key while it sleeps",
     ({ workflows }) => workflows.filter(({ key }) => key !== undefined).length > 1,
-    ["job.holdsKey && !hasEnded(job.state);", 'job.holdsKey && !hasEnded(job.state) && job.state !== "sleeping";'],
+    [
+      "job.holdsKey && !hasEnded(job.state);",
+      'job.holdsKey && !hasEnded(job.state) && job.state !== "sleeping";',
+    ],
   ),
   mutant("journal-stays", "the records of a job outlive it", always, [
     "this.journals.discard(job);",

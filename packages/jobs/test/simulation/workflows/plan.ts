@@ -57,7 +57,13 @@ export const queueNames = ["orders", "labels"] as const;
 /** One of {@link queueNames}. */
 export type QueueName = (typeof queueNames)[number];
 
-const sweptFaults = ["kill-worker", "pause-worker", "kill-leader", "pause-leader", "deploy"] as const;
+const sweptFaults = [
+  "kill-worker",
+  "pause-worker",
+  "kill-leader",
+  "pause-leader",
+  "deploy",
+] as const;
 const faults = [
   ...sweptFaults,
   "close-worker",
@@ -120,7 +126,11 @@ function tour(ending: Workflow["ending"]): Workflow[] {
     work,
     ...more,
   });
-  const signal = (name: string, timeoutMs: number | undefined, sendAfterMs?: number): SignalWait => ({
+  const signal = (
+    name: string,
+    timeoutMs: number | undefined,
+    sendAfterMs?: number,
+  ): SignalWait => ({
     kind: "signal",
     name,
     signal: name,
@@ -147,9 +157,18 @@ function tour(ending: Workflow["ending"]): Workflow[] {
     signal("complaint", 300),
     step("ship", "quick", { compensation: "quick" }),
   ];
-  const intervention = ending === "hangs" ? ({ kind: "cancel", afterMs: "hanging" } as const) : undefined;
+  const intervention =
+    ending === "hangs" ? ({ kind: "cancel", afterMs: "hanging" } as const) : undefined;
   return [
-    { serial: 0, queue: "orders", parent: undefined, key: undefined, instructions, ending, intervention },
+    {
+      serial: 0,
+      queue: "orders",
+      parent: undefined,
+      key: undefined,
+      instructions,
+      ending,
+      intervention,
+    },
     {
       serial: 1,
       queue: "labels",
@@ -167,7 +186,10 @@ const sweep = (["returns", "step-fails", "hangs"] as const).flatMap((ending) => 
   const workflows = tour(ending);
   return workflows.flatMap((workflow) =>
     boundariesOf(workflow).flatMap((boundary) =>
-      sweptFaults.map((fault) => ({ workflows, strike: { serial: workflow.serial, boundary, fault } })),
+      sweptFaults.map((fault) => ({
+        workflows,
+        strike: { serial: workflow.serial, boundary, fault },
+      })),
     ),
   );
 });
@@ -195,15 +217,28 @@ class Author {
       : undefined;
     const mayHang = isDoomed || intervention !== undefined;
     const ending =
-      mayHang && this.#chance(0.6) ? "hangs" : this.#pick("returns", "returns", "throws", "step-fails");
+      mayHang && this.#chance(0.6)
+        ? "hangs"
+        : this.#pick("returns", "returns", "throws", "step-fails");
     const instructions: Instruction[] = [];
     const last: Instruction[] = [];
     for (let left = randomInteger(this.#random, 1, depth === 0 ? 6 : 3); left > 0; left--) {
       const name = this.#name();
-      const kind = this.#pick("step", "step", "step", "wait", "twice", "all", "race", "start", "stumble");
+      const kind = this.#pick(
+        "step",
+        "step",
+        "step",
+        "wait",
+        "twice",
+        "all",
+        "race",
+        "start",
+        "stumble",
+      );
       if (kind === "stumble") instructions.push({ kind, name });
       else if (kind === "wait") instructions.push(this.#wait());
-      else if (kind === "twice") instructions.push(this.#signal(name, true), this.#signal(name, true));
+      else if (kind === "twice")
+        instructions.push(this.#signal(name, true), this.#signal(name, true));
       else if (kind === "all")
         instructions.push({ kind, name, branches: [this.#step(), this.#step(), this.#branch()] });
       else if (kind === "race")

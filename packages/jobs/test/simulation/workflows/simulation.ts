@@ -1,14 +1,30 @@
-import type { KeyspaceMachine } from "../../../../keyspace/src/state/machine.ts";
 import { queueKeys } from "@mosaik/keyspace/queue";
 import { isMosaikError, type Random, randomInteger } from "@mosaik/primitives";
+import type { KeyspaceMachine } from "../../../../keyspace/src/state/machine.ts";
 import { type Client, Cluster, type Server } from "../../../../keyspace/test/cluster.ts";
 import type { JobWorker, Queue } from "../../../src/index.ts";
 import { collect } from "../../setup.ts";
 import { standStill } from "../worker-process.ts";
-import { defineWorkflows, Handler, type Host, Ledger, priorityOf, serialOf, signalNamed } from "./handler.ts";
+import {
+  defineWorkflows,
+  Handler,
+  type Host,
+  Ledger,
+  priorityOf,
+  serialOf,
+  signalNamed,
+} from "./handler.ts";
 import { Journal } from "./journal.ts";
 import { checkJournal } from "./model.ts";
-import { type Fault, type Plan, partsOf, planOf, queueNames, type Strike, type Workflow } from "./plan.ts";
+import {
+  type Fault,
+  type Plan,
+  partsOf,
+  planOf,
+  queueNames,
+  type Strike,
+  type Workflow,
+} from "./plan.ts";
 
 export { planOf };
 
@@ -34,9 +50,12 @@ export async function simulate(
   try {
     await cluster.world.settle(story.tell(), { withinMs: 3 * endingMsMax });
   } catch (error) {
-    journal.violations.push(`the simulation has failed: ${error instanceof Error ? error.stack : error}`);
+    journal.violations.push(
+      `the simulation has failed: ${error instanceof Error ? error.stack : error}`,
+    );
   }
-  const ended = (state: string): number => journal.changes.filter(({ job }) => job?.state === state).length;
+  const ended = (state: string): number =>
+    journal.changes.filter(({ job }) => job?.state === state).length;
   const counts = {
     completed: ended("completed"),
     deadLetters: ended("failed"),
@@ -78,7 +97,12 @@ class Story {
   #isDeployed = false;
   #isOver = false;
 
-  constructor(cluster: Cluster, plan: Plan, journal: Journal, trace: ((line: string) => void) | undefined) {
+  constructor(
+    cluster: Cluster,
+    plan: Plan,
+    journal: Journal,
+    trace: ((line: string) => void) | undefined,
+  ) {
     this.#cluster = cluster;
     this.#plan = plan;
     this.#journal = journal;
@@ -116,17 +140,21 @@ class Story {
       if (!isSettled()) continue;
       // The watch of the other queue may not have shown a new child yet.
       const counts = await Promise.all(queues.map((queue) => this.#insist(() => queue.counts())));
-      const isIdle = counts.every((one) => one.waiting + one.delayed + one.running + one.sleeping === 0);
+      const isIdle = counts.every(
+        (one) => one.waiting + one.delayed + one.running + one.sleeping === 0,
+      );
       await cluster.sleep(100);
       if (isIdle && isSettled()) break;
     }
-    if (plan.isSweep && this.struck.size === 0) journal.violations.push("the boundary was never reached");
+    if (plan.isSweep && this.struck.size === 0)
+      journal.violations.push("the boundary was never reached");
 
     // The workers close first, so that whatever a stale run still writes is seen below.
     this.#isOver = true;
     await Promise.all(this.#processes.map((process) => this.#close(process)));
     const ledger = await node.open(Ledger);
-    for (const { value } of await this.#insist(() => collect(ledger.jobs("waiting")))) journal.commits.push(value);
+    for (const { value } of await this.#insist(() => collect(ledger.jobs("waiting"))))
+      journal.commits.push(value);
     await Promise.all(queues.map((queue) => this.#audit(queue)));
     await this.#checkLeftovers();
   }
@@ -170,7 +198,9 @@ class Story {
         }
         const serial = serials.get(id) ?? -1;
         journal.changes.push({ serial, id, job, seenMs: this.#now() });
-        this.#trace(`workflow ${serial} is ${job ? `${job.state} ${job.error?.split("\n", 1) ?? ""}` : "gone"}`);
+        this.#trace(
+          `workflow ${serial} is ${job ? `${job.state} ${job.error?.split("\n", 1) ?? ""}` : "gone"}`,
+        );
       }
     }
   }
@@ -197,10 +227,13 @@ class Story {
       const { kind, afterMs } = intervention;
       while (afterMs === "hanging" && !journal.endings.has(serial) && !this.#isOver)
         await this.#cluster.sleep(50);
-      await this.#cluster.sleep(afterMs === "hanging" ? randomInteger(this.#random, 0, 50) : afterMs);
+      await this.#cluster.sleep(
+        afterMs === "hanging" ? randomInteger(this.#random, 0, 50) : afterMs,
+      );
       this.#trace(`${kind} workflow ${serial}`);
       journal.interventions.add(serial);
-      if ((await this.#insist(() => queue[kind](id))) && kind === "cancel") journal.cancelled.add(serial);
+      if ((await this.#insist(() => queue[kind](id))) && kind === "cancel")
+        journal.cancelled.add(serial);
     };
     this.#track(intervene());
   }
@@ -225,7 +258,13 @@ class Story {
       seeds: this.#servers.map((_, at) => `/memory/${at + 1}`),
       skewMs: randomInteger(random, -5_000, 5_000),
     });
-    const process: Process = { name, node, workers: [], state: "running", awake: Promise.resolve() };
+    const process: Process = {
+      name,
+      node,
+      workers: [],
+      state: "running",
+      awake: Promise.resolve(),
+    };
     const host: Host = {
       plan,
       journal: this.#journal,
@@ -260,7 +299,9 @@ class Story {
       // A fault that comes a little later meets the write that follows the boundary, or its answer.
       const isLate = !this.#plan.isSweep && this.#random.next() < 0.5;
       const inflict = () => this.#inflict(strike.fault, process);
-      this.#track(isLate ? this.#cluster.sleep(randomInteger(this.#random, 1, 25)).then(inflict) : inflict());
+      this.#track(
+        isLate ? this.#cluster.sleep(randomInteger(this.#random, 1, 25)).then(inflict) : inflict(),
+      );
     }
     await process.awake;
     // In a simulation, the microtasks of a process still run after it was killed.
@@ -374,6 +415,8 @@ class Story {
     const prefixes = new Set(leftovers().map((key) => key.charAt(0)));
     const isAllEnded = this.#journal.changes.every(({ serial }) => this.#journal.endOf(serial));
     if (prefixes.size > 0 && isAllEnded)
-      this.#journal.violations.push(`entries with the prefixes ${[...prefixes]} have outlived their jobs`);
+      this.#journal.violations.push(
+        `entries with the prefixes ${[...prefixes]} have outlived their jobs`,
+      );
   }
 }
