@@ -101,7 +101,7 @@ export const undoName = (step: string): string => `undo:${step}`;
 
 /** The instructions of a workflow, with the branches of each after it. */
 export function partsOf({ instructions }: Workflow): Instruction[] {
-  return instructions.flatMap((one) => ("branches" in one ? [one, ...one.branches] : [one]));
+  return instructions.flatMap((one) => [one, ...("branches" in one ? one.branches : [])]);
 }
 
 /** The places at which a workflow can be struck: around each instruction, and at both ends of each function. */

@@ -154,7 +154,7 @@ class Story {
     await Promise.all(this.#processes.map((process) => this.#close(process)));
     const ledger = await node.open(Ledger);
     for (const { value } of await this.#insist(() => collect(ledger.jobs("waiting"))))
-      journal.commits.push(value);
+      journal.commits.push(value ?? -1);
     await Promise.all(queues.map((queue) => this.#audit(queue)));
     await this.#checkLeftovers();
   }
@@ -392,8 +392,9 @@ class Story {
   async #audit(queue: Queue<number, number>): Promise<void> {
     for (const state of ["completed", "failed", "cancelled"] as const) {
       const jobs = await this.#insist(() => collect(queue.jobs(state)));
-      const audits = jobs.map(async ({ id, value }) => {
-        this.#journal.timelines.set(value, await this.#insist(() => queue.steps(id)));
+      const audits = jobs.map(async ({ id, priority }) => {
+        const timeline = await this.#insist(() => queue.steps(id));
+        this.#journal.timelines.set(serialOf(priority), timeline);
         await this.#insist(() => queue.remove(id));
       });
       await Promise.all(audits);
