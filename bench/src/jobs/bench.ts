@@ -22,6 +22,8 @@ export const benchCases: readonly BenchCase[] = [
     run: (options: BenchOptions, seats: Seats) => measureRate(options, seats, pending, 2),
   })),
   { name: "workers-20", run: (options, seats) => measureRate(options, seats, 64, 20) },
+  { name: "keys-10000", run: (options, seats) => measureKeys(options, seats, false) },
+  { name: "keys-backlog", run: (options, seats) => measureKeys(options, seats, true) },
   { name: "script", run: measureScript },
   { name: "killed-worker", run: measureKilledWorker },
 ];
@@ -36,6 +38,7 @@ const fillJobs = 10_000;
 /** The processes of one side: the first adds jobs, the others run them. */
 interface Team {
   readonly place: Place;
+  readonly dataNodes: readonly Child<Calls>[];
   readonly adder: Child<Calls>;
   readonly workers: readonly Child<Calls>[];
   close(): Promise<void>;
@@ -82,7 +85,7 @@ async function startTeam(
     const [adder, ...workers] = children;
     if (adder === undefined) throw new Error("no process was started");
     await Promise.all(workers.map((worker) => worker.call("work", { concurrency: slots })));
-    return { place: { side, secret, addresses }, adder, workers, close };
+    return { place: { side, secret, addresses }, dataNodes, adder, workers, close };
   } catch (error) {
     await close();
     throw error;
@@ -122,6 +125,37 @@ async function measureRate(
     return compareSides(sides, found);
   } finally {
     for (const team of teams.values()) await team.close();
+  }
+}
+
+/** The same processes run jobs with 10,000 keys and jobs without keys in turns, as they are added or from a backlog. */
+async function measureKeys(
+  options: BenchOptions,
+  seats: Seats,
+  hasBacklog: boolean,
+): Promise<Figures> {
+  const team = await startTeam("ours", seats, 2, concurrency);
+  try {
+    const processes = [...team.dataNodes, team.adder, ...team.workers];
+    const usedUs = async (): Promise<number> => {
+      const times = await Promise.all(processes.map((child) => child.call("cpuUs", null)));
+      return times.reduce((sum, us) => sum + us, 0);
+    };
+    const [rounds, ms, backlog] = options.quick ? [3, 1_000, 20_000] : [7, 2_000, 50_000];
+    const rate = async (side: string) => {
+      const keys = side === "ours" ? 10_000 : 0;
+      const beforeUs = await usedUs();
+      const { jobs, tookMs } = await (hasBacklog
+        ? team.adder.call("backlog", { jobs: backlog, keys })
+        : team.adder.call("load", { pending: 64, ms, keys }));
+      const jobsPerCpuSecond = (jobs * 1e6) / ((await usedUs()) - beforeUs);
+      return { jobsPerCpuSecond, jobsPerSecond: (jobs * 1_000) / tookMs };
+    };
+    const sides = ["ours", "withoutKeys"];
+    await inTurns(sides, hasBacklog ? 1 : 3, rate); // lets V8 optimize the code
+    return compareSides(sides, await inTurns(sides, rounds, rate));
+  } finally {
+    await team.close();
   }
 }
 

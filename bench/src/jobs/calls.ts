@@ -8,9 +8,16 @@ export interface Calls {
   readonly work: { readonly ask: { readonly concurrency: number }; readonly answer: null };
   /** Adds jobs for a while, with so many calls pending, and waits until all are completed. */
   readonly load: {
-    readonly ask: { readonly pending: number; readonly ms: number };
+    readonly ask: { readonly pending: number; readonly ms: number; readonly keys?: number };
     readonly answer: Load;
   };
+  /** Adds jobs in bulk while the queue is paused, resumes it, and waits until all are completed. */
+  readonly backlog: {
+    readonly ask: { readonly jobs: number; readonly keys: number };
+    readonly answer: Load;
+  };
+  /** The processor time that this process has used, in microseconds. */
+  readonly cpuUs: { readonly ask: null; readonly answer: number };
   /** Adds a number of jobs in bulk. */
   readonly fill: { readonly ask: { readonly jobs: number }; readonly answer: null };
   /** Returns the number of jobs that this process has run, and starts again at 0. */
@@ -62,8 +69,10 @@ export const endless = -1;
 
 /** A job queue, opened in one process. */
 export interface JobSide {
-  add(mail: Mail): Promise<void>;
-  addMany(mails: readonly Mail[]): Promise<void>;
+  /** With `keys`, the jobs are spread over so many keys by their numbers. Only our side has keys. */
+  add(mail: Mail, keys?: number): Promise<void>;
+  addMany(mails: readonly Mail[], keys?: number): Promise<void>;
+  setPaused(isPaused: boolean): Promise<void>;
   work(run: (mail: Mail) => Promise<void>, concurrency: number): Promise<void>;
   /** Number of jobs that are not completed; it includes all that this process has added. */
   left(): Promise<number>;

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { keepPending } from "../keep-pending.ts";
 import type { Answers } from "../processes/calls.ts";
+import { cpuUs } from "../processes/clock.ts";
 import { serveCalls } from "../processes/serve.ts";
 import { type Calls, endless, type JobSide, type Load, type Mail } from "./calls.ts";
 import { openSide } from "./open-side.ts";
@@ -31,11 +32,11 @@ const answers: Answers<Calls> = {
     await opened().work(run, concurrency);
     return null;
   },
-  load: ({ pending, ms }) => load(opened(), pending, ms),
+  load: ({ pending, ms, keys }) => load(opened(), pending, ms, keys),
+  backlog: ({ jobs, keys }) => runBacklog(opened(), jobs, keys),
+  cpuUs: async () => cpuUs(),
   fill: async ({ jobs }) => {
-    await opened().addMany(
-      Array.from({ length: jobs }, (_, number) => ({ to: "customer 0000001", number })),
-    );
+    await opened().addMany(mailsOf(jobs));
     return null;
   },
   ran: async () => {
@@ -52,13 +53,26 @@ const answers: Answers<Calls> = {
 
 const lookEveryMs = 5;
 
-async function load(queue: JobSide, pending: number, ms: number): Promise<Load> {
+async function load(queue: JobSide, pending: number, ms: number, keys?: number): Promise<Load> {
   const begin = performance.now();
   const { timesUs } = await keepPending(pending, ms, (number) =>
-    queue.add({ to: "customer 0000001", number }),
+    queue.add({ to: "customer 0000001", number }, keys),
   );
   while ((await queue.left()) > 0) await sleep(lookEveryMs);
   return { jobs: timesUs.length, tookMs: performance.now() - begin };
 }
 
-serveCalls<Calls>(async () => answers, ["load", "startDataNode", "work"]);
+async function runBacklog(queue: JobSide, jobs: number, keys: number): Promise<Load> {
+  const begin = performance.now();
+  await queue.setPaused(true);
+  await queue.addMany(mailsOf(jobs), keys);
+  await queue.setPaused(false);
+  while ((await queue.left()) > 0) await sleep(lookEveryMs);
+  return { jobs, tookMs: performance.now() - begin };
+}
+
+function mailsOf(count: number): Mail[] {
+  return Array.from({ length: count }, (_, number) => ({ to: "customer 0000001", number }));
+}
+
+serveCalls<Calls>(async () => answers, ["backlog", "load", "startDataNode", "work"]);

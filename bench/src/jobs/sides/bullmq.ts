@@ -17,6 +17,7 @@ export async function openBullmq({ addresses: [path = ""] }: Place): Promise<Job
     async addMany(mails) {
       await queue.addBulk(mails.map((data) => ({ name: "mail", data })));
     },
+    setPaused: (isPaused) => (isPaused ? queue.pause() : queue.resume()),
     async work(run, concurrency) {
       const worker = new Worker<Mail>("mails", ({ data }) => run(data), {
         connection,
