@@ -17,12 +17,16 @@ export interface Outcome {
 /** A watch does not show values, so the priority of a job carries its serial number. */
 export const priorityOf = (serial: number, urgency: number): number =>
   1_000 * urgency + 999 - serial;
-const serialOf = (priority: number): number => 999 - (priority % 1_000);
+/** Keys take turns only among equal priorities. A job that has this one has the id `job SERIAL` instead. */
+export const sharedPriority = -1;
+const serialOf = ({ id, priority }: JobStatus): number =>
+  priority === sharedPriority ? Number(id.slice("job ".length)) : 999 - (priority % 1_000);
 
 /** A call of `add`. All times of the journal are those of the simulation. */
 export interface Addition extends Task {
   /** An id that the queue chooses is known only once the add is acknowledged. */
   id: string | undefined;
+  readonly key: string | undefined;
   readonly attempts: number;
   readonly replaces: boolean;
   readonly notBeforeMs: number;
@@ -95,14 +99,14 @@ export class Journal {
   see(id: string, after: JobStatus<Outcome> | undefined, version: number, seenMs: number): void {
     let before = this.jobs.get(id);
     if (before !== undefined && before.priority !== after?.priority) {
-      const replaced = after && { replacedBy: serialOf(after.priority) };
-      const serial = serialOf(before.priority);
+      const replaced = after && { replacedBy: serialOf(after) };
+      const serial = serialOf(before);
       this.steps.push({ id, serial, version, seenMs, before, after: undefined, ...replaced });
       before = undefined;
     }
     if (after === undefined) return void this.jobs.delete(id);
     this.jobs.set(id, after);
-    this.steps.push({ id, serial: serialOf(after.priority), version, seenMs, before, after });
+    this.steps.push({ id, serial: serialOf(after), version, seenMs, before, after });
   }
 
   /** The steps of one job. */

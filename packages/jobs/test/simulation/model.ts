@@ -1,6 +1,7 @@
 // What a queue promises, stated over the journal of a seed. Nothing here looks inside the queue.
 import type { JobState } from "../../src/index.ts";
 import { type Journal, type RunFacts, reasonOf, type Step } from "./journal.ts";
+import { checkKeys } from "./key-model.ts";
 import { isCalm, type Plan, settings } from "./plan.ts";
 
 /** The limits that the README states. */
@@ -20,6 +21,7 @@ export function checkJournal(journal: Journal, plan: Plan): string[] {
     ...checkAdditions(journal, plan),
     ...checkOrder(journal),
     ...checkWrites(journal),
+    ...(plan.keys === undefined ? [] : checkKeys(journal, plan.keys)),
   ];
 }
 
@@ -48,6 +50,7 @@ function problemOf(step: Step, journal: Journal): string | undefined {
   const { serial, before, after, replacedBy } = step;
   const added = journal.additions[serial];
   if (added === undefined || (added.id ?? step.id) !== step.id) return "nobody has added it";
+  if (after !== undefined && after.key !== added.key) return "it was added with another key";
   if (after === undefined) {
     if (replacedBy !== undefined)
       return journal.additions[replacedBy]?.replaces ? undefined : "a duplicate replaced it";

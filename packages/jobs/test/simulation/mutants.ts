@@ -24,6 +24,13 @@ const does =
     wanted.some((behaviour) => plan.behaviours.includes(behaviour));
 const isCutOff = ({ faults }: Plan): boolean =>
   faults.includes("isolate-worker") || faults.includes("mute-worker");
+const hasKeys = ({ keys }: Plan): boolean => keys !== undefined;
+const hasKeyRate = ({ keys }: Plan): boolean => keys?.rate !== undefined;
+/** Whether the model can check the turns, and keys that may run several jobs compete for few workers. */
+const hasTurns = ({ keys, workers }: Plan): boolean =>
+  keys !== undefined && keys.rate === undefined && keys.concurrency > 1 && workers === 1;
+const hasPlainTurns = (plan: Plan): boolean =>
+  hasTurns(plan) && plan.keys?.names.includes(undefined) === true;
 
 /** Bugs that the simulation must find. Most of them are faults that an earlier queue really had. */
 export const mutants: readonly Mutant<Plan>[] = [
@@ -236,5 +243,71 @@ export const mutants: readonly Mutant<Plan>[] = [
       faults.includes("deploy") &&
       faults.some((fault) => fault.endsWith("data-node") || fault === "isolate-worker"),
     ["await waitAtMost(clock, closeReleaseMs, releasing);", "await releasing;"],
+  ),
+  mutant("key-order", "a new job overtakes the stored jobs of its key", hasKeys, [
+    "firstNew.entry < line.firstStored.entry",
+    "firstNew.entry > line.firstStored.entry",
+  ]),
+  mutant("key-concurrency", "the concurrency of a key is off by one", hasKeys, [
+    "line.holders < keyConcurrency",
+    "line.holders <= keyConcurrency",
+  ]),
+  mutant(
+    "key-freed-by-retry",
+    "a job that waits for a retry lets the next job of its key start",
+    (plan) => hasKeys(plan) && does("flaky", "throws", "later")(plan),
+    [
+      "job.holdsKey && !hasEnded(job.state);",
+      'job.holdsKey && !hasEnded(job.state) && job.state !== "delayed";',
+    ],
+  ),
+  mutant(
+    "key-blocks-holder",
+    "a job that runs again waits for the key that it holds",
+    (plan) => hasKeys(plan) && does("flaky", "throws", "kills")(plan),
+    ["first.entry < lineRange(line).holdersEnd ? first : undefined", "undefined"],
+  ),
+  mutant(
+    "key-kept-by-retry",
+    "a dead letter or a cancelled job that is retried takes its key without waiting",
+    (plan) =>
+      plan.keys?.concurrency === 1 &&
+      plan.changes.includes("retry") &&
+      does("throws", "permanent", "unstorable")(plan),
+    [
+      "job.holdsKey && !hasEnded(job.state);",
+      "job.key !== null && job.attempt > 0 && !hasEnded(job.state);",
+    ],
+  ),
+  mutant("key-rate", "the rate limit of a key is off by one", hasKeyRate, [
+    "line.recentStarts >= keyRateJobs",
+    "line.recentStarts > keyRateJobs",
+  ]),
+  mutant(
+    "key-rate-of-assignments",
+    "the rate limit of a key counts assignments, which may start late",
+    hasKeyRate,
+    [
+      "table.put(startKey(startBy, token), bytesOfKey(key));",
+      "table.put(startKey(this.#init.context.now, token), bytesOfKey(key));",
+    ],
+  ),
+  mutant("key-keeps-turn", "a key keeps its turn for as long as it may start jobs", hasTurns, [
+    "this.#dropTurn(line);\n    const { keyRateJobs, keyRateMs }",
+    "const { keyRateJobs, keyRateMs }",
+  ]),
+  mutant("plain-starves-keys", "the jobs without a key never use up their turn", hasPlainTurns, [
+    "if (this.#isPlainTurn) head.keys.plainTurn = token;",
+    "",
+  ]),
+  mutant("keys-starve-plain", "the jobs without a key wait for all keys", hasPlainTurns, [
+    "this.#init.head.keys.plainTurn < line.turn",
+    "false",
+  ]),
+  mutant(
+    "key-priority",
+    "a key goes before the jobs without a key, whatever their priorities",
+    hasPlainTurns,
+    ["line.rank <= rank && ", ""],
   ),
 ];

@@ -44,6 +44,14 @@ const changes = ["cancel", "remove", "replace", "retry", "promote", "duplicate"]
 /** What the application does to a job that it has added. */
 export type JobChange = (typeof changes)[number];
 
+/** The keys of a seed, and the limits of each. */
+export interface KeyPlan {
+  /** Each job has one of these. `undefined` stands for no key. */
+  readonly names: readonly (string | undefined)[];
+  readonly concurrency: number;
+  readonly rate: { readonly jobs: number; readonly perMs: number } | undefined;
+}
+
 /** What a seed consists of. Each has only some behaviours, faults and changes, so that those meet often. */
 export interface Plan {
   readonly dataNodes: 1 | 3;
@@ -58,6 +66,7 @@ export interface Plan {
   readonly retainJobs: number;
   /** Whether the seed begins with many quick jobs, after which the workers ask for longer turns. */
   readonly hasRush: boolean;
+  readonly keys: KeyPlan | undefined;
 }
 
 /** The settings that all seeds share, in milliseconds unless they are counts. */
@@ -65,6 +74,8 @@ export const settings = {
   /** For this long, jobs are added and changed, and faults begin. */
   activeMs: 4_000,
   rushJobs: 48,
+  /** A seed with keys begins with this many quick jobs of one key, and then gives the other keys three each. */
+  crowdJobs: 8,
   attempts: 3,
   timeoutMs: 2_500,
   closeMs: 500,
@@ -97,6 +108,13 @@ export function planOf(seed: number): Plan {
     capacity: chance(0.2) ? randomInteger(random, 3, 8) : undefined,
     retainJobs: chance(0.3) ? randomInteger(random, 0, 3) : 1_000,
     hasRush: chance(0.15),
+    keys: chance(0.4)
+      ? {
+          names: ["ann", ...some(["bob", "eve", undefined], 0.7)],
+          concurrency: chance(0.5) ? 1 : randomInteger(random, 2, 4),
+          rate: chance(0.3) ? { jobs: randomInteger(random, 1, 3), perMs: 500 } : undefined,
+        }
+      : undefined,
   };
 }
 

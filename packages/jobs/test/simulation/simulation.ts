@@ -3,7 +3,14 @@ import { isMosaikError, randomInteger, sample } from "@mosaik/primitives";
 import { Cluster, type Server } from "../../../keyspace/test/cluster.ts";
 import { jobStates, type Queue } from "../../src/index.ts";
 import { collect } from "../setup.ts";
-import { type Addition, Journal, type Outcome, priorityOf, type Task } from "./journal.ts";
+import {
+  type Addition,
+  Journal,
+  type Outcome,
+  priorityOf,
+  sharedPriority,
+  type Task,
+} from "./journal.ts";
 import { checkJournal, isEnded } from "./model.ts";
 import { type Fault, faultMs, type JobChange, planOf, settings } from "./plan.ts";
 import { defineJobs, Ledger, type Stage, standStill, WorkerProcess } from "./worker-process.ts";
@@ -49,6 +56,7 @@ export async function simulate(
     steps.filter(({ after }) => after?.state === state).length;
   const counts = {
     jobs: additions.length,
+    keyedJobs: additions.filter(({ key }) => key !== undefined).length,
     runs: runs.length,
     completed: ended("completed"),
     deadLetters: ended("failed"),
@@ -92,6 +100,11 @@ class Story {
         this.#add(strict, undefined, false, [at === 0 ? "slow" : "quick"]),
       );
       await Promise.all([...rush, cluster.sleep(1_000)]);
+    }
+    const crowd = sample(random, plan.keys?.names ?? [], plan.keys?.names.length ?? 0);
+    for (const [at, key] of crowd.entries()) {
+      for (let left = at === 0 ? settings.crowdJobs : 3; left > 0; left--)
+        this.#pending.push(this.#add(strict, undefined, false, ["quick"], [key]));
     }
 
     for (const endMs = now() + settings.activeMs; now() < endMs; ) {
@@ -162,6 +175,7 @@ class Story {
     existingId?: string,
     replace = false,
     behaviours = this.#stage.plan.behaviours,
+    keys = this.#stage.plan.keys?.names,
   ): Promise<void> {
     const { journal, random, now, trace } = this.#stage;
     const serial = journal.additions.length;
@@ -170,12 +184,14 @@ class Story {
     if (behaviour === "kills" && ++this.#killers > 2) behaviour = "quick";
     // Jobs without an id share a write with those that are added in the same turn.
     const id = existingId ?? (random.next() < 0.4 ? undefined : `job ${serial}`);
+    const [key] = keys === undefined ? [] : sample(random, keys, 1);
     const delayMs = random.next() < 0.2 ? 1_500 : 0;
     const ownAttempts = random.next() < 0.3 ? randomInteger(random, 1, 2) : undefined;
     const addition: Addition = {
       serial,
       behaviour,
       id,
+      key,
       attempts: ownAttempts ?? settings.attempts,
       replaces: replace,
       notBeforeMs: now() + delayMs,
@@ -184,8 +200,9 @@ class Story {
     };
     journal.additions.push(addition);
     trace(`add ${JSON.stringify(addition)}`);
-    const priority = priorityOf(serial, randomInteger(random, 0, 2));
-    const options = { id, priority, delayMs, replace, retry: { attempts: ownAttempts } };
+    const takesTurns = keys !== undefined && id === `job ${serial}` && random.next() < 0.9;
+    const priority = takesTurns ? sharedPriority : priorityOf(serial, randomInteger(random, 0, 2));
+    const options = { id, key, priority, delayMs, replace, retry: { attempts: ownAttempts } };
     const job = await queue
       .add({ serial, behaviour }, options)
       .catch((error) => this.#failed("add", error));

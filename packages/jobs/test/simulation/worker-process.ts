@@ -21,7 +21,7 @@ import { behaviours, faultMs, type Plan, settings } from "./plan.ts";
 
 /** The definition of the queue. The node that adds jobs has a stricter one, which cannot read every result. */
 export function defineJobs(
-  { rate, globalConcurrency, capacity, retainJobs }: Plan,
+  { rate, globalConcurrency, capacity, retainJobs, keys }: Plan,
   isStrict = false,
 ) {
   return defineQueue<Task, Outcome>("jobs", {
@@ -33,6 +33,7 @@ export function defineJobs(
     retainFailed: { jobs: retainJobs },
     rate,
     globalConcurrency,
+    perKey: { concurrency: keys?.concurrency, rate: keys?.rate },
     capacity,
   });
 }
@@ -111,7 +112,8 @@ export class WorkerProcess {
       ...silentLogger,
       warn: (message, about) => {
         stage.trace(`${name} warns: ${message}`);
-        if (inspect(about).includes("reason of job")) facts.failuresLogged++;
+        if (inspect(about, { depth: 8, maxStringLength: null }).includes("reason of job"))
+          facts.failuresLogged++;
       },
       child: () => log,
     };
