@@ -21,8 +21,8 @@ async function firstStarts(queue: Queue<number>, cluster: Cluster, count: number
 
 async function untilIdle(queue: Queue<number>, cluster: Cluster): Promise<void> {
   for (;;) {
-    const { waiting, delayed, running } = await queue.counts();
-    if (waiting + delayed + running === 0) return;
+    const { waiting, delayed, running, sleeping } = await queue.counts();
+    if (waiting + delayed + running + sleeping === 0) return;
     await cluster.sleep(50);
   }
 }
@@ -89,6 +89,20 @@ it("a job holds its key while it waits for a retry, and a dead letter does not",
     await queue.add(3, { key: "bob" });
     await untilIdle(queue, cluster);
     expect(started).toEqual([1, 3, 1, 2]);
+  }));
+
+it("a workflow holds its key while it sleeps, but no slot", () =>
+  withQueue({}, async (queue, cluster) => {
+    const events: string[] = [];
+    queue.work(async (value, run) => {
+      await run.step("begin", () => void events.push(`begin ${value}`));
+      if (value === 1) await run.sleep("pause", 5_000);
+      events.push(`end ${value}`);
+    });
+    await addAll(queue, [1, 2], { key: "ann" });
+    await queue.add(3, { key: "bob" });
+    await untilIdle(queue, cluster);
+    expect(events).toEqual(["begin 1", "begin 3", "end 3", "end 1", "begin 2", "end 2"]);
   }));
 
 it("a job that is due or is retried by hand waits for the holder, and then goes before later jobs", () =>

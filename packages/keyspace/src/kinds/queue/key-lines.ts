@@ -22,6 +22,7 @@ import {
   lineKey,
   lineRange,
   nothing,
+  type PlaceInLine,
   type QueueHead,
   type QueueRules,
   queueKeys,
@@ -31,21 +32,12 @@ import { defaultQueueRules, queueLimits } from "./limits.ts";
 import { pack, Unpacker } from "./packing.ts";
 import type { WaitingAges } from "./waiting-ages.ts";
 
-/** A waiting job in the line of its key. */
-interface Place {
-  /** Its key in the index of waiting jobs. */
-  readonly entry: Key;
-  readonly rank: number;
-}
-
 /** A key that a write has used. */
 interface Line extends KeyRecord {
   readonly key: Key;
   readonly wasStored: boolean;
   /** The sorted places that this write has added. If the workers keep up, they are gone before they have to be stored. */
-  readonly newPlaces: (Place & { readonly sinceMs: number })[];
-  /** The first place in the table, once it has been read. */
-  firstStored: Place | undefined;
+  readonly newPlaces: (PlaceInLine & { readonly sinceMs: number })[];
   /** Its key in the index of turns, and the one that the table has; `undefined` if there is none. */
   turnEntry: Key | undefined;
   storedTurnEntry: Key | undefined;
@@ -106,7 +98,7 @@ export class KeyLines {
     if (at >= 0) return void line.newPlaces.splice(at, 1);
     this.#init.table.delete(entry);
     this.#init.ages.remove(job.atMs);
-    line.firstStored = undefined;
+    if (line.firstStored?.entry === entry) line.firstStored = undefined;
   }
 
   /**
@@ -222,6 +214,7 @@ export class KeyLines {
     const { table, head, ages } = this.#init;
     this.#settleAll();
     for (const line of this.#lines.values()) {
+      line.firstStored = this.#firstPlace(line);
       for (const { entry, rank, sinceMs } of line.newPlaces) {
         table.put(entry, pack([rank]));
         ages.add(sinceMs);
@@ -267,7 +260,7 @@ export class KeyLines {
       key,
       wasStored: record !== undefined,
       newPlaces: [],
-      firstStored: undefined,
+      firstStored: record?.firstStored,
       turnEntry,
       storedTurnEntry: turnEntry,
     };
@@ -275,7 +268,7 @@ export class KeyLines {
     return line;
   }
 
-  #firstPlace(line: Line): Place | undefined {
+  #firstPlace(line: Line): PlaceInLine | undefined {
     const [firstNew] = line.newPlaces;
     if (line.waiting === line.newPlaces.length) return firstNew;
     if (line.firstStored === undefined) {
@@ -289,7 +282,7 @@ export class KeyLines {
   }
 
   /** The first job of a line, if the limits of its key let it start. */
-  #startable(line: Line): Place | undefined {
+  #startable(line: Line): PlaceInLine | undefined {
     const { keyConcurrency, keyRateJobs } = this.#rules();
     if (keyRateJobs > 0 && line.recentStarts >= keyRateJobs) return undefined;
     const first = this.#firstPlace(line);

@@ -183,6 +183,13 @@ interface KeyCounters {
   recentStarts: number;
 }
 
+/** A waiting job in the line of its key. */
+export interface PlaceInLine {
+  /** Its key in the index of waiting jobs. */
+  readonly entry: Key;
+  readonly rank: number;
+}
+
 /** A key that is in use. */
 export interface KeyRecord {
   /** It stands for the key in the index of waiting jobs, where the key and an id together could be too long. */
@@ -195,6 +202,8 @@ export interface KeyRecord {
   /** The rank of its first job, and its place among the keys of that rank. Both are 0 if that job may not start. */
   rank: number;
   turn: number;
+  /** The first of its stored waiting jobs. It is needed three times for each job, and a scan costs far more than a read. */
+  firstStored: PlaceInLine | undefined;
 }
 
 /** What changes about a job. Its value is stored apart. */
@@ -604,20 +613,28 @@ function optionalKey(bytes: Uint8Array | null): Key | null {
 
 /** Encodes the record of a key. */
 export function encodeKeyRecord(record: KeyRecord): Uint8Array {
-  const { number, waiting, holders, recentStarts, rank, turn } = record;
-  return pack([number, waiting, holders, recentStarts, rank, turn]);
+  const { number, waiting, holders, recentStarts, rank, turn, firstStored } = record;
+  const numbers = [number, waiting, holders, recentStarts, rank, turn];
+  if (firstStored === undefined) return pack(numbers);
+  return pack([...numbers, firstStored.rank], [bytesOfKey(firstStored.entry)]);
 }
 
 /** Decodes the record of a key. */
 export function decodeKeyRecord(bytes: Uint8Array): KeyRecord {
   const next = new Unpacker(bytes);
+  const number = next.number();
+  const waiting = next.number();
   return {
-    number: next.number(),
-    waiting: next.number(),
+    number,
+    waiting,
     holders: next.number(),
     recentStarts: next.number(),
     rank: next.number(),
     turn: next.number(),
+    firstStored:
+      waiting === 0
+        ? undefined
+        : { rank: next.number(), entry: keyInBytes(next.bytes() ?? nothing) },
   };
 }
 
