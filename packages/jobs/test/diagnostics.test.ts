@@ -8,11 +8,15 @@ import {
   JobsSection,
   keyspaceClient,
   queueMetrics,
+  SignalJobAction,
+  StepsSection,
 } from "@mosaik/keyspace";
 import { diagnostics } from "@mosaik/transport";
 import { MetricsSection } from "@mosaik/transport/advanced";
 import { expect, it } from "vitest";
+import { z } from "zod";
 import { type Cluster, inCluster } from "../../keyspace/test/cluster.ts";
+import { defineSignal } from "../src/index.ts";
 import { hang, numbers } from "./setup.ts";
 
 /** Starts a data node, and a client that inspects it and has opened a queue. */
@@ -107,4 +111,86 @@ it("a tool that adds a job is told that its value is invalid", () =>
     await queue.add(1);
     const input = { queue: "jobs", id: "a", value: "{", priority: 0, delayMs: 0 };
     await expect(tool.act(AddJobAction, input)).rejects.toMatchObject({ code: "INVALID_VALUE" });
+  }));
+
+const Approval = defineSignal("approval", { schema: z.boolean() });
+
+it("a tool sees the timeline of a workflow, and signals it", () =>
+  inCluster(async (cluster) => {
+    const { queue, tool } = await start(cluster);
+    queue.work(async (_, run) => {
+      await run.step("pay", () => new Date(0));
+      await run.sleep("cool off", 5_000);
+      await run.waitForSignal(Approval, { name: "ask", timeoutMs: 60_000 });
+      await run.waitForSignal(Approval, { name: "ask again" });
+      return 0;
+    });
+    const job = { queue: "jobs", id: "a" };
+    const read = () => tool.read(StepsSection, { query: job });
+    await queue.add(1, { id: "a", key: "ann" });
+    await cluster.sleep(10_000);
+    expect((await tool.read(JobsSection, { query: job })).jobs).toMatchObject([
+      { state: "sleeping", key: "ann" },
+    ]);
+    const { steps, awaitedSignal } = await read();
+    expect(steps).toMatchObject([
+      { name: "pay", kind: "step", state: "completed", result: expect.stringContaining("1970") },
+      { name: "cool off", kind: "sleep", state: "completed" },
+      { name: "ask", kind: "signal", state: "waiting", signal: "approval" },
+    ]);
+    expect(steps[2]?.untilMs).toBe((steps[2]?.startedAtMs ?? 0) + 60_000);
+    expect(awaitedSignal).toBe("approval");
+
+    const signal = (signal: string, value: string) =>
+      tool.act(SignalJobAction, { ...job, signal, value });
+    await expect(signal("approval", "yes")).rejects.toMatchObject({ code: "INVALID_VALUE" });
+    await signal("aproval", "true");
+    expect(await signal("approval", "true")).toEqual({ isSent: true });
+    await cluster.sleep(1_000);
+    await queue.cancel("a");
+    const cancelled = await read();
+    expect(cancelled.steps.slice(2)).toMatchObject([
+      { state: "completed", result: "true" },
+      { state: "abandoned", endedAtMs: (await queue.get("a"))?.atMs },
+    ]);
+    expect([cancelled.awaitedSignal, cancelled.keptSignals]).toEqual([undefined, 1]);
+    expect(await signal("approval", "true")).toEqual({ isSent: false });
+  }));
+
+it("a timeline that is larger than a message comes in pages", () =>
+  inCluster(async (cluster) => {
+    const { queue, tool } = await start(cluster);
+    const names = Array.from({ length: 100 }, (_, at) => `step ${at}`);
+    queue.work(async (_, run) => {
+      for (const name of names) await run.step(name, () => "€".repeat(5_000));
+      return 0;
+    });
+    await queue.waitFor(await queue.add(1, { id: "a", timeoutMs: 60_000 }));
+    const query = { queue: "jobs", id: "a" };
+    const first = await tool.read(StepsSection, { query });
+    const second = await tool.read(StepsSection, { query: { ...query, start: first.next } });
+    expect([...first.steps, ...second.steps].map(({ name }) => name)).toEqual(names);
+    expect([first.total, first.steps[0]?.shown, second.next]).toEqual([100, "cut", undefined]);
+  }));
+
+it("a tool finds the child and the parent of a job, and sees that a job is compensating", () =>
+  inCluster(async (cluster) => {
+    const { queue, tool } = await start(cluster);
+    const worker = queue.work(async (value, run) => {
+      if (value === 2) return 20;
+      await run.step("pay", () => {}, { compensate: () => {} });
+      await run.waitForChild(await run.startChild("part", numbers(), 2, { id: "child" }));
+      await run.sleep("rest", 3_600_000);
+      return 0;
+    });
+    const read = async (id: string) =>
+      (await tool.read(JobsSection, { query: { queue: "jobs", id } })).jobs;
+    await queue.add(1, { id: "parent" });
+    await cluster.sleep(5_000);
+    const { steps } = await tool.read(StepsSection, { query: { queue: "jobs", id: "parent" } });
+    expect(steps[1]).toMatchObject({ child: { queue: "jobs", id: "child" }, result: "20" });
+    expect(await read("child")).toMatchObject([{ parent: { queue: "jobs", id: "parent" } }]);
+    await worker.close();
+    await queue.cancel("parent");
+    expect(await read("parent")).toMatchObject([{ state: "waiting", endingAs: "cancelled" }]);
   }));

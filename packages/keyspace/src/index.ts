@@ -57,6 +57,9 @@ export {
   LocksSection,
   type ScheduleReport,
   SchedulesSection,
+  SignalJobAction,
+  type StepReport,
+  StepsSection,
 } from "./diagnostics/sections.ts";
 export type { DataEngine } from "./disk/disk-machine.ts";
 export { describePlace } from "./encoding/errors.ts";

@@ -1,10 +1,13 @@
 import { type Infer, superjsonCodec } from "@mosaik/primitives";
 import { queueUnservedMs } from "../config.ts";
 import { decodeKey, encodeKey, encodeKeyPrefix } from "../encoding/key-format.ts";
+import { isCompensating } from "../kinds/queue/compensation.ts";
+import { readParent } from "../kinds/queue/family-layout.ts";
 import {
   decodeJob,
   idInIndex,
   indexPrefixes,
+  nothing,
   type QueueStatus,
   queueKeys,
   readErrors,
@@ -23,6 +26,7 @@ import {
   type StoredJob,
   setQueueMode,
 } from "../kinds/queue/operations.ts";
+import { signalJob } from "../kinds/queue/step-operations.ts";
 import { type Call, type CollectionRef, call } from "../operation.ts";
 import type { KeyspaceMachine } from "../state/machine.ts";
 import { prefixRange, type ReadonlyTable, take } from "../table.ts";
@@ -34,6 +38,7 @@ import type {
   DataNodeReport,
   JobReport,
   JobsSection,
+  SignalJobAction,
 } from "./sections.ts";
 import { valueBytes, valueText } from "./values.ts";
 
@@ -82,9 +87,17 @@ function searchJobs(table: ReadonlyTable, prefix: string, start: string, limit: 
 }
 
 function reportOf(queue: CollectionRef, { id, record, value }: StoredJob): JobReport {
-  const { state, priority, attempt, failures, losses, atMs, error } = decodeJob(record);
+  const job = decodeJob(record);
+  const { state, priority, attempt, failures, losses, atMs, error, key } = job;
+  const endingAs = isCompensating(job) ? job.flow?.ending : undefined;
   const facts = { state, priority, attempt, failures, losses, atMs, error };
-  return { id: String(decodeKey(id)), ...facts, ...valueText(queue, value) };
+  return {
+    id: String(decodeKey(id)),
+    ...(key !== null && { key: String(decodeKey(key)) }),
+    ...facts,
+    ...(endingAs && { endingAs }),
+    ...valueText(queue, value),
+  };
 }
 
 function detailOf(queue: CollectionRef, table: ReadonlyTable, stored: StoredJob): JobReport {
@@ -92,8 +105,10 @@ function detailOf(queue: CollectionRef, table: ReadonlyTable, stored: StoredJob)
   // Progress is encoded with superjson, whatever the codec of the queue is.
   const codec = job.state === "completed" ? queue.codec : superjsonCodec.id;
   const output = job.output === null ? undefined : valueText({ ...queue, codec }, job.output).value;
+  const parent = readParent(table, job);
   return {
     ...reportOf(queue, stored),
+    ...(parent && { parent: { queue: parent.queue.name, id: String(decodeKey(parent.id)) } }),
     errors: readErrors(table, job),
     ...(output !== undefined && { output }),
   };
@@ -168,6 +183,18 @@ export function addJobCall(
       delayMs,
     },
   ]);
+}
+
+/** The call that signals a job. @throws `RangeError` if there is no such queue, or the value cannot be encoded. */
+export function signalCall(
+  machine: KeyspaceMachine,
+  { queue: name, id, signal, value }: Infer<typeof SignalJobAction.input>,
+): Call {
+  const queue = getQueue(machine, name);
+  // Signals are encoded with superjson, whatever the codec of the queue is.
+  const bytes =
+    value === undefined ? nothing : valueBytes({ ...queue, codec: superjsonCodec.id }, value);
+  return call(queue, signalJob, { id: encodeKey(id), signal, value: bytes });
 }
 
 function getQueue(machine: KeyspaceMachine, name: string): CollectionRef {

@@ -13,7 +13,14 @@ import type { DataNodeStatus } from "../wire.ts";
 import { applicationCollections, describeCollections, getCollection } from "./collections.ts";
 import { describeLocks, describeSchedules } from "./coordination.ts";
 import { countChanged, describeEntries, editCalls } from "./entries.ts";
-import { addJobCall, describeJobs, queueCall, queueStatuses, troubledQueues } from "./jobs.ts";
+import {
+  addJobCall,
+  describeJobs,
+  queueCall,
+  queueStatuses,
+  signalCall,
+  troubledQueues,
+} from "./jobs.ts";
 import { browseLimits } from "./limits.ts";
 import { keyspaceMetrics, queueMetrics } from "./metrics.ts";
 import {
@@ -28,7 +35,10 @@ import {
   JobsSection,
   LocksSection,
   SchedulesSection,
+  SignalJobAction,
+  StepsSection,
 } from "./sections.ts";
+import { describeSteps } from "./steps.ts";
 
 /** What the diagnostics need from their data node. */
 export interface ReportedNode extends Pick<KeyspaceMember, "group" | "machine" | "capacity"> {
@@ -78,6 +88,11 @@ export class Reporter implements Disposable {
         ({ queue }) => `read:queue:${queue}`,
       ),
       diagnostics.addSection(
+        StepsSection,
+        (query) => describeSteps(node.machine, node.status().now, query),
+        ({ queue }) => `read:queue:${queue}`,
+      ),
+      diagnostics.addSection(
         LocksSection,
         () => describeLocks(node.machine),
         () => "list:data",
@@ -94,6 +109,10 @@ export class Reporter implements Disposable {
       diagnostics.addAction(AddJobAction, async (input) => {
         const [added] = (await write([addJobCall(node.machine, input)])).outputs;
         return { isNew: Array.isArray(added) && added[0] !== null };
+      }),
+      diagnostics.addAction(SignalJobAction, async (input) => {
+        const [isSent] = (await write([signalCall(node.machine, input)])).outputs;
+        return { isSent: isSent === true };
       }),
       diagnostics.addAction(ChangeQueueAction, async (input) => {
         const [output] = (await write([queueCall(node.machine, input)])).outputs;

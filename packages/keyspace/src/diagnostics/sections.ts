@@ -3,6 +3,7 @@ import * as v from "valibot";
 import { ttlMsMax } from "../config.ts";
 import { jobStates } from "../kinds/queue/layout.ts";
 import { queueLimits } from "../kinds/queue/limits.ts";
+import { stepKinds } from "../kinds/queue/step-layout.ts";
 import { browseLimits } from "./limits.ts";
 
 const text = v.pipe(v.string(), v.maxLength(browseLimits.textLength));
@@ -196,8 +197,11 @@ export const DropCollectionAction = defineAction("keyspace.drop", {
   output: v.object({ version: count }),
 });
 
+const jobRef = v.object({ queue: text, id: v.string() });
+
 const job = v.object({
   id: v.string(),
+  key: v.optional(v.string()),
   state: v.picklist(jobStates),
   priority: v.number(),
   attempt: count,
@@ -207,6 +211,10 @@ const job = v.object({
   atMs: count,
   error: v.string(),
   ...shownValue,
+  /** Present if it is running its compensations, after which it reaches this state. */
+  endingAs: v.optional(v.picklist(["failed", "cancelled"])),
+  /** Only for a query by `id`: the job that has started it as a child. */
+  parent: v.optional(jobRef),
   /** Only for a query by `id`: the result or the progress as text, and the errors of the last 20 runs. */
   output: v.optional(v.string()),
   errors: v.optional(v.array(v.object({ attempt: count, atMs: count, error: v.string() }))),
@@ -231,6 +239,73 @@ export const JobsSection = defineSection("keyspace.jobs", {
     start: v.optional(keyText),
     limit,
   }),
+});
+
+const step = v.object({
+  name: v.string(),
+  kind: v.picklist(stepKinds),
+  /** A step that is `waiting` has not ended for good. `abandoned`: the job ended while this was waiting. */
+  state: v.picklist(["waiting", "completed", "failed", "timed-out", "abandoned"]),
+  /** In milliseconds since 1970. There is no end while it is waiting. */
+  startedAtMs: count,
+  endedAtMs: v.optional(count),
+  /** While it is waiting: when the sleep ends, the wait times out, or the next attempt is due. */
+  untilMs: v.optional(count),
+  /** The attempts of a step or a compensation that have ended; 0 for the other kinds. */
+  attempts: count,
+  /** The name of the signal that it waits for, or the child that it has started. */
+  signal: v.optional(v.string()),
+  child: v.optional(jobRef),
+  /** The result of a step or a child, or the value of a signal, as text. It is absent if that is `undefined`. */
+  result: shownValue.value,
+  shown: shownValue.shown,
+  /** The last error. */
+  error: v.optional(v.string()),
+});
+
+/** A step, a wait or a child of a job as {@link StepsSection} reports it. */
+export type StepReport = v.InferOutput<typeof step>;
+
+/**
+ * Up to 256 steps of a job, in the order in which they were recorded. A step without a compensation is recorded only
+ * when its first attempt has ended. Pass `next` as `start` to get the next page.
+ */
+export const StepsSection = defineSection("keyspace.steps", {
+  version: 1,
+  isContent: true,
+  value: v.object({
+    steps: v.array(step),
+    /** The number of steps on all pages. */
+    total: count,
+    /** The signal that the job has begun to wait for last, if it is still waiting. */
+    awaitedSignal: v.optional(v.string()),
+    /** The number of signals that the job has received and not waited for. */
+    keptSignals: count,
+    /** The time of the key space, in milliseconds since 1970. */
+    nowMs: count,
+    next: v.optional(text),
+  }),
+  query: v.object({
+    queue: text,
+    id: text,
+    start: v.optional(v.pipe(v.string(), v.regex(/^\d{0,9}$/))),
+  }),
+});
+
+/**
+ * Sends a signal to a job. `isSent` is false if there is no such job, or it has ended. Data nodes have no definitions,
+ * so only the worker checks the value against the schema of the signal.
+ */
+export const SignalJobAction = defineAction("keyspace.signal-job", {
+  version: 1,
+  input: v.object({
+    queue: text,
+    id: text,
+    signal: v.pipe(v.string(), v.minLength(1), v.maxLength(queueLimits.stepNameLength)),
+    /** A value as `parseValue` reads it. Without it, the value is `undefined`. */
+    value: v.optional(v.string()),
+  }),
+  output: v.object({ isSent: v.boolean() }),
 });
 
 /**

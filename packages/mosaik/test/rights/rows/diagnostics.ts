@@ -1,5 +1,11 @@
 import { downloadSnapshot, GroupLogSection, uploadSnapshot, verifySnapshot } from "@mosaik/groups";
-import { EditEntriesAction, EntriesSection, JobsSection, LocksSection } from "@mosaik/keyspace";
+import {
+  EditEntriesAction,
+  EntriesSection,
+  JobsSection,
+  LocksSection,
+  StepsSection,
+} from "@mosaik/keyspace";
 import { invariant } from "@mosaik/primitives";
 import { StreamSampleSection } from "@mosaik/streams";
 import { type DiagnosticsClient, NodeSection } from "@mosaik/transport/advanced";
@@ -95,6 +101,17 @@ export const rows: readonly Row[] = [
       await (await node.open(defineQueue("mails", { schema: z.string() }))).add("welcome");
       const query = { queue: "mails", state: "waiting" } as const;
       return asking(node, (client) => [client.read(JobsSection, { query })]);
+    },
+  },
+  {
+    way: "reads the steps of a job",
+    protocols,
+    needs: ["read:queue:mails"],
+    async setUp(scene) {
+      const { node } = await startDataNode(scene);
+      const mails = await node.open(defineQueue("mails", { schema: z.string() }));
+      const query = { queue: "mails", id: (await mails.add("welcome")).id };
+      return asking(node, (client) => [client.read(StepsSection, { query })]);
     },
   },
   {

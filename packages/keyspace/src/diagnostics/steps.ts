@@ -1,0 +1,99 @@
+import { decodeUtf8, type Infer, superjsonCodec } from "@mosaik/primitives";
+import { decodeKey, encodeKey } from "../encoding/key-format.ts";
+import { decodeChild } from "../kinds/queue/family-layout.ts";
+import { decodeJob, hasEnded } from "../kinds/queue/layout.ts";
+import { readJob } from "../kinds/queue/operations.ts";
+import { readStepRecords, type StepRecord } from "../kinds/queue/step-layout.ts";
+import type { CollectionRef } from "../operation.ts";
+import type { KeyspaceMachine } from "../state/machine.ts";
+import type { Key } from "../table.ts";
+import { findCollection } from "./collections.ts";
+import { browseLimits } from "./limits.ts";
+import type { StepReport, StepsSection } from "./sections.ts";
+import { valueText } from "./values.ts";
+
+/** A page of the timeline of a job. A job that does not exist has no steps. */
+export function describeSteps(
+  machine: KeyspaceMachine,
+  nowMs: number,
+  query: Infer<typeof StepsSection.query>,
+): Infer<typeof StepsSection.value> {
+  const empty = { steps: [], total: 0, keptSignals: 0, nowMs };
+  const queue = findCollection(machine, query.queue);
+  if (queue?.kind !== "queue") return empty;
+  const table = machine.view(queue);
+  const stored = readJob(table, encodeKey(query.id));
+  if (stored === undefined) return empty;
+  const job = decodeJob(stored.record);
+  const isOver = hasEnded(job.state);
+
+  // Records are stored by name. Their numbers only grow, so a page keeps its steps while the job continues.
+  const records = [...readStepRecords(table, job)].sort(([, a], [, b]) => a.number - b.number);
+  const steps: StepReport[] = [];
+  let length = 0;
+  let at = Number(query.start ?? "");
+  for (; steps.length < browseLimits.rows && length < browseLimits.pageLength; at++) {
+    const entry = records[at];
+    if (entry === undefined) break;
+    const step = reportOf(queue, ...entry, isOver ? job.atMs : undefined);
+    steps.push(step);
+    length += JSON.stringify(step).length;
+  }
+  // A signal goes to the newest wait, because an older one may have lost a race.
+  const awaited = records.findLast(
+    ([, { kind, state }]) => kind === "signal" && state === "waiting",
+  );
+  const awaitedSignal = isOver || awaited === undefined ? undefined : signalOf(awaited[1]);
+  return {
+    steps,
+    total: records.length,
+    keptSignals: job.flow?.signals ?? 0,
+    nowMs,
+    ...(awaitedSignal !== undefined && { awaitedSignal }),
+    ...(at < records.length && { next: String(at) }),
+  };
+}
+
+/** `jobEndedAt` is given if the job has ended, which ends all its waits. */
+function reportOf(
+  queue: CollectionRef,
+  name: Key,
+  record: StepRecord,
+  jobEndedAt: number | undefined,
+): StepReport {
+  const { kind, startedAt, dueAt, attempts, error } = record;
+  const isOpen = record.state === "waiting";
+  const state = isOpen && jobEndedAt !== undefined ? "abandoned" : record.state;
+  const endedAtMs = isOpen ? jobEndedAt : record.endedAt;
+  const signal = signalOf(record);
+  const child = kind === "child" && record.target !== null ? decodeChild(record.target) : undefined;
+  return {
+    name: String(decodeKey(name)),
+    kind,
+    state,
+    startedAtMs: startedAt,
+    attempts: kind === "step" || kind === "compensation" ? attempts : 0,
+    ...(endedAtMs !== undefined && { endedAtMs }),
+    ...(state === "waiting" && dueAt > 0 && { untilMs: dueAt }),
+    ...(signal !== undefined && { signal }),
+    ...(child !== undefined && {
+      child: { queue: child.queue.name, id: String(decodeKey(child.id)) },
+    }),
+    // The result of a child has the codec of its own queue, and all others have superjson.
+    ...resultOf(child?.queue ?? { ...queue, codec: superjsonCodec.id }, record),
+    ...(error !== "" && { error }),
+  };
+}
+
+function signalOf({ kind, target }: StepRecord): string | undefined {
+  return kind === "signal" && target !== null ? decodeUtf8(target) : undefined;
+}
+
+function resultOf(
+  encoding: CollectionRef,
+  { output }: StepRecord,
+): Pick<StepReport, "result" | "shown"> {
+  if (output === null || output.byteLength === 0) return {};
+  const { value, shown } = valueText(encoding, output);
+  return { ...(value !== undefined && { result: value }), ...(shown !== undefined && { shown }) };
+}
