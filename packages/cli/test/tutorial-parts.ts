@@ -90,6 +90,18 @@ const texts: Readonly<Record<string, TestText>> = {
   const trades = await book.execute({ side: "buy", amount: 3, price: 105 });
   assert.deepEqual(trades, [{ amount: 3, price: 100 }]);`,
   ],
+  "order-workflow": [
+    "an order that nobody approves within three days is refunded",
+    "",
+    `
+  const [shop, worker] = [await one.open(Orders), await other.open(Orders)];
+  worker.work(fulfil);
+  await shop.add("lamp", { id: "lamp" });
+  await cluster.advance(threeDaysMs + 60_000);
+  assert.equal((await shop.get("lamp"))?.state, "failed");
+  const kinds = (await shop.steps("lamp")).map(({ kind }) => kind);
+  assert.deepEqual(kinds, ["step", "step", "signal", "compensation"]);`,
+  ],
   "page-calls": [
     "a node gets the price from the other one",
     "",
@@ -139,7 +151,7 @@ export function partsOf(name: string, text: string): TutorialParts {
   const imports =
     text.match(/^(\/\/ .*\n)?(import .*\n|import \{\n( {2}.*\n)+\} from .*\n)+/)?.[0] ?? "";
   const rest = text.slice(imports.length);
-  const action = rest.search(/^(if \(|.*(process\.argv|= await )).*$/m);
+  const action = rest.search(/^(if \(|(?! ).*(process\.argv|= await )).*$/m);
   const defined = rest.slice(0, action).trim();
   const names = [...defined.matchAll(/^const (\w+)/gm)].flatMap(([, one]) => one ?? []);
   const exported = defined.replaceAll(/^(const|type) /gm, "export $1 ");

@@ -35,6 +35,11 @@ const promised: Readonly<Record<string, Promised>> = {
   "live-configuration": { first: /the log level is debug\n/ },
   "nightly-job": { last: /token \d+\n/ },
   "order-book": { last: /1 orders wait\n/ },
+  "order-workflow": {
+    readyAt: /kill -9/,
+    types: "order lamp\nreject lamp",
+    first: /lamp: refunded/,
+  },
   "page-calls": { first: /open http/ },
   presence: { first: /present: NAME\n/ },
   "rate-limiter": { last: /request 3 of ann: refused\n/ },
@@ -72,7 +77,7 @@ async function follow(name: string, folder: string, packages: readonly string[])
     const [first] = terminals;
     if (first === undefined) throw new Error("the page has no program to run");
     if (name === "start") start(commands.at(-1)?.text ?? ""); // "the same command in a second terminal"
-    const isAlone = terminals.length === 1 && name !== "page-calls";
+    const isAlone = terminals.length === 1 && name !== "page-calls" && name !== "order-workflow";
     if (isAlone) {
       const [, printed = ""] = await first.said(/: (node \S+\.mts .+)\n/);
       start(printed);
