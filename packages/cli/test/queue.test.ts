@@ -1,4 +1,4 @@
-import { createNode, defineQueue, type JobWorker, type Node } from "mosaik";
+import { createNode, defineQueue, defineSignal, type JobWorker, type Node } from "mosaik";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { z } from "zod";
 import { authorities } from "./authority.ts";
@@ -21,7 +21,7 @@ const site = (): Site => ({
 
 /** Compares the transcripts of a command with its golden file. */
 const golden = (name: string, ...runs: readonly (readonly string[])[]): Promise<void> => {
-  const acting = name === "ls" || name === "jobs" ? [] : [...asAuthority, "--yes"];
+  const acting = ["ls", "jobs", "show"].includes(name) ? [] : [...asAuthority, "--yes"];
   const all = runs.map((args) => ({ args: ["queue", name, ...args, ...acting] }));
   return goldenAt(site(), `queue-${name}`, ...all);
 };
@@ -69,6 +69,35 @@ test("queues and their failed jobs are listed, and jobs are sent back", async ()
   await golden("pause", ["mails"], ["letters"]);
   await golden("drain", ["mails"], ["letters"]);
   await golden("resume", ["mails"], ["letters"]);
+});
+
+test("a workflow is shown with its timeline, and gets a signal", async () => {
+  const Orders = defineQueue("orders", { schema: z.string(), result: z.string() });
+  const Approval = defineSignal("approval", { schema: z.boolean() });
+  const orders = await node.open(Orders);
+  const fulfilling = orders.work(async (item, run) => {
+    await run.step("charge", () => ({ cents: 499 }));
+    const mail = () => Promise.reject("no such mailbox"); // without a stack, which has paths
+    await run.step("mail", mail, { retry: { attempts: 1 } }).catch(() => {});
+    const approval = await run.waitForSignal(Approval, { name: "manager", timeoutMs: 300_000 });
+    return !approval.timedOut && approval.value ? `shipped the ${item}` : "refused";
+  });
+  const job = await orders.add("lamp", { id: "7", key: "ann" });
+  await expect
+    .poll(() => orders.get("7"), { timeout: 30_000 })
+    .toMatchObject({ state: "sleeping" });
+  await orders.signal("7", "aproval", true);
+  await golden("show", ["orders", "7"], ["orders", "8"]);
+  const sleeping = ["queue", "jobs", "orders", "--state", "sleeping"];
+  await goldenAt(site(), "queue-jobs-sleeping", sleeping);
+  await golden(
+    "signal",
+    ["orders", "7", "approval", "yes"],
+    ["orders", "8", "approval", "true"],
+    ["orders", "7", "approval", "true", "--json"],
+  );
+  expect(await orders.waitFor(job)).toBe("shipped the lamp");
+  await fulfilling.close();
 });
 
 test("a queue is dropped like a collection", async () => {

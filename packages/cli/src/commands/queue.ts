@@ -5,10 +5,12 @@ import type { Environment } from "../environment.ts";
 /** The `queue` command. */
 export function queueCommand(environment: Environment) {
   return createCommand("queue")
-    .description("inspect job queues, and add, cancel or retry jobs")
+    .description("inspect job queues and workflows, and add, signal, cancel or retry jobs")
     .addCommand(ls(environment))
     .addCommand(jobs(environment))
+    .addCommand(show(environment))
     .addCommand(add(environment))
+    .addCommand(signal(environment))
     .addCommand(retry(environment))
     .addCommand(change(environment, "promote", "end the delay of jobs"))
     .addCommand(
@@ -40,6 +42,7 @@ function jobs(environment: Environment) {
         "waiting",
         "delayed",
         "running",
+        "sleeping",
         "completed",
         "failed",
         "cancelled",
@@ -49,6 +52,34 @@ function jobs(environment: Environment) {
     .action(async (name, options) => {
       const { listJobs } = await import("../queues/show.ts");
       await listJobs(environment, name, options);
+    });
+}
+
+function show(environment: Environment) {
+  return inspecting(createCommand("show"))
+    .description("show a job with the timeline of its steps, waits and children")
+    .argument("<name>", nameText)
+    .argument("<job>", "id of the job")
+    .action(async (name, id, options) => {
+      const { showJob } = await import("../queues/timeline.ts");
+      await showJob(environment, name, id, options);
+    });
+}
+
+function signal(environment: Environment) {
+  return acting(createCommand("signal"))
+    .description("send a signal to a workflow; only its worker checks the value against the schema")
+    .argument("<name>", nameText)
+    .argument("<job>", "id of the job")
+    .argument("<signal>", "name of the signal")
+    .argument("[value]", "value of the signal as JSON")
+    .action(async (queue, id, signal, value, options) => {
+      const { signalJob } = await import("../queues/change.ts");
+      await signalJob(
+        environment,
+        { queue, id, signal, ...(value !== undefined && { value }) },
+        options,
+      );
     });
 }
 

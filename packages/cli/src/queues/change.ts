@@ -1,5 +1,6 @@
 import { randomBytes } from "node:crypto";
-import { AddJobAction, ChangeQueueAction } from "@mosaik/keyspace";
+import { AddJobAction, ChangeQueueAction, SignalJobAction } from "@mosaik/keyspace";
+import type { Infer } from "@mosaik/primitives";
 import type { ActFlags } from "../config/options.ts";
 import { openToWrite } from "../data/data-nodes.ts";
 import { paced } from "../data/paced.ts";
@@ -100,5 +101,29 @@ export async function addJobToQueue(
       ? `added the job '${id}'`
       : `the job '${id}' exists already, and was not changed`;
     printer.one({ queue, id, isNew }, () => [[{ text }]]);
+  });
+}
+
+/** Sends a signal to a job that has not ended. */
+export async function signalJob(
+  environment: Environment,
+  input: Infer<typeof SignalJobAction.input>,
+  options: ActFlags,
+): Promise<void> {
+  const { queue, id, signal: name } = input;
+  const printer = new Printer(environment, options);
+  await withNode(environment, options, async (session) => {
+    await using dataNode = await openToWrite(environment, options, session);
+    await getQueue(session, dataNode, queue);
+    const { isSent } = await paced(session.deadline, (signal) =>
+      dataNode.act(SignalJobAction, input, { signal }),
+    );
+    if (!isSent) {
+      throw new CliError("NOT_FOUND", `'${queue}' has no unfinished job '${id}'`, {
+        hint: `mosaik queue jobs ${queue} --state sleeping`,
+      });
+    }
+    const text = `sent the signal '${name}' to the job '${id}'`;
+    printer.one({ queue, id, signal: name }, () => [[{ text }]]);
   });
 }

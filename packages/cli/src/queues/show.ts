@@ -45,7 +45,7 @@ export async function listQueues(environment: Environment, options: ListFlags): 
 }
 
 const countColumn = (
-  state: "workers" | "waiting" | "delayed" | "running" | "completed",
+  state: "workers" | "waiting" | "delayed" | "running" | "sleeping" | "completed",
 ): Column<QueueRow> => ({
   title: state.toUpperCase(),
   of: (queue) => String(queue[state]),
@@ -59,7 +59,9 @@ const queueColumns: readonly Column<QueueRow>[] = [
     of: ({ mode }) => mode,
     style: ({ mode }) => (mode === "running" ? "green" : "yellow"),
   },
-  ...(["workers", "waiting", "delayed", "running", "completed"] as const).map(countColumn),
+  ...(["workers", "waiting", "delayed", "running", "sleeping", "completed"] as const).map(
+    countColumn,
+  ),
   {
     title: "FAILED",
     of: ({ failed }) => String(failed),
@@ -73,14 +75,7 @@ export async function listJobs(
   environment: Environment,
   name: string,
   options: InspectFlags & {
-    readonly state?:
-      | "waiting"
-      | "delayed"
-      | "running"
-      | "completed"
-      | "failed"
-      | "cancelled"
-      | undefined;
+    readonly state?: JobReport["state"] | undefined;
     readonly limit?: number | undefined;
   },
 ): Promise<void> {
@@ -93,10 +88,14 @@ export async function listJobs(
     const read = (start: string, signal: AbortSignal) =>
       dataNode.read(JobsSection, { query: { queue: name, state, start }, signal });
     for await (const page of pagesOf(session, read)) if (jobs.push(...page.jobs) >= limit) break;
-    printer.list("jobs", jobs.slice(0, limit), jobColumns);
+    const shown = jobs.slice(0, limit);
+    const hasKeys = shown.some(({ key }) => key !== undefined);
+    printer.list("jobs", shown, hasKeys ? jobColumns.toSpliced(1, 0, keyColumn) : jobColumns);
     if (total > limit) notice(environment, options, `${limit} of ${total} are shown; see --limit`);
   });
 }
+
+const keyColumn: Column<JobReport> = { title: "KEY", of: ({ key = "" }) => key };
 
 const jobColumns: readonly Column<JobReport>[] = [
   { title: "JOB", of: ({ id }) => id, style: () => "cyan" },
