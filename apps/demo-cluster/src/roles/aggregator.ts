@@ -2,6 +2,7 @@ import { isMosaikError, type Queue, type SharedMap } from "mosaik";
 import { Calibrate } from "../calibration.ts";
 import { anyOf, flowOf, Summaries, type Summary, Telemetry } from "../contract.ts";
 import { takeCredit } from "../credits.ts";
+import { Digests, digestMs } from "../digests.ts";
 import { Latest } from "../latest.ts";
 import { joinLedger, type LedgerGroup } from "../ledger.ts";
 import { add, type Ranges } from "../ranges.ts";
@@ -23,7 +24,7 @@ const entriesMax = 256;
 
 /**
  * Consumes all readings and produces a summary of each window of time. Replicates a ledger with the other
- * aggregators, and is a data node. Shares its newest summary, takes credits, orders reports, and tells sensors the time.
+ * aggregators, and is a data node. Shares its newest summary, takes credits, orders reports and digests, and tells sensors the time.
  */
 export function aggregator({ node, name, reporter, key }: RoleContext): Work {
   const window = new SummaryWindow();
@@ -67,6 +68,14 @@ export function aggregator({ node, name, reporter, key }: RoleContext): Work {
   });
   whenOpen(node, Reports, (opened) => {
     reports = opened;
+  });
+  whenOpen(node, Digests, (digests) => {
+    const order = (): void => {
+      // As with reports, the id makes the orders of all aggregators one job.
+      const from = Math.floor(Date.now() / digestMs) * digestMs;
+      digests.add({ from, to: from + digestMs }, { id: `digest ${from}` }).catch(() => {});
+    };
+    timers.push(setInterval(order, reportMs));
   });
   node.functions.serve(Calibrate, () => Date.now());
   void joinLedger(node, key, "normal").then((group) => {

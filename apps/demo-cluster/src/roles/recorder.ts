@@ -1,5 +1,6 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { anyOf, flowOf, type Reading, Summaries, type Summary, Telemetry } from "../contract.ts";
+import { Digests, writeDigest } from "../digests.ts";
 import { followLatest } from "../latest.ts";
 import { joinLedger } from "../ledger.ts";
 import { Reports } from "../reports.ts";
@@ -15,7 +16,7 @@ const writingMs = 1_500;
 /** The job of a recorder that has died runs elsewhere after this time. */
 const leaseMs = 2_000;
 
-/** Stores the newest readings, its share of the summaries, and copies of the aggregators' replicated state. Writes reports. */
+/** Stores the newest readings, its share of the summaries, and copies of the aggregators' replicated state. Writes reports and digests. */
 export function recorder({ node, name, reporter, key }: RoleContext): Work {
   const readings: Reading[] = [];
   const summaries: Summary[] = [];
@@ -42,6 +43,7 @@ export function recorder({ node, name, reporter, key }: RoleContext): Work {
       { leaseMs },
     ),
   );
+  whenOpen(node, Digests, (digests) => digests.work(writeDigest, { leaseMs }));
   return { close: () => {} };
 }
 
