@@ -67,7 +67,7 @@ export const releaseTests: readonly string[] = [
 /** The long tests in a browser: they wait until connections time out, or go through all of the inspector. */
 export const longBrowserTests: readonly string[] = globSync(
   [
-    "apps/inspector/test/browser/{any-cluster,away,labels,large,network,playground,tour}.test.ts",
+    "apps/inspector/test/browser/{any-cluster,away,labels,large,network,playground,tour,workflow}.test.ts",
     "packages/groups/test/browser/indexed-db-log.test.ts",
     "packages/mosaik/test/browser/{away,pages}.test.ts",
     "packages/transport/test/browser/conformance-webrtc.test.ts",

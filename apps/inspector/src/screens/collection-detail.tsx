@@ -6,11 +6,12 @@ import {
   type EntryEdit,
   type EntryReport,
 } from "@mosaik/keyspace";
-import { type Signal, useSignal } from "@preact/signals";
+import { useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
 import { sanitize } from "../model/sanitize.ts";
 import { ActionButton } from "../parts/action-button.tsx";
 import { type Column, DataTable } from "../parts/data-table.tsx";
+import { Field } from "../parts/field.tsx";
 import { formatBytes, formatClock, formatDateTime } from "../parts/format.ts";
 import { Pager } from "../parts/pager.tsx";
 import { Link } from "../parts/peer.tsx";
@@ -246,25 +247,5 @@ function Edit({ collection: { name, kind }, peer }: Props) {
         />
       </div>
     </section>
-  );
-}
-
-function Field(props: {
-  readonly label: string;
-  readonly text: Signal<string>;
-  readonly class?: string;
-}) {
-  const { label, text } = props;
-  return (
-    <label>
-      {label}{" "}
-      <input
-        class={props.class}
-        value={text.value}
-        onInput={(event) => {
-          text.value = event.currentTarget.value;
-        }}
-      />
-    </label>
   );
 }

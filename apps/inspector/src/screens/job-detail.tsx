@@ -1,9 +1,13 @@
 import { ChangeQueueAction, type JobReport, JobsSection } from "@mosaik/keyspace";
+import { useEffect, useRef } from "preact/hooks";
 import { ActionButton } from "../parts/action-button.tsx";
 import { formatDateTime } from "../parts/format.ts";
 import { SectionStatus } from "../parts/states.tsx";
-import { SafeText } from "../parts/text.tsx";
+import { SafeText, TextLines } from "../parts/text.tsx";
 import { useSection } from "../parts/use-section.ts";
+import { JobLink, type JobPlace, JobTimeline } from "./job-timeline.tsx";
+
+const endStates = ["completed", "failed", "cancelled"] as const;
 
 /** What can be done to a job, and in which of its states. */
 const changes = [
@@ -21,33 +25,32 @@ const changes = [
   },
   {
     change: "cancel",
-    states: ["waiting", "delayed", "running"],
+    states: ["waiting", "delayed", "running", "sleeping"],
     label: "Cancel job",
-    question: "The job will be cancelled, and aborted if it is running. Continue?",
+    question:
+      "The job will be cancelled, and aborted if it is running. A workflow also cancels its children and runs its compensations. Continue?",
   },
   {
     change: "remove",
-    states: ["completed", "failed", "cancelled"],
+    states: endStates,
     label: "Remove job",
     question: "The job will be removed with its errors. This cannot be undone. Continue?",
   },
 ] as const;
 
-/** One job with its value, its result and the errors of its runs. */
-export function JobDetail({
-  queue,
-  id,
-  peer,
-}: {
-  readonly queue: string;
-  readonly id: string;
-  readonly peer: string;
-}) {
+/** One job with its timeline, its value, its result and the errors of its runs. */
+export function JobDetail({ queue, id, peer }: JobPlace) {
+  const heading = useRef<HTMLHeadingElement>(null);
   const section = useSection(peer, JobsSection, { queue, id }, 1_000);
   const [job] = section.state === "ready" ? section.value.jobs : [];
+  const isKnown = section.state !== "waiting";
+  useEffect(() => {
+    // The job stands below the list of jobs, which may fill the window.
+    if (isKnown) heading.current?.scrollIntoView({ block: "start" });
+  }, [isKnown]);
   return (
     <section class="stack" aria-labelledby="job">
-      <h2 id="job">
+      <h2 id="job" ref={heading}>
         Job <SafeText text={id} max={256} />
       </h2>
       <SectionStatus section={section} />
@@ -56,7 +59,7 @@ export function JobDetail({
       )}
       {job !== undefined && (
         <>
-          <Facts job={job} />
+          <Summary job={job} />
           <div class="act">
             {changes
               .filter(({ states }) => states.some((state) => state === job.state))
@@ -74,20 +77,46 @@ export function JobDetail({
                 />
               ))}
           </div>
+          <JobTimeline
+            queue={queue}
+            id={id}
+            peer={peer}
+            hasEnded={endStates.some((state) => state === job.state)}
+          />
+          <Contents job={job} />
         </>
       )}
     </section>
   );
 }
 
-function Facts({ job }: { readonly job: JobReport }) {
-  const { state, atMs, priority, attempt, value = "–", output, errors = [] } = job;
+function Summary({ job }: { readonly job: JobReport }) {
+  const { state, atMs, priority, attempt, key, parent, endingAs } = job;
+  return (
+    <p>
+      It is {state} {state === "delayed" ? "until" : "since"} {formatDateTime(atMs)}. Priority:{" "}
+      {priority}. Runs: {attempt}.
+      {endingAs !== undefined && ` It is running its compensations, and will then be ${endingAs}.`}
+      {key !== undefined && (
+        <>
+          {" "}
+          Key: <SafeText text={key} max={256} />.
+        </>
+      )}
+      {parent !== undefined && (
+        <>
+          {" "}
+          Its parent is <JobLink {...parent} />.
+        </>
+      )}
+    </p>
+  );
+}
+
+function Contents({ job }: { readonly job: JobReport }) {
+  const { state, value = "–", output, errors = [] } = job;
   return (
     <>
-      <p>
-        It is {state} {state === "delayed" ? "until" : "since"} {formatDateTime(atMs)}. Priority:{" "}
-        {priority}. Runs: {attempt}.
-      </p>
       <Block title="Value" text={value} />
       {output !== undefined && (
         <Block title={state === "completed" ? "Result" : "Progress"} text={output} />
@@ -103,18 +132,11 @@ function Facts({ job }: { readonly job: JobReport }) {
   );
 }
 
-/** A text of several lines, such as a stack. Each line is sanitised by itself, so that the breaks survive. */
 function Block({ title, text }: { readonly title: string; readonly text: string }) {
   return (
     <div>
       <h3>{title}</h3>
-      {text.split("\n", 100).map((line, at) => (
-        <div key={at}>
-          <code>
-            <SafeText text={line} max={4_096} />
-          </code>
-        </div>
-      ))}
+      <TextLines text={text} />
     </div>
   );
 }

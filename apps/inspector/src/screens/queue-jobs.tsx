@@ -12,9 +12,25 @@ import { Pager } from "../parts/pager.tsx";
 import { SectionStatus } from "../parts/states.tsx";
 import { SafeText } from "../parts/text.tsx";
 import { useSection } from "../parts/use-section.ts";
+import { route, setScreenState } from "../shell/route.ts";
 import { JobDetail } from "./job-detail.tsx";
 
-const states = ["failed", "running", "waiting", "delayed", "completed", "cancelled"] as const;
+const states = [
+  "failed",
+  "running",
+  "waiting",
+  "delayed",
+  "sleeping",
+  "completed",
+  "cancelled",
+] as const;
+
+const keyColumn: Column<JobReport> = {
+  name: "key",
+  title: "Key",
+  by: ({ key = "" }) => key,
+  cell: ({ key = "–" }) => <SafeText text={key} max={60} />,
+};
 
 const columns: readonly Column<JobReport>[] = [
   { name: "state", title: "State", by: ({ state }) => state, cell: ({ state }) => state },
@@ -63,7 +79,7 @@ export function QueueJobs(props: {
   const state = useSignal<(typeof states)[number]>("failed");
   const start = useSignal("");
   const prefix = useSignal("");
-  const selected = useSignal<string | undefined>(undefined);
+  const selected = route.value.screenState["job"] ?? "";
   const isSearching = prefix.value !== "";
   const query = {
     queue,
@@ -71,9 +87,7 @@ export function QueueJobs(props: {
     ...(isSearching ? { prefix: prefix.value } : { state: state.value }),
   };
   const listed = useSection(peer, JobsSection, query, 1_000);
-  const select = (id: string) => (): void => {
-    selected.value = id;
-  };
+  const select = (id: string) => (): void => setScreenState("job", id);
   const idColumn: Column<JobReport> = {
     name: "job",
     title: "Job",
@@ -128,10 +142,14 @@ export function QueueJobs(props: {
           <DataTable
             name="jobs"
             caption="Jobs"
-            columns={[idColumn, ...columns]}
+            columns={[
+              idColumn,
+              ...(listed.value.jobs.some(({ key }) => key !== undefined) ? [keyColumn] : []),
+              ...columns,
+            ]}
             rows={listed.value.jobs}
             keyOf={({ id }) => id}
-            isSelected={({ id }) => id === selected.value}
+            isSelected={({ id }) => id === selected}
           />
           <Pager
             shown={listed.value.jobs.length}
@@ -167,9 +185,7 @@ export function QueueJobs(props: {
           describe={() => "done"}
         />
       </div>
-      {selected.value !== undefined && (
-        <JobDetail key={selected.value} queue={queue} id={selected.value} peer={peer} />
-      )}
+      {selected !== "" && <JobDetail key={selected} queue={queue} id={selected} peer={peer} />}
     </section>
   );
 }
