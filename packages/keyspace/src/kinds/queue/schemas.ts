@@ -14,7 +14,7 @@ type Schema<Output> = v.GenericSchema<unknown, Output>;
 /** A counter with a limit. */
 export const upTo = (max: number): Schema<number> => v.pipe(counterSchema, v.maxValue(max));
 /** Bytes with a limit. */
-export const bytesUpTo = (max: number): Schema<Uint8Array> =>
+const bytesUpTo = (max: number): Schema<Uint8Array> =>
   v.pipe(
     bytesSchema,
     v.check((bytes) => bytes.byteLength <= max),
@@ -101,7 +101,7 @@ export const stepChangeSchema: Schema<StepChange> = v.object({
 });
 
 /** An id or a name that no client could decode would break every worker and every listing that meets it. */
-export function isEncodedText(key: Key): boolean {
+function isEncodedText(key: Key): boolean {
   try {
     return typeof decodeKey(key) === "string";
   } catch {

@@ -25,7 +25,7 @@ export type StepKind = "step" | "sleep" | "signal" | "child" | "compensation";
 export const stepKinds: readonly StepKind[] = ["step", "sleep", "signal", "child", "compensation"];
 
 /** The state of a record. A step that is `waiting` has failed and has attempts left, or has a compensation and has begun. */
-export type RecordState = "waiting" | "completed" | "failed" | "timed-out";
+type RecordState = "waiting" | "completed" | "failed" | "timed-out";
 
 const recordStates: readonly RecordState[] = ["waiting", "completed", "failed", "timed-out"];
 
