@@ -253,6 +253,8 @@ it("one write cancels at most 256 children, and later writes cancel the rest", (
     for await (const { version } of children.jobs("cancelled")) cancelled.push(version);
     const writes = [...Map.groupBy(cancelled, (version) => version).values()];
     expect(writes.map(({ length }) => length)).toEqual([256, 256, 88]);
+    // The later writes leave the parent alone, so its watchers see it end once.
+    expect((await parents.get(job.id))?.version).toBe(Math.min(...cancelled));
   }));
 
 it("a parent hears of more children in a dropped queue than one write visits", () =>

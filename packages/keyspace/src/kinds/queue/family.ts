@@ -152,11 +152,12 @@ export class Family {
     this.#host.wakeBy(this.#context.now);
   }
 
-  /** Cancels a child. Its record is left without an attempt, so that a retry of the parent starts it again. */
+  /** Cancels a child, of whose end its parent then no longer hears. */
   #abandon(link: Link): void {
-    const error = "the child was cancelled, because its parent has failed or was cancelled";
-    this.#hear(link, { failure: "cancelled", error }, 0);
-    const { child } = link;
+    const { parent, child, journal, name } = link;
+    this.#table.delete(childKey(link));
+    const job = this.#host.job(parent.id);
+    if (job?.flow?.journal === journal) this.#host.journals.abandonChild(job, name);
     this.#relay.notices.push({ queue: child.queue, deliver: (family) => family.#cancel(child) });
   }
 
@@ -165,7 +166,7 @@ export class Family {
     if (prefix === queueKeys.parent) {
       if (link.parent.queue.name === queue) this.#cancel(link.child);
     } else if (link.child.queue.name === queue) {
-      this.#hear(link, { failure: "removed", error: "the queue of the child was dropped" }, 1);
+      this.#hear(link, { failure: "removed", error: "the queue of the child was dropped" });
     }
   }
 
@@ -175,11 +176,11 @@ export class Family {
 
   #tellParent(link: Link, end: ChildEnd): void {
     const { queue } = link.parent;
-    this.#relay.notices.push({ queue, deliver: (family) => family.#hear(link, end, 1) });
+    this.#relay.notices.push({ queue, deliver: (family) => family.#hear(link, end) });
   }
 
   /** Stores the end of a child in the journal of its parent, where the child's retention cannot reach it. */
-  #hear(link: Link, reported: ChildEnd, attempts: number): void {
+  #hear(link: Link, reported: ChildEnd): void {
     if (!this.#table.delete(childKey(link))) return;
     const { parent, child, journal, name } = link;
     const job = this.#host.job(parent.id);
@@ -196,7 +197,6 @@ export class Family {
         : {
             state: "failed",
             error: end.error,
-            attempts,
             target: encodeChild({ ...child, failure: end.failure }),
           },
     );

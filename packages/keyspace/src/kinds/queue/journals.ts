@@ -59,7 +59,7 @@ export type StepReceipt =
 
 /** How a wait has ended. */
 export type WaitOutcome = Pick<StepRecord, "state"> &
-  Partial<Pick<StepRecord, "output" | "error" | "attempts" | "target">>;
+  Partial<Pick<StepRecord, "output" | "error" | "target">>;
 
 /** What {@link Journals} need of the write that they are a part of. */
 export interface JournalHost {
@@ -120,6 +120,16 @@ export class Journals {
     } else if (this.#apply(id, { name, ...begun }) === "full") return false;
     this.#changeFlow(id, { hasChildren: true });
     return true;
+  }
+
+  /**
+   * Makes a retry of a job start one of its children again. The record of the job stays as it is, because its watchers
+   * would otherwise see it end once more.
+   */
+  abandonChild(job: JobRecord, name: Key): void {
+    const step = this.read(job, name);
+    invariant(step !== undefined, "a child has a record in the journal of its parent");
+    this.#store(flowOf(job).journal, name, step, { ...step, attempts: 0 });
   }
 
   /** Ends a wait and lets its job know. Returns false if the job has no such record that is waiting. */
