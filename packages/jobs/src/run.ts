@@ -347,8 +347,16 @@ export class Run<Value> {
       error: inspectable(thrown),
       ...(traceId !== undefined && { traceId }),
     };
-    if (retryInMs === undefined) log.warn("a job has failed, and is a dead letter now", facts);
+    if (retryInMs === undefined && this.#hasStepsToUndo())
+      log.warn("a job has failed for good, and will undo its steps", facts);
+    else if (retryInMs === undefined) log.warn("a job has failed, and is a dead letter now", facts);
     else log.warn("a job has failed, and will be retried", { ...facts, retryInMs });
+  }
+
+  #hasStepsToUndo(): boolean {
+    const records = [...(this.#workflow?.journal.records().values() ?? [])];
+    const isOwed = records.some((step) => step.hasCompensation && step.state !== "failed");
+    return isOwed && !this.#isCompensating;
   }
 
   /** Ends the run, and returns false if it had ended. */
