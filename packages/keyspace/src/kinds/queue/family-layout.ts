@@ -3,8 +3,8 @@
  *
  * | queue | key | value |
  * |---|---|---|
- * | the parent's | `C` journal, order of the child | the {@link Link}, for as long as the parent waits to hear of the child's end |
- * | the child's | `P` order of the child | the {@link Link}, for as long as the child exists |
+ * | the parent's | `C` journal, order of the child | the {@link FamilyLink}, for as long as the parent waits to hear of the child's end |
+ * | the child's | `P` order of the child | the {@link FamilyLink}, for as long as the child exists |
  * | either | `U` number | a {@link Cascade} that one write could not finish |
  *
  * @module
@@ -22,7 +22,7 @@ export interface JobRef {
 }
 
 /** A parent and one of its children. */
-export interface Link {
+export interface FamilyLink {
   readonly parent: JobRef;
   readonly child: JobRef;
   /** The journal of the parent, and the name of the child's record in it. */
@@ -60,7 +60,7 @@ export function childrenPrefix(journal: number): Key {
 }
 
 /** The key of a link in the queue of the parent. */
-export function childKey({ journal, child }: Link): Key {
+export function childKey({ journal, child }: FamilyLink): Key {
   return childrenPrefix(journal) + counterKey(child.order);
 }
 
@@ -80,9 +80,9 @@ export function decodeChild(bytes: Uint8Array): ChildTarget {
 }
 
 /** The link from a job to its parent, if it is a child. */
-export function readLink(table: ReadonlyTable, job: JobRecord): Link | undefined {
+export function readLink(table: ReadonlyTable, job: JobRecord): FamilyLink | undefined {
   const entry = job.flow?.hasParent ? table.get(parentKey(job.order)) : undefined;
-  return entry && decodeData<Link>(entry.value);
+  return entry && decodeData<FamilyLink>(entry.value);
 }
 
 /** The job that has started this one, if it is a child. That job may be gone by now. */

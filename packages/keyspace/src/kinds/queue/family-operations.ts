@@ -9,7 +9,7 @@ import {
 import { need } from "../../rights.ts";
 import { type Key, prefixRange, type ReadonlyTable, type Table, take } from "../../table.ts";
 import { isCompensating } from "./compensation.ts";
-import { decodeChild, type Link, readLink } from "./family-layout.ts";
+import { decodeChild, type FamilyLink, readLink } from "./family-layout.ts";
 import { flowOf } from "./journals.ts";
 import { heldJob, type JobRecord, queueKeys } from "./layout.ts";
 import { change, type NewJob, type QueueWrite } from "./queue-write.ts";
@@ -66,7 +66,7 @@ export const startChild: WriteOperation<ChildStart, Key> = defineWrite(
     }
     const parent = { queue: queueOf(collection), id, order: held.order };
     const childTable = context.table(queue);
-    const linkTo = (childId: Key, { order }: JobRecord): Link => ({
+    const linkTo = (childId: Key, { order }: JobRecord): FamilyLink => ({
       parent,
       child: { queue, id: childId, order },
       journal: flowOf(held).journal,

@@ -8,8 +8,8 @@ import {
   childKey,
   childrenPrefix,
   encodeChild,
+  type FamilyLink,
   type JobRef,
-  type Link,
   parentKey,
   readLink,
 } from "./family-layout.ts";
@@ -23,14 +23,14 @@ export type ChildEnd =
   | { readonly failure: ChildFailure; readonly error: string };
 
 /** What one queue has to tell another, or itself, later in the same write. */
-export interface Notice {
+export interface FamilyNotice {
   readonly queue: CollectionRef;
   deliver(family: Family): void;
 }
 
 /** What the queues share that one operation changes. */
-export interface Relay {
-  readonly notices: Notice[];
+export interface FamilyRelay {
+  readonly notices: FamilyNotice[];
   /** The number of links that cascades may still visit. */
   linksLeft: number;
 }
@@ -54,9 +54,9 @@ export class Family {
   readonly #table: Table;
   readonly #context: WriteContext;
   readonly #host: FamilyHost;
-  readonly #relay: Relay;
+  readonly #relay: FamilyRelay;
 
-  constructor(table: Table, context: WriteContext, host: FamilyHost, relay: Relay) {
+  constructor(table: Table, context: WriteContext, host: FamilyHost, relay: FamilyRelay) {
     this.#table = table;
     this.#context = context;
     this.#host = host;
@@ -64,14 +64,14 @@ export class Family {
   }
 
   /** Makes a job of this queue the child of a parent. */
-  becomeChild(link: Link, job: JobRecord): void {
+  becomeChild(link: FamilyLink, job: JobRecord): void {
     this.#table.put(parentKey(job.order), encodeData(link));
     this.#host.change(link.child.id, { ...job, flow: { ...flowOf(job), hasParent: true } });
     if (hasEnded(job.state)) this.#tellParent(link, endOf(job));
   }
 
   /** Makes a job of this queue wait for the end of a child. @throws `TOO_LARGE` if its journal is full. */
-  becomeParent(link: Link): void {
+  becomeParent(link: FamilyLink): void {
     const { parent, child, name } = link;
     if (!this.#host.journals.beginChild(parent.id, name, encodeChild(child))) {
       const message =
@@ -133,7 +133,7 @@ export class Family {
     const entries = take(this.#table, range, limit);
     this.#relay.linksLeft -= entries.length;
     for (const [, { value }] of entries) {
-      const link = decodeData<Link>(value);
+      const link = decodeData<FamilyLink>(value);
       if (cascade.kind === "cancel") this.#abandon(link);
       else if (link.child.order < cascade.before) this.#cut(link, cascade);
     }
@@ -153,7 +153,7 @@ export class Family {
   }
 
   /** Cancels a child, of whose end its parent then no longer hears. */
-  #abandon(link: Link): void {
+  #abandon(link: FamilyLink): void {
     const { parent, child, journal, name } = link;
     this.#table.delete(childKey(link));
     const job = this.#host.job(parent.id);
@@ -162,7 +162,10 @@ export class Family {
   }
 
   /** Ends a link if its other end was in a queue that has been dropped. */
-  #cut(link: Link, { queue, prefix }: { readonly queue: string; readonly prefix: Key }): void {
+  #cut(
+    link: FamilyLink,
+    { queue, prefix }: { readonly queue: string; readonly prefix: Key },
+  ): void {
     if (prefix === queueKeys.parent) {
       if (link.parent.queue.name === queue) this.#cancel(link.child);
     } else if (link.child.queue.name === queue) {
@@ -174,13 +177,13 @@ export class Family {
     if (this.#host.job(id)?.order === order) this.#host.cancel(id);
   }
 
-  #tellParent(link: Link, end: ChildEnd): void {
+  #tellParent(link: FamilyLink, end: ChildEnd): void {
     const { queue } = link.parent;
     this.#relay.notices.push({ queue, deliver: (family) => family.#hear(link, end) });
   }
 
   /** Stores the end of a child in the journal of its parent, where the child's retention cannot reach it. */
-  #hear(link: Link, reported: ChildEnd): void {
+  #hear(link: FamilyLink, reported: ChildEnd): void {
     if (!this.#table.delete(childKey(link))) return;
     const { parent, child, journal, name } = link;
     const job = this.#host.job(parent.id);

@@ -14,7 +14,7 @@ import {
 import { decodeData, encodeData } from "../../wire.ts";
 import { leasesCollection, readLease } from "../leases.ts";
 import { applyCompensations, isCompensating } from "./compensation.ts";
-import { Family, type Notice, type Relay } from "./family.ts";
+import { Family, type FamilyNotice, type FamilyRelay } from "./family.ts";
 import { Journals } from "./journals.ts";
 import { KeyLines } from "./key-lines.ts";
 import {
@@ -142,11 +142,11 @@ export class QueueWrite {
   readonly #keys: KeyLines;
   readonly #workers = new Map<number, WorkerRecord>();
   #mode: QueueMode;
-  readonly #relay: Relay;
+  readonly #relay: FamilyRelay;
   #journals: Journals | undefined;
   #family: Family | undefined;
 
-  constructor(table: Table, context: WriteContext, relay: Relay) {
+  constructor(table: Table, context: WriteContext, relay: FamilyRelay) {
     this.#relay = relay;
     this.#table = table;
     this.#context = context;
@@ -897,7 +897,7 @@ export function change<Output>(
   context: WriteContext,
   run: (queue: QueueWrite) => Output,
 ): Output {
-  const relay: Relay = { notices: [], linksLeft: queueLimits.batchJobs };
+  const relay: FamilyRelay = { notices: [], linksLeft: queueLimits.batchJobs };
   const queue = new QueueWrite(table, context, relay);
   const output = run(queue);
   queue.finish();
@@ -906,7 +906,11 @@ export function change<Output>(
 }
 
 /** Each write is finished before the next begins, because two of them may be to the same queue. */
-function deliver(notices: readonly Notice[], context: WriteContext, relay: Relay): void {
+function deliver(
+  notices: readonly FamilyNotice[],
+  context: WriteContext,
+  relay: FamilyRelay,
+): void {
   // The name of a queue that was dropped may be in other use now.
   const deliverable = notices.filter(({ queue }) => context.has(queue));
   for (const [first, ...others] of Map.groupBy(deliverable, ({ queue }) => queue.name).values()) {
