@@ -1,7 +1,7 @@
 import { MosaikError } from "@mosaik/primitives";
 import type { Section } from "@mosaik/transport/advanced";
-import { useSignal } from "@preact/signals";
-import { useEffect } from "preact/hooks";
+import { computed, useSignal } from "@preact/signals";
+import { useEffect, useMemo } from "preact/hooks";
 import { inspectionOf, source } from "../shell/app.ts";
 import { route } from "../shell/route.ts";
 
@@ -23,7 +23,8 @@ export function useSection<Value, Query>(
   const state = useSignal<SectionState<Value>>({ state: "waiting" });
   const turn = useSignal(0);
   const isLive = source.value.kind === "network" && route.value.at === undefined;
-  const inspection = inspectionOf(peer);
+  // A component whose props do not change must still learn that the inspection was opened again.
+  const inspection = useMemo(() => computed(() => inspectionOf(peer)), [peer]).value;
   useEffect(() => {
     const stop = new AbortController();
     const { signal } = stop;

@@ -121,8 +121,9 @@ export function exportRecording(): string {
   return formatRecording(recording);
 }
 
-/** The inspection of a peer, if the network is live and the peer can be inspected. */
+/** The inspection of a peer, if the network is live and the peer can be inspected. Reading it subscribes to new facts. */
 export function inspectionOf(peer: string): Inspection | undefined {
+  void grown.value; // an inspection that opens or ends is followed by a fact
   return session?.inspectionOf(peer);
 }
 

@@ -6,10 +6,10 @@ import { ed25519 } from "@mosaik/primitives/system";
 import type { Page } from "playwright";
 import { beforeAll, describe, expect, it } from "vitest";
 import { findSerious } from "../../../../scripts/browser/accessibility.ts";
-import { home, picture, startProgram, startServer, useRig } from "./rig.ts";
+import { home, picture, type Server, startProgram, startServer, useRig } from "./rig.ts";
 
 const rig = useRig();
-let url = "";
+let server: Server;
 let order: (id: string) => void;
 
 beforeAll(async () => {
@@ -18,11 +18,10 @@ beforeAll(async () => {
   const shop = startProgram(join(import.meta.dirname, "shop.ts"), [ed25519.identity(key).peer]);
   const [seed] = await once(shop.lines, "line");
   const joining = ["--network", "shop", "--seed", String(seed)];
-  const server = await startServer([...joining, "--authority-key", "shop.key"]);
-  url = server.url;
+  server = await startServer([...joining, "--authority-key", "shop.key"]);
   order = (id) => void shop.child.stdin.write(`${id}\n`);
   return () => {
-    server.child.kill();
+    server.child.kill("SIGKILL");
     shop.child.kill();
   };
 });
@@ -56,7 +55,7 @@ async function flawsOf(page: Page, name: string): Promise<string[]> {
 
 describe("a workflow", () => {
   it("is shown as a timeline, leads to its child and back, and continues after a signal", async () => {
-    const { page, faults } = await rig.open(`${url}?s=queues&sel=orders`);
+    const { page, faults } = await rig.open(`${server.url}?s=queues&sel=orders`);
     await page.getByRole("combobox", { name: "In the state" }).selectOption("sleeping");
     order("order-7");
     await page.getByRole("cell", { name: "customer of order-7" }).waitFor();
@@ -86,10 +85,13 @@ describe("a workflow", () => {
     await page.context().close();
   });
 
-  it("is compensated when it is cancelled, and starts over when it is retried", async () => {
+  it("is shown again after a lost connection, is compensated when it is cancelled, and starts over when it is retried", async () => {
     order("order-8");
-    const { page, faults } = await rig.open(`${url}?s=queues&sel=orders&job=order-8`);
+    const { page, faults } = await rig.open(`${server.url}?s=queues&sel=orders&job=order-8`);
     await step(page, /approval signalwaiting/).waitFor();
+    server.child.kill("SIGSTOP");
+    await step(page, /approval/).waitFor({ state: "detached" });
+    server.child.kill("SIGCONT");
     await act(page, "Cancel job");
     await page.getByText("It is cancelled").waitFor();
     await step(page, /charge compensationcompleted/).waitFor();
