@@ -54,7 +54,7 @@ export function JobTimeline({
               <span class="name">
                 <SafeText text={step.name} max={256} /> <span class="badge">{step.kind}</span>
               </span>
-              <span class="state">{step.state}</span>
+              <span class="standing">{step.state}</span>
               <svg aria-hidden="true">
                 <title>Started at {formatDateTime(step.startedAtMs)}</title>
                 <line class="track" x1="0" x2="100%" y1="50%" y2="50%" />
