@@ -58,8 +58,8 @@ export {
   type ScheduleReport,
   SchedulesSection,
   SignalJobAction,
-  type StepReport,
   StepsSection,
+  type TimelineRow,
 } from "./diagnostics/sections.ts";
 export type { DataEngine } from "./disk/disk-machine.ts";
 export { describePlace } from "./encoding/errors.ts";

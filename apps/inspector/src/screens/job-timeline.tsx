@@ -1,4 +1,4 @@
-import { SignalJobAction, type StepReport, StepsSection } from "@mosaik/keyspace";
+import { SignalJobAction, StepsSection, type TimelineRow } from "@mosaik/keyspace";
 import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import { sanitize } from "../model/sanitize.ts";
@@ -86,7 +86,7 @@ export function JobTimeline({
 }
 
 /** Where the bar of a step ends. It grows for as long as the step is open. */
-function endOf({ startedAtMs, endedAtMs }: StepReport, nowMs: number): number {
+function endOf({ startedAtMs, endedAtMs }: TimelineRow, nowMs: number): number {
   return Math.max(startedAtMs, endedAtMs ?? nowMs);
 }
 
@@ -95,7 +95,7 @@ function formatDuration(ms: number): string {
 }
 
 /** What a step waits for, and what has come of it. */
-function Outcome({ step }: { readonly step: StepReport }) {
+function Outcome({ step }: { readonly step: TimelineRow }) {
   const { attempts, untilMs, signal, child, result, shown, error } = step;
   const [message = "", ...stack] = error?.split("\n") ?? [];
   return (

@@ -74,8 +74,8 @@ function signal(environment: Environment) {
     .argument("<signal>", "name of the signal")
     .argument("[value]", "value of the signal as JSON")
     .action(async (queue, id, signal, value, options) => {
-      const { signalJob } = await import("../queues/change.ts");
-      await signalJob(
+      const { sendSignal } = await import("../queues/change.ts");
+      await sendSignal(
         environment,
         { queue, id, signal, ...(value !== undefined && { value }) },
         options,

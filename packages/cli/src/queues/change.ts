@@ -105,7 +105,7 @@ export async function addJobToQueue(
 }
 
 /** Sends a signal to a job that has not ended. */
-export async function signalJob(
+export async function sendSignal(
   environment: Environment,
   input: Infer<typeof SignalJobAction.input>,
   options: ActFlags,

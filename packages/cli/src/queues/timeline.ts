@@ -1,4 +1,4 @@
-import { type JobReport, JobsSection, type StepReport, StepsSection } from "@mosaik/keyspace";
+import { type JobReport, JobsSection, StepsSection, type TimelineRow } from "@mosaik/keyspace";
 import type { InspectFlags } from "../config/options.ts";
 import { openToRead } from "../data/data-nodes.ts";
 import { paced, pagesOf } from "../data/paced.ts";
@@ -29,7 +29,7 @@ export async function showJob(
         hint: `mosaik queue jobs ${queue} --state sleeping`,
       });
     }
-    const steps: StepReport[] = [];
+    const steps: TimelineRow[] = [];
     const read = (start: string, signal: AbortSignal) =>
       dataNode.read(StepsSection, { query: { queue, id, start }, signal });
     let keptSignals = 0;
@@ -69,7 +69,7 @@ function jobLines(job: JobReport, keptSignals: number): Line[] {
 }
 
 /** What a step waits for, and what has come of it. */
-function outcomeOf({ name, child, signal, untilMs, result, shown, error }: StepReport): string {
+function outcomeOf({ name, child, signal, untilMs, result, shown, error }: TimelineRow): string {
   return [
     child && nameOf(child),
     signal !== undefined && signal !== name && `signal '${signal}'`,
@@ -81,13 +81,13 @@ function outcomeOf({ name, child, signal, untilMs, result, shown, error }: StepR
     .join(", ");
 }
 
-const stateStyles: Partial<Record<StepReport["state"], Style>> = {
+const stateStyles: Partial<Record<TimelineRow["state"], Style>> = {
   completed: "green",
   waiting: "yellow",
   failed: "red",
 };
 
-const stepColumns: readonly Column<StepReport>[] = [
+const stepColumns: readonly Column<TimelineRow>[] = [
   { title: "STEP", of: ({ name }) => name, style: () => "cyan" },
   { title: "KIND", of: ({ kind }) => kind },
   { title: "STATE", of: ({ state }) => state, style: ({ state }) => stateStyles[state] },

@@ -264,7 +264,7 @@ const step = v.object({
 });
 
 /** A step, a wait or a child of a job as {@link StepsSection} reports it. */
-export type StepReport = v.InferOutput<typeof step>;
+export type TimelineRow = v.InferOutput<typeof step>;
 
 /**
  * Up to 256 steps of a job, in the order in which they were recorded. A step without a compensation is recorded only

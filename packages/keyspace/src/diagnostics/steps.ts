@@ -9,7 +9,7 @@ import type { KeyspaceMachine } from "../state/machine.ts";
 import type { Key } from "../table.ts";
 import { findCollection } from "./collections.ts";
 import { browseLimits } from "./limits.ts";
-import type { StepReport, StepsSection } from "./sections.ts";
+import type { StepsSection, TimelineRow } from "./sections.ts";
 import { valueText } from "./values.ts";
 
 /** A page of the timeline of a job. A job that does not exist has no steps. */
@@ -29,7 +29,7 @@ export function describeSteps(
 
   // Records are stored by name. Their numbers only grow, so a page keeps its steps while the job continues.
   const records = [...readStepRecords(table, job)].sort(([, a], [, b]) => a.number - b.number);
-  const steps: StepReport[] = [];
+  const steps: TimelineRow[] = [];
   let length = 0;
   let at = Number(query.start ?? "");
   for (; steps.length < browseLimits.rows && length < browseLimits.pageLength; at++) {
@@ -60,7 +60,7 @@ function reportOf(
   name: Key,
   record: StepRecord,
   jobEndedAt: number | undefined,
-): StepReport {
+): TimelineRow {
   const { kind, startedAt, dueAt, attempts, error } = record;
   const isOpen = record.state === "waiting";
   const state = isOpen && jobEndedAt !== undefined ? "abandoned" : record.state;
@@ -92,7 +92,7 @@ function signalOf({ kind, target }: StepRecord): string | undefined {
 function resultOf(
   encoding: CollectionRef,
   { output }: StepRecord,
-): Pick<StepReport, "result" | "shown"> {
+): Pick<TimelineRow, "result" | "shown"> {
   if (output === null || output.byteLength === 0) return {};
   const { value, shown } = valueText(encoding, output);
   return { ...(value !== undefined && { result: value }), ...(shown !== undefined && { shown }) };
