@@ -190,7 +190,10 @@ export class Worker<Value> implements JobWorker {
     const hasHeardAll = (): boolean =>
       this.#init.rules.rateJobs + this.#init.rules.keyRateJobs === 0 ||
       (!this.#isBusy && (this.#registration === undefined || !this.#hasNews()));
-    await until(reportsMs, () => this.#reports.size + this.#steps.size + this.#held.size === 0 && hasHeardAll());
+    await until(
+      reportsMs,
+      () => this.#reports.size + this.#steps.size + this.#held.size === 0 && hasHeardAll(),
+    );
     if (this.#reports.size > 0) {
       const jobs = this.#reports.size;
       log.warn(
@@ -371,9 +374,11 @@ export class Worker<Value> implements JobWorker {
     const answered = this.#startDeadline.beginRequest();
     const state = this.#ownState();
     this.#confirmed = undefined;
-    const { isRegistered, now, receipts = [] } = await client.run(
-      call(queue, reportRuns, { worker, state, started, reports, ...steps }),
-    );
+    const {
+      isRegistered,
+      now,
+      receipts = [],
+    } = await client.run(call(queue, reportRuns, { worker, state, started, reports, ...steps }));
     answered(now);
     for (const [at, receipt] of receipts.entries()) {
       const pending = stepBatch[at];
@@ -450,7 +455,9 @@ export class Worker<Value> implements JobWorker {
 
 function bytesOfStep({ id, change }: StepReport): number {
   const { name = "", error = "", output, target } = change ?? {};
-  return 2 * (id.length + name.length) + 3 * error.length + (output?.length ?? 0) + (target?.length ?? 0);
+  return (
+    2 * (id.length + name.length) + 3 * error.length + (output?.length ?? 0) + (target?.length ?? 0)
+  );
 }
 
 function bytesOf(report: Report): number {

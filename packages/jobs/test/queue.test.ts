@@ -19,7 +19,15 @@ it("a job runs once on one of the workers, which take turns, and its result reac
       [1, 3],
       [2, 4],
     ]);
-    const counts = { waiting: 0, delayed: 0, running: 0, sleeping: 0, completed: 4, failed: 0, cancelled: 0 };
+    const counts = {
+      waiting: 0,
+      delayed: 0,
+      running: 0,
+      sleeping: 0,
+      completed: 4,
+      failed: 0,
+      cancelled: 0,
+    };
     expect(await queue.status()).toEqual({
       mode: "running",
       workers: 2,

@@ -98,7 +98,9 @@ describe("a step", () => {
       queue.work(async (_, run) => {
         const step = (name: string, work: () => unknown) =>
           run.step(name, () => calls.push(name) && work());
-        const card = await step("card", refuse).catch((error) => isMosaikError(error) && error.code);
+        const card = await step("card", refuse).catch(
+          (error) => isMosaikError(error) && error.code,
+        );
         await step("invoice", () => 1);
         await Promise.all([
           step("ship", () => isDown && refuse()),
@@ -108,7 +110,9 @@ describe("a step", () => {
         return card;
       });
       const job = await queue.add(1);
-      await expect(queue.waitFor(job)).rejects.toThrow('the step "ship" has failed: PermanentError: refused');
+      await expect(queue.waitFor(job)).rejects.toThrow(
+        'the step "ship" has failed: PermanentError: refused',
+      );
       expect(await queue.get(job.id)).toMatchObject({ failures: 1 });
       isDown = false;
       await queue.retry(job.id);
@@ -122,7 +126,10 @@ describe("a step", () => {
       const { promise, resolve } = Promise.withResolvers<void>();
       const handler = (who: number, wait: unknown) => (_: number, run: JobRun) =>
         Promise.all([
-          run.step("plain", async () => (await wait, who)),
+          run.step("plain", async () => {
+            await wait;
+            return who;
+          }),
           run.step("book", (step) =>
             step.transaction(async (tx) => {
               await wait;
@@ -149,11 +156,21 @@ describe("a step", () => {
     withQueue({}, async (queue, cluster) => {
       const handler = (after: () => unknown) => (_: number, run: JobRun) =>
         run.step("book", async (step) => {
-          await step.transaction((tx) => tx.open(Booked).add(2, { delayMs: 500_000 }).then(() => "booked"));
+          await step.transaction((tx) =>
+            tx
+              .open(Booked)
+              .add(2, { delayMs: 500_000 })
+              .then(() => "booked"),
+          );
           await after();
         });
       const node = await cluster.client();
-      (await node.open(numbers())).work(handler(() => (cluster.kill(node), hang())));
+      (await node.open(numbers())).work(
+        handler(() => {
+          cluster.kill(node);
+          return hang();
+        }),
+      );
       const job = await queue.add(1);
       while ((await queue.counts()).delayed === 0) await cluster.sleep(20);
       queue.work(handler(() => {}));
@@ -165,7 +182,10 @@ describe("a step", () => {
     withQueue({}, async (queue, cluster) => {
       const worker = queue.work((_, run) =>
         Promise.race([
-          run.step("slow", ({ signal }) => new Promise((end) => signal.addEventListener("abort", end))),
+          run.step(
+            "slow",
+            ({ signal }) => new Promise((end) => signal.addEventListener("abort", end)),
+          ),
           run.sleep("limit", 1_000).then(() => "too slow"),
         ]),
       );
@@ -193,10 +213,16 @@ describe("a step", () => {
 describe("a handler that has to be changed", () => {
   const twice = (step: Step) => step.transaction(() => 1).then(() => step.transaction(() => 1));
   it.each<[string, (run: JobRun) => Promise<unknown>]>([
-    ['the name "a" is used for two steps', (run) => run.step("a", () => 1).then(() => run.sleep("a", 1))],
+    [
+      'the name "a" is used for two steps',
+      (run) => run.step("a", () => 1).then(() => run.sleep("a", 1)),
+    ],
     ['the result of the step "a" cannot be stored', (run) => run.step("a", () => () => {})],
     ["store it elsewhere", (run) => run.step("a", () => "x".repeat(300_000))],
-    ["another value than its transaction", (run) => run.step("a", (step) => step.transaction(() => 1).then(() => 2))],
+    [
+      "another value than its transaction",
+      (run) => run.step("a", (step) => step.transaction(() => 1).then(() => 2)),
+    ],
     ["has thrown after its transaction", (run) => run.step("a", twice)],
     [
       "more than 10000 steps",
@@ -206,7 +232,9 @@ describe("a handler that has to be changed", () => {
     ],
   ])("fails its job alone, whatever it catches: %s", (message, misuse) =>
     withQueue({}, async (queue) => {
-      queue.work((value, run) => (value === 1 ? misuse(run).catch(() => "caught") : "fine"), { concurrency: 2 });
+      queue.work((value, run) => (value === 1 ? misuse(run).catch(() => "caught") : "fine"), {
+        concurrency: 2,
+      });
       const job = await queue.add(1);
       await expect(queue.waitFor(job)).rejects.toMatchObject({
         code: "JOB_FAILED",
@@ -260,15 +288,23 @@ describe("a wait", () => {
       const { log, lines } = recordingLogger();
       (await (await cluster.client({ log })).open(numbers())).work(async (_, run) => {
         const votes = [];
-        for (const name of ["a", "b", "c"]) votes.push((await run.waitForSignal(Vote, { name })).value);
+        for (const name of ["a", "b", "c"])
+          votes.push((await run.waitForSignal(Vote, { name })).value);
         return votes;
       });
       await untilState(queue, cluster, job.id, "sleeping");
-      await expect(queue.signal(job.id, Vote, "four" as never)).rejects.toMatchObject({ code: "INVALID_VALUE" });
+      await expect(queue.signal(job.id, Vote, "four" as never)).rejects.toMatchObject({
+        code: "INVALID_VALUE",
+      });
       expect(await queue.signal(job.id, Vote, 4)).toBe(true);
       expect(await queue.waitFor(job)).toEqual([1, 3, 4]);
-      expect(lines.map(([message]) => message)).toEqual(["a signal does not fit its schema, and was dropped"]);
-      expect([await queue.signal(job.id, Vote, 5), await queue.signal("none", Vote, 5)]).toEqual([false, false]);
+      expect(lines.map(([message]) => message)).toEqual([
+        "a signal does not fit its schema, and was dropped",
+      ]);
+      expect([await queue.signal(job.id, Vote, 5), await queue.signal("none", Vote, 5)]).toEqual([
+        false,
+        false,
+      ]);
     }));
 
   it("misses no signal, whenever it arrives", () =>
@@ -352,7 +388,9 @@ describe("a journal", () => {
       const entries = async () => (await data.list()).find(({ name }) => name === "jobs")?.entries;
       queue.work((count, run) =>
         Promise.all(
-          Array.from({ length: count }, (_, at) => run.waitForSignal(Vote, { name: `${at}`, timeoutMs: 500_000 })),
+          Array.from({ length: count }, (_, at) =>
+            run.waitForSignal(Vote, { name: `${at}`, timeoutMs: 500_000 }),
+          ),
         ),
       );
       await queue.remove((await queue.add(0)).id);

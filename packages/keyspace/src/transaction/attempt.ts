@@ -10,7 +10,7 @@ import {
   type WriteContext,
 } from "../operation.ts";
 import { decodeData, encodeData } from "../wire.ts";
-import { DraftTable, DraftJournal } from "./draft-table.ts";
+import { DraftJournal, DraftTable } from "./draft-table.ts";
 import { type Need, Snapshot } from "./snapshot.ts";
 
 /** A call that waits for its turn, or for the entries that it needs. */

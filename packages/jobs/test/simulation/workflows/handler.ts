@@ -118,6 +118,7 @@ export class Handler {
     return instruction.name;
   }
 
+  // biome-ignore lint/suspicious/noConfusingVoidType: a sleep resolves with void
   #perform(instruction: Instruction): Promise<Result | void> {
     const { journal } = this.#host;
     const { name } = instruction;

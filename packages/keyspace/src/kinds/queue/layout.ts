@@ -409,7 +409,9 @@ export function indexKey(id: Key, job: JobRecord): Key {
   const { state, order, atMs } = job;
   if (state === "running") return assignmentKey(job.worker, job.token, id);
   if (state === "sleeping") {
-    return indexPrefixes.sleeping + counterKey(job.flow?.wakeAt || neverMs) + counterKey(order) + id;
+    return (
+      indexPrefixes.sleeping + counterKey(job.flow?.wakeAt || neverMs) + counterKey(order) + id
+    );
   }
   const time = state === "waiting" ? "" : counterKey(atMs);
   // One write wakes only a batch of the jobs that are due together, so the most urgent jobs must be in the first batch.
