@@ -14,7 +14,7 @@ export interface StepCall {
 }
 
 /** A call of `run.waitForSignal`, and when the application sends that signal. */
-export interface SignalWait {
+interface SignalWait {
   readonly kind: "signal";
   readonly name: string;
   readonly signal: string;
@@ -24,7 +24,7 @@ export interface SignalWait {
 }
 
 /** Something that ends with a record of its own. A `child` waits for the child that was started under `started`. */
-export type Recorded =
+type Recorded =
   | StepCall
   | SignalWait
   | { readonly kind: "sleep"; readonly name: string; readonly ms: number }
