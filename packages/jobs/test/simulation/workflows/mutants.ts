@@ -15,6 +15,7 @@ const strikes =
   (plan: Plan): boolean =>
     plan.strikes.some((strike) => strike.fault === fault && boundaries.includes(strike.boundary));
 const isUndone = (plan: Plan): boolean => plan.isSweep && plan.workflows[0]?.ending !== "returns";
+const isCancelled = (plan: Plan): boolean => plan.isSweep && plan.workflows[0]?.ending === "hangs";
 
 /** Bugs that the simulation must find, at least one for each promise of the model. */
 export const mutants: readonly Mutant<Plan>[] = [
@@ -148,14 +149,14 @@ export const mutants: readonly Mutant<Plan>[] = [
     "placeOf(b) - placeOf(a)",
     "placeOf(a) - placeOf(b)",
   ]),
-  mutant("cancel-undoes-nothing", "a cancelled job runs no compensations", isUndone, [
+  mutant("cancel-undoes-nothing", "a cancelled job runs no compensations", isCancelled, [
     '(state !== "failed" && state !== "cancelled")',
     'state !== "failed"',
   ]),
   mutant(
     "added-step-blocks-undo",
     "a step that a release has added hides the compensations after it",
-    (plan) => isUndone(plan) && strikes("deploy", "ending")(plan),
+    strikes("deploy", "entering undo:ship"),
     ["const skip = this.#skips.shift();", "const skip = undefined;"],
   ),
 
