@@ -144,7 +144,7 @@ export const mutants: readonly Mutant<Plan>[] = [
     "unfenced",
     "a transaction commits although its lock was lost",
     { roles: ["lock"], faults: [...cuts, "pause"] },
-    ["[lock.lease.check, ...fences]", "fences"],
+    ["[lock.lease.check, ...ownFences]", "ownFences"],
     ["if (lock === undefined || lock.lease.isHeld) return;", "return;"],
   ),
   mutant(
