@@ -128,6 +128,7 @@ export {
   type ScheduleInfo,
   type Schedules,
   type Transact,
+  type TransactionOptions,
 } from "@mosaik/keyspace";
 export {
   type Clock,

@@ -85,7 +85,6 @@ export type {
   Lock,
   ScheduledRun,
   Transaction,
-  TransactionOptions,
 } from "@mosaik/keyspace";
 export {
   type Codec,
