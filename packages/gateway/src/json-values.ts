@@ -10,7 +10,7 @@ import {
 import { decodeBase64, encodeBase64 } from "hono/utils/encode";
 import { fieldErrorsMax } from "./config.ts";
 import { bigintPattern, type Components, type JsonSchema, type NativeType } from "./json-schema.ts";
-import { invalidRequest, type Place } from "./problem.ts";
+import { fieldProblem, invalidRequest, type Place } from "./problem.ts";
 
 /**
  * Writes a value as plain JSON: a date as RFC 3339 text, a bigint as decimal text, bytes as base64, a set as an array
@@ -40,7 +40,7 @@ export function decodeJson(bytes: Uint8Array, place: Place): unknown {
   // Parsing with a reviver is slow, so it is only done if the text may have such a number.
   const path = /\d{16}|\d[eE]\+?\d{3}/.test(text) ? JSON.parse(text, findChangedNumber) : undefined;
   if (path === undefined) return decoded.value;
-  throw invalidRequest({
+  throw fieldProblem("INEXACT_NUMBER", {
     in: place.in,
     path: [...place.path, ...path],
     message: "this number is too large for JavaScript to keep exactly; send it as a string",

@@ -140,6 +140,9 @@ function withDeclaredErrors(
     properties: { code: { const: "DECLARED_ERROR" }, error: { const: error }, data },
     required: ["error", "data"],
   }));
-  const reused = { type: "object", properties: { code: { const: "IDEMPOTENCY_KEY_REUSED" } } };
-  return { allOf: [problem, { anyOf: [...errors, reused] }] };
+  const others = {
+    type: "object",
+    properties: { code: { enum: ["IDEMPOTENCY_KEY_REUSED", "INEXACT_NUMBER"] } },
+  };
+  return { allOf: [problem, { anyOf: [...errors, others] }] };
 }

@@ -39,6 +39,7 @@ type HttpCode =
   | "PRECONDITION_FAILED"
   | "DECLARED_ERROR"
   | "IDEMPOTENCY_KEY_REUSED"
+  | "INEXACT_NUMBER"
   | "IN_PROGRESS"
   | "RESPONSE_NOT_KEPT";
 
@@ -104,6 +105,8 @@ export const problemKinds: Readonly<Record<ProblemCode, ProblemKind>> = {
     detail:
       "This Idempotency-Key was used for a different request. Use a new key for each request.",
   },
+  // The request fits its schema, which cannot say which numbers JavaScript keeps exactly, so this is no 400.
+  INEXACT_NUMBER: { status: 422, detail: "A number is too large for JavaScript to keep exactly." },
   JOB_FAILED: {
     status: 424,
     detail: "All attempts of the job have failed. `mosaik queue` shows its errors.",
@@ -214,13 +217,18 @@ export class HttpProblem extends Error {
 
 /** The problem of an invalid request. It names the fields both in `detail` and in `errors`. */
 export function invalidRequest(...found: readonly FieldError[]): HttpProblem {
+  return fieldProblem("INVALID_VALUE", ...found);
+}
+
+/** A problem with any code that names fields, as {@link invalidRequest} does. */
+export function fieldProblem(code: ProblemCode, ...found: readonly FieldError[]): HttpProblem {
   const errors = found.slice(0, fieldErrorsMax).map((error) => ({
     in: error.in,
     field: shorten(error.path.map(String).join(".")),
     message: shorten(error.message),
   }));
   const detail = errors.map((error) => `${error.field || error.in}: ${error.message}`).join("; ");
-  return new HttpProblem("INVALID_VALUE", { detail, members: { errors } });
+  return new HttpProblem(code, { detail, members: { errors } });
 }
 
 function shorten(text: string): string {

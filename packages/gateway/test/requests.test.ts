@@ -36,7 +36,7 @@ describe("a function", () => {
       send("POST /functions/echo-numbers", { body: `{"ids":[1,${text}]}` });
 
     for (const text of ["9007199254740993", "-1152921504606846976", "1e999", "-1E+999"]) {
-      expect((await echo(text)).body).toMatchObject({ status: 400, errors: [{ field: "ids.1" }] });
+      expect((await echo(text)).body).toMatchObject({ status: 422, errors: [{ field: "ids.1" }] });
     }
     for (const text of [
       "9007199254740991",
