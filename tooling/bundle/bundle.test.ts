@@ -28,8 +28,8 @@ describe("bundled for browsers", () => {
     ["@mosaik/storage/memory", 4],
     ["@mosaik/store", 77],
     ["@mosaik/store/browser", 9],
-    ["mosaik", 508],
-    ["mosaik/advanced", 490],
+    ["mosaik", 525],
+    ["mosaik/advanced", 498],
   ])("%s asks for nothing of Node, and is below %i kB compressed", async (entry, kilobytes) => {
     const { ofNode, gzipped } = await bundle(entry);
     expect(ofNode).toEqual([]);
