@@ -77,9 +77,10 @@ describe("mosaik inspect on the unchanged quickstart", () => {
     for (const node of nodes) node.kill("SIGCONT");
     await verdict(page, healthy);
 
-    nodes[0]?.kill("SIGKILL");
-    await problems.filter({ hasText: "disappeared" }).waitFor();
-    await verdict(page, "2 nodes");
+    // A survivor without a name that started in the last 15 seconds counts as the replacement of one node, so two die.
+    for (const node of nodes.slice(1)) node.kill("SIGKILL");
+    await problems.filter({ hasText: "disappeared" }).first().waitFor();
+    await verdict(page, "1 node");
     expect(faults).toEqual([]);
   });
 });
