@@ -39,7 +39,8 @@ describe("mosaik inspect on the unchanged quickstart", () => {
   async function startQuickstart(count: number): Promise<ChildProcess[]> {
     const programs = Array.from({ length: count }, () => startProgram(quickstart, [], env));
     for (const { child } of programs) killAfterTest(child);
-    await Promise.all(programs.map(({ lines }) => once(lines, "line")));
+    // A program greets as soon as it has one listener, so a third program may never hear anything.
+    await Promise.race(programs.map(({ lines }) => once(lines, "line")));
     return programs.map(({ child }) => child);
   }
 
