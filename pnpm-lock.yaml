@@ -1328,6 +1328,9 @@ importers:
       socket.io:
         specifier: 4.8.4
         version: 4.8.4(supports-color@10.2.2)
+      typescript:
+        specifier: 6.0.3
+        version: 6.0.3
       unstorage:
         specifier: 1.17.6
         version: 1.17.6(ioredis@5.9.2(supports-color@10.2.2))

@@ -112,19 +112,14 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    * Adds a job. Resolves once a majority of the data nodes has stored it, not when it has run.
    *
    * @param value - at most 500 KiB when it is encoded.
-   * @returns The job. If one with this `id` exists already, that job, unchanged and with `isNew: false`,
-   * unless `replace` is set.
-   * @throws `INVALID_VALUE` or `TOO_LARGE` for the value, and `REJECTED` while the queue is draining or full.
-   * `NO_QUORUM`: the job was not added; try again. `UNKNOWN_OUTCOME`: it may have been added; retry only with the same `id`.
+   * @returns The job. If one with this `id` exists already, that job, unchanged and with `isNew:
+   * false`, unless `replace` is set.
+   * @throws `INVALID_VALUE` or `TOO_LARGE` for the value, and `REJECTED` while the queue is
+   * draining or full. `NO_QUORUM`: the job was not added; try again. `UNKNOWN_OUTCOME`: it may have
+   * been added; retry only with the same `id`.
    * @example
    * ```ts
-   * import { createNode, defineQueue } from "mosaik";
-   * import { z } from "zod";
-   *
-   * await using node = await createNode({ network: "shop", data: "memory" });
-   * const mails = await node.open(defineQueue("mails", { schema: z.object({ to: z.string() }) }));
-   * const job = await mails.add({ to: "ann" }, { id: "welcome:ann", delayMs: 60_000 });
-   * console.log(job.state); // delayed
+   * const job = await mails.add({ to }, { id: `welcome:${to}`, delayMs: 60_000 });
    * ```
    */
   async add(value: Input, options?: JobOptions & WaitOptions): Promise<AddedJob<Value, Result>> {

@@ -16,7 +16,7 @@ export interface Example {
  * The examples of a file. A block that begins with a comment holding `not run` is left out: it shows
  * a shape, or needs a second process. So is a program of `examples/`, which has a test there: it begins with a
  * comment that says what to install. So is a file that begins with `// Save as`: the test of its page runs it.
- * One that begins with `// runs until` is only run if it stands in a guide, in a process of its own.
+ * One that begins with `// runs until` is only run if it stands on a page, in a process of its own.
  */
 export function examplesOf(root: string, path: string): Example[] {
   const lines = readFileSync(path, "utf8").split("\n");

@@ -1,0 +1,85 @@
+// Turns an example into a module that can be type-checked and run. An example shows only what a user would write, so
+// the names that it uses without declaring them are supplied here.
+import { existsSync } from "node:fs";
+import { basename, join } from "node:path";
+import ts from "typescript";
+import type { Example } from "./examples.ts";
+
+/**
+ * The source of a module that runs `example`. These names are supplied if the example needs them, in this order of
+ * precedence: `node`, a running data node that is closed afterwards; the entries of the example's context (see
+ * `context.ts`); `z` from zod; and the exports of `mosaik` and of the package that the example documents.
+ */
+export async function programOf(example: Example): Promise<string> {
+  const source = ts.createSourceFile("example.ts", example.code, ts.ScriptTarget.Latest, true);
+  const missing = undeclaredNames(source);
+  const take = (names: readonly string[]): string[] => names.filter((name) => missing.delete(name));
+  const [, packageName] = /^packages\/([^/]+)\//.exec(example.file) ?? [];
+  const contextFile = packageName
+    ? `${packageName}.ts`
+    : `${basename(example.file, ".md")}.page.ts`;
+
+  const imports: string[] = [];
+  const setup: string[] = [];
+  const entries = take(await contextNames(contextFile));
+  const needsNode = missing.delete("node") || entries.length > 0;
+  if (needsNode) {
+    imports.push('import { startNode } from "../src/context.ts";');
+    setup.push("await using node = await startNode();");
+  }
+  if (entries.length > 0) imports.push(`import { context } from "../src/context/${contextFile}";`);
+  for (const name of entries) {
+    const entry = `(context.${name} as (started: typeof node) => ReturnType<typeof context.${name}>)`;
+    setup.push(`const ${name} = await ${entry}(node);`);
+  }
+  if (missing.delete("z")) imports.push('import { z } from "zod";');
+  const hasRootEntry = packageName !== undefined && !["mosaik", "adapters"].includes(packageName);
+  for (const from of hasRootEntry ? ["mosaik", `@mosaik/${packageName}`] : ["mosaik"]) {
+    const names = take(Object.keys(await import(from)));
+    if (names.length > 0) imports.push(`import { ${names.join(", ")} } from "${from}";`);
+  }
+
+  // Everything that is added stands on the first line, so that errors have the line numbers of the example.
+  if (!needsNode) return `${imports.join(" ")}${example.code}\nexport {};\n`;
+  const own = source.statements.filter(ts.isImportDeclaration);
+  const body = own.reduce((code, each) => code.replace(each.getText(), ""), example.code);
+  const head = [...imports, ...own.map((each) => each.getText().replaceAll("\n", " ")), ...setup];
+  return `${head.join(" ")} {${body.replaceAll(/^export /gm, "")}\n}\n`;
+}
+
+async function contextNames(file: string): Promise<string[]> {
+  const path = join(import.meta.dirname, "context", file);
+  if (!existsSync(path)) return [];
+  const { context }: { context: object } = await import(path);
+  return Object.keys(context);
+}
+
+/** The identifiers that a module reads and declares nowhere. Scopes are ignored, which is precise enough here. */
+function undeclaredNames(source: ts.SourceFile): Set<string> {
+  const read = new Set<string>();
+  const declared = new Set<string>();
+  const visit = (node: ts.Node): void => {
+    if (ts.isIdentifier(node)) {
+      const parent: ts.Node & { name?: ts.Node; propertyName?: ts.Node } = node.parent;
+      const isName = parent.name === node || parent.propertyName === node;
+      if (!isName || ts.isShorthandPropertyAssignment(parent)) read.add(node.text);
+      else if (parent.name === node && isBinding(parent)) declared.add(node.text);
+    }
+    ts.forEachChild(node, visit);
+  };
+  visit(source);
+  return new Set([...read].filter((name) => !declared.has(name)));
+}
+
+function isBinding(node: ts.Node): boolean {
+  return (
+    ts.isVariableDeclaration(node) ||
+    ts.isBindingElement(node) ||
+    ts.isParameter(node) ||
+    ts.isFunctionDeclaration(node) ||
+    ts.isClassDeclaration(node) ||
+    ts.isImportSpecifier(node) ||
+    ts.isImportClause(node) ||
+    ts.isNamespaceImport(node)
+  );
+}
