@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { relative } from "node:path";
 
-/** A fenced `ts` block of a document or a doc comment. */
+/** A fenced `ts` block of a document or a doc comment. It may have a title in brackets, such as `ts [mosaik]`. */
 export interface Example {
   /** The file it stands in, relative to the repository. */
   readonly file: string;
@@ -26,7 +26,7 @@ export function examplesOf(root: string, path: string): Example[] {
   for (const [index, line] of lines.entries()) {
     const text = path.endsWith(".md") ? line : line.replace(/^\s*\* ?/, "");
     if (block === undefined) {
-      if (text.trim() === "```ts") {
+      if (/^```ts( \[.+\])?$/.test(text.trim())) {
         block = [];
         start = index + 1;
       }
