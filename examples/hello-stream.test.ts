@@ -1,4 +1,3 @@
-import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { afterEach, expect, test } from "vitest";
 import { killExamples, startExample } from "./start-example.ts";
@@ -8,12 +7,6 @@ const file = fileURLToPath(new URL("./hello-stream.ts", import.meta.url));
 const start = (args: readonly string[]) => startExample(file, args, { MOSAIK_MDNS: "45353" });
 
 afterEach(killExamples);
-
-test("the README's quickstart is this example, letter for letter", () => {
-  const readme = readFileSync(new URL("../README.md", import.meta.url), "utf8");
-  const [, block] = /## Quickstart\n.*?```ts\n(.*?)```/s.exec(readme) ?? [];
-  expect(block).toBe(readFileSync(file, "utf8"));
-});
 
 test("started twice, each process hears five greetings of the other", async () => {
   const processes = [start([]), start([])];

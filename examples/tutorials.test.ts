@@ -14,7 +14,3 @@ test("the list of tutorials has all of them", () => {
   const list = read("../docs/learn/README.md");
   expect(tutorials.filter((name) => !list.includes(`(${name}.md)`))).toEqual([]);
 });
-
-test("the first program of the site is that of the README", () => {
-  expect(read("../docs/start.md")).toContain(`\`\`\`ts\n${read("hello-stream.ts")}\`\`\``);
-});

@@ -49,7 +49,7 @@ export const longTests: readonly string[] = globSync(
     "tooling/release/upgrade/upgrade.test.ts",
     "tooling/site/site.test.ts",
   ],
-  { cwd: root, exclude: ["examples/hello-stream.test.ts"] },
+  { cwd: root, exclude: ["examples/quickstart.test.ts"] },
 );
 
 /**
