@@ -40,7 +40,7 @@ interface Started {
   readonly name: string;
   readonly key: Key;
   readonly format: JobFormat<unknown, unknown>;
-  /** It is missing until the handler waits for the child. */
+  /** Undefined until the handler waits for the child. */
   result?: Promise<unknown>;
 }
 
@@ -75,7 +75,8 @@ export class Children {
     checkOptions("startChild()", options, childOptions);
     const { client, id, token, journal, steps, span: runSpan } = this.#init;
     return steps.begin(name, "child", async (key) => {
-      // A record without an attempt is that of a child which has failed or was cancelled before this job was retried.
+      // A record without an attempt belongs to a child that failed or was cancelled before this job
+      // was retried.
       if (journal.get(key)?.attempts) return this.recorded(name, key, queue);
       const job = format.newJob(value, options, client.context);
       const span = runSpan?.run(() => client.context.tracer?.start(format.spans.add));
@@ -133,7 +134,10 @@ export class Children {
     throw thrown;
   }
 
-  /** Keeps trying while the data nodes are away. They start the child once, however often they are asked. */
+  /**
+   * Keeps trying while the data nodes are unavailable. They start the child once, no matter how
+   * often they are asked.
+   */
   async #send(start: ChildStart): Promise<Key> {
     const { client, queue, journal } = this.#init;
     const { clock, random } = client.context;
@@ -143,7 +147,8 @@ export class Children {
         return await client.run(call(queue, startChild, start));
       } catch (error) {
         if (!isMosaikError(error)) throw error;
-        // The handler must not take this for a refusal of the child, and go on without it.
+        // The handler must not mistake a lost lease for a refusal of the child, and continue
+        // without the child.
         if (error.code === "LEASE_LOST") return journal.untilEnded();
         if (error.code === "TOO_LARGE" && error.data?.["field"] === "steps") journal.failAsFull();
         if (!error.retryable && error.code !== "UNKNOWN_OUTCOME") throw error;

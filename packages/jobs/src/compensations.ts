@@ -23,9 +23,9 @@ export interface CompensationsInit {
 }
 
 /**
- * A run that undoes the steps of a job which has failed for good or was cancelled. It finds the compensations by
- * replaying the handler, finishes the steps that were interrupted, and then runs each compensation as a step. So a later
- * run goes on where this one was lost.
+ * A run that undoes the steps of a job that has failed permanently or was cancelled. It finds the
+ * compensations by replaying the handler, finishes the interrupted steps, and then runs each
+ * compensation as a step. If this run is lost, a later run therefore continues at the same point.
  */
 export class Compensations {
   readonly #init: CompensationsInit;
@@ -46,11 +46,13 @@ export class Compensations {
       if (this.#wasInterrupted(record)) this.#unfinished.add(name);
       if (record.state === "completed" || this.#unfinished.has(name)) wanted.add(name);
     }
-    // The steps that are found must have time left to be undone.
+    // The replay gets only half of the timeout, so that there is time left to undo the steps that
+    // it finds.
     const waitMs = Math.min(replayWaitMs, timeoutMs / 2);
     const replay = new Replay({ ...this.#init, sequence: ending.sequence, wanted, waitMs });
     const found = await replay.find(handle, run);
-    // What has ended the job by timeouts or crashes may be the interrupted step, which must not stop the compensations too.
+    // The interrupted step may be what caused the job's timeouts or crashes. It must not also block
+    // the compensations.
     if (ending.failures === 0 && ending.losses < interruptedStepLosses) {
       const finishing = [...this.#unfinished].map((name) => this.#finish(name, found.get(name)));
       await waitAtMost(clock, interruptedStepMs, Promise.all(finishing));

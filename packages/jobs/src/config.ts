@@ -12,13 +12,15 @@ export const workerLeaseMsDefault = 15_000;
 export const workerLeaseMsMin = 1_000;
 export const workerLeaseMsMax = 86_400_000;
 /**
- * How long after its assignment a handler may still start, in milliseconds. An assignment that arrives later is given
- * back, because its job may have been cancelled or taken away meanwhile.
+ * How long after its assignment a handler may still start, in milliseconds. An assignment that
+ * arrives later is given back, because its job may have been cancelled or reassigned in the
+ * meantime.
  */
 export const startWithinMsDefault = 1_000;
 /**
- * How long the jobs that a worker is given in a row should keep it busy, in milliseconds. Slower jobs are dealt out one
- * by one. Quick ones go in larger turns, because a message to each worker would cost more than running them does.
+ * How long the jobs that a worker is given in a row should keep it busy, in milliseconds. Slow jobs
+ * are dealt out one by one. Quick jobs go out in larger turns, because a message to each worker
+ * would cost more than running the jobs.
  */
 export const turnMs = 20;
 /** The weight of the latest handler in the average duration from which a worker computes its turn. */
@@ -31,9 +33,15 @@ export const stepsGraceMs = 10_000;
 export const replayWaitMs = 10_000;
 /** How long a step that was interrupted may take to finish before the other steps are undone, in milliseconds. */
 export const interruptedStepMs = 60_000;
-/** After this many lost runs that were to compensate, an interrupted step is taken to be what kills the workers. */
+/**
+ * After this many lost compensation runs, we assume that an interrupted step is what kills the
+ * workers.
+ */
 export const interruptedStepLosses = 3;
-/** The events that may wait for the reader of `worker.events()`. Beyond that the oldest are dropped. */
+/**
+ * How many events are buffered for the reader of `worker.events()`. Beyond that, the oldest events
+ * are dropped.
+ */
 export const workerEventsMax = 1_000;
 /** The pause before a worker repeats a request that has failed. */
 export const workerBackoff = { firstMs: 100, longestMs: 2_000 } as const;
@@ -44,9 +52,12 @@ export const closeReportsMs = { least: 1_000, most: 10_000 } as const;
 /** How long a closing worker then waits for the release of its lease, in milliseconds. */
 export const closeReleaseMs = 1_000;
 
-/** A write of several jobs or reports is complete at this size, in bytes. One larger item travels alone. */
+/** A batch of jobs or reports is full at this size, in bytes. A larger item is sent alone. */
 export const jobBatchBytes: number = 64 * 1_024;
-/** The bytes of changes that may wait for the reader of a watch. A slower reader gets a `resync`. */
+/**
+ * How many bytes of changes are buffered for the reader of a watch. A reader that falls further
+ * behind gets a `resync`.
+ */
 export const queueWatchBytesMax: number = 4 * 1_024 * 1_024;
-/** The memory that a waiting change needs beside its key and its value, in bytes. */
+/** The memory that a buffered change needs in addition to its key and its value, in bytes. */
 export const watchedChangeBytes = 200;

@@ -25,24 +25,33 @@ import { jobIdAttribute, tracedJob } from "./spans.ts";
 
 /** A rate limit: within any period of `perMs` milliseconds, at most `jobs` runs start on all workers together. */
 export interface JobRate {
+  /** The maximum number of runs that start in one period. An integer of at least 1. */
   readonly jobs: number;
+  /** The length of the period, in milliseconds. */
   readonly perMs: number;
 }
 
-/** The limits that hold for each `key` of a queue, on all workers together. Jobs without a key have none of them. */
+/**
+ * The limits for each `key` of a queue, across all workers. They do not apply to jobs without a
+ * key.
+ */
 export interface JobKeyLimits {
   /**
-   * The most jobs of one key that have started and not ended, including those that wait for a retry or sleep. With
-   * `Infinity`, keys only take turns. Default: 1.
+   * The maximum number of jobs with the same key that have started and not ended, including jobs
+   * that sleep or wait for a retry. With `Infinity` there is no limit, but keys still take turns.
+   * Default: 1.
    */
   readonly concurrency?: number | undefined;
   /** The rate limit of each key. Every run counts, including retries. Default: no rate limit. */
   readonly rate?: JobRate | undefined;
 }
 
-/** Which ended jobs a queue keeps. A job is removed as soon as it exceeds either limit. Each may be `Infinity`. */
+/**
+ * How many finished jobs a queue keeps, and for how long. A job is removed as soon as it exceeds
+ * either limit. Both limits may be `Infinity`.
+ */
 export interface JobRetention {
-  /** How many of the latest jobs are kept. */
+  /** The number of most recent jobs to keep. */
   readonly jobs?: number | undefined;
   /** How long a job is kept after it has ended, in milliseconds. */
   readonly forMs?: number | undefined;
@@ -52,50 +61,76 @@ export interface JobRetention {
 export interface QueueOptions<Value, Result, Input = Value, Returned = Result> {
   /** The schema of the jobs' values, from any Standard Schema library. */
   readonly schema: SchemaOption<Value, Input>;
-  /** The schema of what handlers return. Default: anything that the codec can encode. */
+  /** The schema of the handler's result. Default: anything that the codec can encode. */
   readonly result?: SchemaOption<Result, Returned> | undefined;
-  /** The codec of values and results. All nodes must use the same. Default: superjson. */
+  /** The codec for values and results. All nodes must use the same codec. Default: superjson. */
   readonly codec?: Codec | undefined;
+  /**
+   * How often and when a failed job runs again. Default: 5 attempts, with an exponential backoff
+   * that starts at 1 second.
+   */
   readonly retry?: JobRetry | undefined;
   /**
-   * How long a run may take, in milliseconds. After that its signal aborts and the attempt has failed. A handler that
-   * ignores the signal keeps its worker's slot until it returns. No timer can interrupt code that blocks the event loop:
-   * a handler that blocks past this time and then returns has succeeded, and its work is not repeated. Default: no limit.
+   * How long a run may take, in milliseconds. After that, `run.signal` aborts and the attempt has
+   * failed. A handler that ignores the signal keeps its worker's slot until it returns.
+   *
+   * A timer cannot interrupt code that blocks the event loop. If a handler blocks past this time
+   * and then returns, it has succeeded, and its work is not repeated. Default: no limit.
    */
   readonly timeoutMs?: number | undefined;
-  /** Default: no rate limit. */
+  /** The rate limit of the queue, across all workers. Default: no rate limit. */
   readonly rate?: JobRate | undefined;
   /**
-   * The most jobs that are running on all workers together. A run stops counting when it ends, times out, is cancelled
-   * or loses its lease, even if its handler ignores its signal. Default: no limit.
+   * The maximum number of running jobs, across all workers. A run stops counting when it ends,
+   * times out, is cancelled or loses its lease, even if its handler ignores `run.signal`. Default:
+   * no limit.
    */
   readonly globalConcurrency?: number | undefined;
-  /** The limits for the jobs that share a `key`. Default: one at a time, without a rate limit. */
+  /** The limits for jobs that share a `key`. Default: one job at a time, without a rate limit. */
   readonly perKey?: JobKeyLimits | undefined;
   /**
-   * The most unfinished jobs: waiting, delayed, running and sleeping. Adding or retrying another fails with `REJECTED`, whose
-   * `data.reason` is `full`. Default: no limit.
+   * The maximum number of unfinished jobs (waiting, delayed, running or sleeping). Adding or
+   * retrying a job beyond that fails with `REJECTED`, and `data.reason` is `full`. Default: no
+   * limit.
    */
   readonly capacity?: number | undefined;
-  /** The retention of completed jobs, and separately of cancelled jobs. Default: 1,000 jobs, for 24 hours. */
+  /**
+   * The retention of completed jobs. Cancelled jobs have the same limits, and are counted
+   * separately. Default: 1,000 jobs, for 24 hours.
+   */
   readonly retain?: JobRetention | undefined;
-  /** The retention of dead letters. **Beyond it they are removed for good.** Default: 100,000 jobs, for 30 days. */
+  /**
+   * The retention of dead letters. **Dead letters beyond these limits are deleted permanently.**
+   * Default: 100,000 jobs, for 30 days.
+   */
   readonly retainFailed?: JobRetention | undefined;
 }
 
-/** A queue inside a transaction, from `tx.open`. */
+/** A queue inside a transaction, as returned by `tx.open`. */
 export interface TransactionQueue<Input> {
   /**
-   * Adds a job if, and only if, the transaction commits. It never causes a conflict. If the id is taken, the transaction
-   * commits without adding the job; if the queue is draining or full, the transaction fails with `REJECTED`.
+   * Adds a job if, and only if, the transaction commits. Adding a job never causes a conflict. If
+   * the id is taken, the transaction commits without adding the job. If the queue is draining or
+   * full, the transaction fails with `REJECTED`.
    *
-   * @returns the id of the job.
-   * @throws as `Queue.add` does for a bad value or option.
+   * @returns An object with the id of the job.
+   * @throws `INVALID_VALUE` or `TOO_LARGE` for a bad value, and `TypeError` or `RangeError` for a
+   * bad option.
+   * @example
+   * ```ts
+   * await node.transaction(async (tx) => {
+   *   await tx.open(Statuses).set(to, "registered");
+   *   await tx.open(Mails).add({ to });
+   * });
+   * ```
    */
   add(value: Input, options?: JobOptions): Promise<{ readonly id: string }>;
 }
 
-/** The definition of a job queue, for `node.open` and `tx.open`. */
+/**
+ * The definition of a job queue, as returned by {@link defineQueue}. Pass it to `node.open` or
+ * `tx.open`.
+ */
 export type QueueDefinition<
   Value,
   Result = unknown,
@@ -118,31 +153,26 @@ const queueOptions: OptionNames<QueueOptions<never, never>> = {
 };
 
 /**
- * Defines a job queue. Any node can add jobs to it, and each job runs on one worker at a time until it is completed or
- * becomes a dead letter.
+ * Defines a job queue. Any node can add jobs to the queue, and each job runs on one worker at a
+ * time until it is completed or becomes a dead letter.
  *
- * A queue is identified by its name alone, and releases may differ in every option but `codec`. `retry` and `timeoutMs`
- * are those of the worker that runs the job. `rate`, `globalConcurrency`, `perKey` and the retention are those of the
- * worker that was started last. `capacity` is that of the node that adds the job.
+ * A queue is identified by its name alone, so releases of your application may differ in every
+ * option except `codec`. `retry` and `timeoutMs` come from the worker that runs the job. `rate`,
+ * `globalConcurrency`, `perKey`, `retain` and `retainFailed` come from the worker that was started
+ * last. `capacity` comes from the node that adds the job.
  *
  * @throws `TypeError` for an unknown option, and `RangeError` for an option that is out of range.
  * @example
  * ```ts
- * import { createNode, defineQueue } from "mosaik";
- * import { z } from "zod";
- *
  * const Mails = defineQueue("mails", {
  *   schema: z.object({ to: z.string() }),
- *   result: z.string(),
  *   retry: { attempts: 8 },
  *   timeoutMs: 30_000,
  * });
  *
- * await using node = await createNode({ network: "shop", data: "memory" });
  * const mails = await node.open(Mails);
- * mails.work(({ to }) => `sent to ${to}`);
- * const job = await mails.add({ to: "ann@example.com" });
- * console.log(await mails.waitFor(job)); // sent to ann@example.com
+ * mails.work(({ to }) => sendMail(to));
+ * await mails.add({ to: "ann@example.com" });
  * ```
  */
 export function defineQueue<Value, Result = unknown, Input = Value, Returned = Result>(

@@ -16,34 +16,28 @@ export interface SignalOptions<Value, Input = Value> {
   readonly schema: SchemaOption<Value, Input>;
 }
 
-/** A signal that can be sent to a job, from {@link defineSignal}. */
+/** A signal that can be sent to a job, as returned by {@link defineSignal}. */
 export interface SignalDefinition<Value, Input = Value> {
+  /** Tells a signal apart from other definitions. */
   readonly kind: "signal";
+  /** The name of the signal. It is also the default name of a wait for the signal. */
   readonly name: string;
+  /** The schema of the signal's value. */
   readonly schema: SchemaOption<Value, Input>;
 }
 
 /**
- * Defines a signal: a message for one job, which `queue.signal()` sends and `run.waitForSignal()` waits for. It can be
- * used with any queue. Its value is encoded with superjson, and may have up to 256 KiB.
+ * Defines a signal, which is a message to a single job. {@link Queue.signal} sends it, and
+ * {@link JobSteps.waitForSignal} waits for it. A signal can be used with any queue. Its value is
+ * encoded with superjson, and may be up to 256 KiB.
  *
- * @param name - 1 to 200 characters.
+ * @param name - 1 to 200 characters. It must not start with `undo:`.
  * @throws `TypeError` or `RangeError` for a bad name or option.
  * @example
  * ```ts
- * import { createNode, defineQueue, defineSignal } from "mosaik";
- * import { z } from "zod";
- *
  * const Approval = defineSignal("approval", { schema: z.boolean() });
- * await using node = await createNode({ network: "shop", data: "memory" });
- * const refunds = await node.open(defineQueue("refunds", { schema: z.number() }));
- * refunds.work(async (amount, run) => {
- *   const approval = await run.waitForSignal(Approval, { timeoutMs: 86_400_000 });
- *   return !approval.timedOut && approval.value ? amount : 0;
- * });
- * const job = await refunds.add(30);
- * await refunds.signal(job.id, Approval, true);
- * console.log(await refunds.waitFor(job)); // 30
+ *
+ * await orders.signal("order-7", Approval, true);
  * ```
  */
 export function defineSignal<Value, Input = Value>(
@@ -58,7 +52,7 @@ export function defineSignal<Value, Input = Value>(
   return { kind: "signal", name, schema: options.schema };
 }
 
-/** What the name of a compensation has before the name of its step. */
+/** The name of a compensation is this prefix followed by the name of its step. */
 export const undoPrefix = "undo:";
 
 /** @throws `TypeError` or `RangeError` if a value cannot be the name of a step, a wait or a signal. */
@@ -84,8 +78,8 @@ export function checkSignal(owner: string, signal: { readonly kind: "signal" }):
 }
 
 /**
- * Encodes and decodes the value of a signal or the result of a step. Neither uses the queue's codec, which may know
- * only the queue's own types. No bytes stand for `undefined`.
+ * Encodes and decodes the value of a signal or the result of a step. These do not use the queue's
+ * codec, which may know only the queue's own types. An empty byte array stands for `undefined`.
  */
 export class StepValues<Value> {
   readonly #values: Values<Value>;

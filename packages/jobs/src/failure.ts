@@ -3,20 +3,15 @@ import { checkOptions, type OptionNames, summarizeValue } from "@mosaik/primitiv
 import { checkDueTime } from "./settings.ts";
 
 /**
- * An error that ends the retries of a job. If a handler throws it, the job becomes a dead letter at once.
+ * Throw this error from a handler or a step if retrying cannot help. A handler that throws it makes
+ * its job a dead letter at once, and a step that throws it fails without further attempts.
  *
  * @example
  * ```ts
- * import { createNode, defineQueue, PermanentError } from "mosaik";
- * import { z } from "zod";
- *
- * await using node = await createNode({ network: "shop", data: "memory" });
- * const mails = await node.open(defineQueue("mails", { schema: z.string() }));
- * mails.work((address) => {
- *   if (!address.includes("@")) throw new PermanentError(`${address} is not an address`);
+ * mails.work(async ({ to }) => {
+ *   if (!to.includes("@")) throw new PermanentError(`${to} is not an email address`);
+ *   await sendMail(to);
  * });
- * const job = await mails.add("ann");
- * await mails.waitFor(job).catch((error) => console.log(error.code)); // JOB_FAILED
  * ```
  */
 export class PermanentError extends Error {
@@ -34,7 +29,7 @@ export function isPermanent(thrown: unknown): boolean {
   }
 }
 
-/** Options of a {@link RetryLaterError}. Give either `delayMs` or `at`. */
+/** Options of {@link RetryLaterError}. Pass either `delayMs` or `at`. */
 export interface RetryLaterOptions extends ErrorOptions {
   /** How long the job waits before its next attempt, in milliseconds. */
   readonly delayMs?: number | undefined;
@@ -45,16 +40,14 @@ export interface RetryLaterOptions extends ErrorOptions {
 const retryLaterOptions: OptionNames<RetryLaterOptions> = { delayMs: true, at: true, cause: true };
 
 /**
- * An error that says when its job should run again, in place of the backoff, as after an HTTP 429. It counts as a failed
- * attempt, so a job that is always put off still ends.
+ * Throw this error from a handler or a step to choose the time of the next attempt instead of using
+ * the backoff, for example after an HTTP 429. It counts as a failed attempt, so a job that is
+ * postponed again and again still ends.
  *
- * @throws `TypeError` or `RangeError` from the constructor, unless it gets either a valid `delayMs` or a valid `at`.
+ * @throws `TypeError` or `RangeError` from the constructor, unless it gets either a valid `delayMs`
+ * or a valid `at`.
  * @example
  * ```ts
- * import { createNode, defineQueue, RetryLaterError } from "mosaik";
- * import { z } from "zod";
- *
- * await using node = await createNode({ network: "shop", data: "memory" });
  * const hooks = await node.open(defineQueue("hooks", { schema: z.url(), retry: { attempts: 20 } }));
  * hooks.work(async (url, { signal }) => {
  *   const response = await fetch(url, { method: "POST", signal });
@@ -66,7 +59,9 @@ const retryLaterOptions: OptionNames<RetryLaterOptions> = { delayMs: true, at: t
  */
 export class RetryLaterError extends Error {
   override name = "RetryLaterError";
+  /** The requested delay in milliseconds, or `undefined` if `at` was given. */
   readonly delayMs: number | undefined;
+  /** The requested time, or `undefined` if `delayMs` was given. */
   readonly at: Date | undefined;
 
   constructor(message: string, options: RetryLaterOptions) {

@@ -1,3 +1,13 @@
+/**
+ * Durable job queues and workflows, with priorities, delays, retries, dead letters, rate limits and
+ * cron schedules.
+ *
+ * Describe a queue with {@link defineQueue} and open it with `node.open`. The {@link Queue} that
+ * you get adds jobs, starts workers and inspects the queue. A job runs at least once. A handler
+ * that uses the methods of {@link JobSteps} is a durable workflow, which continues after a crash.
+ *
+ * @module
+ */
 export {
   type JobCounts,
   type JobError,

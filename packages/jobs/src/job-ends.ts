@@ -15,7 +15,10 @@ export class JobEnds implements Disposable {
   #error: MosaikError | undefined;
   #wake = (): void => {};
 
-  /** @param after - the version after which to start, or `undefined` for the present version of the data node. */
+  /**
+   * @param after - The version after which to start, or `undefined` for the current version of the
+   * data node.
+   */
   constructor(client: KeyspaceClient, queue: CollectionRef, id: Key, after: number | undefined) {
     this.#subscription = client.subscribe(
       queue,

@@ -36,7 +36,7 @@ export const jobOptions: OptionNames<JobOptions> = {
 /** The format of each definition that `defineQueue` has made. */
 export const queueFormats: WeakMap<object, JobFormat<unknown, unknown>> = new WeakMap();
 
-/** What the id of a job is made from. */
+/** The sources from which a new job id is generated. */
 interface IdSources {
   readonly clock: Clock;
   readonly random: Random;
@@ -80,13 +80,13 @@ export class JobFormat<Value, Result> {
       throw new TypeError("replace needs the id of the job to replace");
     const settings = options && readSettings(options);
     const { capacity } = this;
-    // What is not set is left out, because every data node would have to decode and check it.
+    // Unset fields are omitted, because every data node would have to decode and check them.
     return {
       id: encodedId,
       value: this.encodeValue(value, id),
       ...(key !== undefined && { key: encodeJobKey(key) }),
       ...(priority !== undefined && { priority }),
-      // A delay that was computed from a time may have passed, and may have a fraction.
+      // A delay that was computed from a point in time may be negative or fractional.
       ...(delayMs !== undefined && { delayMs: Math.max(0, Math.ceil(delayMs)) }),
       ...(at !== undefined && { atMs: at.getTime() }),
       ...(settings !== undefined && { settings }),

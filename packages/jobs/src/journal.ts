@@ -143,7 +143,7 @@ export class Journal {
     return this.#records;
   }
 
-  /** Resolves never, and rejects when the run ends. */
+  /** Never resolves, and rejects when the run ends. */
   untilEnded(): Promise<never> {
     return new Promise((_, reject) => {
       this.throwIfEnded();
@@ -182,15 +182,18 @@ export class Journal {
   }
 
   /**
-   * Announces that a record is about to get a new outcome, for which {@link outcome} will be called. Later outcomes are
-   * not handed out before it.
+   * Announces that a record is about to get a new outcome, for which {@link outcome} will be
+   * called. Later outcomes are held back until then.
    */
   expect(name: Key): void {
     this.#records.delete(name);
     this.#expected.add(name);
   }
 
-  /** Takes back {@link expect}, because the handler may never ask for the outcome. It has until the next turn to do so. */
+  /**
+   * Withdraws {@link expect}, because the handler may never ask for the outcome. It has until the
+   * next turn to ask.
+   */
   release(name: Key): void {
     this.#expected.delete(name);
     this.#turn.schedule();
@@ -225,7 +228,7 @@ export class Journal {
     throw error;
   }
 
-  /** @throws the reason if the run has ended in another way than by being suspended. */
+  /** @throws the reason if the run has ended for any reason other than a suspension. */
   throwIfEnded(): void {
     if (typeof this.#end === "object") throw this.#end.reason;
   }
@@ -272,7 +275,10 @@ export class Journal {
     return (this.#records.get(name)?.sequence ?? 0) > 0;
   }
 
-  /** Hands out the earliest outcome that the handler has asked for. Without one, it suspends the run if it can. */
+  /**
+   * Hands out the earliest outcome that the handler has asked for. If there is none, it suspends
+   * the run if it can.
+   */
   #advance(): void {
     if (this.#end !== undefined) return;
     let next: { name: Key; record: SeenRecord; waiter: Waiter } | undefined;
@@ -304,13 +310,16 @@ export class Journal {
     return false;
   }
 
-  /** The data nodes keep the time only for sleeping jobs. A run that goes on beside a wait has to ask when it is due. */
+  /**
+   * The data nodes wake only sleeping jobs. A run that keeps working during a wait has to ask them
+   * once the wait is due.
+   */
   #setTimer(): void {
     let firstAt = Number.POSITIVE_INFINITY;
     for (const dueAt of this.#dueAt.values()) firstAt = Math.min(firstAt, dueAt);
     if (firstAt === Number.POSITIVE_INFINITY || this.#sending.size > 0 || this.#isReading) return;
     const { clock } = this.#init.client.context;
-    // The pause keeps a clock that is ahead from asking without end.
+    // The minimum pause keeps a worker whose clock is ahead from polling in a tight loop.
     const inMs = Math.min(
       Math.max(Math.ceil(firstAt - clock.monotonic()), 5),
       queueLimits.timeoutMs,
@@ -333,7 +342,8 @@ export class Journal {
         await this.#read(readsAll ? null : this.#sequence);
         readsAll = false;
       } catch {
-        // If the data nodes stay away or the job is lost, the worker ends the run, and with it this loop.
+        // If the data nodes stay unavailable or the job is lost, the worker ends the run, which
+        // also ends this loop.
         this.#needsRead = true;
         await sleep(clock, backoffMs(workerBackoff, ++failures, random));
       }
@@ -362,7 +372,7 @@ export class Journal {
   }
 }
 
-/** The record that the data nodes have made of a change that has ended it. */
+/** The record that the data nodes store for a change that ends a step or a wait. */
 function recordOf(change: StepChange, sequence: number): SeenRecord {
   return {
     kind: change.kind,
@@ -377,7 +387,7 @@ function recordOf(change: StepChange, sequence: number): SeenRecord {
   };
 }
 
-/** A promise that tells when somebody begins to wait for it. */
+/** A promise that reports when somebody starts to await it. */
 class ObservedPromise<Value> extends Promise<Value> {
   #observed: (() => void) | undefined;
 

@@ -62,20 +62,20 @@ import { type QueueEvent, QueueWatch, type QueueWatchOptions } from "./watch.ts"
 import { Worker, type WorkerInit } from "./worker.ts";
 import type { JobHandler, JobWorker, WorkOptions } from "./worker-api.ts";
 
-/** The options of a definition that its workers apply. */
+/** The options of a queue definition that workers apply. */
 export type WorkerRules = Pick<WorkerInit<unknown>, "rules" | "settings">;
 
-/** Options of `queue.jobs()`. */
+/** Options of {@link Queue.jobs}. */
 export interface ListJobsOptions extends WaitOptions {
-  /** The most jobs to yield. Default: all. */
+  /** The maximum number of jobs to yield. Default: all jobs. */
   readonly limit?: number | undefined;
 }
 
-/** Options of `queue.schedule()`. */
+/** Options of {@link Queue.schedule}. */
 export interface JobScheduleOptions extends WaitOptions {
   /** The time zone of the cron expression as an IANA name, such as `Europe/Berlin`. Default: UTC. */
   readonly timeZone?: string | undefined;
-  /** The priority of the jobs. Default: 0. */
+  /** The priority of the scheduled jobs. Higher numbers start first. Default: 0. */
   readonly priority?: number | undefined;
 }
 
@@ -83,12 +83,16 @@ const addOptions = { ...jobOptions, ...waitOptions };
 const jobWithValue = { value: true, ...jobOptions };
 
 /**
- * A job queue, from `node.open(defineQueue(…))`. The handle holds no jobs and needs no closing.
+ * A job queue, as returned by `node.open(defineQueue(…))`. The data nodes store the jobs, so this
+ * handle does not need to be closed.
  *
- * Reads are linearizable. Every call that asks the data nodes once can fail with `UNAVAILABLE` or `NO_QUORUM` after ten
- * seconds, in which case nothing has changed. A write can also fail with `UNKNOWN_OUTCOME`.
+ * Reads are linearizable. If the data nodes cannot be reached or have no quorum, a call fails after
+ * ten seconds with `UNAVAILABLE` or `NO_QUORUM`, and nothing has changed. A write can also fail
+ * with `UNKNOWN_OUTCOME`, which means that it may have taken effect. {@link waitFor}, {@link watch}
+ * and workers wait for the data nodes instead of failing.
  */
 export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
+  /** The name that was passed to {@link defineQueue}. */
   readonly name: string;
   readonly #client: KeyspaceClient;
   readonly #queue: CollectionRef;
@@ -111,10 +115,11 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   /**
    * Adds a job. Resolves once a majority of the data nodes has stored it, not when it has run.
    *
-   * @param value - at most 500 KiB when it is encoded.
-   * @returns The job. If one with this `id` exists already, that job, unchanged and with `isNew:
-   * false`, unless `replace` is set.
-   * @throws `INVALID_VALUE` or `TOO_LARGE` for the value, and `REJECTED` while the queue is
+   * @param value - The input of the handler. It must match the schema, and be at most 500 KiB when
+   * encoded.
+   * @returns The new job. If a job with this `id` already exists and `replace` is not set, that job
+   * is returned unchanged, with `isNew: false`.
+   * @throws `INVALID_VALUE` or `TOO_LARGE` for a bad value, and `REJECTED` while the queue is
    * draining or full. `NO_QUORUM`: the job was not added; try again. `UNKNOWN_OUTCOME`: it may have
    * been added; retry only with the same `id`.
    * @example
@@ -147,12 +152,21 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   }
 
   /**
-   * Adds many jobs in order, and returns the number of those whose ids were new. If one of them is invalid, none is
-   * added. More than 256 jobs or 64 KiB are sent as several writes: **each write is atomic, but the whole call is not.**
-   * After an error only the first jobs may have been added, so give the jobs ids if you want to repeat the call. Later
-   * writes of this node, including the results of its workers, wait until the call has ended.
+   * Adds many jobs in order. If any job is invalid, no job is added.
    *
-   * @throws as {@link add}.
+   * More than 256 jobs or 64 KiB are sent as several writes. **Each write is atomic, but the whole
+   * call is not.** After an error, only the first jobs may have been added, so give the jobs ids if
+   * you want to repeat the call. Later writes from this node, including the results of its workers,
+   * wait until the call has finished.
+   *
+   * @param jobs - Objects with a `value` and any of the {@link JobOptions}.
+   * @returns The number of jobs whose ids were new.
+   * @throws The same errors as {@link add}.
+   * @example
+   * ```ts
+   * const subscribers = ["ann@example.com", "bob@example.com"];
+   * await mails.addMany(subscribers.map((to) => ({ value: { to }, id: `newsletter-12:${to}` })));
+   * ```
    */
   async addMany(
     jobs: Iterable<JobOptions & { readonly value: Input }>,
@@ -182,23 +196,20 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   }
 
   /**
-   * Runs jobs on this node until the worker or the node is closed. A job runs **at least once**: it runs again if its
-   * handler throws or its worker is lost, so handlers should be idempotent.
+   * Starts a worker that runs jobs on this node until the worker or the node is closed. A job runs
+   * **at least once**: it runs again if its handler throws or its worker is lost, so handlers
+   * should be idempotent.
    *
-   * If the handler returns something that does not fit `result`, cannot be encoded or exceeds 256 KiB, the job becomes
-   * a dead letter at once, so that its work is not repeated.
+   * If the handler's result does not match the `result` schema, cannot be encoded or exceeds 256
+   * KiB, the job becomes a dead letter at once, so that its work is not repeated.
    *
-   * @throws `RangeError` if an option is out of range.
+   * @param handler - Receives the job's value and a {@link JobRun}, and returns the job's result.
+   * @throws `TypeError` for an unknown option, and `RangeError` for an option that is out of range.
    * @example
    * ```ts
-   * import { createNode, defineQueue } from "mosaik";
-   * import { z } from "zod";
-   *
-   * await using node = await createNode({ network: "shop", data: "memory" });
-   * const reports = await node.open(defineQueue("reports", { schema: z.string() }));
-   * const worker = reports.work((month, run) => `${month}, attempt ${run.attempt}`, { concurrency: 4 });
-   * console.log(await reports.waitFor(await reports.add("May"))); // May, attempt 1
-   * await worker.close();
+   * const worker = mails.work(({ to }, run) => sendMail(to, { signal: run.signal }), {
+   *   concurrency: 4,
+   * });
    * ```
    */
   work(handler: JobHandler<Value, Returned>, options?: WorkOptions): JobWorker {
@@ -219,15 +230,23 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   }
 
   /**
-   * Waits until a job is completed, and returns its result. It has no time limit, and goes on while the data nodes are
-   * away; pass a `signal` to end it.
+   * Waits until a job is completed, and returns its result. There is no time limit, and the wait
+   * continues while the data nodes are unavailable. Pass a `signal` to stop waiting.
    *
-   * @param job - the job, or its id. With the job that `add()` returned, the result is found even if the retention has
-   * just removed it. A data node remembers only the last few thousand removed jobs, and a wait has to catch up after a
-   * lost connection or a change of leader. So set `retain.jobs` above the number of jobs that are awaited at a time.
-   * @throws `JOB_FAILED` if the job becomes a dead letter, with its error in `data.error`. `JOB_CANCELLED` if it is
-   * cancelled. `NOT_FOUND` if the queue does not have it, or it is removed. `UNREADABLE_VALUE` if the result does not
-   * fit this node's schema.
+   * @param job - The job or its id. If you pass the job that {@link add} returned, the result is
+   * found even if the retention has just removed the job. A data node remembers only the last few
+   * thousand removed jobs, and a wait has to catch up after a lost connection or a change of
+   * leader. So set `retain.jobs` higher than the number of jobs that you wait for at a time.
+   * @throws `JOB_FAILED` if the job becomes a dead letter, with its error in `data.error`.
+   * `JOB_CANCELLED` if the job is cancelled. `NOT_FOUND` if the job does not exist or is removed.
+   * `UNREADABLE_VALUE` if the result does not match this node's schema.
+   * @example
+   * ```ts
+   * reports.work((month) => `sales in ${month}`);
+   *
+   * const job = await reports.add("May");
+   * const report = await reports.waitFor(job, { signal: AbortSignal.timeout(30_000) });
+   * ```
    */
   async waitFor(job: string | AwaitedJob, options?: WaitOptions): Promise<Result> {
     checkOptions("waitFor()", options, waitOptions);
@@ -238,9 +257,14 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   }
 
   /**
-   * The job as it is now, or `undefined` if the queue does not have it.
+   * Returns a snapshot of a job, or `undefined` if the queue has no job with this id.
    *
-   * @throws `UNREADABLE_VALUE` if its value does not fit this node's schema.
+   * @throws `UNREADABLE_VALUE` if the job's value does not match this node's schema.
+   * @example
+   * ```ts
+   * const job = await reports.get("sales:2030-05");
+   * if (job?.state === "running") console.log(job.progress);
+   * ```
    */
   async get(id: string, options?: WaitOptions): Promise<Job<Value, Result> | undefined> {
     checkOptions("get()", options, waitOptions);
@@ -249,16 +273,11 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   }
 
   /**
-   * The errors of a job's failed and lost runs, oldest first. A job keeps its last 20, also after it is completed or
-   * retried. The list is empty if the queue does not have the job.
+   * Returns the errors of a job's failed and lost runs, oldest first. A job keeps its last 20
+   * errors, even after it is completed or retried. The list is empty if the job does not exist.
    *
    * @example
    * ```ts
-   * import { createNode, defineQueue } from "mosaik";
-   * import { z } from "zod";
-   *
-   * await using node = await createNode({ network: "shop", data: "memory" });
-   * const mails = await node.open(defineQueue("mails", { schema: z.string() }));
    * for (const { attempt, atMs, error } of await mails.errors("welcome:ann")) {
    *   console.log(`attempt ${attempt} at ${new Date(atMs).toISOString()}: ${error}`);
    * }
@@ -270,21 +289,13 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   }
 
   /**
-   * The steps and waits of a job, in the order in which they were first recorded. A step is listed once its first
-   * attempt has ended. The list is empty if the queue does not have the job.
+   * Returns the steps and waits of a workflow, in the order in which they were first recorded. A
+   * step is listed once its first attempt has ended. The list is empty if the job does not exist.
    *
    * @example
    * ```ts
-   * import { createNode, defineQueue } from "mosaik";
-   * import { z } from "zod";
-   *
-   * await using node = await createNode({ network: "shop", data: "memory" });
-   * const orders = await node.open(defineQueue("orders", { schema: z.number() }));
-   * orders.work((price, run) => run.step("tax", () => price * 0.2));
-   * const job = await orders.add(100);
-   * await orders.waitFor(job);
-   * for (const { name, state, result } of await orders.steps(job.id)) {
-   *   console.log(name, state, result); // tax completed 20
+   * for (const { name, state, attempts } of await orders.steps("order-7")) {
+   *   console.log(`${name}: ${state} after ${attempts} attempts`);
    * }
    * ```
    */
@@ -294,13 +305,20 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   }
 
   /**
-   * Sends a signal to a job, and resolves once it is stored. If the job is not waiting for it yet, the signal is kept
-   * until it does. It needs the right to manage the queue. `defineSignal` has an example.
+   * Sends a signal to a job, and resolves once the signal is stored. If the job is not waiting for
+   * the signal yet, the signal is kept until it does. The node needs the grant `manage:queue:NAME`.
    *
-   * @param signal - its definition, or only its name. With a name, the value is first checked by the job's worker.
-   * @returns false if the job has ended, or the queue does not have it.
-   * @throws `INVALID_VALUE` or `TOO_LARGE` for the value, and `REJECTED` if the job keeps 1,000 signals already. After
-   * `UNKNOWN_OUTCOME` it may have been sent, and sending it again may end a second wait.
+   * @param signal - The definition from {@link defineSignal}, or only its name. If you pass a name,
+   * the value is not validated until the job's worker reads it.
+   * @param value - At most 256 KiB when encoded.
+   * @returns False if the job has ended or does not exist.
+   * @throws `INVALID_VALUE` or `TOO_LARGE` for a bad value, and `REJECTED` if the job already has
+   * 1,000 unread signals. After `UNKNOWN_OUTCOME` the signal may have been sent, and sending it
+   * again may end a second wait.
+   * @example
+   * ```ts
+   * const delivered = await orders.signal("order-7", Approval, true);
+   * ```
    */
   async signal<SignalValue = unknown, SignalInput = unknown>(
     id: string,
@@ -317,7 +335,15 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     return this.#run(signalJob, input, options);
   }
 
-  /** The number of jobs in each state. The counts are stored, so this is cheap for a queue of any size. */
+  /**
+   * Returns the number of jobs in each state. The counts are stored, so this is cheap for a queue
+   * of any size.
+   *
+   * @example
+   * ```ts
+   * const { waiting, running, failed } = await mails.counts();
+   * ```
+   */
   async counts(options?: WaitOptions): Promise<JobCounts> {
     checkOptions("counts()", options, waitOptions);
     const { waiting, delayed, running, sleeping, completed, failed, cancelled } = (
@@ -326,27 +352,35 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     return { waiting, delayed, running, sleeping, completed, failed, cancelled };
   }
 
-  /** The mode of the queue, its {@link counts}, its workers and stuck handlers, and the age of its oldest waiting job. */
+  /**
+   * Returns the queue's mode, its {@link counts}, the numbers of workers and stuck handlers, and
+   * the age of the oldest waiting job.
+   *
+   * @example
+   * ```ts
+   * const { workers, oldestWaitingMs } = await mails.status();
+   * if (oldestWaitingMs > 60_000) console.warn(`${workers} workers cannot keep up`);
+   * ```
+   */
   async status(options?: WaitOptions): Promise<QueueStatus> {
     checkOptions("status()", options, waitOptions);
     return this.#run(getQueueStatus, null, options);
   }
 
   /**
-   * The jobs in a state: waiting jobs in the order in which they will start, running jobs by worker, sleeping jobs by the
-   * time at which they wake, and the others by `atMs`. Waiting jobs with a `key` come last, key by key. The dead letters
-   * are the jobs in the state `failed`.
+   * Lists the jobs in a state. `jobs("failed")` is the dead-letter queue.
    *
-   * Jobs are read a page at a time, so a job that changes meanwhile may be missed or appear twice. If this node cannot
-   * read the value of a job, its `value` is `undefined`, and `unreadable` says why.
+   * Waiting jobs are listed in the order in which they will start, except that jobs with a `key`
+   * come last, grouped by key. Running jobs are grouped by worker, sleeping jobs are sorted by the
+   * time at which they wake, and all other jobs are sorted by `atMs`.
    *
+   * Jobs are read a page at a time, so a job that changes during the iteration may be missed or
+   * appear twice. If this node cannot read the value of a job, its `value` is `undefined`, and
+   * `unreadable` says why.
+   *
+   * @throws `RangeError` for an unknown state or a bad `limit`.
    * @example
    * ```ts
-   * import { createNode, defineQueue } from "mosaik";
-   * import { z } from "zod";
-   *
-   * await using node = await createNode({ network: "shop", data: "memory" });
-   * const mails = await node.open(defineQueue("mails", { schema: z.string() }));
    * for await (const job of mails.jobs("failed")) {
    *   if (job.error?.includes("ECONNREFUSED")) await mails.retry(job.id);
    * }
@@ -368,10 +402,22 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   }
 
   /**
-   * Follows the changes of the queue, from this call on. The iteration ends when the signal aborts or the node closes.
-   * A reader that falls behind gets a `resync` instead of the changes that it has missed.
+   * Yields the changes of all jobs in the queue, starting now or after the version `options.after`.
+   * The iteration ends when the signal aborts or the node closes. A reader that falls behind gets a
+   * `resync` event instead of the changes that it missed.
    *
    * @throws `DATA_LOST` from the iteration, if the data nodes have lost the key space.
+   * @example
+   * ```ts
+   * async function logProgress(signal: AbortSignal) {
+   *   for await (const event of reports.watch({ signal })) {
+   *     if (event.kind !== "changed") continue;
+   *     for (const change of event.changes) {
+   *       if (change.kind === "set") console.log(change.job.id, change.job.progress);
+   *     }
+   *   }
+   * }
+   * ```
    */
   watch(options?: QueueWatchOptions): AsyncIterableIterator<QueueEvent<Result>> {
     checkOptions("watch()", options, { after: true, ...waitOptions });
@@ -380,88 +426,134 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   }
 
   /**
-   * Lets a dead letter or a cancelled job wait again, with all its attempts. Returns false for any other job. A workflow
-   * keeps its completed steps, and the failed steps that have ended it get all their attempts again. If its steps
-   * were undone, it starts over. If compensations have failed, only those run again.
+   * Puts a dead letter or a cancelled job back into the queue, with all of its attempts.
    *
+   * A workflow keeps its completed steps, and the failed steps that ended it get all of their
+   * attempts again. If its steps were compensated, the workflow starts over. If compensations
+   * failed, only those compensations run again.
+   *
+   * @returns False if the job does not exist, or is neither `failed` nor `cancelled`.
    * @throws `REJECTED` if the queue has reached its `capacity`.
+   * @example
+   * ```ts
+   * await mails.retry("welcome:ann");
+   * ```
    */
   async retry(id: string, options?: WaitOptions): Promise<boolean> {
     return (await this.#changeJobs("retry()", retryJobs, [id], options)) === 1;
   }
 
   /**
-   * Retries many dead letters or cancelled jobs, 256 in each write, and returns their number.
+   * Calls {@link retry} for many jobs, with up to 256 jobs in each write.
    *
-   * @throws `REJECTED` if the jobs of a write would exceed the queue's `capacity`. Earlier writes stay.
+   * @returns The number of jobs that were put back.
+   * @throws `REJECTED` if a write would exceed the queue's `capacity`. Earlier writes are not
+   * undone.
+   * @example
+   * ```ts
+   * const ids: string[] = [];
+   * for await (const job of mails.jobs("failed")) ids.push(job.id);
+   * await mails.retryMany(ids);
+   * ```
    */
   retryMany(ids: Iterable<string>, options?: WaitOptions): Promise<number> {
     return this.#changeJobs("retryMany()", retryJobs, ids, options);
   }
 
-  /** Ends the delay of a job, or the pause before its next attempt. Returns false if the job is not delayed. */
+  /**
+   * Makes a delayed job due now. This ends its initial delay, or the backoff before its next
+   * attempt.
+   *
+   * @returns False if the job is not delayed.
+   * @example
+   * ```ts
+   * await mails.add({ to }, { id: "reminder:ann", delayMs: 86_400_000 });
+   * await mails.promote("reminder:ann");
+   * ```
+   */
   async promote(id: string, options?: WaitOptions): Promise<boolean> {
     return (await this.#changeJobs("promote()", promoteJobs, [id], options)) === 1;
   }
 
   /**
-   * Cancels a job that has not ended. It stays in the state `cancelled` for as long as `retain` says, and keeps
-   * its id. If it is running, the signal of its run aborts with `JOB_CANCELLED`, and its result is ignored. This call
-   * does not wait for the handler to stop. The job's unfinished children are cancelled too. If its steps have
-   * compensations, a worker runs those first, and the job is `cancelled` only afterwards.
+   * Cancels an unfinished job. The job stays in the state `cancelled`, and keeps its id, for as
+   * long as `retain` says.
    *
-   * @returns false if the job has ended already or is `compensating`, or the queue does not have it.
+   * If the job is running, `run.signal` aborts with `JOB_CANCELLED` and the handler's result is
+   * ignored. This call does not wait for the handler to stop. The job's unfinished children are
+   * cancelled too. If its steps have compensations, a worker runs them first, and the job becomes
+   * `cancelled` only afterwards.
+   *
+   * @returns False if the job has already ended, is `compensating`, or does not exist.
    * @example
    * ```ts
-   * import { createNode, defineQueue } from "mosaik";
-   * import { z } from "zod";
-   *
-   * await using node = await createNode({ network: "shop", data: "memory" });
-   * const reminders = await node.open(defineQueue("reminders", { schema: z.string() }));
-   * await reminders.add("ann", { id: "cart:ann", delayMs: 3_600_000 });
-   * await reminders.cancel("cart:ann");
-   * console.log((await reminders.get("cart:ann"))?.state); // cancelled
+   * await mails.add({ to }, { id: "abandoned-cart:ann", delayMs: 3_600_000 });
+   * // Ann has checked out after all.
+   * await mails.cancel("abandoned-cart:ann");
    * ```
    */
   async cancel(id: string, options?: WaitOptions): Promise<boolean> {
     return (await this.#changeJobs("cancel()", cancelJobs, [id], options)) === 1;
   }
 
-  /** Cancels many jobs, 256 in each write, and returns the number of those that had not ended. */
+  /**
+   * Calls {@link cancel} for many jobs, with up to 256 jobs in each write.
+   *
+   * @returns The number of jobs that were cancelled.
+   * @example
+   * ```ts
+   * await mails.cancelMany(["reminder-1:ann", "reminder-2:ann"]);
+   * ```
+   */
   cancelMany(ids: Iterable<string>, options?: WaitOptions): Promise<number> {
     return this.#changeJobs("cancelMany()", cancelJobs, ids, options);
   }
 
   /**
-   * Removes a job in any state without leaving a record, and returns whether there was one. If it is running, the signal
-   * of its run aborts. If it has not ended, its children are cancelled, but **its compensations do not run**.
+   * Deletes a job in any state, without leaving a record. If the job is running, `run.signal`
+   * aborts. If it is unfinished, its children are cancelled, but **its compensations do not run**.
+   *
+   * @returns False if the job does not exist.
+   * @example
+   * ```ts
+   * await mails.remove("welcome:ann"); // the id can now be used again
+   * ```
    */
   async remove(id: string, options?: WaitOptions): Promise<boolean> {
     return (await this.#changeJobs("remove()", removeJobs, [id], options)) === 1;
   }
 
-  /** Removes many jobs, 256 in each write, and returns the number of those that existed. */
+  /**
+   * Calls {@link remove} for many jobs, with up to 256 jobs in each write.
+   *
+   * @returns The number of jobs that were deleted.
+   * @example
+   * ```ts
+   * const ids: string[] = [];
+   * for await (const job of mails.jobs("waiting")) ids.push(job.id);
+   * await mails.removeMany(ids);
+   * ```
+   */
   removeMany(ids: Iterable<string>, options?: WaitOptions): Promise<number> {
     return this.#changeJobs("removeMany()", removeJobs, ids, options);
   }
 
   /**
-   * Adds a job at each time of a cron expression, with an id such as `nightly@2030-01-31T03:00:00.000Z`. The data nodes
-   * add it exactly once, even while no other node runs, until {@link unschedule} is called.
+   * Adds a job whenever a cron expression matches, until {@link unschedule} is called. The data
+   * nodes add each job exactly once, even if no other node is running. Its id looks like
+   * `nightly@2030-01-31T03:00:00.000Z`.
    *
-   * A call replaces the schedule with the same name, so every node may make it when it starts. If the data nodes were
-   * down, one job makes up for all the missed times. Times at which the queue is draining or full are skipped.
+   * The call replaces any schedule with the same name, so every node can safely make it at startup.
+   * If the data nodes were down, a single job makes up for all missed runs. Runs are skipped while
+   * the queue is draining or full.
    *
    * @param name - 1 to 200 characters.
-   * @param cron - five fields, or six with the seconds first.
-   * @throws `RangeError` if the name, the expression or the time zone is not valid; `INVALID_VALUE` for the value.
+   * @param cron - Five fields, or six fields with the seconds first.
+   * @param value - The value of every job that the schedule adds.
+   * @throws `RangeError` for an invalid name, expression or time zone. `INVALID_VALUE` or
+   * `TOO_LARGE` for a bad value.
    * @example
    * ```ts
-   * import { createNode, defineQueue } from "mosaik";
-   * import { z } from "zod";
-   *
-   * await using node = await createNode({ network: "shop", data: "memory" });
-   * const reports = await node.open(defineQueue("reports", { schema: z.string() }));
    * await reports.schedule("nightly", "0 3 * * *", "sales", { timeZone: "Europe/Berlin" });
    * ```
    */
@@ -482,32 +574,71 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     await putSchedule(this.#client, { name, cron, timeZone, action }, { signal });
   }
 
-  /** Ends a schedule, and returns whether there was one. The jobs that it has added stay. */
+  /**
+   * Deletes a schedule. The jobs that it has already added stay in the queue.
+   *
+   * @returns False if the queue has no schedule with this name.
+   * @example
+   * ```ts
+   * await reports.unschedule("nightly");
+   * ```
+   */
   async unschedule(name: string, options?: WaitOptions): Promise<boolean> {
     checkOptions("unschedule()", options, waitOptions);
     return removeSchedule(this.#client, this.#queue, name, options);
   }
 
-  /** The schedules of this queue, sorted by name, with their next and last times. */
+  /**
+   * Returns the schedules of this queue, sorted by name, with the times of their next and last
+   * runs.
+   *
+   * @example
+   * ```ts
+   * console.table(await reports.schedules());
+   * ```
+   */
   async schedules(options?: WaitOptions): Promise<ScheduleInfo[]> {
     checkOptions("schedules()", options, waitOptions);
     return listSchedules(this.#client, this.#queue, options);
   }
 
-  /** Stops starting jobs on all workers. Running jobs go on, and new jobs are accepted. Returns false if it was paused. */
+  /**
+   * Stops all workers from starting jobs. Running jobs continue, and the queue still accepts new
+   * jobs.
+   *
+   * @returns False if the queue was already paused.
+   * @example
+   * ```ts
+   * await mails.pause();
+   * ```
+   */
   pause(options?: WaitOptions): Promise<boolean> {
     return this.#setMode("pause()", "paused", options);
   }
 
   /**
-   * Refuses new jobs with `REJECTED`, and runs the jobs that the queue has, even if it was paused. It does not wait for
-   * them. Returns false if the queue was draining already.
+   * Makes the queue refuse new jobs with `REJECTED`, and run the jobs that it has, even if it was
+   * paused. This call deletes nothing, and does not wait for the jobs.
+   *
+   * @returns False if the queue was already draining.
+   * @example
+   * ```ts
+   * await mails.drain();
+   * ```
    */
   drain(options?: WaitOptions): Promise<boolean> {
     return this.#setMode("drain()", "draining", options);
   }
 
-  /** Ends `pause()` and `drain()`. Returns false if the queue was neither paused nor draining. */
+  /**
+   * Returns the queue to normal operation after {@link pause} or {@link drain}.
+   *
+   * @returns False if the queue was neither paused nor draining.
+   * @example
+   * ```ts
+   * await mails.resume();
+   * ```
+   */
   resume(options?: WaitOptions): Promise<boolean> {
     return this.#setMode("resume()", "running", options);
   }
@@ -533,7 +664,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     options: WaitOptions | undefined,
   ): Promise<number> {
     checkOptions(owner, options, waitOptions);
-    // A string is iterable too, and would name a job with each of its characters.
+    // A string is iterable too, and each of its characters would be taken for an id.
     checkType(`the ids of ${owner}`, "a list", ids, typeof ids === "object");
     const { capacity } = this.#format;
     const batches = [...inBatches([...ids].map(encodeJobId), (id) => id.length)];

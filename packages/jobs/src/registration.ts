@@ -29,7 +29,7 @@ export interface RegistrationListener {
   touched(token: number): void;
   /** An assignment is gone, because its run was reported or the lease has ended. */
   deleted(token: number): void;
-  /** Changes were missed, among which may be the end of the registration. */
+  /** Changes were missed, and they may include the end of the registration. */
   missed(): void;
 }
 
@@ -105,7 +105,7 @@ export class Registration {
         this.#listener.missed();
         return this.#follow(after);
       } catch {
-        // If the data nodes stay away, the lease ends, and with it this loop.
+        // If the data nodes stay unavailable, the lease ends, which also ends this loop.
         await sleep(this.#client.context.clock, workerBackoff.firstMs);
       }
     }

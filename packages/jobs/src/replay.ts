@@ -28,8 +28,9 @@ export interface FoundStep {
 }
 
 /**
- * Runs a handler on the records of its job, to find the functions of some of its steps. Nothing new begins: what had
- * not ended when the job failed or was cancelled never settles, and nothing settles once all steps are found.
+ * Replays a handler against the records of its job, to find the functions of some of its steps.
+ * Nothing new starts. A step or wait that had not ended when the job failed or was cancelled never
+ * settles, and nothing settles once all wanted steps are found.
  */
 export class Replay {
   readonly #init: ReplayInit;
@@ -129,7 +130,7 @@ export class Replay {
     return passed;
   }
 
-  /** A compensation that waited for ever would keep its job from ending. */
+  /** A compensation that waited forever would keep its job from ending. */
   #refuse(): Promise<never> {
     if (!this.#init.steps.isInStep) return never();
     throw new TypeError("a compensation cannot begin steps, waits or children of its own");

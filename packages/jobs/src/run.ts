@@ -34,7 +34,10 @@ import { jobIdAttribute } from "./spans.ts";
 import { Steps } from "./steps.ts";
 import type { JobHandler, JobRun, WorkerEvent } from "./worker-api.ts";
 
-/** Why the steps and waits end that a handler has left behind. It is shared, because a stack is slow to capture. */
+/**
+ * The abort reason for the steps and waits that a handler leaves behind. It is shared, because
+ * capturing a stack is slow.
+ */
 const handlerReturned = new MosaikError("CLOSED", "the handler of the job has returned");
 
 /** The parts of a run that only a job with steps needs. */
@@ -76,7 +79,7 @@ export class Run<Value> {
   readonly #settings: JobSettings;
   readonly #controller = new AbortController();
   #timeout: Timer | undefined;
-  /** It ends with the run, even if the handler goes on. */
+  /** The span ends with the run, even if the handler continues. */
   #span: Span | undefined;
   #hasEnded = false;
   /** Why the run has ended, unless it was completed or suspended. */
@@ -139,7 +142,8 @@ export class Run<Value> {
       this.#complete(await detached(span === undefined ? handle : () => span.run(handle)));
     } catch (thrown) {
       const { steps, journal } = this.#workflow ?? {};
-      // Parallel steps that have begun would otherwise run again, or have an effect that no record tells of.
+      // Let parallel steps that have started finish. They would otherwise run again, or have an
+      // effect that is never recorded.
       if (steps?.hasAttempts) await journal?.busy(waitAtMost(clock, stepsGraceMs, steps.finish()));
       this.#fail(thrown, isPermanent(thrown) || steps?.isStepFailure(thrown) === true);
     }
@@ -157,7 +161,10 @@ export class Run<Value> {
     this.#workflow?.journal.refresh();
   }
 
-  /** Undoes the steps of a job that has failed for good or was cancelled. For any other job it returns `undefined`. */
+  /**
+   * Undoes the steps of a job that has failed permanently or was cancelled. Returns `undefined` for
+   * any other job.
+   */
   #compensate(handle: (run: JobRun) => unknown): Promise<void> | undefined {
     const ending = this.#workflow?.journal.ending;
     if (ending === undefined) return undefined;
@@ -320,7 +327,8 @@ export class Run<Value> {
     const { log, meter, random } = client.context;
     const { attempt, failures } = this.#assignment;
     const error = describeFailure(thrown);
-    // A job that gets only one attempt must not leave its steps as they are after one timeout.
+    // Even a job with a single attempt gets several tries to compensate, so that one timeout does
+    // not leave its steps in effect.
     const attempts = Math.max(this.#settings.attempts ?? 0, retryDefaults.attempts);
     const settings = this.#isCompensating ? { ...this.#settings, attempts } : this.#settings;
     const backoffMs = isFinal ? undefined : retryDelayMs(settings, failures + 1, random);
@@ -359,7 +367,7 @@ export class Run<Value> {
     return isOwed && !this.#isCompensating;
   }
 
-  /** Ends the run, and returns false if it had ended. */
+  /** Ends the run. Returns false if it had already ended. */
   #end(failure?: { readonly error: unknown }): boolean {
     if (this.#hasEnded) return false;
     this.#hasEnded = true;

@@ -25,7 +25,9 @@ export function readSettings({
   return { attempts, backoffMs, backoffMaxMs, timeoutMs };
 }
 
-/** The settings of a job: its own, and for the rest those of the definition. */
+/**
+ * Returns the settings of a job. Whatever the job does not set comes from the queue's definition.
+ */
 export function mergeSettings(definition: JobSettings, own: JobSettings | null): JobSettings {
   if (own === null) return definition;
   return {
@@ -44,12 +46,15 @@ export function retryDelayMs(
 ): number | undefined {
   if (failures >= (settings.attempts ?? retryDefaults.attempts)) return undefined;
   const firstMs = settings.backoffMs ?? retryDefaults.backoffMs;
-  // A first delay of more than the default limit is meant as it is written.
+  // If the first delay is longer than the default limit, the user meant it, so it is not capped.
   const longestMs = settings.backoffMaxMs ?? Math.max(firstMs, retryDefaults.backoffMaxMs);
   return Math.ceil(backoffMs({ firstMs, longestMs, jitter: retryJitter }, failures, random));
 }
 
-/** @throws `TypeError` or `RangeError` unless at most one of the two is given, and that one is valid. */
+/**
+ * @throws `TypeError` or `RangeError` if both `delayMs` and `at` are given, or if either is
+ * invalid.
+ */
 export function checkDueTime({ delayMs, at }: Pick<JobOptions, "delayMs" | "at">): void {
   if (delayMs !== undefined && !(Number.isFinite(delayMs) && delayMs <= queueLimits.durationMs)) {
     throw new RangeError(`delayMs must be a number of at most 100 years, got ${delayMs}`);

@@ -20,7 +20,10 @@ export function queueSpans(destination: string): QueueSpans {
   };
 }
 
-/** Describes the span of one attempt of a step. Its name ends at the first colon, after which loops put ids. */
+/**
+ * Describes the span of one attempt of a step. The span's name stops at the first colon, because
+ * loops put ids after it.
+ */
 export function stepSpan(queue: string, step: string): SpanDescription {
   return {
     name: `step ${step.split(":", 1)[0]}`,
@@ -32,7 +35,10 @@ export function stepSpan(queue: string, step: string): SpanDescription {
 /** The attribute with the id of a job. */
 export const jobIdAttribute = "messaging.message.id";
 
-/** A job with the context of the span that adds it. Without one the job is unchanged, and stores no further byte. */
+/**
+ * Adds the context of the producing span to a job. Without a span, the job is unchanged and takes
+ * no extra space.
+ */
 export function tracedJob(job: NewJob, span: Span | undefined): NewJob {
   const trace = span?.context;
   return trace === undefined ? job : { ...job, trace };

@@ -13,7 +13,10 @@ export class StartDeadline {
   readonly #longestMs: number;
   /** The time of the key space is at most this far ahead of the monotonic clock. */
   #aheadMs = 0;
-  /** How often in a row assignments have come too late, and the deadline of the last one that was counted. */
+  /**
+   * How many times in a row assignments have arrived too late, and the deadline of the last
+   * assignment that was counted.
+   */
   #lateRounds = 0;
   #countedUntil = 0;
 
@@ -30,7 +33,10 @@ export class StartDeadline {
     return Math.min(startWithinMsDefault * 2 ** Math.max(0, this.#lateRounds - 1), this.#longestMs);
   }
 
-  /** Call it before each request. It returns the function that takes the time in the answer. */
+  /**
+   * Call this before each request, and pass the time in the response to the function that it
+   * returns.
+   */
   beginRequest(): (now: number) => void {
     const sentMs = this.#clock.monotonic();
     // The time was taken after the request was sent, so this errs on the side of a late assignment.

@@ -72,12 +72,15 @@ export class Steps {
   readonly #results: StepValues<unknown>;
   /** The attempts that are under way, until their outcomes are stored. */
   readonly #attempts = new Set<Promise<void>>();
-  /** The number of functions of steps that have not returned. */
+  /** The number of step functions that have not returned. */
   #running = 0;
   #controller: AbortController | undefined;
   /** The errors that this run has made for its failed steps, with their names. */
   readonly #failures = new Map<unknown, Key>();
-  /** The failed steps after which the handler has begun no other step, and so has not dealt with. */
+  /**
+   * The failed steps that the handler has not dealt with, which means that it has started no other
+   * step since.
+   */
   #unhandled: Key[] = [];
   #hasHandlerEnded = false;
 
@@ -163,7 +166,8 @@ export class Steps {
     this.#unhandled = [];
     const key = this.#journal.claim(name, kind);
     const outcome = work(key).catch((error) => {
-      // What a handler has left behind must not become an unhandled rejection, which would crash the process.
+      // A promise that the handler has left behind must not become an unhandled rejection, which
+      // would crash the process.
       if (this.#hasHandlerEnded) return new Promise<never>(() => {});
       throw error;
     });
@@ -285,14 +289,17 @@ export class Steps {
     throw failure;
   }
 
-  /** If the job fails or is cancelled during the attempt, only this record tells that there may be something to undo. */
+  /**
+   * If the job fails or is cancelled during the attempt, only this record shows that there may be
+   * something to undo.
+   */
   async #announceAndAttempt<Value>(plan: StepPlan<Value>): Promise<void> {
     const { key: name, kind } = plan;
     await this.#journal.store({ name, kind, state: "waiting", hasCompensation: true });
     return this.#attempt(plan, 1);
   }
 
-  /** Calls the function of a step, and stores how that has ended. */
+  /** Calls the function of a step, and stores the outcome. */
   async #attempt<Value>(plan: StepPlan<Value>, number: number): Promise<void> {
     const { client, id, span: runSpan } = this.#init;
     const { clock, tracer } = client.context;
@@ -430,7 +437,7 @@ export function hasOnlyBegun({ state, dueAt }: SeenRecord): boolean {
   return state === "waiting" && dueAt === 0;
 }
 
-/** Rounds a time span up. One that was computed from a time may have passed. */
+/** Rounds a duration up. A duration that was computed from a point in time may be negative. */
 function readDuration(what: string, ms: number): number {
   if (Number.isFinite(ms) && ms <= queueLimits.durationMs) return Math.max(0, Math.ceil(ms));
   throw new RangeError(

@@ -5,7 +5,7 @@ import { workerBackoff } from "./config.ts";
 import { type End, JobEnds } from "./job-ends.ts";
 import { encodeJobId } from "./job-format.ts";
 
-/** The job to wait for. `version` is one at which it existed. */
+/** The job to wait for. `version` is any version at which the job existed. */
 export interface AwaitedJob {
   readonly id: string;
   readonly version?: number | undefined;
@@ -31,7 +31,7 @@ export async function waitForOutput(
       try {
         return await client.read(call(queue, getJob, key), { signal });
       } catch (error) {
-        // A job may take days, so its wait outlasts the times in which the data nodes are away.
+        // A job may take days, so the wait must outlast outages of the data nodes.
         if (!isMosaikError(error) || !error.retryable) throw error;
         await sleep(client.context.clock, workerBackoff.longestMs, signal);
       }

@@ -5,17 +5,21 @@ import { queueWatchBytesMax, watchedChangeBytes } from "./config.ts";
 import type { JobStatus } from "./job.ts";
 import { decodeJobId, type JobFormat } from "./job-format.ts";
 
-/** A change of a queue. */
+/** One change in a {@link QueueEvent}. */
 export type QueueChange<Result = unknown> =
-  /** A job was added or has changed. Its value is left out, because it may be large; `get()` has it. */
+  /**
+   * A job was added or has changed. Its value is omitted because it may be large. Use
+   * {@link Queue.get} to read it.
+   */
   | { readonly kind: "set"; readonly job: JobStatus<Result> }
   /** A job was removed, by a call or by the retention. */
   | { readonly kind: "removed"; readonly id: string }
+  /** The queue was paused, resumed or set to drain. */
   | { readonly kind: "mode"; readonly mode: QueueMode }
   /** The queue was dropped, with all its jobs. */
   | { readonly kind: "cleared" };
 
-/** What `queue.watch()` yields. */
+/** An event from {@link Queue.watch}. */
 export type QueueEvent<Result = unknown> =
   /** The changes of one write, in order. */
   | {
@@ -26,11 +30,14 @@ export type QueueEvent<Result = unknown> =
   /** Changes up to `version` were missed. Read what you need again, with `counts()`, `jobs()` or `get()`. */
   | { readonly kind: "resync"; readonly version: number };
 
-/** Options of `queue.watch()`. */
+/** Options of {@link Queue.watch}. */
 export interface QueueWatchOptions {
-  /** The version after which to start, such as that of a job or of an earlier event. Default: now. */
+  /**
+   * Start after this version, such as the `version` of a job or of an earlier event. Default: start
+   * now.
+   */
   readonly after?: number | undefined;
-  /** Ends the iteration. */
+  /** Ends the iteration when it aborts. */
   readonly signal?: AbortSignal | undefined;
 }
 

@@ -56,7 +56,7 @@ export interface WorkerInit<Value> extends RunInit<Value> {
 interface Held<Value> {
   readonly registration: Registration;
   readonly key: Key;
-  /** It is missing until the handler starts. */
+  /** Undefined until the handler starts. */
   run: Run<Value> | undefined;
 }
 
@@ -94,11 +94,11 @@ export class Worker<Value> implements JobWorker {
   readonly #reports = new Map<number, PendingReport>();
   /** The reports about steps, in the order in which they have arisen. */
   readonly #steps = new Set<PendingStep>();
-  /** The starts that the rate limit has not heard of. */
+  /** The starts that have not been reported to the rate limiter yet. */
   readonly #started: StartedRun[] = [];
   readonly #startDeadline: StartDeadline;
   readonly #streams = new Set<EventStream<WorkerEvent>>();
-  /** Changes whenever `close()` may be able to go on. */
+  /** Changes whenever `close()` may be able to continue. */
   readonly #progress = new WatchSource(0);
   readonly #sending: OncePerTurn;
   /** Makes a closing node wait for this worker. */
@@ -106,7 +106,7 @@ export class Worker<Value> implements JobWorker {
   #registration: Registration | undefined;
   /** What the queue is known to have stored about this worker; `undefined` if that has to be confirmed. */
   #confirmed: WorkerState | undefined;
-  /** How long recent handlers have taken. A new worker assumes slow ones. */
+  /** The average duration of recent handlers. A new worker assumes that its handlers are slow. */
   #averageRunMs = turnMs;
   /** The token of the latest assignment that has asked for a receipt. */
   #receivedToken = 0;
@@ -309,7 +309,8 @@ export class Worker<Value> implements JobWorker {
           this.#receivedToken = token;
           this.#changed();
         }
-        // The changes that have arrived with this one may revoke it, so the handler starts after all of them.
+        // A change in the same batch may revoke this assignment, so the handler starts after the
+        // whole batch.
         microtasks.soon(() => this.#start(token, assignment));
       },
       revoked: (token) => {
@@ -361,7 +362,8 @@ export class Worker<Value> implements JobWorker {
     const ownSteps = [...this.#steps].filter((pending) => pending.worker === worker);
     let [batch = []] = inBatches(own, ({ report }) => bytesOf(report));
     let [stepBatch = []] = inBatches(ownSteps, ({ step }) => bytesOfStep(step));
-    // The largest result of a job and that of a step do not fit into one write, so large ones take turns.
+    // The largest job result and the largest step result do not fit into one write together, so
+    // large results take turns.
     if (batch[0] && stepBatch[0] && bytesOfStep(stepBatch[0].step) > jobBatchBytes) {
       this.#isTurnOfSteps = !this.#isTurnOfSteps;
       if (this.#isTurnOfSteps) batch = [];
