@@ -3,28 +3,34 @@ import type { ServiceContext } from "@mosaik/transport";
 
 /** Options of the functions service. */
 export interface FunctionsOptions {
+  /** Advanced settings. The defaults suit most applications. */
   readonly tuning?: FunctionsTuning | undefined;
 }
 
-/** Settings of the functions service for experts. All have defaults. */
+/** Advanced settings of the functions service. */
 export interface FunctionsTuning {
   /**
-   * How long `close()` of a served function waits for its running calls before it aborts their `signal`. A closing
-   * node waits this long for streaming calls, which may never end, and until its own deadline for all other calls.
-   * Default: 5,000 ms.
+   * How long {@link ServedFunction.close} waits for running calls before it aborts their `signal`,
+   * in milliseconds. A closing node waits this long for streaming calls, which may never end, and
+   * until its own deadline for all other calls. Default: 5,000.
    */
   readonly closeDeadlineMs?: number;
-  /** Failures in a row after which a caller prefers other handlers for a while. Default: 5. */
+  /**
+   * The number of consecutive failures after which a caller's circuit breaker avoids a handler for
+   * a while. Default: 5.
+   */
   readonly circuitFailures?: number;
 }
 
-/** Options of the circuits that keep calls away from handlers that fail. */
+/** Options of the circuit breakers that keep calls away from failing handlers. */
 export interface CircuitOptions {
-  /** Failures in a row after which a handler is avoided. */
+  /** The number of consecutive failures after which a handler is avoided. */
   readonly failures: number;
-  /** Time until the next call is tried, milliseconds. Doubles with each one that fails. */
+  /**
+   * The time until the first trial call, in milliseconds. It doubles with each trial that fails.
+   */
   readonly firstMs: number;
-  /** Longest time between two attempts, milliseconds. */
+  /** The longest time between two trial calls, in milliseconds. */
   readonly longestMs: number;
 }
 
@@ -45,21 +51,27 @@ export const functionsDefaults = {
 } as const;
 
 /**
- * Default time for a call. Longer than a node needs to notice that a connection is lost (5 s), so that
- * calls of idempotent functions still have time for another handler.
+ * The default timeout of a call, in milliseconds. It is longer than a node needs to notice a lost
+ * connection (5 s), so that an idempotent call still has time to try another handler.
  */
 export const timeoutMsDefault = 10_000;
 
-/** Longest time for a call with a deadline: what 32 bits hold, 49 days. */
+/**
+ * The longest finite timeout of a call, in milliseconds. It has to fit into 32 bits, which is 49
+ * days.
+ */
 export const timeoutMsMax = 0xffff_fffe;
 
-/** Largest input, output, item or error, bytes as encoded. All nodes must agree on it. */
+/** The largest encoded input, output, item or error, in bytes. All nodes must agree on it. */
 export const valueBytesMax = 4 * 1024 * 1024;
 
-/** Encoded values of at least this many bytes are freed at once. For smaller ones, that costs more than it saves. */
+/**
+ * Encoded values of at least this many bytes are freed at once. For smaller values, that costs more
+ * than it saves.
+ */
 export const freedValueBytesMin = 32 * 1024;
 
-/** Calls of a node that may be pending; more are rejected with `OVERLOADED`. */
+/** The maximum number of pending calls of a node. Further calls are rejected with `OVERLOADED`. */
 export const pendingCallsMax = 65_536;
 
 /**
@@ -74,7 +86,10 @@ export const maxConcurrentDefault = 16_384;
 /** Default of `maxConcurrentPerPeer`: enough to keep a fast link busy, and a quarter of what all callers may have. */
 export const maxConcurrentPerPeerDefault = 4_096;
 
-/** Functions that one link may use, so that a peer cannot fill the memory of another. */
+/**
+ * The maximum number of functions that one link may use, so that a peer cannot fill another node's
+ * memory.
+ */
 export const functionsPerLinkMax = 1_024;
 
 /**
@@ -84,36 +99,46 @@ export const functionsPerLinkMax = 1_024;
 export const answersBytesMax = 16 * 1024 * 1024;
 
 /**
- * Time for which the handlers that a call prefers are not compared again, ms. Too short: each call costs as much as
- * there are handlers. Too long: calls notice late that a nearer handler is there.
+ * How long a choice of preferred handlers is reused, in milliseconds. If it were shorter, each call
+ * would pay for comparing all handlers. If it were longer, calls would be slow to notice a nearer
+ * handler.
  */
 export const preferenceReviewMs = 1_000;
 
 /**
- * Links that a caller keeps open to the handlers of one function. With more handlers, it uses some of
- * them: each node that calls uses others.
+ * The maximum number of links that a caller keeps open to the handlers of one function. If there
+ * are more handlers, each caller uses a different subset.
  */
 export const openLinksMax = 32;
 
-/** Handlers that a call without an open link dials at once: the first to answer gets it. */
+/**
+ * How many handlers a call dials at once if it has no open link. The first handler to answer gets
+ * the call.
+ */
 export const dialsAtOnce = 2;
 
-/** Time after which a caller closes a link without calls, milliseconds. As connections of the transport. */
+/**
+ * How long a caller keeps a link without calls open, in milliseconds. The transport uses the same
+ * time for connections.
+ */
 export const idleLinkMs = 60_000;
 
 /** The delays between attempts to open a link to a handler. */
 export const linkBackoff = { firstMs: 100, longestMs: 5_000 } as const;
 
-/** Links of callers that a node accepts, and of one peer. A caller needs one, or two while it changes. */
+/**
+ * How many links a node accepts from all callers, and from a single peer. A caller needs one link,
+ * or two while it replaces it.
+ */
 export const callerLinksMax = 4_096;
 export const callerLinksPerPeerMax = 8;
 
-/** Time that callers have to receive the last answers of a node that closes, milliseconds. */
+/** How long a closing node gives callers to receive their last answers, in milliseconds. */
 export const answersDeadlineMs = 1_000;
 
 /**
- * Bytes of streamed items that may be on their way or wait to be read, for each call and direction; one
- * item more, however large. Enough for 1 GB/s at a round-trip time of 1 ms.
+ * How many bytes of streamed items may be in flight or unread, for each call and direction. One
+ * further item of any size is allowed. This is enough for 1 GB/s at a round-trip time of 1 ms.
  */
 export const itemsWindowBytes = 1024 * 1024;
 /**
@@ -126,16 +151,22 @@ export const smallItemsWindowBytes = 32 * 1024;
  * and a call whose item does not fit even here is ended.
  */
 export const inputExcessBytesMax = 64 * 1024 * 1024;
-/** Part of the window that an item uses in addition to its bytes. */
+/** How much of the window an item uses in addition to its own bytes. */
 export const streamedItemOverheadBytes = 32;
 
-/** Pending calls from which on a link is busy: frames of one turn of the event loop are sent together. */
+/**
+ * With this many pending calls a link counts as busy, and sends the frames of one turn of the event
+ * loop together.
+ */
 export const busyCalls = 8;
-/** Bytes that small frames are joined to at most: what the transport writes at once. */
+/**
+ * The largest write that small frames are joined into, in bytes. It is what the transport writes at
+ * once.
+ */
 export const frameWriteBytesMax = 65_000;
 /**
- * Memory that a link allocates for small frames at a time: enough for a hundred calls. An allocation for
- * each frame costs more than its content.
+ * How much memory a link allocates for small frames at a time, which is enough for a hundred calls.
+ * Allocating for each frame would cost more than encoding it.
  */
 export const frameMemoryBytes = 16 * 1024;
 /**
@@ -149,17 +180,22 @@ export const largeFrameSizes = [
 ] as const;
 
 /**
- * Pending calls that are searched for passed deadlines in a millisecond, at most. So this takes a few
- * percent of the processor even if thousands of calls expire, each a little later than the one before.
+ * The maximum number of pending calls that are checked for expiry per millisecond. This keeps the
+ * search to a few percent of the processor, even if thousands of calls expire one shortly after
+ * another.
  */
 export const searchedCallsPerMs = 1_000;
 
-/** Problems with calls that a function logs; others are only counted in the next one. */
+/**
+ * The rate at which a function logs problems with its calls. Further problems are only counted in
+ * the next log line.
+ */
 export const loggedCalls = { perSecond: 1, burst: 10 } as const;
 
 /**
- * How long a link waits for a silent peer if no deadline says how long, in milliseconds. Too short: a streaming call
- * is lost when a process blocks. Too long: its reader learns late that a machine has vanished.
+ * How long a link waits for a silent peer if the call has no deadline, in milliseconds. If it were
+ * shorter, a streaming call would be lost when a process blocks. If it were longer, its reader
+ * would be slow to learn that a machine has vanished.
  */
 export const silenceMaxMs = 60_000;
 
@@ -170,8 +206,9 @@ export const clockReadIntervalMs = 10_000;
 export const clockDriftMax = 0.000_2;
 
 /**
- * Delay of the first reading of a handler's clock, beyond the round-trip time, at which it is read again before the
- * first call, in milliseconds. Handlers get less time than their callers allow, by up to the delay of the reading.
+ * If the first reading of a handler's clock is delayed by more than this beyond the round-trip
+ * time, the clock is read again before the first call. In milliseconds. The delay of a reading is
+ * time that handlers lose from every deadline.
  */
 export const clockDelayMaxMs = 100;
 

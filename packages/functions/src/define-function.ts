@@ -23,36 +23,48 @@ import { itemSchemaOf } from "./items.ts";
 /** The id of one version of a function. */
 export type FunctionId = Digest & { readonly __id: "function" };
 
-/** The id of a function, from its name and version. Versions are served side by side. */
+/**
+ * Returns the id of a function. Each version has its own id, so versions can be served side by
+ * side.
+ */
 export function functionId(name: string, version: number): FunctionId {
   return digest("mosaik/function", name, String(version)) as FunctionId; // branded by its domain
 }
 
-/** The peers that may serve and call a function. Callers check handlers, and handlers check callers. */
+/**
+ * Which peers may serve and call a function. Callers check their handlers, and handlers check their
+ * callers.
+ */
 export interface FunctionPolicy {
+  /** The peers that may serve the function. Default: all nodes of the network. */
   readonly serve?: PeerRule;
+  /** The peers that may call the function. Default: all nodes of the network. */
   readonly call?: PeerRule;
 }
 
 /** The part of a function's definition that its callers and handlers must agree on. */
 export interface FunctionIdentity {
+  /** The name that was passed to {@link defineFunction}. */
   readonly name: string;
+  /** The version of the function. Different versions are separate functions. */
   readonly version: number;
-  /** Hash of the name and version. */
+  /** A hash of the name and the version. */
   readonly id: FunctionId;
   /** Rules for the peers that may serve and call the function. Default: all nodes of the network. */
   readonly allow?: FunctionPolicy;
-  /** Encoding of all values. Handlers refuse calls in another one. */
+  /** The codec of all values. Handlers refuse calls that use a different codec. */
   readonly codec: Pick<Codec, "id">;
 }
 
-/** The data of a function's errors, by their codes. */
+/** Maps the code of each error that a function declares to the type of its data. */
 export type DeclaredErrors = Readonly<Record<string, ErrorData>>;
 
 /**
- * A typed function: its name, and the schemas of what goes in and comes out. `Input`, `Output` and `Errors` are
- * the types that arrive. `Given`, `Returned` and `Thrown` are the types that callers give and that handlers return
- * and throw; they differ from the first three if a schema has defaults or transforms.
+ * The definition of a function, as returned by {@link defineFunction}.
+ *
+ * `Input`, `Output` and `Errors` are the types that the other side receives. `Given`, `Returned`
+ * and `Thrown` are the types that callers pass and that handlers return and throw. The two sets
+ * differ only if a schema has defaults or transforms.
  */
 export interface FunctionDefinition<
   Input,
@@ -62,30 +74,67 @@ export interface FunctionDefinition<
   Returned = Output,
   Thrown = Errors,
 > extends FunctionIdentity {
+  /** The codec of all values. */
   readonly codec: Codec;
-  /** Schemas that validate values on both sides. If undefined, values are what the codec returns. */
+  /**
+   * The schema that validates the input on both sides, or `undefined` if the input is not
+   * validated.
+   */
   readonly input: Schema<Input> | undefined;
+  /**
+   * The schema that validates the output on both sides, or `undefined` if the output is not
+   * validated.
+   */
   readonly output: Schema<Output> | undefined;
+  /** The schemas of the declared errors' data, by error code. */
   readonly errors: { readonly [Code in keyof Errors]: Schema<Errors[Code]> };
   /** True if running a call twice does no harm. */
   readonly idempotent: boolean;
-  /** Returns the key that decides which handler gets a call. A key can run on two handlers while they change. */
+  /**
+   * Returns the key that decides which handler gets a call. A key can run on two handlers at once
+   * while handlers join or leave.
+   */
   shardBy?(input: Input): string;
-  /** Exists only for the compiler, to carry the types that callers give and handlers return. */
+  /** Carries the types that callers pass and handlers return. It does not exist at run time. */
   "~send"?(given: Given, returned: Returned): void;
-  /** Creates an error for the handler to throw. The caller gets it with the output of its schema as `data`. */
+  /**
+   * Creates a declared error for the handler to throw. The caller receives it as a
+   * {@link DeclaredError} whose `data` has been validated by the error's schema.
+   *
+   * @example
+   * ```ts
+   * node.functions.serve(Price, (sku) => {
+   *   const cents = prices.get(sku);
+   *   if (cents === undefined) throw Price.error("UnknownSku", { sku });
+   *   return cents;
+   * });
+   * ```
+   */
   error<Code extends keyof Errors & string>(
     code: Code,
     data: Thrown[Code & keyof Thrown],
   ): DeclaredError<Code, Thrown[Code & keyof Thrown] & ErrorData>;
-  /** True if an error is the one with this code that the function declares. */
+  /**
+   * Returns true if `error` is this function's declared error with the given code, and narrows the
+   * type of `error.data`.
+   *
+   * @example
+   * ```ts
+   * try {
+   *   await node.functions.call(Quote, { sku: "B2" });
+   * } catch (error) {
+   *   if (!Quote.isError(error, "UnknownSku")) throw error;
+   *   console.log(`we do not sell ${error.data.sku}`);
+   * }
+   * ```
+   */
   isError<Code extends keyof Errors & string>(
     error: unknown,
     code: Code,
   ): error is DeclaredError<Code, Errors[Code]>;
 }
 
-/** Any function, whatever its types. */
+/** The definition of a function with any input, output and errors. */
 // biome-ignore lint/suspicious/noExplicitAny: the one type that definitions of all types fit
 export type AnyFunction = FunctionDefinition<any, any, any, any, any, any>;
 
@@ -98,39 +147,51 @@ export interface FunctionOptions<
   Returned = Output,
   Thrown = Errors,
 > {
-  /** Schema of any Standard Schema library. Default: none, and no input. */
+  /**
+   * The schema of the input, from any Standard Schema library, or {@link itemsOf} for a streamed
+   * input. Default: the input is not validated, and its type is `void`.
+   */
   readonly input?: SchemaOption<Input, Given>;
+  /**
+   * The schema of the output, or {@link itemsOf} for a streamed output. Default: the output is not
+   * validated, and its type is `void`.
+   */
   readonly output?: SchemaOption<Output, Returned>;
-  /** Schemas of the data of errors that callers can expect, by their codes. */
+  /**
+   * The errors that callers can expect, as an object that maps each error code to the schema of its
+   * data. Default: none.
+   */
   readonly errors?: { readonly [Code in keyof Errors]: Schema<Errors[Code]> } & {
     readonly [Code in keyof Thrown]: SchemaOption<unknown, Thrown[Code]>;
   };
   /**
-   * Rules for the peers that may serve and call the function, such as `jwtTickets()`. Those of `serve({ allow })` and
-   * `call({ peers })` apply as well. Default: all nodes of the network.
+   * Rules for the peers that may serve and call the function, such as `jwtTickets()`. The rules in
+   * `serve({ allow })` and `call({ peers })` apply as well. Default: all nodes of the network.
    */
   readonly allow?: FunctionPolicy;
-  /** Encoding of all values. Default: superjson. */
+  /** The codec of all values. Default: superjson. */
   readonly codec?: Codec;
   /**
-   * Version of the schemas. Increase it with every change that old callers or handlers cannot read,
-   * and serve both versions until no node calls the old one. Default: 1.
+   * The version of the schemas, an integer from 0 to 65,535. Increase it for every change that old
+   * callers or handlers cannot read, and serve both versions until no node calls the old version.
+   * Default: 1.
    */
   readonly version?: number;
   /**
-   * True if running a call twice does no harm. Then a call whose handler was lost runs again
-   * elsewhere, and so does a call whose handler has been silent for 5 to 8 seconds: the first answer counts.
-   * Default: false, the caller is told that the outcome is unknown.
+   * Set this if running a call twice does no harm. A call is then repeated on another handler if
+   * its handler is lost or has been silent for 5 to 8 seconds, and the first answer wins. Default:
+   * false, so the caller gets `UNKNOWN_OUTCOME` instead.
    */
   readonly idempotent?: boolean;
   /**
-   * Returns the key of a call. Calls with the same key go to the same handler, which suits caches; only
-   * the keys of a handler that joins or leaves move. Default: the handler with the least load gets a call.
+   * Returns the routing key of a call. Calls with the same key go to the same handler, which keeps
+   * caches warm. When a handler joins or leaves, only its keys move. Default: calls are balanced by
+   * load.
    *
-   * **This is not a lock: a key can run on two handlers at the same time.** When a handler joins, leaves,
-   * is full or cannot be reached, new calls go to another handler while earlier ones still run. One handler
-   * also runs the calls of a key concurrently. For exclusive work, use `node.elect`, or a consumer group of
-   * a stream with `partitionBy`.
+   * **This is not a lock: a key can run on two handlers at the same time.** When a handler joins,
+   * leaves, is full or cannot be reached, new calls go to another handler while earlier calls are
+   * still running. A single handler also runs the calls of a key concurrently. For exclusive work,
+   * use `node.elect`, or a consumer group of a stream with `partitionBy`.
    */
   readonly shardBy?: (input: Input) => string;
 }
@@ -147,21 +208,19 @@ const functionOptions: OptionNames<FunctionOptions<never, never, never>> = {
 };
 
 /**
- * Defines a function. It starts nothing: callers and handlers import the same definition.
+ * Defines a function that nodes can serve and call. The definition starts nothing. Put it in a
+ * module that both callers and handlers import.
  *
- * @throws `RangeError` if the name is empty or longer than 128 characters, or if the version is not an
- * integer from 0 to 65535.
+ * @param name - 1 to 128 characters.
+ * @throws `TypeError` for an unknown option or a value that is not a schema. `RangeError` for a bad
+ * name or version.
  * @example
  * ```ts
- * import { defineFunction } from "@mosaik/functions";
- * import { z } from "zod";
- *
  * const Quote = defineFunction("pricing.quote", {
  *   input: z.object({ sku: z.string() }),
  *   output: z.object({ cents: z.number() }),
  *   errors: { UnknownSku: z.object({ sku: z.string() }) },
  * });
- * console.log(Quote.error("UnknownSku", { sku: "A1" }).code); // UnknownSku
  * ```
  */
 export function defineFunction<
@@ -201,7 +260,10 @@ export function defineFunction<
   };
 }
 
-/** The code of a value that does not fit: an input was not sent, but an output means that the call ran. */
+/**
+ * The error code for an invalid value. An invalid input was never sent, but an invalid output means
+ * that the call ran.
+ */
 type ValueErrorCode = "INVALID_VALUE" | "UNREADABLE_VALUE";
 
 /**
@@ -323,7 +385,10 @@ export function decodeCallValue(
   }
 }
 
-/** The errors that calls of this process were answered with, and how to get their data as it was sent. */
+/**
+ * The declared errors that this process has received, each with a function that decodes its data as
+ * it was sent.
+ */
 const receivedErrors = new WeakMap<DeclaredError, () => unknown>();
 
 /**

@@ -9,17 +9,17 @@ const identity = { name: text, function: text, version: count, codec: text };
 
 const served = v.object({
   ...identity,
-  /** Calls that run now, and how many may. */
+  /** The number of running calls, and their limit. */
   running: count,
   maxConcurrent: count,
-  /** The values that are sent item by item. */
+  /** Which of the input and the output are streamed. */
   streamed: v.array(v.picklist(["input", "output"])),
   /** Calls that have run, and how many of them failed with an error that the function does not declare. */
   calls: count,
   failed: count,
   /** Calls that were refused, and did not run. */
   refused: count,
-  /** Time that all calls took together, milliseconds. */
+  /** The total duration of all calls, in milliseconds. */
   totalMs: v.number(),
 });
 
@@ -29,13 +29,13 @@ const called = v.object({
   pending: count,
   /** Settled calls by outcome: `ok`, `declared` (an error that the function declares), `aborted`, or a code. */
   outcomes: v.record(text, count),
-  /** Time that all settled calls took together, milliseconds. */
+  /** The total duration of all settled calls, in milliseconds. */
   totalMs: v.number(),
   /** The handlers by peer. */
   handlers: v.record(
     text,
     v.object({
-      /** Calls of this node without an answer, of all functions. */
+      /** The number of unanswered calls from this node to the handler, across all functions. */
       pending: count,
       /** `idle`: the connection was closed after a minute without calls, or none was needed yet. */
       state: v.picklist(["connected", "connecting", "idle", "unreachable", "circuit-open"]),
@@ -48,7 +48,10 @@ export type ServedFunctionInfo = v.InferOutput<typeof served>;
 /** A function that a node has called, as {@link FunctionsSection} reports it. */
 export type CalledFunctionInfo = v.InferOutput<typeof called>;
 
-/** The functions that a node serves, and those that it has called, by id. */
+/**
+ * The section of a node's diagnostics that lists the functions that it serves and has called, by
+ * function id.
+ */
 export const FunctionsSection = defineSection("functions", {
   version: 1,
   value: v.object({ served: v.record(text, served), called: v.record(text, called) }),
@@ -99,8 +102,8 @@ export const functionMetrics = {
 } as const;
 
 /**
- * True if an outcome of a call is an error code. A call that its caller aborted, or that ended with a
- * declared error, has not failed.
+ * Returns true if the outcome of a call, as diagnostics report it, counts as a failure. A call that
+ * was aborted by its caller or ended with a declared error has not failed.
  */
 export function isFailure(outcome: string): boolean {
   return outcome !== "ok" && outcome !== "declared" && outcome !== "aborted";

@@ -4,11 +4,12 @@ const brand = Symbol.for("mosaik.declared-error");
 export type ErrorData = Readonly<Record<string, unknown>>;
 
 /**
- * An error that a function declares. Its handler throws it, and the caller gets it as it is: `code` is
- * the declared name. Created by `definition.error()`, recognised by `definition.isError()`.
+ * An error that a function declares in its `errors` option. The handler creates it with
+ * {@link FunctionDefinition.error} and throws it, and the caller recognizes it with
+ * {@link FunctionDefinition.isError}.
  *
- * It is not a `MosaikError`. An application may well declare `UNAVAILABLE` or `NOT_FOUND`, and its
- * callers must not take that for mosaik's statement that the call did not run.
+ * It is not a `MosaikError`. An application may well declare an error called `UNAVAILABLE` or
+ * `NOT_FOUND`, and callers must not mistake that for mosaik's statement that the call did not run.
  */
 export class DeclaredError<
   Code extends string = string,
@@ -17,7 +18,7 @@ export class DeclaredError<
   override readonly name: string = "DeclaredError";
   /** The name under which the function declares the error. */
   readonly code: Code;
-  /** The facts that the handler attached. They match the declared schema. */
+  /** The data that the handler attached. It matches the declared schema. */
   readonly data: Data;
   /** The name of the function. */
   readonly function: string;
@@ -31,7 +32,10 @@ export class DeclaredError<
   }
 }
 
-/** True for an error that the function of that name declares, also of another copy of this package. */
+/**
+ * True if `error` is a declared error of the named function, even if it comes from another copy of
+ * this package.
+ */
 export function isDeclaredError(error: unknown, name: string): error is DeclaredError {
   if (typeof error !== "object" || error === null || !(brand in error)) return false;
   return "function" in error && error.function === name;

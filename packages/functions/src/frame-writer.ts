@@ -12,8 +12,9 @@ interface WritableLink {
 const largeFrames = new BufferPool(largeFrameSizes);
 
 /**
- * The writer of a link. Frames wait here, in order, while the link has no room. On a busy link they also
- * wait for the end of the turn of the event loop and are sent together: a write costs more than a call.
+ * Writes the frames of a link. Frames are queued in order while the link has no room. On a busy
+ * link they also wait for the end of the turn of the event loop and are sent together, because a
+ * write costs more than a call.
  */
 export class FrameWriter {
   readonly #link: WritableLink;
@@ -32,12 +33,15 @@ export class FrameWriter {
     this.#nextDrain = new OncePerTurn(clock, () => this.drain());
   }
 
-  /** Bytes that wait. */
+  /** The number of queued bytes. */
   get waitingBytes(): number {
     return this.#waitingBytes;
   }
 
-  /** Writes a frame, or queues it. `calls`: calls that are pending on the link. Returns its number. */
+  /**
+   * Writes or queues a frame, and returns its number. `calls` is the number of pending calls on the
+   * link.
+   */
   push(content: CallFrame, calls: number): number {
     const frame = encodeCallFrame(content, this.#allocate);
     if (calls < busyCalls && this.#waiting.length === 0 && !this.#link.full) {
@@ -55,7 +59,7 @@ export class FrameWriter {
     return number <= this.#written;
   }
 
-  /** Removes a frame that waits. False if it was written: then it may arrive. */
+  /** Removes a queued frame. Returns false if it was already written, and so may arrive. */
   retract(number: number): boolean {
     if (this.isWritten(number)) return false;
     const index = number - this.#written - 1;
@@ -67,7 +71,10 @@ export class FrameWriter {
     return true;
   }
 
-  /** Writes what waits, as far as the link has room: small frames joined, large ones as they are. */
+  /**
+   * Writes as many queued frames as the link has room for. Small frames are joined, and large
+   * frames are written as they are.
+   */
   drain(): void {
     let count = 0;
     while (count < this.#waiting.length && !this.#link.full) {
@@ -119,7 +126,7 @@ export class FrameWriter {
   };
 }
 
-/** Joins frames with so many bytes. Those that lie behind each other in memory are not copied. */
+/** Joins frames whose total size is `bytes`. Frames that are adjacent in memory are not copied. */
 function join(frames: readonly Uint8Array[], bytes: number): Uint8Array {
   const [first, last] = [frames[0], frames.at(-1)];
   if (first === undefined || last === undefined || first.buffer !== last.buffer) {

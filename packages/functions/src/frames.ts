@@ -7,15 +7,18 @@ import {
 } from "@mosaik/primitives";
 import { frameHeaderBytes, frameKinds, writeFrameHeader } from "@mosaik/transport/advanced";
 
-/** Reasons why a handler refuses a call, which then did not run. In the order of their numbers. */
+/**
+ * The reasons why a handler refuses a call without running it, in the order of their numbers on the
+ * wire.
+ */
 export const refusals = [
   /** The peer does not serve the function, or no longer does. */
   "not-found",
   /** The handler's `allow` rule rejects this node. */
   "not-allowed",
-  /** As many calls run as `maxConcurrent` allows. */
+  /** The handler has reached a limit, such as `maxConcurrent`. */
   "no-capacity",
-  /** Codec or schema differ from the handler's. */
+  /** The caller's codec or schema differs from the handler's. */
   "incompatible",
   /** The deadline passed before the call could start. */
   "expired",
@@ -23,7 +26,10 @@ export const refusals = [
   "answers-waiting",
 ] as const;
 
-/** Reasons why a call that has started ends without an answer. In the order of their numbers. */
+/**
+ * The reasons why a call that has started ends without an answer, in the order of their numbers on
+ * the wire.
+ */
 export const callFailures = [
   /** The handler threw an error that the function does not declare. */
   "threw",
@@ -42,7 +48,7 @@ export const callFailures = [
 /** Reason why a call that has started ends without an answer. */
 export type CallFailure = (typeof callFailures)[number];
 
-/** Reason why a handler refused a call, which then did not run. */
+/** The reason why a handler refused a call. A refused call did not run. */
 export type CallRefusal = (typeof refusals)[number];
 
 /** A frame about a call, from one end of a link to the other. `call` is the call's number on the link. */
@@ -61,28 +67,28 @@ export type CallFrame =
     }
   /** From the caller: it no longer waits. */
   | { readonly kind: "cancel"; readonly call: number }
-  /** From the handler, one of these ends a call: the output, */
+  /** From the handler: ends the call with its output. */
   | { readonly kind: "answer"; readonly call: number; readonly value: Uint8Array }
-  /** an error that the function declares, */
+  /** From the handler: ends the call with an error that the function declares. */
   | {
       readonly kind: "error";
       readonly call: number;
       readonly code: string;
       readonly value: Uint8Array;
     }
-  /** any other error, */
+  /** From the handler: ends the call with any other error. */
   | { readonly kind: "failed"; readonly call: number; readonly reason: CallFailure }
-  /** the notice that the handler was still running at the deadline and gave up, */
+  /** From the handler: it was still running at the deadline, and gave up. */
   | { readonly kind: "timed-out"; readonly call: number }
-  /** or the reason why the call did not run. */
+  /** From the handler: the call did not run. */
   | { readonly kind: "refused"; readonly call: number; readonly reason: CallRefusal }
   /** From the handler: the output is streamed. Items follow, then `end` or an error. */
   | { readonly kind: "begin"; readonly call: number }
-  /** From the side whose value is streamed: the next item, */
+  /** From the side whose value is streamed: the next item. */
   | { readonly kind: "item"; readonly call: number; readonly value: Uint8Array }
-  /** or the end of the items. */
+  /** From the side whose value is streamed: there are no more items. */
   | { readonly kind: "end"; readonly call: number }
-  /** From the other side: items of this size may be sent in addition, see `items.ts`. */
+  /** From the receiver of items: the sender may send this many more bytes. See `items.ts`. */
   | { readonly kind: "credit"; readonly call: number; readonly bytes: number };
 
 type WithoutCall<Frame> = Frame extends CallFrame ? Omit<Frame, "call"> : never;
@@ -119,7 +125,7 @@ const headBytes = 5;
 const textBytesMax = 1_024;
 /** Slot (2 bytes), time left (4), deadline (8) and length of the trace context (2). */
 const callFieldsBytes = 16;
-/** Bytes that a frame has at most beside its value. */
+/** The most bytes that a frame needs in addition to its value. */
 export const frameOverheadBytes = headBytes + callFieldsBytes + textBytesMax;
 const noDeadline = 0xffff_ffff;
 
@@ -287,7 +293,8 @@ function readText(bytes: Uint8Array, from: number, to: number, end: number): str
   }
 }
 
-// By hand: a DataView for each frame costs more than the frame.
+// Numbers are read and written by hand, because creating a DataView costs more than the rest of the
+// frame.
 
 function writeUint16(bytes: Uint8Array, at: number, value: number): void {
   bytes[at] = value >>> 8;

@@ -53,16 +53,19 @@ const tuningOptions: OptionNames<FunctionsTuning> = {
 };
 
 /**
- * Creates the functions service for the `services` of a node: typed calls between nodes that find each
- * other.
+ * Creates the functions service, for the `services` of `composeNode`. It depends on the `discovery`
+ * service. A node from `createNode` already has it as `node.functions`.
  *
- * @throws `RangeError` if an option is not a number of at least 0, or `circuitFailures` not an integer
+ * @throws `RangeError` if `closeDeadlineMs` is negative, or if `circuitFailures` is not an integer
  * of at least 1.
  * @example
  * ```ts
- * import { functions } from "@mosaik/functions";
+ * import { discovery } from "@mosaik/discovery";
  *
- * console.log(functions().dependencies); // [ 'discovery' ]
+ * const services = {
+ *   discovery: discovery(),
+ *   functions: functions({ tuning: { circuitFailures: 3 } }),
+ * };
  * ```
  */
 export function functions(
@@ -87,31 +90,42 @@ export function functions(
   };
 }
 
-/** Conditions on the handlers of functions. They can be awaited repeatedly. */
+/**
+ * Conditions that you can await, as `node.functions.when`. Each condition can be awaited more than
+ * once.
+ */
 export interface FunctionConditions {
   /**
-   * Met while at least `atLeast` nodes (default: 1) serve the function, this one included.
+   * Returns a condition that is met while at least `atLeast` nodes serve the function, including
+   * this node.
    *
    * @throws `RangeError` if `atLeast` is not an integer of at least 0.
+   * @example
+   * ```ts
+   * await node.functions.when.available(Quote, { signal: AbortSignal.timeout(30_000) });
+   * ```
    */
   available(
     definition: FunctionIdentity,
     options?: {
+      /** The number of handlers to wait for. Default: 1. */
       readonly atLeast?: number;
       /** Counts only handlers that match this filter. */
       readonly peers?: PeerPredicate;
+      /** Stops the wait when it aborts. */
       readonly signal?: AbortSignal;
     },
   ): Condition;
 }
 
-/** The functions service of a node. */
+/** Serves and calls functions. It is available as `node.functions`. */
 export class Functions implements Service {
+  /** Conditions for waiting until a function has handlers. */
   readonly when: FunctionConditions;
   readonly #environment: FunctionsEnvironment;
   readonly #caller: Caller;
   readonly #served = new Map<FunctionId, FunctionServer>();
-  /** Functions that are closing: their last calls still run. */
+  /** Functions that are closing while their last calls are still running. */
   readonly #closingFunctions = new Set<Promise<void>>();
   readonly #links = new Set<CallerLink>();
   readonly #server: Disposable;
@@ -150,12 +164,20 @@ export class Functions implements Service {
   }
 
   /**
-   * Starts to serve a function: runs `handler` for each call. Any number of nodes can serve the same
-   * function.
+   * Serves a function on this node, and runs `handler` for each call. Any number of nodes can serve
+   * the same function.
    *
-   * @throws `ALREADY_EXISTS` if this node already serves this version of it
-   * (`data.served`), or `CLOSED` if the service is closed. `RangeError` if an option is out of
-   * range.
+   * @param handler - Receives the validated input and a {@link CallContext}, and returns the
+   * output.
+   * @returns The served function. Close it to stop serving.
+   * @throws `ALREADY_EXISTS` if this node already serves this version of the function
+   * (`data.served` is the served function). `CLOSED` if the node is closing. `RangeError` if an
+   * option is out of range.
+   * @example
+   * ```ts
+   * const Greet = defineFunction("greet", { input: z.string(), output: z.string() });
+   * node.functions.serve(Greet, (name) => `Hello, ${name}`, { maxConcurrent: 100 });
+   * ```
    */
   serve<
     Input,
@@ -194,25 +216,40 @@ export class Functions implements Service {
   }
 
   /**
-   * Calls a function on one of the nodes that serve it, this one included. Waits until there is one.
+   * Calls a function on one of the nodes that serve it, which may be this node. If no node serves
+   * the function, the call waits for a handler until its deadline, which is 10 seconds by default.
    *
-   * A call runs at most once, unless the function is `idempotent`: it goes to another node only if the
-   * first refused it or never got it.
+   * A call runs at most once, unless the function is `idempotent`. It goes to another node only if
+   * the first node refused it or never received it.
    *
-   * @throws `DeclaredError` as the handler threw it. If the call did not run: `UNAVAILABLE` (`data.refusals` has the
-   * reasons by peer), `OVERLOADED`, `INVALID_VALUE`, `TOO_LARGE` or `CLOSED`. If it ran: `HANDLER_FAILED` or
-   * `UNREADABLE_VALUE`. **If it may have run**: `UNKNOWN_OUTCOME` (`data.peer`, `data.reason`). Also the
-   * reason of `signal` if it aborts.
+   * @throws A {@link DeclaredError} if the handler threw one.
+   * @throws If the call did not run: `UNAVAILABLE` (`data.refusals` has each peer's reason),
+   * `OVERLOADED`, `INVALID_VALUE`, `TOO_LARGE` or `CLOSED`.
+   * @throws If the call ran: `HANDLER_FAILED` or `UNREADABLE_VALUE`.
+   * @throws **If the call may have run**: `UNKNOWN_OUTCOME` (with `data.peer` and `data.reason`),
+   * or the reason of `signal` if it aborts.
+   * @example
+   * ```ts
+   * const { cents } = await node.functions.call(Quote, { sku: "A1" }, { timeoutMs: 2_000 });
+   * ```
    */
   readonly call: CallFunction;
 
   /**
-   * Calls a function on all nodes that serve it now, this one included. Returns their answers and errors
-   * when the last is there, at the latest at the deadline.
+   * Calls a function on every node that currently serves it, including this node. Resolves when all
+   * of them have answered or failed, at the deadline at the latest.
    *
-   * @throws `INVALID_VALUE`, `TOO_LARGE` or `CLOSED`; with
-   * `UNAVAILABLE` where peers that must be asked for the nodes, such as the source of a partial catalog, do not
-   * answer in time.
+   * @returns One result for each handler, with its output or its error. A handler's failure does
+   * not make the promise reject.
+   * @throws `INVALID_VALUE` or `TOO_LARGE` for a bad input, `TypeError` for a streamed input, and
+   * `CLOSED` if the node is closed. `UNAVAILABLE` if this node has to ask other peers for the
+   * handlers, as it does with a partial catalog, and they do not answer in time.
+   * @example
+   * ```ts
+   * for (const result of await node.functions.callAll(Evict, "user:ann")) {
+   *   if (!result.ok) console.warn(`${result.peer} may still have the entry`, result.error);
+   * }
+   * ```
    */
   callAll<
     Input,
@@ -231,7 +268,8 @@ export class Functions implements Service {
   }
 
   /**
-   * Closes all functions, as their `close()` does, then ends the calls of this node. Idempotent.
+   * Closes all served functions, and then ends this node's pending calls. `node.close()` calls this
+   * for you. Calling it again has no effect.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close();
@@ -263,7 +301,7 @@ export class Functions implements Service {
     this.#server[Symbol.dispose]();
   }
 
-  /** Waits a moment until the callers have all answers: they close their links then. */
+  /** Waits briefly for the callers to receive their last answers and close their links. */
   async #linksClosed(): Promise<void> {
     const { context, closeDeadlineMs } = this.#environment;
     if (this.#links.size === 0) return;

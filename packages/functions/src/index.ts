@@ -1,3 +1,13 @@
+/**
+ * Typed remote procedure calls (RPC) between nodes, with load balancing, deadlines, cancellation
+ * and streaming.
+ *
+ * Describe a function with {@link defineFunction}, serve it on any number of nodes with
+ * {@link Functions.serve}, and call it from any node with {@link Functions.call}. A call runs at
+ * most once unless the function is declared `idempotent`, and its error says whether it ran.
+ *
+ * @module
+ */
 export type { CallFunction, CallOptions, PeerResult } from "./caller/caller.ts";
 export type { HandlerRefusal } from "./caller/known-handlers.ts";
 export type { FunctionsOptions, FunctionsTuning } from "./config.ts";

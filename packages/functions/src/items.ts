@@ -3,24 +3,25 @@ import { itemsWindowBytes, streamedItemOverheadBytes, valueBytesMax } from "./co
 
 const brand = Symbol.for("mosaik.items");
 
-/** A schema for any number of items, which are sent one by one. */
+/** The schema of a streamed input or output, as returned by {@link itemsOf}. */
 export interface ItemsSchema<Item, Input = Item>
   extends Schema<AsyncIterable<Item>, AsyncIterable<Input>> {
-  /** Schema of one item. If undefined, items are what the codec returns. */
+  /** The schema of a single item, or `undefined` if items are not validated. */
   readonly [brand]: { readonly item: Schema<Item> | undefined };
 }
 
 /**
- * Creates the schema of a streamed input or output. The function then takes or returns an async iterable
- * of items. They are sent as fast as the other end reads them.
+ * Creates the schema of a streamed input or output. The function then takes or returns an async
+ * iterable. Items are sent with backpressure, only as fast as the other end reads them.
  *
  * @example
  * ```ts
- * import { defineFunction, itemsOf } from "@mosaik/functions";
- * import { z } from "zod";
+ * const Words = defineFunction("words", { input: z.string(), output: itemsOf(z.string()) });
+ * node.functions.serve(Words, async function* (text) {
+ *   yield* text.split(" ");
+ * });
  *
- * const Search = defineFunction("search", { input: z.string(), output: itemsOf(z.string()) });
- * console.log(Search.name); // search
+ * for await (const word of await node.functions.call(Words, "one by one")) console.log(word);
  * ```
  */
 export function itemsOf<Item = unknown, Input = Item>(
@@ -39,7 +40,10 @@ export function itemsOf<Item = unknown, Input = Item>(
   };
 }
 
-/** The schema of one item, if a schema is that of items. */
+/**
+ * Returns `{ item }` with the schema of a single item if `schema` comes from {@link itemsOf}, and
+ * `undefined` otherwise.
+ */
 export function itemSchemaOf(
   schema: Schema | undefined,
 ): { readonly item: Schema | undefined } | undefined {
@@ -61,7 +65,10 @@ export async function discardItems(source: unknown): Promise<void> {
   }
 }
 
-/** The sender of the items of one call: reads them from their source while the other end has credit. */
+/**
+ * Sends the items of one call. It reads from their source only while it has credit from the other
+ * end.
+ */
 export class ItemSender {
   readonly #source: AsyncIterable<unknown>;
   #iterator: AsyncIterator<unknown> | undefined;
@@ -158,9 +165,9 @@ export class ItemReceiver implements AsyncIterableIterator<unknown> {
     itemsWindowBytes / streamedItemOverheadBytes + 1,
   );
   readonly #readers: Reader[] = [];
-  /** Cost of the items that the other end has no credit for yet. */
+  /** The cost of the items for which no credit has been returned yet. */
   #held = 0;
-  /** The part of it that the application has read. */
+  /** The part of `#held` that the application has read. */
   #taken = 0;
   #end: { readonly error?: unknown } | undefined;
 
@@ -187,13 +194,13 @@ export class ItemReceiver implements AsyncIterableIterator<unknown> {
     return true;
   }
 
-  /** Ends the items, after those that wait; with an error if it is given. */
+  /** Ends the iteration after the buffered items, with an error if one is given. */
   end(end: { readonly error?: unknown } = {}): void {
     this.#end ??= end;
     this.#serve();
   }
 
-  /** Frees the items that wait. */
+  /** Frees the buffered items. */
   discard(): void {
     this.#waiting.clear();
     this.#taken = this.#held;

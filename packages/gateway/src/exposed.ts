@@ -11,13 +11,15 @@ import { streamRoutes } from "./routes/streams.ts";
 
 /** The definitions that a gateway exposes. Nothing else can be reached through it. */
 export interface Exposed {
-  /** Functions that clients may call. Some node of the network must serve them. */
+  /**
+   * The functions that clients may call. Some node of the network must serve them. Default: none.
+   */
   readonly functions?: readonly AnyFunction[] | undefined;
-  /** Queues in which clients may add, read, await and cancel jobs. */
+  /** The queues in which clients may add, read, await and cancel jobs. Default: none. */
   readonly queues?: readonly CollectionDefinition<unknown>[] | undefined;
-  /** Maps whose entries clients may read, list, **write and delete**. */
+  /** The maps whose entries clients may read, list, **write and delete**. Default: none. */
   readonly maps?: readonly CollectionDefinition<unknown>[] | undefined;
-  /** Streams that clients may follow as server-sent events. */
+  /** The streams that clients may follow as server-sent events. Default: none. */
   readonly streams?: readonly StreamDefinition<unknown, never>[] | undefined;
 }
 
@@ -42,7 +44,7 @@ export function routesOf(context: RouteContext, exposed: Exposed): Route[] {
     exposed.streams,
     (each) => "previous" in each,
   );
-  // The casts rest on the kinds that were just checked.
+  // The casts are safe because the kinds were just checked.
   const routes = [
     ...functions.flatMap((each) => functionRoutes(context, each)),
     ...queues.flatMap((each) => queueRoutes(context, each as QueueDefinition<unknown>)),

@@ -25,45 +25,75 @@ import type { GatewayNode, Route } from "./route.ts";
 /** Options of {@link createGateway}. */
 export interface GatewayOptions extends Exposed {
   /**
-   * The bearer token that every request needs, with at least 16 characters. Give a list to accept the old and the new
-   * token during a rotation. Each token allows everything that the gateway exposes.
+   * The bearer token that every request must send. It needs at least 16 characters. To rotate
+   * tokens, pass a list with the old and the new token. Each token allows everything that the
+   * gateway exposes.
    */
   readonly token: string | readonly string[];
-  /** The path under which your server passes requests on, such as `/mosaik`. Default: none. */
+  /** The path at which your server mounts the gateway, such as `/mosaik`. Default: the root. */
   readonly basePath?: string | undefined;
-  /** Limits of this gateway. A body that is too large gets status 413, and a request too many gets 429. */
+  /**
+   * The limits of this gateway. A body that is too large gets status 413, and requests beyond the
+   * other limits get 429.
+   */
   readonly limits?:
     | {
-        /** The largest body of a request, in bytes. Default: 1 MiB. */
+        /** The maximum size of a request body, in bytes. Default: 1 MiB. */
         readonly bodyBytes?: number | undefined;
-        /** The most requests in progress, apart from `streams`. Default: 1,024. */
+        /** The maximum number of requests in progress, not counting `streams`. Default: 1,024. */
         readonly requests?: number | undefined;
-        /** The most open event streams and waits for the results of jobs. Default: 1,024. */
+        /** The maximum number of open event streams and waits for job results. Default: 1,024. */
         readonly streams?: number | undefined;
       }
     | undefined;
   /** How requests with an `Idempotency-Key` are remembered. They are stored on the data nodes, and count against the quota. */
   readonly idempotency?:
     | {
-        /** The name of their map. Gateways that use the same name share their keys. Default: `gateway.idempotency`. */
+        /**
+         * The name of the map that stores the keys. Gateways that use the same name share their
+         * keys. Default: `gateway.idempotency`.
+         */
         readonly name?: string | undefined;
-        /** How long a key is remembered, in milliseconds. Default: 24 hours. */
+        /** The TTL of a key, in milliseconds. Default: 24 hours. */
         readonly ttlMs?: number | undefined;
       }
     | undefined;
 }
 
-/** An HTTP gateway, from {@link createGateway}. */
+/** An HTTP gateway, as returned by {@link createGateway}. */
 export interface Gateway extends AsyncDisposable {
-  /** Answers a request. It never rejects, and works without its object, as in `serve({ fetch: gateway.fetch })`. */
+  /**
+   * Answers an HTTP request. It never rejects, because errors become `application/problem+json`
+   * responses. It does not use `this`, so you can pass it on, as in
+   * `serve({ fetch: gateway.fetch })`.
+   *
+   * @example
+   * ```ts
+   * const response = await gateway.fetch(
+   *   new Request("http://localhost/queues/mails/jobs", {
+   *     method: "POST",
+   *     headers: { authorization: `Bearer ${token}`, "content-type": "application/json" },
+   *     body: JSON.stringify({ value: { to: "ann@example.com" } }),
+   *   }),
+   * );
+   * console.log(response.status); // 202
+   * ```
+   */
   readonly fetch: (request: Request) => Promise<Response>;
   /** The OpenAPI 3.1 document as JSON text. It is also served at `/openapi.json`. */
   readonly openApi: string;
   /**
-   * Shuts the gateway down gracefully: new requests get status 503, event streams and waits end, and other requests are
-   * finished. It does not close the node; close that afterwards.
+   * Shuts the gateway down gracefully. New requests get status 503, event streams and waits for
+   * jobs end, and all other requests are allowed to finish. This does not close the node, so close
+   * the node afterwards.
    *
-   * @param options - `timeoutMs` is how long to wait for the requests, in milliseconds. Default: 20 seconds.
+   * @param options - `timeoutMs` is how long to wait for the requests, in milliseconds. Default:
+   * 20,000.
+   * @example
+   * ```ts
+   * await gateway.close({ timeoutMs: 5_000 });
+   * await node.close();
+   * ```
    */
   close(options?: { readonly timeoutMs?: number | undefined }): Promise<void>;
 }
@@ -80,30 +110,20 @@ const gatewayOptions: OptionNames<GatewayOptions> = {
 };
 
 /**
- * Creates an HTTP gateway, through which programs in any language use the given functions, queues, maps and streams
- * with JSON. It opens no port: pass its `fetch` to your server, or run `mosaik gateway`.
+ * Creates an HTTP gateway, through which programs in any language can use the given functions,
+ * queues, maps and streams with JSON. The gateway opens no port. Pass its `fetch` to your server,
+ * or run `mosaik gateway` instead.
  *
- * @throws `TypeError` or `RangeError` if an option is invalid, such as a token that is too short.
+ * @throws `TypeError` or `RangeError` if an option is invalid, for example if the token is too
+ * short or nothing is exposed.
  * @example
  * ```ts
- * import { createGateway } from "@mosaik/gateway";
- * import { createNode, defineFunction } from "mosaik";
- * import { z } from "zod";
+ * import { Hono } from "hono";
  *
- * const Double = defineFunction("double", { input: z.number(), output: z.number() });
- * await using node = await createNode({ network: "shop", data: "memory" });
- * node.functions.serve(Double, (value) => value * 2);
+ * await using gateway = createGateway(node, { token, queues: [Mails], basePath: "/mosaik" });
  *
- * const token = crypto.randomUUID();
- * await using gateway = createGateway(node, { token, functions: [Double] });
- * const response = await gateway.fetch(
- *   new Request("http://localhost/functions/double", {
- *     method: "POST",
- *     headers: { authorization: `Bearer ${token}`, "content-type": "application/json" },
- *     body: "21",
- *   }),
- * );
- * console.log(await response.json()); // 42
+ * const app = new Hono();
+ * app.all("/mosaik/*", (context) => gateway.fetch(context.req.raw));
  * ```
  */
 export function createGateway(node: GatewayNode, options: GatewayOptions): Gateway {

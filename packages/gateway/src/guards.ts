@@ -26,7 +26,8 @@ export function requireToken(token: string | readonly string[]): MiddlewareHandl
     },
   });
   return bearerAuth({
-    // Digests have one length and are compared in constant time, all of them, so the time tells nothing about a token.
+    // Digests all have the same length, and every digest is compared in constant time, so timing
+    // reveals nothing about a token.
     verifyToken: (given) => {
       const digest = sha256(encodeUtf8(given));
       return digests.filter((each) => equalBytes(each, digest)).length > 0;
@@ -45,7 +46,8 @@ export async function readBody(context: Context, bytesMax: number): Promise<unkn
   const tooLarge = () =>
     new HttpProblem("TOO_LARGE", { detail: `The body may have at most ${bytesMax} bytes.` });
   if (Number(context.req.header("content-length")) > bytesMax) throw tooLarge();
-  // One buffer that doubles takes less memory than a list of chunks, which a client can make one byte long.
+  // A single buffer that doubles needs less memory than a list of chunks, because a client can make
+  // each chunk one byte long.
   let buffer: Uint8Array = new Uint8Array(0);
   let length = 0;
   // Cancelling the body would close the connection, and the client would not get its answer.
@@ -65,7 +67,10 @@ export async function readBody(context: Context, bytesMax: number): Promise<unkn
   return decodeJson(bytes, { in: "body", path: [] });
 }
 
-/** Checks the URL of a request, and gives access to its parameters. A misspelt `ttlMs` must not pass in silence. */
+/**
+ * Checks the URL of a request, and gives access to its parameters. A misspelled `ttlMs` must not be
+ * silently ignored.
+ */
 export function readParameters(
   { req }: Context,
   route: Route,
@@ -74,7 +79,7 @@ export function readParameters(
   try {
     decodeURIComponent(pathname);
   } catch {
-    // Hono would leave the escape as it is, so that "%FF" and "%25FF" named the same key.
+    // Hono would leave an invalid escape as it is, so "%FF" and "%25FF" would name the same key.
     const path = route.parameters.filter((each) => each.in === "path").map((each) => each.name);
     throw invalidRequest({ in: "path", path, message: "expected percent-encoded UTF-8" });
   }

@@ -179,7 +179,7 @@ export class Components {
     return reference;
   }
 
-  /** Follows references until it reaches a schema that is none. */
+  /** Follows references until it reaches a schema that is not a reference. */
   resolve(schema: JsonSchema): JsonSchema {
     const found = schema.$ref && this.schemas[schema.$ref.slice(componentsPath.length)];
     return found ? this.resolve(found) : schema;
@@ -204,7 +204,7 @@ function adapt(
   const inner = (part: JsonSchema): JsonSchema => adapt(part, moved, direction);
   const copy: Record<string, unknown> = {};
   for (const [keyword, value] of Object.entries(schema)) {
-    // The casts rest on the keywords.
+    // The keyword tells us the type of its value, which makes the casts safe.
     if (schemaMaps.includes(keyword)) {
       const entries = Object.entries(value as Record<string, JsonSchema>);
       copy[keyword] = Object.fromEntries(entries.map(([key, part]) => [key, inner(part)]));

@@ -104,7 +104,7 @@ export class InputShape {
       const { parse, expected } = nativeParsers[native];
       const parsed = parse(json);
       if (parsed !== unparsable) return parsed;
-      // Something that is no JSON was restored by another part of an intersection.
+      // A value that is not JSON has already been restored by another part of an intersection.
       if (typeOf(json) === "native") return json;
       throw invalidRequest({ ...place, message: `expected ${expected}` });
     }
@@ -136,8 +136,9 @@ export class InputShape {
   }
 
   /**
-   * Whether a branch of a union is meant. It looks at the value and at its own fields, which tells discriminated unions
-   * apart. Looking deeper would take exponential time for recursive unions.
+   * Whether a value belongs to this branch of a union. It looks only at the value and its direct
+   * fields, which is enough for discriminated unions. Looking deeper would take exponential time
+   * for recursive unions.
    */
   #fits(reference: JsonSchema, json: unknown, checksFields: boolean): boolean {
     const schema = this.#components.resolve(reference);

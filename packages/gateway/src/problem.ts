@@ -105,7 +105,8 @@ export const problemKinds: Readonly<Record<ProblemCode, ProblemKind>> = {
     detail:
       "This Idempotency-Key was used for a different request. Use a new key for each request.",
   },
-  // The request fits its schema, which cannot say which numbers JavaScript keeps exactly, so this is no 400.
+  // This is not a 400, because the request matches its schema. A schema cannot say which numbers
+  // JavaScript keeps exactly.
   INEXACT_NUMBER: { status: 422, detail: "A number is too large for JavaScript to keep exactly." },
   JOB_FAILED: {
     status: 424,
@@ -243,7 +244,7 @@ export function problemOf(error: unknown): HttpProblem {
   if (!isMosaikError(error) || !Object.hasOwn(problemKinds, error.code))
     return new HttpProblem("INTERNAL");
   switch (error.code) {
-    // These messages speak only of what the client has sent.
+    // These messages are safe to pass on, because they mention only what the client has sent.
     case "INVALID_VALUE":
     case "TOO_LARGE":
       return new HttpProblem(error.code, { detail: error.message });

@@ -8,10 +8,13 @@ import type { Components, JsonSchema } from "./json-schema.ts";
 import { formatJson } from "./json-values.ts";
 import { type HttpReply, invalidRequest } from "./problem.ts";
 
-/** The parts of a node that a gateway uses. Every node of `createNode` has them. */
+/** The parts of a node that a gateway uses. Every node from `createNode` has them. */
 export interface GatewayNode extends Pick<KeyspaceServices, "data" | "open" | "transaction"> {
+  /** Calls the exposed functions. */
   readonly functions: Functions;
+  /** Consumes the exposed streams. */
   readonly streams: Streams;
+  /** Aborts when the node starts to close. The gateway then ends its event streams. */
   readonly closing: AbortSignal;
 }
 

@@ -1,14 +1,14 @@
 /** A scheduled event in virtual time. */
 export interface ScheduledEvent {
-  /** When, in virtual milliseconds. */
+  /** When the event is due, in virtual milliseconds. */
   readonly at: number;
-  /** Orders events of one moment: the earlier scheduled happens first. */
+  /** Orders events that are due at the same time. The event that was scheduled first runs first. */
   readonly sequence: number;
-  /** The function to run; `undefined` where it was cancelled. */
+  /** The function to run, or `undefined` if the event was cancelled. */
   run: (() => void) | undefined;
 }
 
-/** Events in order of time, then of scheduling: a binary heap. */
+/** A binary heap of events, ordered by time and then by the order of scheduling. */
 export class EventQueue {
   readonly #heap: ScheduledEvent[] = [];
   #sequence = 0;
@@ -27,7 +27,7 @@ export class EventQueue {
     return event;
   }
 
-  /** Cancels an event. Does nothing where it has happened. */
+  /** Cancels an event. Does nothing if the event has already run. */
   cancel(event: ScheduledEvent): void {
     if (event.run === undefined) return;
     event.run = undefined;
@@ -37,7 +37,7 @@ export class EventQueue {
     }
   }
 
-  /** The time of the next event; `Infinity` where there is none. */
+  /** The time of the next event, or `Infinity` if there is none. */
   get nextAt(): number {
     for (let first = this.#heap[0]; first !== undefined; first = this.#heap[0]) {
       if (first.run !== undefined) return first.at;
@@ -47,7 +47,7 @@ export class EventQueue {
     return Number.POSITIVE_INFINITY;
   }
 
-  /** Removes the next event and returns its function; `undefined` where there is none. */
+  /** Removes the next event and returns its function, or `undefined` if there is none. */
   take(): (() => void) | undefined {
     if (this.nextAt === Number.POSITIVE_INFINITY) return undefined;
     const first = this.#removeFirst();
@@ -104,7 +104,9 @@ export class EventQueue {
   }
 }
 
-/** Cancelled events stay in the heap until they are more than these and more than the others. */
+/**
+ * Cancelled events stay in the heap until they exceed this number and outnumber the live events.
+ */
 const cancelledKeptMax = 1024;
 
 function compareEvents(a: ScheduledEvent, b: ScheduledEvent): number {

@@ -1,3 +1,12 @@
+/**
+ * Building blocks for deterministic simulation tests: virtual time and seeded randomness
+ * ({@link World}), a linearizability checker ({@link checkLinearizable}), and scenarios written as
+ * text ({@link runScenario}).
+ *
+ * To test an application, use `mosaik/testing` instead, which is built on this package.
+ *
+ * @module
+ */
 export {
   type ClientOperation,
   checkLinearizable,

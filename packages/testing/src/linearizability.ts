@@ -1,43 +1,53 @@
-/** An operation of a client, as it saw it. */
+/** One operation in a history, as its client observed it. */
 export interface ClientOperation<Input, Output> {
+  /** The number of the client. */
   readonly client: number;
+  /** What the client asked for. */
   readonly input: Input;
-  /** When it was called. Any unit, the same throughout. */
+  /**
+   * When the operation was called. Use any unit, as long as the whole history uses the same unit.
+   */
   readonly calledAt: number;
-  /** When it returned; absent where it never did, or its outcome is unknown. */
+  /**
+   * When the operation returned. Omit it if the operation never returned, or its outcome is
+   * unknown.
+   */
   readonly returnedAt?: number;
-  /** The result; read only where `returnedAt` is there. */
+  /** The result. It is ignored if `returnedAt` is missing. */
   readonly output?: Output;
 }
 
 /** The sequential specification of the object under test. */
 export interface SequentialModel<State, Input, Output> {
+  /** The state before the first operation. */
   readonly initial: State;
   /**
-   * The state after an operation, or nothing where it cannot return that output in this state.
-   * `output` is undefined where it is not known: any is then allowed.
+   * Returns the state after an operation, or `undefined` if the operation cannot return this output
+   * in this state. If the output is unknown, `output` is `undefined`, and any output must be
+   * allowed.
    */
   step(
     state: State,
     input: Input,
     output: Output | undefined,
   ): { readonly next: State } | undefined;
-  /** The same text for equal states, different texts for different ones. */
+  /** Returns a string that is the same for equal states, and different for different states. */
   key(state: State): string;
 }
 
 /** The result of {@link checkLinearizable}. */
 export type Linearizability<Input, Output> =
+  /** Some order of the operations explains what they returned. */
   | { readonly state: "linearizable" }
   /** No order of the operations explains what they returned. */
   | { readonly state: "violated"; readonly stuckAt: ClientOperation<Input, Output> }
-  /** The search was given up after `stepsMax`. */
+  /** The search gave up after `stepsMax` steps. */
   | { readonly state: "undecided" };
 
 interface Node<Input, Output> {
   readonly operation: ClientOperation<Input, Output>;
   readonly at: number;
-  /** The return of a call; absent in a return. */
+  /** For a call, the node of its return. It is `undefined` in a return. */
   readonly returns: Node<Input, Output> | undefined;
   readonly number: number;
   previous: Node<Input, Output> | undefined;
@@ -45,21 +55,20 @@ interface Node<Input, Output> {
 }
 
 /**
- * Checks whether a history is linearizable: whether concurrent operations could have happened one after
- * the other, each at some moment between its call and its return (Wing and Gong, with Lowe's cache of
- * visited states). An operation without a return may have happened at any later moment, or never.
+ * Checks whether a history is linearizable, which means that its operations could have happened one
+ * after the other, each at some moment between its call and its return. An operation that never
+ * returned may have happened at any later moment, or not at all. This is the algorithm of Wing and
+ * Gong, with Lowe's cache of visited states.
  *
- * @param stepsMax - gives up after so many steps. Default: two million.
- *
+ * @param stepsMax - The number of steps after which the search gives up. Default: two million.
  * @example
  * ```ts
- * import { checkLinearizable, registerModel } from "@mosaik/testing";
- *
+ * // The read starts after the write has finished, but still returns the old value.
  * const verdict = checkLinearizable(registerModel(0), [
  *   { client: 1, input: { kind: "write", value: 1 }, calledAt: 0, returnedAt: 1, output: undefined },
  *   { client: 2, input: { kind: "read" }, calledAt: 2, returnedAt: 3, output: 0 },
  * ]);
- * console.log(verdict.state); // "violated"
+ * console.log(verdict.state); // violated
  * ```
  */
 export function checkLinearizable<State, Input, Output>(
@@ -114,7 +123,10 @@ function firstOf<Input, Output>(
   return first;
 }
 
-/** Calls and returns in order of time, calls first where they meet, behind a head. */
+/**
+ * Links all calls and returns in order of time, after a dummy head. At equal times, calls come
+ * first.
+ */
 function linked<Input, Output>(
   history: readonly ClientOperation<Input, Output>[],
 ): { following: Node<Input, Output> | undefined } {
@@ -161,10 +173,15 @@ function flip(bits: Uint32Array, at: number): void {
 export type RegisterInput =
   | { readonly kind: "read" }
   | { readonly kind: "write"; readonly value: number }
-  /** Writes `value` where the register holds `expected`; answers 1 where it did, else 0. */
+  /**
+   * Writes `value` if the register holds `expected`. The output is 1 if it wrote, and 0 otherwise.
+   */
   | { readonly kind: "swap"; readonly expected: number; readonly value: number };
 
-/** A register that holds a number: read, write, compare-and-swap. */
+/**
+ * Returns the model of a register that holds a number and supports read, write and
+ * compare-and-swap, for {@link checkLinearizable}.
+ */
 export function registerModel(
   initial: number,
 ): SequentialModel<number, RegisterInput, number | undefined> {

@@ -1,6 +1,6 @@
 /**
- * Runs a function in a turn of the event loop of its own: after every microtask, and with the
- * microtasks of each such function done before the next.
+ * Runs a function in its own turn of the event loop. All pending microtasks run first, including
+ * the microtasks of the previous such function.
  */
 export const macrotask: (run: () => void) => void = byImmediate() ?? byScheduler() ?? byMessage();
 
@@ -13,7 +13,7 @@ function byImmediate(): ((run: () => void) => void) | undefined {
   return (run) => void real(run);
 }
 
-/** Tasks of the Prioritized Task Scheduling API: in Chromium, half the cost of messages. */
+/** Uses the Prioritized Task Scheduling API, which in Chromium costs half as much as messages. */
 function byScheduler(): ((run: () => void) => void) | undefined {
   const { scheduler } = globalThis as { readonly scheduler?: Scheduler };
   return scheduler && ((run) => void scheduler.postTask(run));

@@ -1,14 +1,22 @@
+/**
+ * Runs a directory of text scenarios as vitest tests, with {@link scenarioSuite}. This entry point
+ * needs vitest and Node.js.
+ *
+ * @module
+ */
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { type RunCommand, runScenario } from "./scenario.ts";
 
 /**
- * Declares a vitest test for each scenario (`*.txt`) of a directory: its outputs are what the
- * commands print. `vitest -u` rewrites the files to what they print now.
+ * Declares a vitest test for each scenario file (`*.txt`) in a directory. A test passes if the
+ * commands print the outputs that the file contains. `vitest -u` rewrites the files with the
+ * current outputs.
  *
- * @param directory - An absolute path, such as `import.meta.dirname` and a name.
- * @param start - Makes, for each file, what runs its commands.
+ * @param directory - An absolute path.
+ * @param start - Called once for each file. It returns the function that runs the file's commands.
+ * @throws `RangeError` if the directory has no scenario.
  * @example
  * ```ts
  * // not run: declares tests, which only vitest can

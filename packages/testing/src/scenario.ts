@@ -1,10 +1,10 @@
-/** A command of a scenario. */
+/** A command in a scenario, such as `vote yes from=1`. */
 export interface Command {
-  /** Its first word. */
+  /** The first word of the command. */
   readonly name: string;
-  /** The words after it without `=`. */
+  /** The remaining words of the first line that contain no `=`. */
   readonly args: readonly string[];
-  /** The words after it with `=`: `from=1` is `from`, `1`. */
+  /** The `name=value` words of the first line, by name. */
   readonly options: ReadonlyMap<string, string>;
   /** The lines after the first. */
   readonly body: readonly string[];
@@ -14,17 +14,19 @@ export interface Command {
 export type RunCommand = (command: Command) => string | Promise<string>;
 
 /**
- * Runs a scenario and returns it with the outputs as they are now. A scenario is a text of blocks
- * with an empty line between them: a command (its first line; more lines are its body), a line
- * `----`, and the output. Lines that begin with `#` are comments. Outputs keep no empty lines.
+ * Runs a scenario, and returns its text with the outputs that the commands printed. Compare that
+ * with the original text to test the scenario.
  *
- * @throws what a command throws.
+ * A scenario consists of blocks that are separated by empty lines. Each block has a command, a line
+ * `----`, and the command's output. Any lines between the command and `----` are its body. Lines
+ * that start with `#` are comments. Empty lines are removed from outputs.
+ *
+ * @throws Any error that a command throws.
  * @example
  * ```ts
- * import { runScenario } from "@mosaik/testing";
- *
- * const text = "# sums\nadd 1 2\n----\n4\n";
- * console.log(await runScenario(text, ({ args }) => `${Number(args[0]) + Number(args[1])}`));
+ * const scenario = "add 1 2\n----\n3\n";
+ * const actual = await runScenario(scenario, ({ args }) => `${Number(args[0]) + Number(args[1])}`);
+ * console.log(actual === scenario); // true
  * ```
  */
 export async function runScenario(text: string, run: RunCommand): Promise<string> {

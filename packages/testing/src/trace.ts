@@ -2,29 +2,32 @@ import { hashText } from "@mosaik/primitives";
 
 /** A record of a trace. */
 export interface TraceRecord {
-  /** The time, virtual milliseconds. */
+  /** The time of the event, in virtual milliseconds. */
   readonly at: number;
-  /** The kind of event: `data`, `open`, `partition`. */
+  /** The kind of event, such as `data`, `open` or `partition`. */
   readonly kind: string;
+  /** Where the event came from, or an empty string. */
   readonly from: string;
+  /** Where the event went, or an empty string. */
   readonly to: string;
-  /** The number of bytes. */
+  /** The size of the event's payload, in bytes. */
   readonly bytes: number;
 }
 
 /** Options of a {@link Trace}. */
 export interface TraceOptions {
-  /** The time now, milliseconds. */
+  /** Returns the current time, in milliseconds. */
   now(): number;
-  /** How many of the last records are kept. Default: 256. */
+  /** How many of the most recent records are kept. Default: 256. */
   readonly keep?: number;
   /** Called with every record. */
   readonly onRecord?: (record: TraceRecord) => void;
 }
 
 /**
- * The trace of a run: a running hash and the last few records. The same seed gives the same hash; where two
- * runs differ, something in them did not depend on the seed only.
+ * The trace of a run, which consists of a running hash and the most recent records. The same seed
+ * gives the same hash. If two runs have different hashes, something in them depends on more than
+ * the seed.
  */
 export class Trace {
   readonly #options: TraceOptions;
@@ -34,7 +37,7 @@ export class Trace {
   readonly #timeBytes = new Uint8Array(this.#time.buffer);
   #low = 0xdeadbeef;
   #high = 0x41c6ce57;
-  /** The hashes of texts: they are the same few in all records. */
+  /** A cache of the hashes of strings, because all records use the same few strings. */
   readonly #texts = new Map<string, number>();
   #count = 0;
 
@@ -48,19 +51,31 @@ export class Trace {
     return this.#count;
   }
 
-  /** The last records, oldest first. */
+  /** The most recent records, oldest first. */
   get tail(): readonly TraceRecord[] {
     return this.#tail.slice(-this.#keep);
   }
 
-  /** The hash of everything so far (53 bits of cyrb53; not for secrets), 14 hexadecimal digits. */
+  /**
+   * The hash of all records so far, as 14 hexadecimal digits. It is 53 bits of cyrb53, and not
+   * cryptographically secure.
+   */
   get hash(): string {
     const low = mix(this.#low) ^ remix(this.#high);
     const high = mix(this.#high) ^ remix(this.#low);
     return ((high & 0x1fffff) * 2 ** 32 + (low >>> 0)).toString(16).padStart(14, "0");
   }
 
-  /** Adds a record with the current time. */
+  /**
+   * Adds a record with the current time. The payload in `bytes` is hashed, but only its size is
+   * kept.
+   *
+   * @example
+   * ```ts
+   * const world = new World({ seed: 1 });
+   * world.trace.record("vote", "node-1", "node-2");
+   * ```
+   */
   record(kind: string, from = "", to = "", bytes: Uint8Array = nothing): void {
     const at = this.#options.now();
     this.#count++;
@@ -72,7 +87,7 @@ export class Trace {
     this.#remember({ at, kind, from, to, bytes: bytes.byteLength });
   }
 
-  /** The last records, a line each. */
+  /** Formats the most recent records, one per line. */
   toString(): string {
     return this.tail.map(formatRecord).join("\n");
   }
@@ -114,7 +129,7 @@ export class Trace {
 }
 
 const nothing = new Uint8Array(0);
-/** Texts whose hashes are kept. */
+/** The maximum number of strings whose hashes are cached. */
 const textsMax = 10_000;
 
 function formatRecord({ at, kind, from, to, bytes }: TraceRecord): string {

@@ -14,7 +14,7 @@ import { Trace, type TraceOptions } from "./trace.ts";
 
 /** Options of a {@link World}. */
 export interface WorldOptions extends Pick<TraceOptions, "keep" | "onRecord"> {
-  /** The seed of all randomness. An integer. */
+  /** The integer from which all randomness is derived. */
   readonly seed: number;
   /** Called whenever an event is scheduled, so that a driver which has stopped can continue. Default: nothing. */
   readonly onScheduled?: () => void;
@@ -30,29 +30,28 @@ const worldOptionNames: OptionNames<WorldOptions> = {
 /** The wall-clock time at which every world begins. Use `skewMs` for a clock that shows another date. */
 const startMs = Date.UTC(2026, 0, 1);
 
-/** Options of a wait. */
+/** Options of {@link World.runUntil} and {@link World.settle}. */
 export interface WithinOptions {
-  /** Virtual milliseconds. Default: a minute. */
+  /** How long to wait before failing, in virtual milliseconds. Default: 60,000. */
   readonly withinMs?: number;
 }
 
 const withinOptionNames: OptionNames<WithinOptions> = { withinMs: true };
 
 /**
- * A deterministic simulation of time and randomness for real, asynchronous programs. Time stands still
- * while they run, and jumps to the next event when all promises are settled. The same seed gives the
- * same run, as long as the programs take time and randomness from here only.
+ * A deterministic simulation of time and randomness for real, asynchronous code. Time stands still
+ * while the code runs, and jumps to the next event once no promise can make progress. The same seed
+ * gives the same run, as long as the code gets all of its time and randomness from the world.
  *
  * @example
  * ```ts
- * import { World } from "@mosaik/testing";
- *
  * const world = new World({ seed: 1 });
  * world.clock().after(86_400_000, () => console.log("a day later"));
  * await world.run(86_400_000);
  * ```
  */
 export class World {
+  /** The seed that the world was created with. */
   readonly seed: number;
   /** The trace of the run, to which simulated parts add their records. */
   readonly trace: Trace;
@@ -80,30 +79,48 @@ export class World {
     };
   }
 
-  /** Virtual milliseconds since the beginning. */
+  /** The virtual time since the world began, in milliseconds. */
   get elapsedMs(): number {
     return this.#elapsedMs;
   }
 
-  /** When the next event is due, in virtual milliseconds since the beginning. `Infinity` if there is none. */
+  /**
+   * When the next event is due, in virtual milliseconds since the world began. It is `Infinity` if
+   * no event is scheduled.
+   */
   get nextEventMs(): number {
     return this.#queue.nextAt;
   }
 
-  /** The number of events so far. */
+  /** The number of events that have run. */
   get events(): number {
     return this.#events;
   }
 
-  /** Creates a clock of this world for one node. It starts on 1 January 2026 (UTC), and can be wrong or stopped on its own. */
+  /**
+   * Creates a clock for one node. It starts on 1 January 2026 (UTC), and can be skewed or paused
+   * independently of other clocks.
+   *
+   * @example
+   * ```ts
+   * const world = new World({ seed: 1 });
+   * const fastClock = world.clock({ skewMs: 500 });
+   * ```
+   */
   clock(options?: VirtualClockOptions): VirtualClock {
     checkOptions("world.clock()", options, clockOptionNames);
     return new VirtualClock(this.#time, options);
   }
 
   /**
-   * The randomness of one concern (`network`, `node 3`), the same source for the same name. More
-   * draws in one concern do not change another.
+   * Returns the source of random numbers for one concern, such as `network` or `node 3`. The same
+   * name returns the same source, and drawing from one source does not affect the others.
+   *
+   * @example
+   * ```ts
+   * const world = new World({ seed: 1 });
+   * const isDropped = world.random("network").next() < 0.01;
+   * ```
    */
   random(concern: string): Random {
     const known = this.#randoms.get(concern);
@@ -114,9 +131,15 @@ export class World {
   }
 
   /**
-   * Advances time by `ms` virtual milliseconds.
+   * Advances time by `ms` virtual milliseconds, and runs every event that becomes due.
    *
-   * @throws the error of an event. The world can continue after it.
+   * @throws Any error that an event throws. The world can continue afterwards.
+   * @example
+   * ```ts
+   * const world = new World({ seed: 1 });
+   * await world.run(5_000);
+   * console.log(world.elapsedMs); // 5000
+   * ```
    */
   async run(ms: number): Promise<void> {
     const endsAt = this.#elapsedMs + ms;
@@ -124,10 +147,10 @@ export class World {
   }
 
   /**
-   * Lets a driver decide, before every event, how far time may advance. `limitMs` returns that time in virtual
-   * milliseconds since the beginning, or `undefined` to end the run.
+   * Advances time under the control of a driver. Before every event, `limitMs` returns the time up
+   * to which the world may advance, in virtual milliseconds since it began, or `undefined` to stop.
    *
-   * @throws the error of an event. The world can continue after it.
+   * @throws Any error that an event throws. The world can continue afterwards.
    */
   async runWhile(limitMs: () => number | undefined): Promise<void> {
     await this.#drive(() => {
@@ -139,10 +162,18 @@ export class World {
   }
 
   /**
-   * Advances time until a condition is true; it is checked after every event. Returns the virtual
-   * milliseconds that it took.
+   * Advances time until a condition is true. The condition is checked after every event.
    *
-   * @throws `Error` where it does not become true in time; the error of an event.
+   * @returns The virtual milliseconds that this took.
+   * @throws `Error` if the condition does not become true within `withinMs`, and any error that an
+   * event throws.
+   * @example
+   * ```ts
+   * const world = new World({ seed: 1 });
+   * let hasFired = false;
+   * world.clock().after(300, () => (hasFired = true));
+   * console.log(await world.runUntil(() => hasFired)); // 300
+   * ```
    */
   async runUntil(holds: () => boolean, options: WithinOptions = {}): Promise<number> {
     checkOptions("world.runUntil()", options, withinOptionNames);
@@ -161,9 +192,20 @@ export class World {
   }
 
   /**
-   * Advances time until a promise is settled, and returns its value. A whole test can be one promise.
+   * Advances time until a promise has settled, and returns its value. A whole test can be a single
+   * promise.
    *
-   * @throws the rejection of the promise; `Error` where it is not settled in time.
+   * @throws The rejection of the promise, or `Error` if the promise does not settle within
+   * `withinMs`.
+   * @example
+   * ```ts
+   * const world = new World({ seed: 1 });
+   * async function waitAnHour() {
+   *   await world.sleep(3_600_000);
+   *   return world.elapsedMs;
+   * }
+   * console.log(await world.settle(waitAnHour(), { withinMs: 86_400_000 })); // 3600000
+   * ```
    */
   async settle<Value>(work: Promise<Value>, options: WithinOptions = {}): Promise<Value> {
     let settled = false;
@@ -177,18 +219,21 @@ export class World {
   }
 
   /**
-   * Waits for `ms` virtual milliseconds, in a program that {@link settle} runs.
+   * Waits for `ms` virtual milliseconds. It does not advance time itself, so use it in code that
+   * {@link settle} or {@link run} drives.
    *
-   * @throws `RangeError` where `ms` is not a finite number.
+   * @throws `RangeError` if `ms` is not a finite number.
    */
   sleep(ms: number): Promise<void> {
     return new Promise((resolve) => void this.#schedule(ms, resolve));
   }
 
   /**
-   * Adds a timeout to a promise, in a program that {@link settle} runs.
+   * Adds a virtual timeout to a promise. It does not advance time itself, so use it in code that
+   * {@link settle} or {@link run} drives.
    *
-   * @throws the rejection of the promise; `Error` where it is not settled in `ms` virtual milliseconds.
+   * @throws The rejection of the promise, or `Error` if the promise does not settle within `ms`
+   * virtual milliseconds.
    */
   async within<Value>(ms: number, work: PromiseLike<Value>): Promise<Value> {
     const late = Promise.withResolvers<never>();
@@ -255,16 +300,19 @@ export class World {
 
 const defaultWithinMs = 60_000;
 /**
- * A delay of more than nothing takes at least so long, ms. Less could be lost when it is added to the
- * time: who waits for a remainder of 10^-13 ms would wait again and again, and time would stand still.
+ * The shortest positive delay, in milliseconds. A shorter delay could be rounded away when it is
+ * added to the time. Code that waits for a remainder of 10^-13 ms would then wait again and again,
+ * and time would stand still.
  */
 const delayMinMs = 1e-6;
-/** More events than this at one moment are a loop that never lets time pass. */
+/** More events than this at a single instant indicate a loop that never lets time pass. */
 const eventsAtInstantMax = 1_000_000;
-/** Turns are asked for this many at a time: a quarter of the cost of one by one. */
+/**
+ * Turns are requested in batches of this size, which costs a quarter of requesting them one by one.
+ */
 const turnsAtOnce = 64;
 
-/** Calls `take` in turns of the event loop of its own until it returns `false`. */
+/** Calls `take` repeatedly, each time in a new turn of the event loop, until it returns `false`. */
 function takeTurns(take: () => boolean): void {
   let going = true;
   const ask = (): void => {
@@ -280,7 +328,10 @@ function takeTurns(take: () => boolean): void {
 
 /** Options of a {@link VirtualClock}. */
 export interface VirtualClockOptions {
-  /** How far the wall clock is ahead (behind where negative), milliseconds. Default: 0. */
+  /**
+   * How far the wall clock is ahead, in milliseconds. If it is negative, the clock is behind.
+   * Default: 0.
+   */
   readonly skewMs?: number;
   /** What the monotonic clock shows when the world begins, in milliseconds. Default: 0. */
   readonly uptimeMs?: number;
@@ -296,7 +347,7 @@ export interface TimeSource {
   schedule(ms: number, run: () => void): Timer;
 }
 
-/** The clock of one node in a {@link World}: its wall clock can be wrong, and it can be paused. */
+/** The clock of one node in a {@link World}. Its wall clock can be skewed, and it can be paused. */
 export class VirtualClock implements Clock {
   readonly #time: TimeSource;
   #skewMs: number;
@@ -310,14 +361,17 @@ export class VirtualClock implements Clock {
     this.#uptimeMs = options.uptimeMs ?? 0;
   }
 
+  /** Returns the wall-clock time, in milliseconds since 1970. */
   now(): number {
     return Math.floor(startMs + this.#time.elapsedMs + this.#skewMs);
   }
 
+  /** Returns the monotonic time, in milliseconds. Skew and {@link step} do not affect it. */
   monotonic(): number {
     return this.#uptimeMs + this.#time.elapsedMs;
   }
 
+  /** Runs a function after `ms` virtual milliseconds, and returns a timer that can be cancelled. */
   after(ms: number, run: () => void): Timer {
     let cancelled = false;
     const timer = this.#time.schedule(ms, () => {
@@ -335,21 +389,25 @@ export class VirtualClock implements Clock {
     };
   }
 
+  /** Runs a function in a later turn, without advancing time. */
   soon(run: () => void): void {
     this.after(0, run);
   }
 
-  /** Changes the wall clock by `ms`, as an operator or a time server may. */
+  /** Moves the wall clock by `ms` milliseconds, as an operator or a time server might. */
   step(ms: number): void {
     this.#skewMs += ms;
   }
 
-  /** Holds all timers until `resume`, like a stopped process. Time still advances. */
+  /**
+   * Holds back all timers until {@link resume} is called, like a stopped process. Time still
+   * advances.
+   */
   pause(): void {
     this.#paused = true;
   }
 
-  /** Runs the timers that were due meanwhile, in order, each in a turn of its own. */
+  /** Runs the timers that became due during the pause, in order, each in its own turn. */
   resume(): void {
     this.#paused = false;
     const held = this.#held;
@@ -360,12 +418,13 @@ export class VirtualClock implements Clock {
 
 /** Options of {@link waitFor}. */
 export interface WaitForOptions {
+  /** The clock that measures the time and schedules the checks. */
   readonly clock: Clock;
-  /** Milliseconds of the clock. */
+  /** How long to wait before failing, in milliseconds of `clock`. */
   readonly withinMs: number;
-  /** The name of the condition, for the error. */
+  /** A description of the condition, for the error message. Default: `the condition`. */
   readonly what?: string;
-  /** Milliseconds between two checks. Default: 5. */
+  /** The time between two checks, in milliseconds. Default: 5. */
   readonly everyMs?: number;
 }
 
@@ -377,10 +436,19 @@ const waitForOptionNames: OptionNames<WaitForOptions> = {
 };
 
 /**
- * Waits until a condition is true, by polling: for tests with real sockets. In a {@link World} use its
- * `runUntil`, or this within `settle`.
+ * Polls a condition until it is true. This is meant for tests with real sockets. In a simulation,
+ * use {@link World.runUntil}, or call this function inside {@link World.settle}.
  *
- * @throws `Error` where it does not become true in time; errors of the condition.
+ * @throws `Error` if the condition does not become true within `withinMs`, and any error that the
+ * condition throws.
+ * @example
+ * ```ts
+ * import { createServer } from "node:net";
+ * import { systemClock } from "@mosaik/primitives/system";
+ *
+ * await using server = createServer().listen(0);
+ * await waitFor(() => server.listening, { clock: systemClock, withinMs: 5_000, what: "listening" });
+ * ```
  */
 export async function waitFor(holds: () => boolean, options: WaitForOptions): Promise<void> {
   checkOptions("waitFor()", options, waitForOptionNames);

@@ -38,25 +38,30 @@ import { HandlerLink } from "./handler-link.ts";
 import { handlerOffer, type KnownHandler, KnownHandlers } from "./known-handlers.ts";
 import { type CallerContext, type CallRequest, PendingCall } from "./pending-call.ts";
 
-/** Options of a call. */
+/** Options of {@link Functions.call} and {@link Functions.callAll}. */
 export interface CallOptions {
   /**
-   * Time for the call, from now to its answer, milliseconds. It includes waiting for a handler, and the
-   * calls that the handler makes. Infinity: no deadline. Default: 10,000, or Infinity if the input or
-   * output is streamed.
+   * How long the call may take, in milliseconds. This includes waiting for a handler, and any calls
+   * that the handler makes. `Infinity` means no deadline. Default: 10,000, or `Infinity` if the
+   * input or the output is streamed.
    *
-   * The call does not start after this time. Until then it waits for a handler whose process is blocked, and
-   * also for one whose machine has vanished; without a deadline, it waits for 60 seconds of silence.
+   * A call never starts after its deadline. Until then, it keeps waiting for a handler whose
+   * process is blocked or whose machine has vanished. A call without a deadline gives up after 60
+   * seconds of silence.
    */
   readonly timeoutMs?: number;
-  /** Ends the call. The `signal` of its handler then aborts as well. */
+  /** Cancels the call when it aborts. The handler's `signal` then aborts as well. */
   readonly signal?: AbortSignal;
-  /** Decides which handlers may get the call, among those that `allow.serve` of the definition allows. Default: all. */
+  /**
+   * Filters the handlers that may get the call. `allow.serve` of the definition applies as well.
+   * Default: all handlers.
+   */
   readonly peers?: PeerRule;
   /**
-   * Which of these handlers get the call. `nearest`: the one with the shortest round-trip time, and those that are
-   * hardly farther share the calls. Others get it when these cannot take it. Default: `least-busy`. `shardBy` of the
-   * function has precedence.
+   * Which handlers are preferred. With `nearest`, the call goes to the handler with the shortest
+   * round-trip time, or to a handler that is almost as near. A function gives each peer a score,
+   * and lower is better. Other handlers get the call only if the preferred handlers cannot take it.
+   * The function's `shardBy` takes precedence. Default: `least-busy`.
    */
   readonly prefer?: PeerPreference;
 }
@@ -68,7 +73,10 @@ const callOptions: OptionNames<CallOptions> = {
   prefer: true,
 };
 
-/** The signature of a call: the types are those of the definition. */
+/**
+ * The signature of {@link Functions.call}. The types of the input and the output come from the
+ * definition.
+ */
 export interface CallFunction {
   <Output, Errors extends DeclaredErrors, Returned = Output, Thrown = Errors>(
     definition: FunctionDefinition<void, Output, Errors, void, Returned, Thrown>,
@@ -82,7 +90,10 @@ export interface CallFunction {
   ): Promise<Output>;
 }
 
-/** The answer of one handler to `callAll`. */
+/**
+ * One handler's result from {@link Functions.callAll}: `{ peer, ok: true, value }` or
+ * `{ peer, ok: false, error }`.
+ */
 export type PeerResult<Output> = Result<Output, unknown> & { readonly peer: PeerId };
 
 /** A function that this node has called, with its figures. */
@@ -103,7 +114,7 @@ export class Caller implements CallerContext {
   readonly #calls = new Set<PendingCall>();
   #inputBytes = 0;
   readonly #deadlines: Deadlines;
-  /** Calls that no handler has. */
+  /** Calls that are waiting for a handler. */
   readonly #waiting = new Set<PendingCall>();
   readonly #catalogListener: Disposable;
   readonly #reviews: Disposable;
@@ -266,7 +277,10 @@ export class Caller implements CallerContext {
     return { ...content, from: from && { rule: from, throws: true }, prefer, key, only: undefined };
   }
 
-  /** The rule of a call together with that of its function: one object, whose decisions are kept. */
+  /**
+   * Combines the rule of a call with the rule of its function. The combined object is reused, so
+   * that its decisions stay cached.
+   */
   #ruleOf({ allow }: AnyFunction, from: PeerRule | undefined): PeerRule | undefined {
     const serve = allow?.serve;
     if (from === undefined || serve === undefined) return from ?? serve;
@@ -362,7 +376,7 @@ export class Caller implements CallerContext {
   }
 }
 
-/** Time for a call whose options have none, milliseconds. */
+/** The timeout of a call whose options have none, in milliseconds. */
 export function defaultTimeoutMs({ input, output }: AnyFunction): number {
   const isStreamed = itemSchemaOf(input) ?? itemSchemaOf(output);
   return isStreamed ? Number.POSITIVE_INFINITY : timeoutMsDefault;

@@ -1,17 +1,17 @@
 import { hashText, type PeerId, type Random, rendezvousScore } from "@mosaik/primitives";
 
-/** A handler as the choice between handlers sees it. */
+/** What load balancing needs to know about a handler. */
 export interface HandlerLoad {
   readonly peer: PeerId;
-  /** Calls of this node that it has not answered. */
+  /** The number of calls from this node that the handler has not answered. */
   readonly pending: number;
   /** Round-trip time, milliseconds. */
   readonly rttMs: number;
 }
 
 /**
- * Chooses between handlers by the power of two choices (Mitzenmacher, 2001): the better of two random
- * ones. So the load spreads evenly, and callers do not all run to the same idle handler.
+ * Picks the better of two random handlers ("the power of two choices", Mitzenmacher, 2001). This
+ * spreads the load evenly, and keeps callers from all rushing to the same idle handler.
  */
 export function chooseByLoad<Item extends HandlerLoad>(
   random: Random,
@@ -26,7 +26,10 @@ export function chooseByLoad<Item extends HandlerLoad>(
   return cost(one) <= cost(other) ? one : other;
 }
 
-/** Expected wait for an answer. One millisecond more, so that tiny round-trip times do not decide alone. */
+/**
+ * The expected wait for an answer. One millisecond is added, so that tiny round-trip times do not
+ * dominate.
+ */
 function cost({ pending, rttMs }: HandlerLoad): number {
   return (pending + 1) * (rttMs + 1);
 }

@@ -22,7 +22,7 @@ export class CircuitBreaker {
     this.#options = options;
   }
 
-  /** True while calls are kept away, but for one attempt from time to time. */
+  /** True while calls are kept away, except for an occasional trial call. */
   get isOpen(): boolean {
     return this.#openUntil !== undefined;
   }
@@ -32,7 +32,10 @@ export class CircuitBreaker {
     return this.#openUntil === undefined || (!this.#isTrying && now >= this.#openUntil);
   }
 
-  /** Records that a call starts. One that starts without being allowed, for lack of another handler, is no trial. */
+  /**
+   * Records that a call starts. A call that starts only because there is no other handler does not
+   * count as a trial.
+   */
   start(now: number): void {
     if (this.isOpen && this.allows(now)) this.#isTrying = true;
   }

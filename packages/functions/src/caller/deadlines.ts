@@ -1,15 +1,15 @@
 import type { Clock, Timer } from "@mosaik/primitives";
 import { searchedCallsPerMs } from "../config.ts";
 
-/** Something that ends at its deadline, monotonic milliseconds. */
+/** Something that ends at its deadline, which is a monotonic time in milliseconds. */
 interface Expiring {
   readonly deadline: number;
   expire(): void;
 }
 
 /**
- * The timer of all pending calls, set to the first deadline. Most calls are answered long before theirs,
- * so a timer for each would only be set and cancelled.
+ * A single timer for all pending calls, set to the earliest deadline. Most calls are answered long
+ * before their deadline, so a timer for each call would only be set and cancelled.
  */
 export class Deadlines {
   readonly #clock: Pick<Clock, "monotonic" | "after">;
@@ -18,7 +18,7 @@ export class Deadlines {
   /** The time for which the timer is set. */
   #next = Number.POSITIVE_INFINITY;
 
-  /** `calls`: those that are pending. Their owner adds and removes them. */
+  /** @param calls - The pending calls. Their owner adds and removes them. */
   constructor(clock: Pick<Clock, "monotonic" | "after">, calls: ReadonlySet<Expiring>) {
     this.#clock = clock;
     this.#calls = calls;
@@ -46,7 +46,7 @@ export class Deadlines {
     const now = this.#clock.monotonic();
     let next = Number.POSITIVE_INFINITY;
     for (const call of [...this.#calls]) {
-      // timers of a platform may fire a fraction of a millisecond early
+      // Timers may fire a fraction of a millisecond early.
       if (call.deadline < now + 1) call.expire();
       else next = Math.min(next, call.deadline);
     }

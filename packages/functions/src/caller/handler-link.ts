@@ -38,13 +38,13 @@ export class HandlerLink {
     return this.#state.state === "open" && this.#state.link.isReady;
   }
 
-  /** True while it is being opened. */
+  /** True while the link is being opened. */
   get isOpening(): boolean {
     const state = this.#state;
     return state.state === "opening" || (state.state === "open" && state.link.isGreeting);
   }
 
-  /** True while it is being opened, unless the last attempt failed or the link was lost. */
+  /** True while the link is being opened, unless the last attempt failed or the link was lost. */
   get isAboutToOpen(): boolean {
     return this.isOpening && this.#failures === 0;
   }
@@ -59,7 +59,7 @@ export class HandlerLink {
     return this.isClosed && this.#failures > 0;
   }
 
-  /** True if it can be opened now: no attempt failed a moment ago. */
+  /** True if the link can be opened now, because no backoff is pending. */
   get isDue(): boolean {
     const { clock } = this.#environment.context;
     return this.#state.state === "closed" && clock.monotonic() >= this.#state.retryAt;
@@ -108,7 +108,7 @@ export class HandlerLink {
     } else if (now - this.#usedAt >= idleLinkMs) link.close("idle");
   }
 
-  /** Ends the link and its calls for good. */
+  /** Ends the link and its calls permanently. */
   close(): void {
     this.#abort.abort();
     if (this.#state.state === "open") this.#state.link.close("going-away");
@@ -141,7 +141,7 @@ export class HandlerLink {
     return this.#state.state === "open" && this.#state.link === link;
   }
 
-  /** The link has ended, or was not opened: waits before the next attempt. */
+  /** Starts the backoff after the link has ended or has failed to open. */
   #ended(): void {
     const { clock, random } = this.#environment.context;
     const ms = backoffMs(linkBackoff, ++this.#failures, random);

@@ -25,7 +25,10 @@ export const handlerOffer = "function.handler";
 /** A refusal after which the call is not sent to that handler again. */
 export type LastingRefusal = Exclude<CallRefusal, "answers-waiting">;
 
-/** Reason why a call could not be sent to a handler, or was refused by it. */
+/**
+ * The reason why a call could not be sent to a handler, or why the handler refused it. It appears
+ * in `data.refusals` of an `UNAVAILABLE` error.
+ */
 export type HandlerRefusal =
   | LastingRefusal
   /** The caller's `peers` rule rejects the handler. */
@@ -35,9 +38,11 @@ export type HandlerRefusal =
 
 /** The handlers that may get a call. */
 export interface HandlerFilter {
-  /** What a handler needs: the consent of `peers` and of the definition. */
+  /**
+   * The rule that a handler must pass, which combines `peers` and the definition's `allow.serve`.
+   */
   readonly from: Right<PeerInfo> | undefined;
-  /** Which of the others get the call. */
+  /** Which of the allowed handlers are preferred. */
   readonly prefer: PeerPreference | undefined;
   /** Calls with the same key go to the same handler. */
   readonly key: string | undefined;
@@ -83,7 +88,7 @@ export class KnownHandlers {
   readonly #linkTo: (peer: PeerId) => HandlerLink;
   #catalog: Catalog | undefined;
   #all: readonly KnownHandler[] = [];
-  /** Those with an open link. */
+  /** The handlers that have an open link. */
   #open: readonly KnownHandler[] = [];
   #isStale = true;
   /** The preferred handlers, by the preference, and the time of their last comparison, monotonic ms. */
@@ -112,8 +117,8 @@ export class KnownHandlers {
   }
 
   /**
-   * Chooses a handler with an open link. `waiting`: there is none yet, but there may be soon; links are
-   * being opened. `refused`: none of the handlers takes the call.
+   * Chooses a handler with an open link. Returns `waiting` if there is none yet but links are being
+   * opened, and `refused` if no handler takes the call.
    */
   choose(filter: HandlerFilter, refused?: Refusals): KnownHandler | "waiting" | "refused" {
     this.#refresh();
@@ -127,8 +132,8 @@ export class KnownHandlers {
     const now = clock.monotonic();
     const healthy = able.filter(({ circuit }) => circuit.allows(now));
     let handler = this.#chooseAmong(healthy, filter);
-    // An open circuit steers calls to other handlers. If there is no other, refusing the call would only turn a
-    // failure that is possible into one that is certain.
+    // An open circuit steers calls to other handlers. If there is no other handler, refusing the
+    // call would only turn a possible failure into a certain failure.
     const isLastResort = handler === undefined && healthy.length < able.length;
     if (isLastResort && !healthy.some(({ link }) => link.isOpen || link.isAboutToOpen)) {
       const avoided = able.filter(({ circuit }) => !circuit.allows(now));
@@ -197,7 +202,10 @@ export class KnownHandlers {
     return gate.allows(this.#info(entry, link), from) ? undefined : "not-wanted";
   }
 
-  /** The handlers that a call prefers among those that can be reached; all if it has no preference. */
+  /**
+   * Returns the preferred handlers among the reachable handlers, or all of them if the call has no
+   * preference.
+   */
   #preferredOf(
     able: readonly KnownHandler[],
     prefer: PeerPreference | undefined,

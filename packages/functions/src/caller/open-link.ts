@@ -84,7 +84,7 @@ export class OpenLink implements LinkListener<FunctionMessage> {
     return this.#state === "ready";
   }
 
-  /** True until the handler has told its clock. */
+  /** True until the handler has sent its clock. */
   get isGreeting(): boolean {
     return this.#state === "greeting";
   }
@@ -99,7 +99,7 @@ export class OpenLink implements LinkListener<FunctionMessage> {
     return this.#link.rttMs;
   }
 
-  /** Begins to listen, and introduces this node. */
+  /** Starts listening, and introduces this node. */
   greet(): void {
     this.#link.listen(this);
     this.#link.send({ kind: "hello", entry: this.#environment.discovery.signedEntry });

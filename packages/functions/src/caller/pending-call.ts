@@ -62,7 +62,7 @@ export class PendingCall implements OutgoingCall {
   readonly request: CallRequest;
   readonly handlers: KnownHandlers;
   readonly startedAt: number;
-  /** Monotonic time, milliseconds; Infinity: none. */
+  /** A monotonic time in milliseconds, or `Infinity` if the call has no deadline. */
   readonly deadline: number;
   readonly #context: CallerContext;
   /** It covers all attempts, and a streamed output until its last item has arrived. */
@@ -76,7 +76,7 @@ export class PendingCall implements OutgoingCall {
   #current: Attempt | undefined;
   /** Earlier attempts of an idempotent call. Their handlers are silent, but may only be blocked and still answer. */
   #silent: Set<Attempt> | undefined;
-  /** True once a handler has refused it as expired although it was not. */
+  /** True once a handler has wrongly refused the call as expired. */
   #wasMisjudged = false;
   /** The last handler that was lost with the call: it may have run there. */
   #lost: PeerId | undefined;
@@ -152,7 +152,10 @@ export class PendingCall implements OutgoingCall {
     this.#fail(this.#unknownOutcome("not-wanted", message));
   }
 
-  /** Cancels the current attempt, without judging its handler. Returns false if the handler may have got it. */
+  /**
+   * Cancels the current attempt, without counting it against its handler. Returns false if the
+   * handler may have received the call.
+   */
   #withdraw(): boolean {
     const current = this.#current;
     current?.handler.circuit.release();

@@ -50,14 +50,17 @@ export class CallerLink implements LinkListener<FunctionMessage> {
     return this.link.peer;
   }
 
-  /** The catalog entry of the caller, the last one if it has left the catalog, and its round-trip time. */
+  /**
+   * The caller's catalog entry and round-trip time. If the caller has left the catalog, this is its
+   * last entry.
+   */
   get caller(): PeerInfo {
     const entry = this.#refreshEntry();
     invariant(entry !== undefined, "calls run for known peers only");
     return { ...entry, rttMs: this.link.rttMs };
   }
 
-  /** Begins to listen, and tells the caller the clock that it needs for its first call. */
+  /** Starts listening, and sends the clock that the caller needs for its first call. */
   start(): void {
     this.link.listen(this);
     this.#tellClock();

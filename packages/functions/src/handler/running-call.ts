@@ -17,21 +17,33 @@ import {
 import type { AnyFunction } from "../define-function.ts";
 import type { ItemReceiver, ItemSender } from "../items.ts";
 
-/** The circumstances of a call, for its handler. */
+/** Information about a call. It is the second argument of the handler. */
 export interface CallContext {
-  /** Catalog entry and round-trip time of the node that made the call. */
+  /** The catalog entry and the round-trip time of the node that made the call. */
   readonly caller: PeerInfo;
   /**
-   * Aborts when the answer is no longer needed: the caller gave up, its deadline passed, its connection
-   * was lost, or this node closes.
+   * Aborts when the answer is no longer needed: the caller cancelled, the deadline passed, the
+   * connection was lost, or this node is closing.
    */
   readonly signal: AbortSignal;
   /**
-   * Time until the caller gives up, in milliseconds, less the time that an answer needs to travel. The time that the
-   * call waited on its way is already deducted. Infinity: no deadline.
+   * The time left until the caller gives up, in milliseconds. The time that the call spent in
+   * transit and the time that the answer needs to travel back are already deducted. It is
+   * `Infinity` if the call has no deadline.
    */
   readonly remainingMs: number;
-  /** Calls another function as part of this call, like `functions.call`: with its deadline and signal. */
+  /**
+   * Calls another function like {@link Functions.call}, and passes on this call's deadline and
+   * signal.
+   *
+   * @example
+   * ```ts
+   * node.functions.serve(Order, async (sku, { call }) => {
+   *   const { cents } = await call(Quote, { sku });
+   *   return cents;
+   * });
+   * ```
+   */
   readonly call: CallFunction;
 }
 
@@ -54,12 +66,13 @@ export class RunningCall implements CallContext {
   readonly #clock: Clock;
   readonly #nested: Caller;
   /**
-   * The caller gives up between these two monotonic times. The handler is told the earliest, so that it never counts
-   * on time that it does not have. Its signal aborts at the latest, or when the caller cancels.
+   * The caller gives up between these two monotonic times. The handler is told the earlier time, so
+   * that it never counts on time that it does not have. Its signal aborts at the later time, or
+   * when the caller cancels.
    */
   readonly #earliestEnd: number;
   readonly latestEnd: number;
-  /** Created when the handler asks for its signal: most do not. */
+  /** Created only when the handler asks for its signal, which most handlers never do. */
   #abort: AbortController | undefined;
   #timer: Timer | undefined;
   #endReason: MosaikError | undefined;

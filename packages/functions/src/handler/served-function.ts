@@ -45,18 +45,23 @@ import { callSpan, endServerSpan, peerAttribute } from "../spans.ts";
 import { Occupancy } from "./occupancy.ts";
 import type { CallContext, RunningCall } from "./running-call.ts";
 
-/** Options of a function that is served. */
+/** Options of {@link Functions.serve}. */
 export interface ServeOptions {
-  /** Decides which peers may call, in addition to `allow.call` of the definition. Default: all nodes of the network. */
+  /**
+   * Decides which peers may call this handler. `allow.call` of the definition applies as well.
+   * Default: all nodes of the network.
+   */
   readonly allow?: PeerRule;
   /**
-   * Calls that may run at the same time. More are refused immediately, and go to another handler. So are calls
-   * beyond 256 MiB of running inputs. Default: 16,384.
+   * The maximum number of calls that run at the same time. Further calls are refused immediately
+   * and go to another handler. Calls are also refused while the running calls have 256 MiB of
+   * inputs. Default: 16,384.
    */
   readonly maxConcurrent?: number;
   /**
-   * Calls of one node that may run at the same time, with at most 128 MiB of inputs. Keep it below `maxConcurrent` if
-   * one caller must not be able to occupy the whole function. Default: 4,096.
+   * The maximum number of calls from a single node that run at the same time. Their inputs are
+   * limited to 128 MiB. Keep this below `maxConcurrent`, so that one caller cannot occupy the whole
+   * function. Default: 4,096.
    */
   readonly maxConcurrentPerPeer?: number;
 }
@@ -67,25 +72,38 @@ export const serveOptions: OptionNames<ServeOptions> = {
   maxConcurrentPerPeer: true,
 };
 
-/** The code that runs the calls of a function. */
+/**
+ * The code that runs each call of a function. If it throws an error that the function does not
+ * declare, the caller gets `HANDLER_FAILED`.
+ */
 export type Handler<Input, Output> = (
   input: Input,
   context: CallContext,
 ) => Output | PromiseLike<Output>;
 
-/** A function that this node serves. Created by `functions.serve()`. */
+/** A function that this node serves, as returned by {@link Functions.serve}. */
 export interface ServedFunction extends AsyncDisposable {
+  /** The definition of the function. */
   readonly definition: FunctionIdentity;
-  /** Calls that run now. */
+  /** The number of running calls. */
   readonly running: number;
   /**
-   * Generators that are still waiting although their streaming calls have ended. They do not count against
-   * `maxConcurrent`, but at 10,000 the function refuses calls, and at 5,000 of one node it refuses that node. Pass `signal` to what a generator waits for.
+   * The number of generators that are still waiting although their streaming calls have ended. They
+   * do not count against `maxConcurrent`, but at 10,000 the function refuses all calls, and at
+   * 5,000 for a single node it refuses that node's calls. To avoid this, pass `signal` to whatever
+   * a generator waits for.
    */
   readonly abandoned: number;
   /**
-   * Stops serving: new calls go to other handlers. Waits for those that run, for at most five seconds
-   * (`closeDeadlineMs`); then aborts their `signal`. Idempotent.
+   * Stops serving the function, so that new calls go to other handlers. Running calls get five
+   * seconds (`closeDeadlineMs`) to finish, and then their `signal` aborts. Calling it again has no
+   * effect.
+   *
+   * @example
+   * ```ts
+   * const served = node.functions.serve(Price, (sku) => prices.get(sku) ?? 0);
+   * await served.close();
+   * ```
    */
   close(): Promise<void>;
 }
@@ -95,14 +113,14 @@ export class FunctionServer implements ServedFunction {
   readonly definition: AnyFunction;
   readonly #environment: FunctionsEnvironment;
   readonly #handler: Handler<unknown, unknown>;
-  /** What a caller needs. */
+  /** The right that a caller must have. */
   readonly #right: Right<PeerInfo>;
   readonly #reviews: Disposable;
   readonly #occupancy: Occupancy;
   readonly #maxConcurrent: number;
   readonly #log: Logger;
   readonly #logLimit: TokenBucket;
-  /** Problems that were not logged since the last one that was. */
+  /** The number of problems that were not logged since the last log line. */
   #omitted = 0;
   readonly #offer: Disposable;
   readonly #onClose: (closing: Promise<void>) => void;
@@ -278,7 +296,7 @@ export class FunctionServer implements ServedFunction {
   async #close(): Promise<void> {
     const { closeDeadlineMs, context } = this.#environment;
     this.#offer[Symbol.dispose]();
-    // The calls that a closing node has aborted have had their time.
+    // The calls that a closing node has aborted have already had their grace period.
     const isOver = this.#isDraining && [...this.#running.keys()].every((call) => call.isAborted);
     if (!isOver) await this.#finish(context.lifecycle.limitMs(closeDeadlineMs));
     this.#reviews[Symbol.dispose]();
@@ -463,7 +481,10 @@ export class FunctionServer implements ServedFunction {
     return { kind: "failed", reason };
   }
 
-  /** Logs a problem with a call, or only counts it if there were many: they must not fill the disk. */
+  /**
+   * Logs a problem with a call. If there are many problems, it only counts them, so that they
+   * cannot fill the disk.
+   */
   #report(message: string, facts: LogFacts, level: "error" | "warn" = "error"): void {
     if (!this.#logLimit.take(this.#environment.context.clock.monotonic())) {
       this.#omitted++;

@@ -1,19 +1,21 @@
 import { randomInt } from "node:crypto";
 import { createServer } from "node:net";
 
-/** Below the ports that systems give to outgoing connections: those could take it while its owner is restarted. */
+/**
+ * This range is below the ephemeral ports, so an outgoing connection cannot take the port while its
+ * owner restarts.
+ */
 const [first, last] = [20_000, 32_000];
 
 /**
- * A TCP port on which no process of this machine listens. It stays free while its owner is restarted,
- * unless another program asks for exactly this port.
+ * Finds a TCP port from 20,000 to 31,999 that is free on 127.0.0.1. The port stays free while its
+ * owner restarts, unless another program asks for exactly this port.
  *
  * @example
  * ```ts
  * import { freePort } from "@mosaik/testing/processes";
  *
- * const port = await freePort();
- * console.log(port >= 20_000 && port < 32_000); // true
+ * const address = `127.0.0.1:${await freePort()}`;
  * ```
  */
 export async function freePort(): Promise<number> {

@@ -1,5 +1,5 @@
-// The program of a process reaper: when its parent ends, it kills the processes that were added. A
-// stopped process (SIGSTOP) could not end by itself.
+// The program of a process reaper. When its parent ends, it kills the registered processes, because
+// a stopped process (SIGSTOP) cannot end by itself.
 import { rmSync } from "node:fs";
 import { createInterface } from "node:readline";
 

@@ -1,26 +1,31 @@
 import { spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 
-/** A reaper of child processes: they are killed when this process ends, for any reason. */
+/**
+ * Kills child processes when this process ends, for any reason. It is returned by
+ * {@link createProcessReaper}.
+ */
 export interface ProcessReaper {
   /** The id of the reaper's own process. */
   readonly pid: number;
-  /** Adds a process: it is killed when this one ends. */
+  /** Registers a process to be killed when this process ends. */
   add(pid: number): void;
-  /** Removes a process that has ended, as its id may be reused. */
+  /** Unregisters a process. Call this when the process has ended, because its id may be reused. */
   remove(pid: number): void;
-  /** Kills the processes now, and ends the reaper. Resolves when that is done. */
+  /**
+   * Kills the registered processes now, and ends the reaper. Resolves when the reaper has exited.
+   */
   close(): Promise<void>;
 }
 
 const guard = import.meta.url.endsWith(".ts") ? "./guard.ts" : "./guard.js";
 
 /**
- * Starts a process that kills (SIGKILL) all added processes when this one ends, even if this one is
- * killed, or they are stopped.
+ * Starts a helper process that sends SIGKILL to all registered processes when this process ends.
+ * This works even if this process is killed, or the registered processes are stopped.
  *
- * @param label - A name for the list of processes.
- * @param folder - A folder to remove at the end.
+ * @param label - The name under which the reaper appears in the process list.
+ * @param folder - A folder to delete at the end. Default: none.
  * @example
  * ```ts
  * import { spawn } from "node:child_process";
@@ -33,7 +38,7 @@ const guard = import.meta.url.endsWith(".ts") ? "./guard.ts" : "./guard.js";
  * ```
  */
 export function createProcessReaper(label: string, folder = ""): ProcessReaper {
-  // Detached: no signal of the terminal reaches it.
+  // The reaper is detached, so that signals from the terminal do not reach it.
   const program = fileURLToPath(new URL(guard, import.meta.url));
   const child = spawn(process.execPath, [program, label, folder], {
     stdio: ["pipe", "ignore", "ignore"],
