@@ -3,11 +3,10 @@ import { join } from "node:path";
 
 const root = join(import.meta.dirname, "..");
 
-/** Projects of vitest whose tests start processes, or wait for real sockets. */
+/** The Vitest projects whose tests start processes or wait for real sockets. */
 export const ofProcesses: readonly string[] = [
   "cli",
   "demo-cluster",
-  "doctest",
   "examples",
   "mosaik",
   "site",
@@ -42,6 +41,8 @@ export const longTests: readonly string[] = globSync(
     "packages/store/test/views/hostile.test.ts",
     "packages/topics/test/simulation/*.test.ts",
     "packages/streams/test/{tree,processes/tree,simulation/no-silent-loss}.test.ts",
+    // every example of the documentation, whose types `pnpm test` checks
+    "tooling/doctest/run.test.ts",
     // checks by outside tools
     "tooling/release/backend/manifests.test.ts",
     // an upgrade of real processes, the sizes of bundles, and the build of the site
@@ -53,13 +54,15 @@ export const longTests: readonly string[] = globSync(
 );
 
 /**
- * The long tests that build, pack and install the packages, and run them in tsx, esbuild, Next.js, NestJS, jest and
- * the backend template.
- * Their builds take every processor, so they run after the clusters of real processes and not beside them. They also
- * run one after the other, because they write the same folders and the second can then use the build of the first.
+ * The long tests that build, pack, publish and install the packages.
+ *
+ * Their builds use every processor, so they run after the clusters of real processes. They also run
+ * one at a time, because several of them write to the same `dist` folders and can reuse each
+ * other's build.
  */
 export const releaseTests: readonly string[] = [
   "tooling/release/release.test.ts",
+  "tooling/release/rehearsal.test.ts",
   "tooling/release/loading.test.ts",
   "tooling/release/backend/project.test.ts",
 ];

@@ -24,10 +24,11 @@ export async function programOf(example: Example): Promise<string> {
   const entries = take(await contextNames(contextFile));
   const needsNode = missing.delete("node") || entries.length > 0;
   if (needsNode) {
-    imports.push('import { startNode } from "../src/context.ts";');
+    imports.push('import { startNode } from "../../src/context.ts";');
     setup.push("await using node = await startNode();");
   }
-  if (entries.length > 0) imports.push(`import { context } from "../src/context/${contextFile}";`);
+  if (entries.length > 0)
+    imports.push(`import { context } from "../../src/context/${contextFile}";`);
   for (const name of entries) {
     const entry = `(context.${name} as (started: typeof node) => ReturnType<typeof context.${name}>)`;
     setup.push(`const ${name} = await ${entry}(node);`);

@@ -1,12 +1,24 @@
-// Runs modules in one process, one after the other: what they load is loaded once. Says of each what
-// came of it. Ends by itself, unless one of them left something open.
+// Runs modules one after the other in one process, so that their imports are loaded only once, and reports the
+// outcome of each. The process ends by itself, unless a module left something open.
 import { pathToFileURL } from "node:url";
+import { format } from "node:util";
+
+/** What came of a module. */
+export interface Outcome {
+  readonly path: string;
+  /** `"ran"`, or the stack of the error that it threw. */
+  readonly result: string;
+  /** The text of its calls of `console.log`. */
+  readonly printed: readonly string[];
+}
 
 for (const path of process.argv.slice(2)) {
-  const outcome = await import(pathToFileURL(path).href).then(
+  const printed: string[] = [];
+  console.log = (...values) => void printed.push(format(...values));
+  const result = await import(pathToFileURL(path).href).then(
     () => "ran",
-    (error: unknown) => (error instanceof Error ? error.stack : String(error)),
+    (error: unknown) => (error instanceof Error && error.stack) || String(error),
   );
-  process.send?.({ path, outcome });
+  process.send?.({ path, result, printed } satisfies Outcome);
 }
 process.disconnect?.();
