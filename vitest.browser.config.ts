@@ -1,15 +1,15 @@
 import { playwright } from "@vitest/browser-playwright";
 import { defineConfig, mergeConfig } from "vitest/config";
-import { unreachable } from "./packages/transport/unreachable.ts";
 import { chromiumFlags, findChromium } from "./scripts/browser/chromium.ts";
 import * as nodes from "./scripts/browser/nodes.ts";
 import * as tabs from "./scripts/browser/tabs.ts";
 import { browserTests, nodeTests } from "./scripts/browser/tests.ts";
+import { unreachable } from "./unreachable.shared.ts";
 import shared from "./vitest.shared.ts";
 
 const path = findChromium();
 
-/** Tests that run in a page: those of browsers alone, and those that run there unchanged. */
+/** The tests that run inside a page. */
 const inPages = mergeConfig(
   shared,
   defineConfig({

@@ -5,8 +5,8 @@ import { rolldown } from "rolldown";
 import { esmExternalRequirePlugin } from "rolldown/plugins";
 import { recordBundled } from "../../bundled.shared.ts";
 import type { Plugin } from "../../tsup.shared.ts";
+import { unreachable } from "../../unreachable.shared.ts";
 import manifest from "./package.json" with { type: "json" };
-import { unreachable } from "./unreachable.ts";
 
 const folder = "dist/libraries";
 

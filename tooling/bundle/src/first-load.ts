@@ -10,8 +10,8 @@ export interface FirstLoad {
 }
 
 /**
- * Builds a page. What `isLater` says of a module that is imported when it is
- * needed is not part of the first load; all other imports are.
+ * Builds a page and measures its first load. A dynamic import counts too, unless `isLater` returns
+ * true for it.
  */
 export async function firstLoad(
   config: InlineConfig,

@@ -77,7 +77,10 @@ function leaveOut(modules: Unreachable, importers: RegExp) {
   } as const;
 }
 
-/** What each platform does without. Pages save 17 kB compressed, and processes start sooner. */
+/**
+ * The plugins for each platform, shared by the transport's build, the inspector's build and the
+ * browser tests. Pages save 17 kB compressed, and processes start sooner.
+ */
 export const unreachable = {
   browser: leaveOut(inPages, /\/node_modules\/(@libp2p|libp2p)\//),
   node: leaveOut(inNode, /\/node_modules\/@libp2p\/crypto\//),
