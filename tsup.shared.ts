@@ -6,7 +6,7 @@ import { dts } from "rolldown-plugin-dts";
 import type { Options } from "tsup";
 import { recordBundled } from "./bundled.shared.ts";
 
-/** Sources by the name of what is built of them, as in `{ index: "src/index.ts" }`. */
+/** Source files by the name of their output, as in `{ index: "src/index.ts" }`. */
 type Entries = Readonly<Record<string, string>>;
 
 /** A plugin of esbuild. */
@@ -21,7 +21,7 @@ export const listBundled: Plugin = {
   },
 };
 
-/** How a package is built that runs wherever its imports do: one module, and its types, per entry. */
+/** The build of a platform-neutral package: one module and one declaration file per entry point. */
 export function library(entry: Entries): Options {
   return {
     entry,
@@ -38,8 +38,8 @@ export function library(entry: Entries): Options {
 }
 
 /**
- * Writes the type declarations of the entries of a package, the one whose folder is the current one.
- * The native compiler declares each source, and what belongs to an entry becomes one file.
+ * Writes the type declarations of the package in the current folder. The native compiler emits
+ * declarations for each source file, and Rolldown bundles them into one file per entry point.
  */
 export async function buildTypes(entry: Entries): Promise<void> {
   const declared = mkdtempSync(resolve("node_modules", ".types-")); // where imports resolve as in src

@@ -2,7 +2,10 @@ import { defineConfig, mergeConfig } from "vitest/config";
 import { longTests, ofProcesses } from "./scripts/test-kinds.ts";
 import shared from "./vitest.shared.ts";
 
-/** As one project: each project has workers of its own, which load and compile the same code again. */
+/**
+ * All packages form one project, because each project has its own workers, which would compile the
+ * same code again.
+ */
 const packages = mergeConfig(
   shared,
   defineConfig({

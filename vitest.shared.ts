@@ -5,7 +5,7 @@ import { processEnv } from "./scripts/processes/env.ts";
 
 declare module "vitest" {
   interface ProvidedContext {
-    /** How much of what a stranger may send is tried on each decoder. */
+    /** How many hostile inputs are tried on each decoder. */
     fuzzCases: number;
     /** How many seeds, or similar cases, a slow test tries: its first two, or all of them. */
     casesMax: number;
@@ -23,8 +23,9 @@ export default defineConfig({
   test: {
     maxWorkers: "100%", // of the processors: the default leaves one out
     isolate: false, // files share a worker's modules: no test may rest on which ran before it
-    // Node loads the sources itself: twenty projects would each transform them, and calls between modules
-    // cost more in what Vite makes of them. The loader is for mocks, which there are none of.
+    // Node loads the sources itself. With Vite, each project would transform them again, and calls
+    // between modules would be slower. The Node loader is only needed for module mocks, which we do
+    // not use.
     experimental: { viteModuleRunner: false, nodeLoader: false },
     env: processEnv,
     // These only stop tests that hang. A slow test is not a failure, since machines differ and are busy.

@@ -1,7 +1,7 @@
-// The tests of properties with cases that no run has tried before, and of those that feed a decoder or
-// a handshake what a stranger may send many more than when everything is tested: `fuzz [--cases N]
-// [--seed N] [FILE…]`, 100,000 of each where nothing else is said. `fuzz decoders --cases 1000000` takes the tests whose
-// path contains that word. It prints its seed, which repeats it.
+// `pnpm fuzz [--cases N] [--seed N] [FILTER…]` runs the property tests with a new random seed.
+// Decoders and handshakes get 100,000 cases each by default. A filter selects the test files whose
+// path contains it, as in `pnpm fuzz decoders --cases 1000000`. The seed is printed, so that
+// `--seed` can repeat the run.
 import { spawnSync } from "node:child_process";
 import { randomInt } from "node:crypto";
 import { globSync, readFileSync } from "node:fs";

@@ -1,5 +1,6 @@
-// Writes where the repository is hosted into manifests, templates and owners:
-// `node scripts/set-repository.ts OWNER/NAME`. The root's package.json says where it is now.
+// `node scripts/set-repository.ts OWNER/NAME` writes the address of the GitHub repository into the
+// manifests, the Markdown files and `.github`. It reads the old address from the root's
+// package.json.
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 

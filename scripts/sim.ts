@@ -1,4 +1,4 @@
-// `pnpm sim <what> …`: simulations by seed. Each has its own options; see the file's head.
+// `pnpm sim <what> [options]` runs a seeded simulation. CONTRIBUTING.md describes the options.
 const simulations: Readonly<Record<string, string>> = {
   data: "../packages/mosaik/test/model/main.ts",
   groups: "../packages/groups/test/sim/main.ts",

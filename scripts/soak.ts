@@ -1,4 +1,5 @@
-// `pnpm soak <what> …`: long runs. Each has its own options; see the file's head.
+// `pnpm soak <what> [options]` runs a soak test in real processes. CONTRIBUTING.md describes the
+// options.
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 
@@ -20,8 +21,8 @@ if (path === undefined) {
 }
 
 /**
- * Lets processes load the packages bundled, as those of users do. From the sources, a server that starts keeps a
- * processor busy three times as long, and delays the others on the same machine.
+ * Makes child processes load bundled packages, as users' processes do. Starting a server from the
+ * sources takes three times as much processor time, which delays the other servers on the machine.
  */
 async function useBundle(): Promise<void> {
   const folder = join(import.meta.dirname, "..", "node_modules", ".cache", "bundled-for-soak");

@@ -18,7 +18,7 @@ interface Step {
   readonly name: string;
   readonly command: string;
   readonly args: readonly string[];
-  /** Computes mostly while other steps wait. */
+  /** True if the step runs at a lower priority, so that it computes while other steps wait. */
   readonly isPatient?: true;
 }
 
@@ -30,7 +30,7 @@ interface Counts {
 
 interface Outcome {
   readonly passed: boolean;
-  /** The number that the step counted, if any. */
+  /** The test counts that the step reported, if any. */
   readonly counts: Counts | undefined;
   /** The lines that it wrote to stdout and stderr, without the line of counts. */
   readonly output: readonly string[];
@@ -41,7 +41,7 @@ const colors = process.stdout.isTTY ? "force" : "off"; // it minds no environmen
 const filters = process.argv.slice(2);
 const bundled = join(root, "node_modules", ".cache", "bundled");
 
-/** Tests of projects, or without them (`!name`), except the long ones. */
+/** A step that runs the given projects without their long tests. `!name` excludes a project. */
 const tests = (name: string, projects: readonly string[], config = "vitest.config.ts"): Step => ({
   name,
   command: "vitest",
@@ -55,7 +55,10 @@ const tests = (name: string, projects: readonly string[], config = "vitest.confi
   ],
 });
 
-/** A tenth of the share of others. The lowest priority gets nothing on a machine with other work. */
+/**
+ * This niceness gives about a tenth of a normal share. The lowest priority would starve on a busy
+ * machine.
+ */
 const patientPriority = 10;
 const others = ofProcesses.map((project) => `!${project}`);
 const computing: readonly Step[] = [

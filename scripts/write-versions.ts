@@ -1,4 +1,7 @@
-/** Writes the version of each package into its sources: after `changeset version`, before a commit. */
+/**
+ * Copies the version of each package into its `src/version.ts`. `pnpm run version` runs it after
+ * `changeset version`.
+ */
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 
 for (const name of readdirSync("packages")) {

@@ -5,8 +5,8 @@ import type { Page } from "playwright";
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
 /**
- * Violations of serious or critical impact that axe finds in a page, with the first places of each. Themes differ in
- * colours only, so the dark one is checked for these alone.
+ * The serious and critical violations that axe finds in a page, each with its first few elements.
+ * The themes differ only in their colours, so only colours are checked in the dark theme.
  */
 export async function findSerious(page: Page, theme: "light" | "dark"): Promise<string[]> {
   if (!(await page.evaluate(() => "axe" in globalThis))) await page.evaluate(axe);

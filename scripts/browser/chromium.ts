@@ -1,7 +1,7 @@
 import { accessSync, constants } from "node:fs";
 import { delimiter, join } from "node:path";
 
-/** The first needs least processor time, as it draws no window of its own. */
+/** Program names, in order of preference. The headless shell uses the least processor time. */
 const names = [
   "chromium-headless-shell",
   "chromium",
@@ -24,7 +24,7 @@ const applications = [
   "C:\\Program Files\\Google\\Chrome\\Application\\chrome.exe",
 ];
 
-/** The Chromium or Chrome of this machine: that of `CHROMIUM_PATH`, or one that is installed. */
+/** The path of Chromium or Chrome: the value of `CHROMIUM_PATH`, or else an installed browser. */
 export function findChromium(): string | undefined {
   if (given) return given;
   const installed = folders.flatMap((folder) => names.map((name) => join(folder, name)));
@@ -44,7 +44,7 @@ function isProgram(path: string): boolean {
   }
 }
 
-/** Flags for headless use as root and in containers, without requests of Chromium's own. */
+/** Flags for running headless as root or in a container, without background requests. */
 export const chromiumFlags = [
   "--no-sandbox",
   "--disable-gpu",

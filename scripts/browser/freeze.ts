@@ -1,11 +1,11 @@
 import type { Page } from "playwright";
 
 /**
- * Freezes a page, as a browser does with pages in the background. Its events wait meanwhile. Resolves
- * with a function that resumes it and returns the time for which its timers stood still, milliseconds.
+ * Freezes a page, as a browser does with background tabs. Resolves with a function that resumes the
+ * page and returns how long its timers were stopped, in milliseconds.
  *
- * It uses a debugger, because `Page.setWebLifecycleState` does not stop the timers of visible pages, and
- * pages that Playwright drives always count as visible.
+ * It uses the debugger, because `Page.setWebLifecycleState` does not stop the timers of visible
+ * pages, and pages that Playwright drives always count as visible.
  */
 export async function freeze(page: Page): Promise<() => Promise<number>> {
   const watch = await page.evaluateHandle(() => {

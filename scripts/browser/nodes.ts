@@ -7,7 +7,10 @@ import { defineBrowserCommand } from "@vitest/browser-playwright";
 const root = join(import.meta.dirname, "..", "..");
 const nodes = new Map<number, ChildProcess>();
 
-/** Runs a program, named by its path from the root, in a process of Node; answers its first line. */
+/**
+ * Starts a Node program, given by its path from the root. Returns its process id and its first line
+ * of output.
+ */
 export const startNode = defineBrowserCommand<[path: string]>(async (_context, path) => {
   const args = ["--conditions=mosaik-source", join(root, path)];
   const child = spawn(process.execPath, args, { stdio: ["pipe", "pipe", "inherit"] });
@@ -19,7 +22,7 @@ export const startNode = defineBrowserCommand<[path: string]>(async (_context, p
   return { pid, line: String(line) };
 });
 
-/** Kills it at once, or asks it to end. */
+/** Sends a signal to a program that `startNode` started, and waits until it has exited. */
 export const stopNode = defineBrowserCommand<[pid: number, signal: "SIGKILL" | "SIGTERM"]>(
   async (_context, pid, signal) => {
     const child = nodes.get(pid);

@@ -3,11 +3,11 @@ import type { Page } from "playwright";
 import { freeze } from "./freeze.ts";
 
 const tabs = new Map<number, Page>();
-/** How frozen ones go on. */
+/** The functions that resume frozen tabs, by tab number. */
 const thaws = new Map<number, () => Promise<number>>();
 let opened = 0;
 
-/** Opens another tab of the same browser and origin; answers its number. */
+/** Opens another tab with the same browser and origin, and returns its number. */
 export const openTab = defineBrowserCommand<[]>(async ({ context, page }) => {
   const tab = await context.newPage();
   await tab.addInitScript(loadPlainly);
@@ -16,7 +16,7 @@ export const openTab = defineBrowserCommand<[]>(async ({ context, page }) => {
   return opened;
 });
 
-/** Calls a function that a module, named by its path from the root, exports; in a tab. */
+/** Calls an exported function in a tab. The module is given by its path from the root. */
 export const callInTab = defineBrowserCommand<
   [tab: number, module: string, name: string, input: unknown]
 >(async (_context, tab, module, name, input) => {
@@ -27,7 +27,7 @@ export const callInTab = defineBrowserCommand<
   }, call);
 });
 
-/** Loads a tab anew: what ran in it is gone. */
+/** Reloads a tab, which ends everything that ran in it. */
 export const reloadTab = defineBrowserCommand<[tab: number]>(async (_context, tab) => {
   await tabOf(tab).reload();
 });
@@ -37,7 +37,7 @@ export const freezeTab = defineBrowserCommand<[tab: number]>(async (_context, ta
   thaws.set(tab, await freeze(tabOf(tab)));
 });
 
-/** Lets a frozen tab go on; answers for how long its timers stood still, milliseconds. */
+/** Resumes a frozen tab. Returns how long its timers were stopped, in milliseconds. */
 export const thawTab = defineBrowserCommand<[tab: number]>(async (_context, tab) => {
   const thaw = thaws.get(tab);
   if (thaw === undefined) throw new RangeError(`tab ${tab} is not frozen`);
@@ -46,8 +46,8 @@ export const thawTab = defineBrowserCommand<[tab: number]>(async (_context, tab)
 });
 
 /**
- * Lets the timers of a tab go off only every so many milliseconds, as browsers do in the background:
- * first every second, after five minutes every minute. 0: when they are due.
+ * Lets the timers of a tab fire only once per `everyMs`. Browsers do this in background tabs: at
+ * first once a second, and after five minutes once a minute. 0 turns it off.
  */
 export const throttleTab = defineBrowserCommand<[tab: number, everyMs: number]>(
   async (_context, tab, everyMs) => {
@@ -64,13 +64,15 @@ export const throttleTab = defineBrowserCommand<[tab: number, everyMs: number]>(
   },
 );
 
-/** Closes a tab without a word to what runs in it. */
+/** Closes a tab without notifying the code in it. */
 export const closeTab = defineBrowserCommand<[tab: number]>(async (_context, tab) => {
   await tabOf(tab).close();
   tabs.delete(tab);
 });
 
-/** The server of the tests wraps imports for its own pages: here they are what they were. */
+/**
+ * The test server wraps dynamic imports for its own pages. In these tabs, the wrapper does nothing.
+ */
 function loadPlainly(): void {
   const wrapDynamicImport = (load: () => unknown): unknown => load();
   Object.assign(globalThis, { __vitest_browser_runner__: { wrapDynamicImport } });

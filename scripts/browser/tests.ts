@@ -1,9 +1,9 @@
-/** Set for a complete run: all seeds and cases, and in a browser too whatever runs unchanged there. */
+/** Set for a complete run, which also runs the `unchanged` tests in a browser. */
 const { MOSAIK_COMPLETE } = process.env;
 
 /**
- * Tests of what differs in a browser: what only it has, and what its own cryptography, text and storage do.
- * For each package, nodes in virtual time show that all of it runs there.
+ * Tests of what differs in a browser, such as cryptography, text encoding and storage. For each
+ * package, one test with whole nodes also shows that the package runs there.
  */
 const ofBrowsers = [
   "packages/*/test/browser/**/*.test.ts",
@@ -20,9 +20,9 @@ const ofBrowsers = [
 ];
 
 /**
- * All tests that run unchanged in a browser. Nothing in them depends on where they run, and Node has the
- * same engine. What searches many seeds or sequences (`simulation`, `model`) is left to Node, and so is
- * what reads files, or starts processes.
+ * Tests that pass unchanged in a browser. Node has the same JavaScript engine, so only complete
+ * runs include them. Searches through many seeds, and tests that need files or processes, run only
+ * in Node.
  */
 const unchanged = [
   "packages/{transport,discovery,streams,topics,functions,zones,groups,keyspace,collections,store}/src/**/*.test.ts",
@@ -38,13 +38,13 @@ const unchanged = [
   "packages/store/test/replay/hostile.test.ts",
 ];
 
-/** The files of tests that run in a browser, from the root. */
+/** The test files that run in a browser, relative to the root. */
 export const browserTests: string[] = [...ofBrowsers, ...(MOSAIK_COMPLETE ? unchanged : [])];
 
-/** The files of tests that drive pages from Node. */
+/** The test files that drive pages from Node. */
 export const pageTests: string[] = ["apps/*/test/browser/**/*.test.ts"];
 
-/** Those of the first that are about Node. */
+/** The files that match `browserTests` but need Node. */
 export const nodeTests: string[] = [
   "**/node_modules/**",
   "**/{node,libp2p}/**", // what only a process has

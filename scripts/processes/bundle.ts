@@ -10,7 +10,7 @@ import { basename, dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { rolldown } from "rolldown";
 
-/** An entry in `exports`: under some conditions, another one. */
+/** A target in `exports`, which may depend on further conditions. */
 type Target = string | { readonly default: string };
 
 interface Manifest {
@@ -21,10 +21,10 @@ const root = join(import.meta.dirname, "..", "..");
 const [folder = join(root, "node_modules", ".cache", "bundled"), ...programs] =
   process.argv.slice(2);
 
-/** Packages that look for files beside their modules. */
+/** These packages look for files beside their modules, so they cannot be bundled. */
 const placed = ["cli", "testing"];
 
-/** The sources of entries, by the name of what is built of them. */
+/** The source file of each entry point, by the name of its bundle. */
 const input: Record<string, string> = {};
 for (const file of globSync("packages/*/package.json", { cwd: root })) {
   const name = basename(dirname(file));

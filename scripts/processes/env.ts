@@ -2,7 +2,7 @@ import { join } from "node:path";
 
 /** The environment variables of the processes that tests start. */
 export const processEnv: Readonly<Record<string, string>> = {
-  // compiling is half of a short life
+  // A short-lived process spends half of its time compiling.
   NODE_COMPILE_CACHE: join(
     import.meta.dirname,
     "..",
@@ -11,9 +11,9 @@ export const processEnv: Readonly<Record<string, string>> = {
     ".cache",
     "node-compiled",
   ),
-  // nodes without seeds would find those of other tests
+  // Nodes without seeds would find the nodes of other tests.
   MOSAIK_MDNS: "off",
-  // the packages bundled, where `scripts/test.ts` has made a bundle
+  // Load the bundled packages, if `scripts/test.ts` has bundled them.
   ...(process.env["MOSAIK_BUNDLED"] && {
     NODE_OPTIONS: `--require=${JSON.stringify(join(import.meta.dirname, "use-bundle.cjs"))}`,
   }),

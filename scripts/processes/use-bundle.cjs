@@ -1,9 +1,10 @@
-// Loaded first by processes that tests start: where they import an entry of our packages, they get what
-// `bundle.ts` made of it.
+// Preloaded by the processes that tests start. It redirects imports of our packages to the output
+// of `bundle.ts`.
 const { readFileSync } = require("node:fs");
 const { registerHooks } = require("node:module");
 
-// The tests themselves look into the sources, of which there must not be two.
+// Vitest's own processes import source files directly, and must not load a second copy from the
+// bundle.
 if (!/[\\/]vitest[\\/]/.test(process.argv[1])) {
   const entries = JSON.parse(readFileSync(process.env.MOSAIK_BUNDLED, "utf8"));
   registerHooks({

@@ -17,9 +17,10 @@ interface Packed {
 }
 
 /**
- * Packs packages, built before, into a folder. Default: all that are published of this repository.
+ * Packs built packages into a folder. By default, it packs all published packages of this
+ * repository.
  *
- * @param cwd - Another checkout of it.
+ * @param cwd - Another checkout of the repository.
  */
 export async function packAll(
   folder: string,

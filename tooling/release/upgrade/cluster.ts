@@ -8,13 +8,15 @@ import { freePort, type ProcessReaper } from "@mosaik/testing/processes";
 import type { MemberInit, Notice } from "./member.ts";
 import type { Release } from "./releases.ts";
 
-/** Time in which a cluster must be settled after a restart, ms: many times the expected one. */
+/**
+ * How long a cluster may take to settle after a restart. This is many times what it should need.
+ */
 const settledMsMax = 120_000;
-/** Time in which what was acknowledged must be at all members, ms. */
+/** How long an acknowledged write may take to reach all members. */
 const arrivalMsMax = 120_000;
-/** Interval at which the time that the machine lets processes wait is measured, ms. */
+/** How often the test measures whether the machine is stalling its processes. */
 const tickMs = 10;
-/** Time in which a member must close after SIGTERM, ms. */
+/** How long a member may take to close after SIGTERM. */
 const closeMsMax = 20_000;
 
 /** The longest pauses, ms, between two events that should never pause for long. */
@@ -25,7 +27,7 @@ export interface Pauses {
   readonly itemsMs: number;
   /** Between the stop of a member's process and the time when its successor's writes work. */
   readonly restartMs: number;
-  /** For which the machine let this process wait, which has little to do: so long may members wait too. */
+  /** The longest stall of this mostly idle process. Members may have been stalled for as long. */
   readonly stallMs: number;
 }
 
@@ -42,7 +44,7 @@ type Contents = Extract<Notice, { kind: "contents" }>["collections"];
 /** The numbers that were acknowledged to each writer, by collection. */
 type Written = Map<string, Map<string, Set<number>>>;
 
-/** True for what keeps the last number of a writer instead of all. */
+/** True if a collection keeps only the last number of each writer. */
 const hasLatestOnly = (to: string): boolean => to === "cell" || to === "view";
 
 /** The end of what a member has logged: its file is removed with the processes. */

@@ -12,7 +12,9 @@ const manifests = Object.fromEntries(
   ]),
 );
 
-/** The places, as `file:line`, where a rule is broken by the files given beside a sound workspace. */
+/**
+ * Adds `files` to a small valid workspace, and returns the places that break `rule` as `file:line`.
+ */
 export function brokenAt(rule: Rule, files: Readonly<Record<string, string>>): string[] {
   const repository = parseRepository(new Map(Object.entries({ ...manifests, ...files })));
   return rule(repository).map(({ file, line }) => `${file}:${line}`);

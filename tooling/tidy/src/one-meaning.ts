@@ -1,10 +1,10 @@
 import { exportedNames, lineOf, type Repository } from "./repository.ts";
 import type { Rule, Violation } from "./violation.ts";
 
-/** Names that each package has one of. */
+/** Names that every package may export. */
 const ofEachPackage = new Set(["version"]);
 
-/** Where each name is declared that more than one file of the packages exports, as `file:line`. */
+/** The declarations, as `file:line`, of each name that more than one file exports. */
 function sharedNames({ modules }: Pick<Repository, "modules">): Map<string, string[]> {
   const declared = new Map<string, Map<string, number>>();
   for (const { path, kind, ast } of modules.values()) {
