@@ -1,5 +1,6 @@
 // Runs modules one after the other in one process, so that their imports are loaded only once, and reports the
 // outcome of each. The process ends by itself, unless a module left something open.
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { format } from "node:util";
 
@@ -19,6 +20,7 @@ for (const path of process.argv.slice(2)) {
     () => "ran",
     (error: unknown) => (error instanceof Error && error.stack) || String(error),
   );
+  await nextTurn(); // an example may print in the next turn of the event loop
   process.send?.({ path, result, printed } satisfies Outcome);
 }
 process.disconnect?.();
