@@ -14,8 +14,6 @@ allowBuilds:
   esbuild: false
   msgpackr-extract: false
   cbor-extract: false
-  classic-level: false
-  lmdb: false
   protobufjs: false
 # The `node` dependency is what every script runs on, whatever started pnpm.
 nodeVersion: 24.21.0

@@ -1,12 +1,12 @@
 /** Options of a benchmark. */
 export interface BenchOptions {
   readonly quick: boolean;
-  /** Names of cases, or how they begin; all where there are none. */
+  /** The cases to run, by name or by the beginning of their names. Empty means all. */
   readonly cases: readonly string[];
-  /** The sides to compare; all where there are none. */
+  /** The sides to compare. Empty means all. */
   readonly sides: readonly string[];
-  /** Where each process writes a CPU profile when it ends. */
+  /** The folder to which each process writes a CPU profile when it ends. */
   readonly profile: string | undefined;
-  /** Called with a program that ours is compared with, and its version. */
+  /** Called with the name and version of each server that mosaik is compared with. */
   readonly met: (program: string) => void;
 }

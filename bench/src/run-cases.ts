@@ -4,7 +4,7 @@ import { Child, killChildren } from "./processes/child.ts";
 import { endWithSignals } from "./processes/signals.ts";
 import { selectNamed } from "./select.ts";
 
-/** Measurements by name, with the unit in the name. */
+/** Measurements by name, such as `natsP99us`: the side, if the case has several, then the figure and its unit. */
 export type Figures = Readonly<Record<string, number>>;
 
 /** The result of a case. */
@@ -13,7 +13,10 @@ export interface Outcome {
   readonly figures: Figures;
 }
 
-/** A case of a bench of ours alone. */
+/** Called with each case as soon as it has been measured. */
+export type OnOutcome = (outcome: Outcome) => void;
+
+/** A case that starts its own processes. */
 export interface BenchCase {
   readonly name: string;
   readonly run: (options: BenchOptions, seats: Seats) => Promise<Figures>;
@@ -46,15 +49,15 @@ export class Seats {
 }
 
 /**
- * Measures the chosen cases, one after the other. Returns `false` where one of them failed; why is on
+ * Measures the chosen cases, one after the other. Returns `false` if one of them failed, and prints the reason to
  * stderr.
  *
- * @throws `RangeError` where there is no such case.
+ * @throws `RangeError` if there is no such case.
  */
 export async function runCases(
   all: readonly BenchCase[],
   options: BenchOptions,
-  onOutcome: (outcome: Outcome) => void,
+  onOutcome: OnOutcome,
 ): Promise<boolean> {
   endWithSignals();
   let allWell = true;

@@ -40,7 +40,7 @@ export const benchCases: readonly BenchCase[] = [
  * after thousands. With three seconds, the lock was measured while four processes were still compiling, at half its rate.
  */
 function planOf({ quick }: BenchOptions): { warmUpMs: number; rounds: number; ms: number } {
-  return quick ? { warmUpMs: 1_000, rounds: 3, ms: 400 } : { warmUpMs: 10_000, rounds: 5, ms: 800 };
+  return quick ? { warmUpMs: 6_000, rounds: 3, ms: 500 } : { warmUpMs: 10_000, rounds: 5, ms: 800 };
 }
 
 let isEtcdInstalled: boolean | undefined;
@@ -71,7 +71,11 @@ function besideEtcd(name: string, workload: Workload, pending: number): BenchCas
     const sides = chooseSides(options);
     await using deployment = await Deployment.create(seats);
     const clients = await Promise.all(sides.map((side) => deployment.client(side)));
-    for (const client of clients) await client.call("run", { workload, pending, ms: warmUpMs });
+    for (const [index, client] of clients.entries()) {
+      // The servers of etcd are compiled ahead of time, so a quick run saves time on their warm-up.
+      const isShort = options.quick && sides[index] !== "ours";
+      await client.call("run", { workload, pending, ms: isShort ? warmUpMs / 2 : warmUpMs });
+    }
     const found = await inTurns(clients, rounds, (client) =>
       measure(deployment, client, { workload, pending, ms }),
     );
@@ -82,8 +86,8 @@ function besideEtcd(name: string, workload: Workload, pending: number): BenchCas
     return {
       ...compareSides(sides, compared),
       ...(ours && {
-        clientCpuUs: medianOf(ours, "clientCpuUs"),
-        dataNodesCpuUs: medianOf(ours, "dataNodesCpuUs"),
+        oursClientCpuUs: medianOf(ours, "clientCpuUs"),
+        oursDataNodesCpuUs: medianOf(ours, "dataNodesCpuUs"),
       }),
     };
   };

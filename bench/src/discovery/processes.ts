@@ -54,7 +54,7 @@ export async function measureProcesses(
       figures[`${side}FoundCpuMs`] = Math.round((found.cpuUs - loaded.cpuUs) / count / 1_000);
       await sleep(settlingMs);
       const before = usageOf(members.processIds);
-      const [seconds, startedUs] = [quick ? 5 : 30, nowUs()];
+      const [seconds, startedUs] = [quick ? 3 : 30, nowUs()];
       await sleep(seconds * 1_000);
       const after = usageOf(members.processIds);
       const cpuShare = (after.cpuUs - before.cpuUs) / count / (nowUs() - startedUs);

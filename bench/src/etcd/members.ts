@@ -7,7 +7,7 @@ import type { BenchOptions } from "../options.ts";
 /** Whether there is an etcd on the PATH. It reports the version to `met`, or says on stderr that there is none. */
 export function hasEtcd(met: BenchOptions["met"]): boolean {
   const { status, stdout } = spawnSync("etcd", ["--version"], { encoding: "utf8" });
-  if (status === 0) met(stdout.split("\n")[0] ?? "etcd");
+  if (status === 0) met(`etcd ${/Version: (\S+)/.exec(stdout)?.[1]}`);
   else {
     console.error(
       "skipped the peer etcd: there is no 'etcd' on the PATH (Debian: apt-get install etcd-server)",

@@ -32,6 +32,7 @@ async function run(options: BenchOptions, seats: Seats, pending: number): Promis
   const broker = wanted.includes("nats") ? await startBroker() : undefined;
   try {
     const sides = wanted.filter((side) => side !== "nats" || broker !== undefined);
+    if (broker !== undefined) options.met(broker.version);
     if (sides.length < wanted.length) console.error("nats left out: no nats-server on the PATH");
     const caller = seats.start<Calls>(program, "caller");
     const seatsOfHandlers = handlers.map((name) => seats.start<Calls>(program, name));
@@ -44,7 +45,7 @@ async function run(options: BenchOptions, seats: Seats, pending: number): Promis
       );
       await caller.call("connect", { side, addresses });
     }
-    const [rounds, ms] = options.quick ? [3, 500] : [7, 2_000];
+    const [rounds, ms] = options.quick ? [5, 500] : [7, 2_000];
     const load = (side: SideName) => caller.call("load", { side, pending, ms });
     for (const side of sides) await caller.call("load", { side, pending, ms: 2_000 }); // a warm-up
     const found = await inTurns(sides, rounds, load);

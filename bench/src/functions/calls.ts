@@ -1,3 +1,5 @@
+import { z } from "zod";
+
 /** The calls of the processes in the functions benchmark. */
 export interface Calls {
   /** Starts to serve the function; answers where callers find it. `server`: that of NATS. */
@@ -29,21 +31,26 @@ export interface Load {
 /** The sides: ours, ours with OpenTelemetry, and the peers. */
 export type SideName = "ours" | "traced" | "metered" | "nats" | "moleculer" | "grpc";
 
-/** The input: an article and how many of them. About 64 bytes as JSON. */
-export interface Order {
-  readonly sku: string;
-  readonly count: number;
-  readonly customer: string;
-}
+/** The input of a call, which has about 64 bytes as JSON. */
+export const Order = z.object({ sku: z.string(), count: z.number(), customer: z.string() });
+
+/** The input of a call. */
+export type Order = z.infer<typeof Order>;
 
 /** The answer to an order. */
-export interface Price {
-  readonly cents: number;
-}
+export const Price = z.object({ cents: z.number() });
+
+/** The answer to an order. */
+export type Price = z.infer<typeof Price>;
 
 /** The function that all sides serve. */
 export function priceOf({ count }: Order): Price {
   return { cents: count * 3 };
+}
+
+/** The same function for the other sides, which have to validate their input themselves. */
+export function checkedPriceOf(order: unknown): Price {
+  return priceOf(Order.parse(order));
 }
 
 /** One way to call functions of other processes. */

@@ -2,19 +2,18 @@ import { hasEtcd } from "../etcd/members.ts";
 import type { BenchOptions } from "../options.ts";
 import { killChildren } from "../processes/child.ts";
 import { endWithSignals } from "../processes/signals.ts";
+import type { OnOutcome } from "../run-cases.ts";
 import { selectNamed, selectSides } from "../select.ts";
 import { type BenchCase, benchCases } from "./cases.ts";
-import { measure, type Outcome, type Plan, plans, settle } from "./measure.ts";
+import { figuresOf } from "./figures.ts";
+import { measure, type Plan, plans, settle } from "./measure.ts";
 import { type SideName, sideNames } from "./side.ts";
 import { canStore, Team } from "./team.ts";
 
-/** Told of each case, as soon as it is measured. */
-export type OnOutcome = (outcome: Outcome) => void;
-
 /**
- * Measures the chosen cases. Returns `false` where one of them failed; why is on stderr.
+ * Measures the chosen cases. Returns `false` if one of them failed, and prints the reason to stderr.
  *
- * @throws `RangeError` where there is no such case or side.
+ * @throws `RangeError` if there is no such case or side.
  */
 export async function benchGroups(options: BenchOptions, onOutcome: OnOutcome): Promise<boolean> {
   const cases = selectNamed(benchCases, options.cases);
@@ -37,7 +36,8 @@ export async function benchGroups(options: BenchOptions, onOutcome: OnOutcome): 
         before = bench;
         const isWrite = bench.kind === "load" && bench.operation === "write";
         const able = teams.filter(({ side }) => side !== "tls" || isWrite);
-        if (able.length > 0) onOutcome(await measure(bench, able, plan));
+        if (able.length === 0) continue;
+        onOutcome({ case: bench.name, figures: figuresOf(await measure(bench, able, plan)) });
       } catch (error) {
         console.error(`${bench.name} failed:`, error);
         allWell = false;

@@ -46,7 +46,7 @@ interface Team {
 
 function sidesOf(options: BenchOptions, all: readonly SideName[]): readonly SideName[] {
   const wanted = selectSides(all, options.sides);
-  if (hasRedis() || wanted.every((side) => side === "ours")) return wanted;
+  if (hasRedis(options.met) || wanted.every((side) => side === "ours")) return wanted;
   console.error("BullMQ left out: no redis-server on the PATH");
   return wanted.filter((side) => side === "ours");
 }
@@ -119,7 +119,7 @@ async function measureRate(
       return { jobsPerSecond: (jobs * 1_000) / tookMs };
     };
     // Until V8 has optimized the code of all processes, which takes seconds, the rates mostly measure its compiler.
-    const [warmUpMs, rounds, ms] = options.quick ? [2_000, 3, 500] : [10_000, 7, 2_000];
+    const [warmUpMs, rounds, ms] = options.quick ? [6_000, 3, 1_000] : [10_000, 7, 2_000];
     for (const side of sides) await rate(side, warmUpMs);
     const found = await inTurns(sides, rounds, (side) => rate(side, ms));
     return compareSides(sides, found);
@@ -176,7 +176,9 @@ async function measureScript(options: BenchOptions, seats: Seats): Promise<Figur
     const found = await inTurns(teams, options.quick ? 3 : 7, addOnce);
     const [ours, bullmq] = found.map((runs) => runs.map(({ megabytes }) => megabytes));
     const memory = ours &&
-      bullmq && { bullmqAlwaysMemoryRatio: Math.round(medianRatio(ours, bullmq) * 1_000) / 1_000 };
+      bullmq && {
+        bullmqAlwaysMegabytesRatio: Math.round(medianRatio(ours, bullmq) * 1_000) / 1_000,
+      };
     return { backlog, ...compareSides(sides, found), ...memory };
   } finally {
     for (const team of teams) await team.close();

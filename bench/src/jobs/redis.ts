@@ -3,12 +3,15 @@ import { access } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ProcessReaper } from "@mosaik/testing/processes";
+import type { BenchOptions } from "../options.ts";
 
 const startTimeoutMs = 10_000;
 
-/** True if `redis-server` is on the PATH. */
-export function hasRedis(): boolean {
-  return spawnSync("redis-server", ["--version"]).status === 0;
+/** True if `redis-server` is on the PATH. Its version is reported to `met`. */
+export function hasRedis(met?: BenchOptions["met"]): boolean {
+  const { status, stdout } = spawnSync("redis-server", ["--version"], { encoding: "utf8" });
+  if (status === 0) met?.(`Redis ${/v=(\S+)/.exec(stdout)?.[1]}`);
+  return status === 0;
 }
 
 /**

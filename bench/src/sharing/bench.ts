@@ -37,12 +37,13 @@ interface Servers extends AsyncDisposable {
   readonly addresses: Readonly<Partial<Record<SideName, string>>>;
 }
 
-async function startServers(sides: readonly SideName[]): Promise<Servers> {
+async function startServers(sides: readonly SideName[], { met }: BenchOptions): Promise<Servers> {
   const folder = await mkdtemp(join(tmpdir(), "bench-sharing-"));
   const reaper = createProcessReaper("bench sharing", folder);
   const nats = sides.includes("nats") ? await startBroker() : undefined;
+  if (nats !== undefined) met(nats.version);
   const redis =
-    sides.includes("redis") && hasRedis()
+    sides.includes("redis") && hasRedis(met)
       ? await startRedis(folder, "everysec", reaper)
       : undefined;
   if (sides.includes("nats") && nats === undefined) {
@@ -88,7 +89,7 @@ async function measureRate(
   itemBytes: number,
 ): Promise<Figures> {
   const wanted = selectSides<SideName>(["ours", "nats", "redis"], options.sides);
-  await using servers = await startServers(wanted);
+  await using servers = await startServers(wanted, options);
   const sides = wanted.filter((side) => side === "ours" || side in servers.addresses);
   const teams = new Map<SideName, Team>();
   for (const side of sides) {

@@ -6,9 +6,9 @@ import { createProcessReaper } from "@mosaik/testing/processes";
 import { hasRedis } from "../jobs/redis.ts";
 import { keepPending } from "../keep-pending.ts";
 import type { BenchOptions } from "../options.ts";
+import { rounded } from "../rounded.ts";
 import type { BenchCase, Figures, Seats } from "../run-cases.ts";
 import { selectSides } from "../select.ts";
-import { rounded } from "../table.ts";
 import { folderMegabytes, privateMegabytes, processCpuMs, waitUntil } from "./measure.ts";
 import { startOurs } from "./ours.ts";
 import { startRedisSide } from "./redis.ts";
@@ -34,7 +34,13 @@ export const benchCases: readonly BenchCase[] = [
   besideRedis("overwrite", { run: overwrite }),
   besideRedis("entries", {
     run: entries,
-    ratios: ["mediumMegabytes", "largeMegabytes", "restartCpuMs"],
+    ratios: [
+      "mediumMegabytes",
+      "largeMegabytes",
+      "restartCpuMs",
+      "smallWritesPerSecond",
+      "largeWritesPerSecond",
+    ],
   }),
   besideRedis("catch-up", { run: catchUp, ratios: ["seconds"] }),
   besideRedis("small-heap", { run: smallHeap, heapMegabytes: 256 }),
@@ -47,7 +53,7 @@ function besideRedis(name: string, plan: Plan): BenchCase {
     const figures: Record<string, number> = {};
     for (const sideName of selectSides(sideNames, options.sides)) {
       if (sideName === "redis" && plan.heapMegabytes !== undefined) continue;
-      if (sideName === "redis" && !hasRedis()) {
+      if (sideName === "redis" && !hasRedis(options.met)) {
         console.error(`${name}: Redis is left out, because no redis-server is on the PATH`);
         continue;
       }
@@ -73,7 +79,8 @@ function besideRedis(name: string, plan: Plan): BenchCase {
     }
     for (const figure of plan.ratios ?? []) {
       const [ours, redis] = sideNames.map((side) => figures[prefixed(side, figure)]);
-      if (ours !== undefined && redis) figures[`${figure}Ratio`] = rounded(ours / redis);
+      if (ours !== undefined && redis)
+        figures[`${prefixed("redis", figure)}Ratio`] = rounded(ours / redis);
     }
     return figures;
   };
@@ -101,7 +108,7 @@ async function overwrite(side: Side, quick: boolean): Promise<Figures> {
 
 /** One map grows to a small, a medium and a large number of entries of 100 bytes. */
 async function entries(side: Side, quick: boolean): Promise<Figures> {
-  const [small, medium, large] = quick ? [1_000, 20_000, 60_000] : [10_000, 1e6, 3e6];
+  const [small, medium, large] = quick ? [10_000, 100_000, 300_000] : [10_000, 1e6, 3e6];
   const restMs = quick ? 200 : 2_000;
   await fill(side, 0, small, smallBytes);
   const smallWritesPerSecond = await writeRate(side, small, quick);
@@ -189,7 +196,7 @@ async function smallHeap(side: Side, quick: boolean): Promise<Figures> {
 
 /** Many keys get a short TTL, and then nobody writes any more. */
 async function expiry(side: Side, quick: boolean): Promise<Figures> {
-  const [count, ttlMs, restMs] = quick ? [20_000, 1_000, 1_000] : [1e6, 10_000, 20_000];
+  const [count, ttlMs, restMs] = quick ? [20_000, 2_000, 1_000] : [1e6, 10_000, 20_000];
   const sizes = async (when: string) => ({
     [`${when}Megabytes`]: await privateMegabytes(side.pid),
     [`${when}DiskMegabytes`]: await folderMegabytes(side.folder),
@@ -234,7 +241,7 @@ async function writeRate(side: Side, count: number, quick: boolean): Promise<num
     const number = randomInt(count);
     return side.set(keyOf(number), textOf(number, smallBytes));
   };
-  const durationMs = quick ? 300 : 5_000;
+  const durationMs = quick ? 3_000 : 5_000;
   await keepPending(128, durationMs, write);
   const { seconds, timesUs } = await keepPending(128, durationMs, write);
   return Math.round(timesUs.length / seconds);

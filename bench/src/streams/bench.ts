@@ -1,20 +1,19 @@
 import type { BenchOptions } from "../options.ts";
 import { killChildren } from "../processes/child.ts";
 import { endWithSignals } from "../processes/signals.ts";
+import type { OnOutcome } from "../run-cases.ts";
 import { selectNamed, selectSides } from "../select.ts";
 import { type Broker, startBroker } from "./broker.ts";
 import { type BenchCase, benchCases } from "./cases.ts";
 import { Crew } from "./crew.ts";
-import { measure, type Outcome, plans } from "./measure.ts";
+import { figuresOf } from "./figures.ts";
+import { measure, plans } from "./measure.ts";
 import { type SideName, sideNames } from "./side.ts";
 
-/** Told of each case, as soon as it is measured. */
-export type OnOutcome = (outcome: Outcome) => void;
-
 /**
- * Measures the chosen cases. Returns `false` where one of them failed; why is on stderr.
+ * Measures the chosen cases. Returns `false` if one of them failed, and prints the reason to stderr.
  *
- * @throws `RangeError` where there is no such case or side.
+ * @throws `RangeError` if there is no such case or side.
  */
 export async function benchStreams(options: BenchOptions, onOutcome: OnOutcome): Promise<boolean> {
   const cases = selectNamed(benchCases, options.cases);
@@ -45,12 +44,13 @@ async function measureAll(
   let before: BenchCase | undefined;
   for (const bench of cases) {
     try {
-      if (before?.consumers !== bench.consumers) {
+      if (before?.consumers !== bench.consumers || isRaw(before) !== isRaw(bench)) {
         await stop(crews);
         crews = await start(bench, setup);
       }
       before = bench;
-      onOutcome(await measure(bench, crews, setup.quick ? plans.quick : plans.full));
+      const plan = setup.quick ? plans.quick : plans.full;
+      onOutcome({ case: bench.name, figures: figuresOf(await measure(bench, crews, plan)) });
     } catch (error) {
       console.error(`${bench.name} failed:`, error);
       allWell = false;
@@ -62,7 +62,12 @@ async function measureAll(
   return allWell;
 }
 
-/** Starts the processes, one side after the other: loading takes much of the processor. */
+/** Only raw items are compared with the bare transports, because the time of typed items goes into JSON and the schema. */
+function isRaw({ codec }: BenchCase): boolean {
+  return codec === "raw";
+}
+
+/** Starts the processes, one side after the other, because loading their code takes much processor time. */
 async function start(
   bench: BenchCase,
   { sides, broker, profile }: Setup,
@@ -74,6 +79,7 @@ async function start(
   };
   const crews: Crew[] = [];
   for (const side of sides) {
+    if (!isRaw(bench) && (side === "tls" || side === "libp2p")) continue;
     const crew = new Crew(side, init);
     crews.push(crew);
     await crew.loaded();

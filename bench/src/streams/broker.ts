@@ -44,7 +44,8 @@ export async function startBroker(storeIn?: string): Promise<Broker | undefined>
   const deadline = Date.now() + startTimeoutMs;
   while (Date.now() < deadline) {
     const found = await readPorts(directory);
-    if (found !== undefined) return { ...found, version: version.stdout.trim(), close };
+    if (found !== undefined)
+      return { ...found, version: version.stdout.trim().replace(": v", " "), close };
     await sleep(20);
   }
   await close();

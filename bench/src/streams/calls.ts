@@ -9,7 +9,7 @@ export interface Calls {
   /** Makes the producer's end of a case; answers where consumers connect. */
   produce: {
     ask: { bench: BenchCase; broker: string };
-    answer: { address: string; itemBytes: number };
+    answer: { address: string };
   };
   /** Makes the end of a consumer. */
   consume: { ask: { bench: BenchCase; broker: string; address: string }; answer: null };

@@ -1,34 +1,30 @@
 /**
- * How items become bytes: with the same codec on every side, except for `typed-…`. There each side does what its users
- * would: ours has a schema and the default codec, and the others send JSON and check the same schema on arrival.
- * The time of JSON and of the schema depends on the number of fields, so there is a case with many and one with few.
+ * What the items are. In the typed cases, each side does what its users would do: mosaik has a schema and the default
+ * codec, and NATS sends JSON and checks the same schema on arrival. The time of JSON and of the schema depends on the
+ * number of fields, so `typed-rows` has many fields and `typed-text` has few. Only the weight benchmark uses `superjson`.
  */
-type CodecName = "raw" | "msgpack" | "superjson" | "typed-rows" | "typed-text";
+type CodecName = "raw" | "superjson" | "typed-rows" | "typed-text";
 
 /** One thing to measure. */
 export interface BenchCase {
   readonly name: string;
   readonly codec: CodecName;
-  /** How many bytes an item has, encoded. */
+  /** The size of an encoded item. */
   readonly bytes: number;
   readonly consumers: number;
 }
 
-const codecs: readonly CodecName[] = ["raw", "msgpack", "superjson"];
-const sizes = [64, 1024, 65_536];
-const fanouts = [1, 4, 16];
+function caseOf(codec: CodecName, bytes: number, consumers: number): BenchCase {
+  return { name: `${codec}-${bytes}-1to${consumers}`, codec, bytes, consumers };
+}
 
-const typed = (["typed-rows", "typed-text"] as const).map((codec) => ({
-  name: `${codec}-1024-1to1`,
-  codec,
-  bytes: 1024,
-  consumers: 1,
-}));
-
-/** All cases. Those of one fan-out, which share their processes, are side by side. */
-export const benchCases: readonly BenchCase[] = fanouts.flatMap((consumers) => [
-  ...codecs.flatMap((codec) =>
-    sizes.map((bytes) => ({ name: `${codec}-${bytes}-1to${consumers}`, codec, bytes, consumers })),
+/** All cases. Neighbours with the same kind of items and the same number of consumers share their processes. */
+export const benchCases: readonly BenchCase[] = [
+  caseOf("typed-text", 64, 1),
+  caseOf("typed-text", 1_024, 1),
+  caseOf("typed-rows", 1_024, 1),
+  caseOf("typed-rows", 1_024, 4),
+  ...[1, 16].flatMap((consumers) =>
+    [64, 1_024, 65_536].map((bytes) => caseOf("raw", bytes, consumers)),
   ),
-  ...(consumers === 1 ? typed : []),
-]);
+];

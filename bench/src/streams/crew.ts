@@ -38,13 +38,12 @@ export class Crew {
     );
   }
 
-  /** Connects everybody; answers how many bytes an item has. */
-  async open(bench: BenchCase): Promise<number> {
+  /** Connects the consumers to the producer. */
+  async open(bench: BenchCase): Promise<void> {
     const broker = this.#broker;
-    const { address, itemBytes } = await this.#producer.call("produce", { bench, broker });
+    const { address } = await this.#producer.call("produce", { bench, broker });
     await this.#each((consumer) => consumer.call("consume", { bench, broker, address }));
     await this.#producer.call("ready", null);
-    return itemBytes;
   }
 
   /** Sends as fast as the slowest consumer takes it. */

@@ -1,5 +1,4 @@
 import { type Codec, ok, rawCodec, type Schema, superjsonCodec } from "@mosaik/primitives";
-import { msgpackCodec } from "@mosaik/primitives/msgpack";
 import { z } from "zod";
 import { type Arrivals, firstNumber } from "./arrivals.ts";
 import type { BenchCase } from "./cases.ts";
@@ -22,13 +21,11 @@ export interface Load {
 /** The items of a case. */
 export function loadOf(bench: BenchCase): Load {
   if (bench.codec === "raw") return new RawLoad(bench.bytes);
-  if (bench.codec === "typed-rows" || bench.codec === "typed-text") {
-    return new ValueLoad(checkedJson, bench.bytes, {
-      schema: TypedTrade,
-      hasRows: bench.codec === "typed-rows",
-    });
-  }
-  return new ValueLoad(bench.codec === "msgpack" ? msgpackCodec : superjsonCodec, bench.bytes);
+  if (bench.codec === "superjson") return new ValueLoad(superjsonCodec, bench.bytes);
+  return new ValueLoad(checkedJson, bench.bytes, {
+    schema: TypedTrade,
+    hasRows: bench.codec === "typed-rows",
+  });
 }
 
 /** Raw items are made in turn in buffers of so many bytes: senders may copy at the end of a turn. */

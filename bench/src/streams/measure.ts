@@ -18,8 +18,8 @@ export interface Plan {
 
 /** The plan, and the one of `--quick`. */
 export const plans: { readonly full: Plan; readonly quick: Plan } = {
-  full: { warmUpMs: 1_000, runMs: 1_000, rounds: 5, lightMs: 1_000 },
-  quick: { warmUpMs: 200, runMs: 200, rounds: 3, lightMs: 400 },
+  full: { warmUpMs: 2_000, runMs: 1_000, rounds: 7, lightMs: 1_000 },
+  quick: { warmUpMs: 1_000, runMs: 600, rounds: 3, lightMs: 300 },
 };
 
 /** Light load is this part of what we can deliver. */
@@ -42,15 +42,6 @@ export interface Figures {
   /** From sending to having at light load, microseconds: the medians of the runs. */
   readonly p50us: number;
   readonly p99us: number;
-  /** How many were timed for it. */
-  readonly timed: number;
-}
-
-/** The measurements of a case. */
-export interface Outcome {
-  readonly bench: BenchCase;
-  readonly itemBytes: number;
-  readonly sides: ReadonlyMap<SideName, Figures>;
 }
 
 /** Measures a case: one after the other, the sides take turns. */
@@ -58,9 +49,8 @@ export async function measure(
   bench: BenchCase,
   crews: readonly Crew[],
   plan: Plan,
-): Promise<Outcome> {
-  let itemBytes = bench.bytes;
-  for (const crew of crews) itemBytes = await crew.open(bench);
+): Promise<ReadonlyMap<SideName, Figures>> {
+  for (const crew of crews) await crew.open(bench);
   for (const crew of crews) await crew.pump(plan.warmUpMs * bench.consumers);
   const runs = await inTurns(crews, plan.rounds, (crew) => crew.pump(plan.runMs));
   const rates = runs.map((own) => own.map(rateOf));
@@ -84,11 +74,10 @@ export async function measure(
         relative: medianRatio(own, first),
         p50us: median(times.map((run) => quantile(run, 0.5))),
         p99us: median(times.map((run) => quantile(run, 0.99))),
-        timed: times.flat().length,
       },
     ];
   });
-  return { bench, itemBytes, sides: new Map(figures) };
+  return new Map(figures);
 }
 
 /** Items over all consumers a second, from the first item's start to the last one's arrival. */

@@ -25,7 +25,7 @@ class Worker {
       const load = loadOf(bench);
       this.#load = load;
       this.#sender = await this.#side.produce({ load, consumers: bench.consumers, broker });
-      return { address: this.#sender.address, itemBytes: load.itemBytes };
+      return { address: this.#sender.address };
     },
     consume: async ({ bench, broker, address }) => {
       const work = { load: loadOf(bench), consumers: bench.consumers, broker };

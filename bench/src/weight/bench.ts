@@ -7,6 +7,7 @@ import { pnpm, run } from "../../../tooling/release/src/run.ts";
 import { packAll } from "../../../tooling/release/src/tarball.ts";
 import { publishedPackages, root, withNeeds } from "../../../tooling/release/src/workspace.ts";
 import type { BenchOptions } from "../options.ts";
+import { rounded } from "../rounded.ts";
 import type { BenchCase, Figures } from "../run-cases.ts";
 import { median, medianRatio } from "../statistics.ts";
 import { loadOf } from "../streams/load.ts";
@@ -18,8 +19,6 @@ export const benchCases: readonly BenchCase[] = [
   { name: "pages", run: measurePages },
   { name: "superjson", run: measureSuperjson },
 ];
-
-const rounded = (value: number): number => Number(value.toPrecision(3));
 
 /** The size of `npm install mosaik`, and what a node of it takes until it is ready, and at rest. */
 async function measureInstalled({ quick }: BenchOptions): Promise<Figures> {

@@ -12,7 +12,7 @@ import type { BenchCase, Figures, Seats } from "../run-cases.ts";
 import { selectSides } from "../select.ts";
 import { inTurns } from "../turns.ts";
 import { type Calls, type SideName, stepNames } from "./calls.ts";
-import { findPostgres, type Postgres, startPostgres } from "./postgres.ts";
+import { hasPostgres, type Postgres, startPostgres } from "./postgres.ts";
 
 /** The cases, in the order in which they run. */
 export const benchCases: readonly BenchCase[] = [
@@ -101,7 +101,7 @@ function sum(numbers: readonly number[]): number {
 
 function sidesOf(options: BenchOptions): readonly SideName[] {
   const wanted = selectSides<SideName>(["ours", "dbosQueue", "dbosDirect"], options.sides);
-  if (findPostgres() !== undefined || wanted.every((side) => side === "ours")) return wanted;
+  if (hasPostgres(options.met) || wanted.every((side) => side === "ours")) return wanted;
   console.error("DBOS left out: the PostgreSQL server is not installed");
   return wanted.filter((side) => side === "ours");
 }

@@ -5,6 +5,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { delimiter, dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ProcessReaper } from "@mosaik/testing/processes";
+import type { BenchOptions } from "../options.ts";
 
 const startTimeoutMs = 30_000;
 
@@ -14,8 +15,17 @@ export interface Postgres {
   stop(): Promise<void>;
 }
 
+/** True if the PostgreSQL server is installed. Its version is reported to `met`. */
+export function hasPostgres(met: BenchOptions["met"]): boolean {
+  const programs = findPostgres();
+  if (programs === undefined) return false;
+  const version = execFileSync(join(programs, "postgres"), ["--version"], { encoding: "utf8" });
+  met(`PostgreSQL ${/\d[\d.]*/.exec(version)?.[0]}`);
+  return true;
+}
+
 /** The folder with the programs of the PostgreSQL server, if it is installed. Debian keeps them off the PATH. */
-export function findPostgres(): string | undefined {
+function findPostgres(): string | undefined {
   const path = (process.env["PATH"] ?? "").split(delimiter);
   const initdb = [...path, ...globSync("/usr/lib/postgresql/*/bin")]
     .map((folder) => join(folder, "initdb"))

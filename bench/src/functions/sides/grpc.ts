@@ -5,7 +5,7 @@ import {
   ServerCredentials,
   type ServiceDefinition,
 } from "@grpc/grpc-js";
-import { type CallSide, type Order, type Price, priceOf } from "../calls.ts";
+import { type CallSide, checkedPriceOf, type Order, type Price } from "../calls.ts";
 
 const encode = (value: unknown): Buffer => Buffer.from(JSON.stringify(value));
 const decode = (bytes: Buffer) => JSON.parse(bytes.toString("utf8"));
@@ -28,7 +28,7 @@ export const grpcSide: CallSide = {
     const server = new Server();
     server.addService(service, {
       quote: (call: { request: Order }, answer: (error: null, price: Price) => void) =>
-        answer(null, priceOf(call.request)),
+        answer(null, checkedPriceOf(call.request)),
     });
     return new Promise((resolve, reject) => {
       server.bindAsync("127.0.0.1:0", ServerCredentials.createInsecure(), (error, port) =>

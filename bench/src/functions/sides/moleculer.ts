@@ -1,5 +1,5 @@
 import { ServiceBroker } from "moleculer";
-import { type CallSide, type Order, priceOf } from "../calls.ts";
+import { type CallSide, checkedPriceOf, type Order } from "../calls.ts";
 
 const brokerOf = (nodeID: string, urls: readonly string[]): ServiceBroker =>
   new ServiceBroker({
@@ -13,7 +13,7 @@ const brokerOf = (nodeID: string, urls: readonly string[]): ServiceBroker =>
 export const moleculerSide: CallSide = {
   async serve(name) {
     const broker = brokerOf(name, []);
-    const quote = ({ params }: { readonly params: Order }) => priceOf(params);
+    const quote = ({ params }: { readonly params: Order }) => checkedPriceOf(params);
     broker.createService({ name: "pricing", actions: { quote } });
     await broker.start();
     // The TCP transporter writes its port there, which the types do not say.

@@ -1,5 +1,5 @@
 import { connect } from "@nats-io/transport-node";
-import { type CallSide, type Order, priceOf } from "../calls.ts";
+import { type CallSide, checkedPriceOf } from "../calls.ts";
 
 /** NATS request/reply: a queue group of handlers behind one server, plain TCP. */
 export const natsSide: CallSide = {
@@ -8,7 +8,7 @@ export const natsSide: CallSide = {
     nats.subscribe("quote", {
       queue: "handlers",
       callback: (error, message) => {
-        if (error === null) message.respond(JSON.stringify(priceOf(message.json<Order>())));
+        if (error === null) message.respond(JSON.stringify(checkedPriceOf(message.json())));
       },
     });
     await nats.flush();

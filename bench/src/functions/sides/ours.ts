@@ -1,26 +1,18 @@
-import { discovery } from "@mosaik/discovery";
-import { defineFunction, functions } from "@mosaik/functions";
-import { composeNode, type TelemetryFactory } from "@mosaik/transport";
-import { libp2pTransport } from "@mosaik/transport/libp2p";
-import { type CallSide, type Order, type Price, priceOf } from "../calls.ts";
+import { createNode, defineFunction } from "mosaik";
+import type { TelemetryFactory } from "mosaik/advanced";
+import { type CallSide, Order, Price, priceOf } from "../calls.ts";
 
-const Quote = defineFunction<Order, Price>("quote");
+const Quote = defineFunction("quote", { input: Order, output: Price });
 
 const start = (seeds: readonly string[], telemetry: TelemetryFactory | undefined) =>
-  composeNode({
-    network: "bench",
-    seeds,
-    telemetry,
-    transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),
-    services: { discovery: discovery(), functions: functions() },
-  });
+  createNode({ network: "bench", listen: ["127.0.0.1:0"], mdns: false, seeds, telemetry });
 
-/** `@mosaik/functions` over the libp2p transport (TLS), defaults. */
+/** A function with schemas for its input and output, called through the public API with default options. */
 export const ourSide = (telemetry?: TelemetryFactory): CallSide => ({
   async serve() {
     const node = await start([], telemetry);
     node.functions.serve(Quote, priceOf);
-    return node.addresses[0] ?? "";
+    return node.invite();
   },
   async connect(addresses) {
     const { functions: calls } = await start(addresses, telemetry);

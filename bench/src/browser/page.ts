@@ -1,3 +1,0 @@
-import { answers } from "./end.ts";
-
-Object.assign(globalThis, { bench: answers });

@@ -1,0 +1,71 @@
+import { rounded } from "../rounded.ts";
+import type { Outcome } from "../run-cases.ts";
+import type { Subject } from "../subjects.ts";
+import { labels } from "./labels.ts";
+
+/** A case as Markdown: its heading, and a table with a row for each figure and a column for each side. */
+export function caseSection(subject: Subject, { case: name, figures }: Outcome): string {
+  const headings: Readonly<Record<string, string>> = { ours: "mosaik", ...subject.sides };
+  const cells = Object.entries(figures).map(([key, value]) => ({
+    ...splitKey(key, Object.keys(headings)),
+    value,
+  }));
+  const sides = [...new Set(cells.map(({ side }) => side))];
+  const valuesOf = (figure: string): string[] =>
+    sides.map((side) => {
+      const cell = cells.find((one) => one.side === side && one.figure === figure);
+      return cell === undefined ? "" : formatNumber(cell.value);
+    });
+
+  const names = new Set(cells.map(({ figure }) => figure));
+  const measured = [...names].filter((figure) => figure in labels || !/ratio$/i.test(figure));
+  // A ratio stands below the figure that it compares. `natsRatio` compares the first figure of the sides.
+  const first = cells.find(({ side }) => side !== "ours")?.figure;
+  const rows = measured.flatMap((figure) => {
+    const ratios = [`${figure}Ratio`, ...(figure === first ? ["ratio"] : [])];
+    return [
+      [labels[figure] ?? figure, ...valuesOf(figure)],
+      ...ratios
+        .filter((ratio) => names.has(ratio))
+        .map((ratio) => ["↳ mosaik ÷ this side", ...valuesOf(ratio)]),
+    ];
+  });
+  const header = ["Figure", ...sides.map((side) => headings[side] ?? side)];
+  return `### ${titleOf(subject, name)} (\`${name}\`)\n\n${alignedTable(header, rows)}\n`;
+}
+
+/** A whole number with separators, or a fraction with three significant digits. */
+export function formatNumber(value: number | null): string {
+  if (value === null || Number.isNaN(value)) return "no result"; // JSON stores NaN as null
+  const shown = Math.abs(value) >= 100 ? Math.round(value) : rounded(value);
+  return shown.toLocaleString("en", { maximumFractionDigits: 6 });
+}
+
+/** Splits `natsP99us` into the side `nats` and the figure `p99us`. A figure without a side is ours. */
+function splitKey(key: string, sides: readonly string[]): { side: string; figure: string } {
+  const [side] = sides
+    .filter((one) => key.startsWith(one) && !(key in labels))
+    .sort((a, b) => b.length - a.length); // `redisSharded` before `redis`
+  if (side === undefined) return { side: "ours", figure: key };
+  return { side, figure: key.charAt(side.length).toLowerCase() + key.slice(side.length + 1) };
+}
+
+function titleOf({ titles }: Subject, name: string): string {
+  const number = formatNumber(Number(/\d+/.exec(name)?.[0]));
+  return titles[name.replace(/\d+/, "N")]?.replace(/\bN\b/, number) ?? name;
+}
+
+/** A Markdown table that is also readable in a terminal. All columns but the first are aligned to the right. */
+function alignedTable(header: readonly string[], rows: readonly (readonly string[])[]): string {
+  const widths = header.map((_, at) =>
+    Math.max(...[header, ...rows].map((row) => row[at]?.length ?? 0)),
+  );
+  const rule = widths.map((width, at) => (at === 0 ? "-" : ":").padStart(width, "-"));
+  const line = (row: readonly string[]): string => {
+    const padded = widths.map((width, at) =>
+      at === 0 ? row[at]?.padEnd(width) : row[at]?.padStart(width),
+    );
+    return `| ${padded.join(" | ")} |`;
+  };
+  return [header, rule, ...rows].map(line).join("\n");
+}

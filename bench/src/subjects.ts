@@ -1,0 +1,221 @@
+import { benchCases as confirmedCases } from "./confirmed/bench.ts";
+import { benchCases as dataCases } from "./data/bench.ts";
+import { benchCases as discoveryCases } from "./discovery/bench.ts";
+import { benchCases as functionCases } from "./functions/bench.ts";
+import { benchGroups } from "./groups/bench.ts";
+import { benchCases as groupCases } from "./groups/cases.ts";
+import { benchCases as jobCases } from "./jobs/bench.ts";
+import type { BenchOptions } from "./options.ts";
+import { type BenchCase, type OnOutcome, runCases } from "./run-cases.ts";
+import { benchCases as sharingCases } from "./sharing/bench.ts";
+import { benchCases as sizeCases } from "./size/bench.ts";
+import { benchStreams } from "./streams/bench.ts";
+import { benchCases as streamCases } from "./streams/cases.ts";
+import { benchCases as topicCases } from "./topics/bench.ts";
+import { benchCases as weightCases } from "./weight/bench.ts";
+import { benchCases as workflowCases } from "./workflows/bench.ts";
+
+/** One benchmark. Its page in docs/benchmarks says what it compares. */
+export interface Subject {
+  /** One line for the help text. */
+  readonly summary: string;
+  readonly cases: readonly { readonly name: string }[];
+  /** Measures the chosen cases, and returns `false` if one of them failed. */
+  readonly run: (options: BenchOptions, onOutcome: OnOutcome) => Promise<boolean>;
+  /** The cases that `--quick` runs unless `--case` is given. They include every case that docs/compare.md shows. */
+  readonly quick: readonly string[];
+  /** The headings of the cases. In a name, `N` stands for a number, which replaces the `N` in the heading. */
+  readonly titles: Readonly<Record<string, string>>;
+  /** The column headings of the sides other than ours. */
+  readonly sides: Readonly<Record<string, string>>;
+  /** The npm packages of the other sides, whose versions the report states. */
+  readonly packages: readonly string[];
+}
+
+function eachOf(cases: readonly BenchCase[]): Pick<Subject, "cases" | "run"> {
+  return { cases, run: (options, onOutcome) => runCases(cases, options, onOutcome) };
+}
+
+const nats = "@nats-io/transport-node";
+
+/** All benchmarks by name. */
+export const subjects: Readonly<Record<string, Subject>> = {
+  data: {
+    summary: "Maps, locks and transactions, compared with etcd",
+    ...eachOf(dataCases),
+    quick: ["writes-128", "writes-single", "reads-16", "usual-lock", "transfers"],
+    titles: {
+      "writes-N": "Writes, N at a time",
+      "writes-single": "Writes, one at a time",
+      "reads-N": "Linearizable reads, N at a time",
+      lock: "Taking and releasing a lock, if etcd reuses one lease",
+      "usual-lock": "Taking and releasing a lock",
+      collections: "Writes to many maps",
+      transfers: "Transfers between two accounts",
+      followers: "Writes with 200 replicas and 200 watchers",
+      "one-write": "A script that writes one value",
+    },
+    sides: { etcd: "etcd", bareEtcd: "etcd, minimal client" },
+    packages: ["etcd3"],
+  },
+  size: {
+    summary: "One data node with a lot of data, compared with Redis (Linux only)",
+    ...eachOf(sizeCases),
+    quick: ["overwrite", "entries", "expiry"],
+    titles: {
+      overwrite: "Overwriting one value of 200 KiB",
+      entries: "A growing map",
+      "catch-up": "A new server catches up",
+      "small-heap": "More data than the heap holds",
+      expiry: "Many entries that expire at once",
+    },
+    sides: { redis: "Redis" },
+    packages: [],
+  },
+  jobs: {
+    summary: "Job queues, compared with BullMQ",
+    ...eachOf(jobCases),
+    quick: ["pending-1", "pending-64"],
+    titles: {
+      "pending-N": "Adding and running jobs, N added at a time",
+      "workers-N": "Adding and running jobs with N worker processes",
+      "keys-N": "Jobs with N different keys",
+      "keys-backlog": "A backlog of jobs with keys",
+      script: "A script that adds one job",
+      "killed-worker": "A worker is killed",
+    },
+    sides: {
+      bullmqAlways: "BullMQ, fsync always",
+      bullmqEverysec: "BullMQ, fsync every second",
+      withoutKeys: "mosaik without keys",
+    },
+    packages: ["bullmq"],
+  },
+  workflows: {
+    summary: "Durable workflows, compared with DBOS on PostgreSQL",
+    ...eachOf(workflowCases),
+    quick: ["five-steps", "killed-worker"],
+    titles: {
+      "five-steps": "Five steps",
+      "killed-worker": "A worker is killed",
+      sleeping: "The cost of sleeping",
+    },
+    sides: { dbosQueue: "DBOS with a queue", dbosDirect: "DBOS without a queue" },
+    packages: ["@dbos-inc/dbos-sdk"],
+  },
+  functions: {
+    summary: "Remote calls, compared with NATS, Moleculer, gRPC and node:http",
+    ...eachOf(functionCases),
+    quick: ["pending-1", "pending-64", "bytes-16"],
+    titles: {
+      "pending-N": "Small calls, N at a time",
+      "bytes-N": "Calls with 64 KiB of bytes, N at a time",
+      traced: "Small calls with telemetry",
+    },
+    sides: {
+      nats: "NATS",
+      moleculer: "Moleculer",
+      grpc: "gRPC",
+      http: "node:http",
+      traced: "With tracing",
+      metered: "With tracing and metrics",
+    },
+    packages: [nats, "moleculer", "@grpc/grpc-js"],
+  },
+  topics: {
+    summary: "Pub/sub and the Socket.IO adapter, compared with Redis and NATS",
+    ...eachOf(topicCases),
+    quick: ["rate-bytes", "rate-objects", "socketio-rooms", "socketio-users"],
+    titles: {
+      "rate-bytes": "Raw messages of 100 bytes",
+      "rate-objects": "Typed messages of 100 bytes",
+      "socketio-rooms": "Broadcasts to rooms with a client on every server",
+      "socketio-users": "Broadcasts to rooms with one client",
+      memory: "The memory of 100,000 subscriptions",
+      "publish-cost": "The cost of a message with few and with many subscriptions",
+    },
+    sides: { nats: "NATS", redis: "Redis", redisSharded: "Redis, sharded adapter" },
+    packages: [nats, "redis", "@socket.io/redis-adapter"],
+  },
+  streams: {
+    summary: "Streams, compared with NATS, bare libp2p and bare TLS",
+    cases: streamCases,
+    run: benchStreams,
+    quick: [
+      "typed-text-64-1to1",
+      "typed-text-1024-1to1",
+      "typed-rows-1024-1to1",
+      "typed-rows-1024-1to4",
+      "raw-1024-1to1",
+    ],
+    titles: {
+      "typed-text-N-1to1": "Typed items of N bytes with four fields",
+      "typed-rows-N-1to1": "Typed items of N bytes with about 60 fields",
+      "typed-rows-N-1to4": "Typed items of N bytes with about 60 fields, to 4 consumers",
+      "raw-N-1to1": "Raw items of N bytes",
+      "raw-N-1to16": "Raw items of N bytes, to 16 consumers",
+    },
+    sides: { nats: "NATS", tls: "Bare TLS", libp2p: "Bare libp2p" },
+    packages: [nats],
+  },
+  sharing: {
+    summary: "Consumer groups, compared with NATS queue groups and Redis Streams",
+    ...eachOf(sharingCases),
+    quick: ["share-1024", "killed-member"],
+    titles: { "share-N": "Raw items of N bytes", "killed-member": "A member is killed" },
+    sides: { nats: "NATS", redis: "Redis Streams" },
+    packages: [nats],
+  },
+  confirmed: {
+    summary: "Confirmed sends to a stream's history, compared with NATS JetStream",
+    ...eachOf(confirmedCases),
+    quick: ["pending-256", "pending-1"],
+    titles: { "pending-N": "Raw items of 1 KiB, N at a time" },
+    sides: { nats: "JetStream" },
+    packages: [nats],
+  },
+  groups: {
+    summary: "Your own replicated state machine, compared with etcd",
+    cases: groupCases,
+    run: benchGroups,
+    quick: ["durable-write-1", "durable-write-128", "strong-read-16", "failover"],
+    titles: {
+      "memory-write-N": "Writes without a disk, N at a time",
+      "durable-write-N": "Durable writes, N at a time",
+      "shared-write-N": "Durable writes with shared positions, N at a time",
+      "strong-read-N": "Linearizable reads, N at a time",
+      "weak-read-N": "Local reads, N at a time",
+      failover: "The leader is killed",
+      "failover-lan": "The leader is killed, with tight timeouts",
+    },
+    sides: { etcd: "etcd, minimal client", tls: "Bare TLS and a file" },
+    packages: [],
+  },
+  discovery: {
+    summary: "How nodes find each other in large networks, compared with Serf",
+    ...eachOf(discoveryCases),
+    quick: ["nodes-10", "nodes-100", "start-100", "partial-100", "processes-20"],
+    titles: {
+      "nodes-N": "A running network of N simulated nodes",
+      growth: "How the idle costs grow with the network",
+      "start-N": "N simulated nodes start at once",
+      "partition-N": "A partition of N simulated nodes heals",
+      "partial-N": "N simulated nodes with partial catalogs",
+      "processes-N": "N real processes",
+    },
+    sides: { partial: "mosaik, partial catalogs", serf: "Serf" },
+    packages: [],
+  },
+  weight: {
+    summary: "Install size, startup time, idle memory and browser bundles",
+    ...eachOf(weightCases),
+    quick: ["installed", "pages", "superjson"],
+    titles: {
+      installed: "Installing and starting",
+      pages: "Browser bundles",
+      superjson: "Encoding an object of 1 KiB with a Date",
+    },
+    sides: {},
+    packages: [],
+  },
+};
