@@ -1,3 +1,22 @@
+/**
+ * Maps, sets, lists, cells and priority queues that all nodes of a network share, with TTL, watches
+ * and local replicas.
+ *
+ * Define a collection with {@link defineMap}, {@link defineSet}, {@link defineList},
+ * {@link defineCell}, {@link defineOnce} or {@link definePriorityQueue}. Then open it with
+ * `node.open`, or with `tx.open` in a transaction. The data nodes store the entries, so the same
+ * calls work in every process. Most applications import these functions from `mosaik`.
+ *
+ * @example
+ * ```ts
+ * const prices = await node.open(defineMap("prices", { schema: z.number() }));
+ * await prices.set("nail", 3, { ttlMs: 60_000 });
+ * console.log(await prices.get("nail")); // 3
+ * ```
+ *
+ * @module
+ */
+
 export type {
   CollectionDefinition,
   CollectionKey,

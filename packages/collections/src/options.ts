@@ -18,7 +18,7 @@ import {
   type SchemaOption,
 } from "@mosaik/primitives";
 
-/** Options of the definition of a collection with values. */
+/** The options that every collection with values accepts in its definition. */
 export interface ValueOptions<Value, Input = Value> {
   /**
    * The schema of the values, from any Standard Schema library. Each node checks what it writes and what it reads, so
@@ -26,8 +26,8 @@ export interface ValueOptions<Value, Input = Value> {
    */
   readonly schema: SchemaOption<Value, Input>;
   /**
-   * How values are turned into bytes. It cannot change once the collection exists. A value that is just a number
-   * bypasses the codec, so that data nodes can increment it. Default: superjson.
+   * How values are encoded as bytes. The codec cannot change once the collection exists. Plain
+   * numbers bypass the codec, so that the data nodes can increment them. Default: superjson.
    */
   readonly codec?: Codec | undefined;
 }
@@ -35,27 +35,33 @@ export interface ValueOptions<Value, Input = Value> {
 export const valueOptions: OptionNames<ValueOptions<never>> = { schema: true, codec: true };
 
 /**
- * The limit of one collection, within the quota of the whole key space. A write that would exceed it fails with
- * `QUOTA_EXCEEDED`, and changes nothing.
+ * A size limit for one collection, within the quota of the whole key space. A write that would
+ * exceed the limit fails with `QUOTA_EXCEEDED` and changes nothing.
  *
- * The data nodes store it with the collection, so it also holds for nodes whose definition has no `limit`. If
- * definitions differ, the one that has opened or written last counts. `limit: {}` removes a stored limit.
+ * The data nodes store the limit with the collection, so it also applies to nodes whose definition
+ * has no `limit`. If definitions differ, the definition that was last used to open or write the
+ * collection wins. Pass `limit: {}` to remove a stored limit.
  */
 export interface LimitOptions {
-  /** The most entries. Default: no limit. */
+  /** The maximum number of entries. Default: no limit. */
   readonly entries?: number | undefined;
-  /** The most bytes of encoded keys and values, as `node.data.list()` reports them. Default: no limit. */
+  /**
+   * The maximum size of all encoded keys and values in bytes, as `node.data.list()` reports it.
+   * Default: no limit.
+   */
   readonly bytes?: number | undefined;
 }
 
-/** The limit of a map or a set, which can also make it a cache. */
+/** A size limit for a map or a set. With `whenFull: "evict"`, the collection becomes a cache. */
 export interface CacheLimitOptions extends LimitOptions {
   /**
-   * What a write does that would exceed the limit. Default: `"refuse"`.
+   * What happens when a write would exceed the limit. Default: `"refuse"`, which fails the write
+   * with `QUOTA_EXCEEDED`.
    *
-   * With `"evict"` it removes the entries that were **written longest ago**. This is not LRU: reads do not count,
-   * because they do not pass through the log. Watchers see a change of the kind `evicted`. In a full key space a cache
-   * also evicts its own entries to make room, and never those of another collection.
+   * `"evict"` removes the entries that were **written longest ago**. This is not LRU: reads do not
+   * count, because they do not pass through the log. Watchers see a change of the kind `evicted`.
+   * If the whole key space is full, a cache also evicts its own entries to make room, but never the
+   * entries of another collection.
    */
   readonly whenFull?: "refuse" | "evict" | undefined;
 }
@@ -87,7 +93,10 @@ export function readLimit(
 
 /** Options of a write that can give an entry a TTL. */
 export interface TtlOptions extends WaitOptions {
-  /** How long the entry lives after this write, in whole milliseconds from 1 to 100 years. */
+  /**
+   * The TTL: how long the entry lives after this write, in whole milliseconds from 1 to 100 years.
+   * Each method says what it does without this option.
+   */
   readonly ttlMs?: number | undefined;
 }
 
@@ -95,7 +104,7 @@ export const ttlOptions: OptionNames<TtlOptions> = { ttlMs: true, signal: true }
 
 /** Options of `set`. Without `ttlMs` and `keepTtl`, the entry never expires, even if it had a TTL before. */
 export interface SetOptions extends TtlOptions {
-  /** Whether the entry keeps the TTL that it has. It cannot be combined with `ttlMs`. Default: false. */
+  /** Keeps the entry's current TTL. It cannot be combined with `ttlMs`. Default: false. */
   readonly keepTtl?: boolean | undefined;
 }
 
@@ -105,9 +114,9 @@ export const setOptions: OptionNames<SetOptions> = { ...ttlOptions, keepTtl: "bo
 export interface IncrementOptions extends WaitOptions {
   /** The TTL in milliseconds, if the increment creates the entry. An existing entry keeps its TTL. Default: none. */
   readonly ttlMs?: number | undefined;
-  /** The increment is refused if its result would be lower than this. Default: no limit. */
+  /** The lowest allowed result. Below it, the call fails with `REJECTED`. Default: no limit. */
   readonly min?: number | undefined;
-  /** The increment is refused if its result would be higher than this. Default: no limit. */
+  /** The highest allowed result. Above it, the call fails with `REJECTED`. Default: no limit. */
   readonly max?: number | undefined;
 }
 
@@ -117,9 +126,9 @@ export const incrementOptions: OptionNames<IncrementOptions> = {
   max: true,
 };
 
-/** Selects entries of a local copy. */
+/** Selects a range of keys in a replica. */
 export interface RangeOptions<K> extends KeySelection<K> {
-  /** The most entries to return. Default: all. */
+  /** The maximum number of entries to return. Default: all. */
   readonly limit?: number | undefined;
 }
 
@@ -131,7 +140,7 @@ export const rangeOptions: OptionNames<RangeOptions<CollectionKey>> = {
   limit: true,
 };
 
-/** Selects entries on the data nodes. */
+/** Selects a range of keys to read from the data nodes. */
 export interface ScanOptions<K> extends RangeOptions<K>, WaitOptions {}
 
 export const scanOptions: OptionNames<ScanOptions<CollectionKey>> = {
@@ -157,10 +166,10 @@ export function checkDefinitionOptions(
 }
 
 /**
- * What a write with these options does to the TTL.
+ * Returns what a write with these options does to the TTL.
  *
- * @param otherwise - what it does if the options say nothing.
- * @throws `RangeError` or `TypeError` for a TTL that cannot be kept.
+ * @param otherwise - what the write does if it has neither `ttlMs` nor `keepTtl`.
+ * @throws `RangeError` or `TypeError` if the TTL is invalid.
  */
 export function lifetimeOf(
   collection: string,

@@ -122,7 +122,10 @@ function afterParts(error: unknown, written: number, what: string): unknown {
   });
 }
 
-/** The items from an index on that fit into one request. There is at least one, however large it is. */
+/**
+ * Returns the items from `start` on that fit into one request, and always at least one item,
+ * however large it is.
+ */
 export function nextPart<Item>(
   items: readonly Item[],
   start: number,
@@ -138,7 +141,7 @@ export function nextPart<Item>(
   return part;
 }
 
-/** The most bytes that a key takes in a request. It travels as text, in which a byte may take two. */
+/** The maximum size of a key in a request. Keys travel as text, in which one byte may take two. */
 export function keyBytes(key: Key): number {
   return 2 * key.length + 3;
 }

@@ -13,12 +13,13 @@ export interface TransactionExecutor extends Executor {
 }
 
 /**
- * The definition of a collection or a queue, made by `defineMap` and the like. It creates nothing by itself: pass it to
- * `node.open`, or to `tx.open` in a transaction.
+ * The definition of a collection or a queue, as `defineMap` and similar functions return it. A
+ * definition creates nothing by itself: pass it to `node.open`, or to `tx.open` in a transaction.
  */
 export interface CollectionDefinition<Handle, InTransaction = unknown> extends CollectionRef {
   /** The schemas of a map or a queue, for tools that describe it, such as the HTTP gateway. */
   readonly schemas?: {
+    /** The schema of the values. */
     readonly value: Schema;
     /** The schema of a map's keys, if it has one. */
     readonly key?: Schema | undefined;

@@ -13,30 +13,60 @@ import {
 import { type CollectionInfo, call } from "./operation.ts";
 import { version } from "./version.ts";
 
-/** The shared data of a network as a whole: `node.data`. Collections are opened with `node.open`. */
+/**
+ * The type of `node.data`, which manages the shared data of a network as a whole. To use a
+ * collection, call `node.open`.
+ */
 export interface Keyspace extends Service {
   /**
    * Lists the application's collections and queues, sorted by name.
    *
-   * @throws `UNAVAILABLE` if there is no data node, or `NO_QUORUM` if most of them are missing.
-   * `NOT_ALLOWED` without the grant `list:data`, in a network that asks for tickets.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer. `NOT_ALLOWED` if the
+   * network uses tickets and this node lacks the grant `list:data`.
+   * @example
+   * ```ts
+   * for (const { name, kind, entries, bytes } of await node.data.list()) {
+   *   console.log(`${name} (${kind}): ${entries} entries, ${bytes} bytes`);
+   * }
+   * ```
    */
   list(options?: WaitOptions): Promise<CollectionInfo[]>;
   /**
-   * Removes a collection or queue with all its entries, which frees its name for any kind. **This cannot be undone.**
-   * Handles that are still open see an empty collection, and create it again with their next write.
+   * Deletes a collection or a queue with all its entries, so that its name can be used for any
+   * kind. **This cannot be undone.** Handles that are still open see an empty collection, and their
+   * next write creates it again.
    *
-   * @returns Whether there was a collection with this name.
-   * @throws `UNAVAILABLE`, `NO_QUORUM` or `UNKNOWN_OUTCOME`. `NOT_ALLOWED` without the grant
-   * `manage:collection:NAME` or `manage:queue:NAME`, in a network that asks for tickets.
+   * @returns True if a collection with this name existed.
+   * @throws `REJECTED` if the name begins with `mosaik/`. `NOT_ALLOWED` if the network uses tickets
+   * and this node lacks the grant `manage:collection:NAME` or `manage:queue:NAME`.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await node.data.drop("old-sessions");
+   * ```
    */
   drop(name: string, options?: WaitOptions): Promise<boolean>;
   /**
-   * Continues with the key space that the data nodes have now, after calls have failed with `DATA_LOST`. Open handles
-   * work again, but watches and replicas have ended and must be started anew. It has no effect at other times.
+   * Continues with the key space that the data nodes have now, after calls have failed with
+   * `DATA_LOST`. Open handles work again, but watches and replicas have ended and must be started
+   * again. At any other time, the call has no effect. It never throws.
+   * @example
+   * ```ts
+   * const pages = await node.open(defineMap("pages", { schema: z.string() }));
+   * try {
+   *   await pages.get("/");
+   * } catch (error) {
+   *   if (!isMosaikError(error, "DATA_LOST")) throw error;
+   *   node.data.acceptDataLoss(); // this network holds only caches
+   * }
+   * ```
    */
   acceptDataLoss(): void;
-  /** The client below collections, transactions and locks. Applications do not need it. */
+  /**
+   * The low-level client on which collections, transactions and locks are built. Applications do
+   * not need it.
+   */
   readonly client: KeyspaceClient;
 }
 

@@ -6,24 +6,26 @@ import type { Keyspace } from "./keyspace.ts";
 import { createCollection, exists } from "./kinds/common.ts";
 import { call } from "./operation.ts";
 
-/** `node.open`. */
+/** The type of `node.open`. */
 export interface Open extends Service {
   /**
-   * Opens a collection or a queue, and creates it if it does not exist. A handle holds no data and needs no closing,
-   * and the same calls work on a data node and on a client.
+   * Opens a collection or a job queue, and creates it if it does not exist. The handle holds no
+   * data and needs no closing, so you can open it once at startup. The same calls work on a data
+   * node and on a client.
    *
-   * @throws `INCOMPATIBLE` if the name is in use with another kind or codec; the message says what is stored there.
-   * `UNAVAILABLE` if no data node answers within ten seconds, and `NO_QUORUM` if most of them are missing.
-   * `NOT_ALLOWED` if the network asks for tickets, and this node has no grant for the collection or queue.
+   * @param definition - the result of `defineMap`, `defineQueue` or a similar function.
+   * @throws `INCOMPATIBLE` if the name is already in use with another kind or codec. The message
+   * says what is stored there.
+   * @throws `UNAVAILABLE` if no data node answers within ten seconds, and `NO_QUORUM` if a majority
+   * of them is missing. It is always safe to call `open` again.
+   * @throws `NOT_ALLOWED` if the network uses tickets and this node has no grant for the collection
+   * or queue.
    * @example
    * ```ts
-   * import { createNode, defineMap } from "mosaik";
-   * import { z } from "zod";
+   * const Accounts = defineMap("accounts", { schema: z.number() });
    *
-   * await using node = await createNode({ network: "shop", data: "memory" });
-   * const accounts = await node.open(defineMap("accounts", { schema: z.number() }));
+   * const accounts = await node.open(Accounts);
    * await accounts.set("ann", 100);
-   * console.log(await accounts.get("ann")); // 100
    * ```
    */
   <Handle>(definition: CollectionDefinition<Handle>, options?: WaitOptions): Promise<Handle>;

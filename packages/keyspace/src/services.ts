@@ -7,19 +7,19 @@ import { type Keyspace, keyspace } from "./keyspace.ts";
 import { type Open, openService } from "./open.ts";
 import { type Transact, transactionService } from "./transaction/transaction.ts";
 
-/** What a client of the key space adds to a node. */
+/** The members that give a node access to shared data. */
 export interface KeyspaceServices {
-  /** The shared data as a whole: list and drop collections. */
+  /** Lists and drops collections and queues. See {@link Keyspace}. */
   readonly data: Keyspace;
-  /** Opens a collection or a queue. */
+  /** Opens a collection or a job queue. See {@link Open}. */
   readonly open: Open;
-  /** Takes a distributed lock. */
+  /** Takes a distributed lock. See {@link Locks}. */
   readonly lock: Locks;
-  /** Runs a function on one node at a time. */
+  /** Runs a function on one node at a time (leader election). See {@link Elections}. */
   readonly elect: Elections;
-  /** Runs a function on one node at each time of a cron expression. */
+  /** Runs a function on a cron schedule, on one node. See {@link Schedules}. */
   readonly schedule: Schedules;
-  /** Runs a serializable transaction over any collections and queues. */
+  /** Runs a serializable transaction over any collections and queues. See {@link Transact}. */
   readonly transaction: Transact;
 }
 
@@ -34,16 +34,18 @@ export type KeyspaceFactories = {
 };
 
 /**
- * The services that make a node of `composeNode` a client of the key space. They need discovery, and no groups. On a
- * data node, list them after `dataNode`, so that they can still release their leases when the node closes.
- *
+ * Returns the services that make a `composeNode` node a client of the key space. They need
+ * discovery, but not groups. On a data node, list them after `dataNode`, so that they can still
+ * release their leases when the node closes.
  * @example
  * ```ts
- * import { discovery } from "@mosaik/discovery";
- * import { keyspaceClient } from "@mosaik/keyspace";
+ * import { composeNode, discovery, keyspaceClient, libp2pTransport } from "mosaik/advanced";
  *
- * const services = { discovery: discovery(), ...keyspaceClient() };
- * console.log("open" in services); // true
+ * await using client = await composeNode({
+ *   network: "shop",
+ *   transport: libp2pTransport(),
+ *   services: { discovery: discovery(), ...keyspaceClient() },
+ * });
  * ```
  */
 export function keyspaceClient(): KeyspaceFactories {

@@ -1,8 +1,9 @@
 /**
- * The parts that `createNode` is made of, for nodes with chosen services, for services and protocols of your own, and
- * for other transports and storages. It also has the types that applications seldom need to name.
+ * The parts that `createNode` is made of. Use them to build a node with only the services you need,
+ * to write your own services and protocols, or to use another transport or storage. This entry
+ * point also exports the types that applications rarely need to name.
  *
- * A page that only reads streams loads much less this way:
+ * For example, a web page that only reads streams loads much less code with `composeNode`.
  *
  * @example
  * ```ts

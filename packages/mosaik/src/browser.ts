@@ -1,5 +1,6 @@
-// What `#platform` is in browsers. It has the same names as `node/index.ts`, so that a module that is shared by a page
-// and a server can be bundled for both; each function says what a page can use instead.
+// The browser version of `#platform`. It exports the same names as `node/index.ts`, so that a
+// module shared by a page and a server can be bundled for both. Each error says what a page can use
+// instead.
 
 function needsFiles(what: string, instead: string): never {
   throw new TypeError(`${what} needs files, which a browser does not have: use ${instead}`);

@@ -25,49 +25,59 @@ import type { NodeOptions } from "./node.ts";
 /** The options of `createNode` that make a node a data node. */
 export interface DataOptions {
   /**
-   * Whether this node keeps the network's shared data: its collections, queues, locks, elections and schedules.
-   * Default: a node with `dir` is a **data node** and keeps them on disk, and any other node is a **client** that keeps
-   * nothing and sends its requests to the data nodes.
+   * Whether this node stores the network's shared data: its collections, queues, locks, elections
+   * and schedules. Default: a node with `dir` is a **data node** and stores them on disk. Any other
+   * node is a **client**, which stores nothing and sends its requests to the data nodes.
    *
-   * - `"memory"` makes it a data node without a disk. **The data is lost when most data nodes stop at once.** With
-   *   `dir`, the node's identity, history and groups are still on disk. Data nodes in memory and on disk never mix.
+   * - `"memory"` makes the node a data node that keeps the data in memory. **The data is lost if a
+   *   majority of the data nodes stops at once.** With `dir`, the node's identity, history and
+   *   groups are still on disk. A network cannot mix data nodes in memory and on disk.
    * - `false` makes a node with `dir` a client.
    */
   readonly data?: "memory" | false | undefined;
   /**
-   * The data nodes that start the key space together. It is ignored once the key space exists; further data nodes join
-   * it, vote until there are three voters (or as many as founders), and are spares otherwise.
+   * The data nodes that bootstrap the key space together. The option is ignored once the key space
+   * exists. Data nodes that join later become voters until there are three voters (or as many as
+   * there were founders), and spares after that.
    *
-   * - A number `n`: any `n` data nodes that meet. **At most `2 * n - 1` may start at once**, or two halves that cannot
-   *   see each other may each start a key space (split brain).
-   * - A list of tags, each of which exactly one data node has: these data nodes, however many others start with them.
+   * - A number `n`: the first `n` data nodes that meet. **Start at most `2 * n - 1` data nodes at
+   *   once**, or two halves that cannot reach each other may each start a key space (split brain).
+   * - A list of tags, each of which belongs to exactly one data node: only those data nodes
+   *   bootstrap, however many others start with them.
    *
-   * Default: 3. A node with neither `secret` nor `seeds` starts the key space alone and at once, unless another process
-   * on this machine runs it or has left it in its folder. In that case the node joins as a spare.
+   * Default: 3. A node with neither `secret` nor `seeds` instead starts the key space alone and
+   * immediately. If another process on this machine runs the key space or has left it in its
+   * folder, the node joins as a spare.
    */
   readonly founders?: number | readonly string[] | undefined;
   /**
-   * How much shared data this data node can hold, in bytes. **The smallest value among the data nodes is the quota of
-   * the key space**, because each of them holds all the data. So to raise the quota, restart them one by one.
+   * How much shared data this data node can hold, in bytes. **The smallest value among the data
+   * nodes is the quota of the key space**, because each data node holds all the data. To raise the
+   * quota, restart the data nodes one by one with the new value.
    *
-   * Each entry counts with its key, its value and an overhead: 352 bytes in memory, and 64 on disk. From 80 % the data
-   * nodes warn. At the quota, writes that grow the data fail with `QUOTA_EXCEEDED`, while reads, deletes, expiry, locks,
-   * elections, schedules and jobs go on.
+   * Each entry counts with its key, its value and an overhead of 352 bytes in memory or 64 bytes on
+   * disk. The data nodes warn at 80% of the quota. At the quota, writes that grow the data fail
+   * with `QUOTA_EXCEEDED`, while reads, deletes, expiry, locks, elections, schedules and existing
+   * jobs keep working.
    *
-   * Default on disk: 8 GiB, or a quarter of a smaller disk. Default in memory: about a quarter of the heap limit.
+   * Default on disk: 8 GiB, or a quarter of the disk if that is less. Default in memory: about a
+   * quarter of the heap limit.
    */
   readonly quotaBytes?: number | undefined;
 }
 
 /** `tuning.data` of `createNode`: the timings of a new key space, and the limits of its group. */
 export interface DataTuning {
-  /** Default: a heartbeat every 250 ms, and an election after 1 to 1.5 s of silence. */
+  /**
+   * The Raft timings of a new key space. Default: a heartbeat every 250 ms, and an election after 1
+   * to 1.5 seconds of silence.
+   */
   readonly timings?: Partial<GroupTimings> | undefined;
   /** Limits for experts, such as how often snapshots are taken. */
   readonly group?: GroupTuning | undefined;
 }
 
-/** A data node with neither a secret nor seeds, as the others on its machine know it. */
+/** A data node with neither a secret nor seeds, as other data nodes on its machine see it. */
 export interface LocalDataNode {
   readonly network: string;
   readonly peer: PeerId;
@@ -77,7 +87,7 @@ export interface LocalDataNode {
   readonly usesMdns: boolean;
 }
 
-/** The place of a data node in the register of its machine. */
+/** A data node's entry in the register of data nodes on its machine. */
 export interface LocalRegistration {
   /** The other data nodes of the network that run on this machine. */
   readonly running: readonly LocalDataNode[];
@@ -178,7 +188,7 @@ export function dataNodeOf(
         dir: isInMemory ? undefined : options.dir,
         usesMdns: hasMdns,
       });
-      // Without a register, only mDNS can tell of another data node, and that takes time.
+      // Without a register, only mDNS can find another data node, and that takes time.
       if (registration === undefined)
         return withFounders({ founders: 1 }).create(context, dependencies);
       try {

@@ -39,7 +39,7 @@ export function diskQuotaBytes(diskBytes: number | undefined): number {
   return Math.max(defaultBytesMin, Math.min(quotaBytesDefault.disk, Math.floor(diskBytes / 4)));
 }
 
-/** Browsers do not tell their limits. */
+/** Returns `undefined` in browsers, which do not report their limits. */
 function memoryLimits(): MemoryLimits | undefined {
   const { process } = globalThis;
   if (process?.getBuiltinModule === undefined) return undefined;

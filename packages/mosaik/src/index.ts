@@ -1,34 +1,35 @@
 /**
- * mosaik is a library for distributed systems that organise themselves. Each of your processes starts a node. Nodes
- * with the same network name find each other, and then share typed streams, functions, collections, job queues and
- * elections. There is no broker or coordinator to run.
+ * mosaik gives the processes of a backend shared data, job queues, locks, pub/sub, streams and
+ * remote functions, with no broker or database server to run.
  *
- * A program defines what its nodes share with the `define…` functions, starts a node with {@link createNode}, and
- * passes the definitions to the services of that node. These two nodes would usually be two processes:
+ * Each process starts a node with {@link createNode}, and nodes with the same network name connect
+ * to each other. Describe what they share with a function such as {@link defineMap} or
+ * {@link defineQueue}, and pass that definition to the {@link Node}.
+ *
+ * This entry point has what most applications need. The others are:
+ *
+ * - `mosaik/testing`: nodes and clusters for your tests, on virtual time.
+ * - `mosaik/operations`: health checks and Prometheus metrics.
+ * - `mosaik/opentelemetry`: traces and metrics for OpenTelemetry.
+ * - `mosaik/tickets`: signed tickets that say what a node may do.
+ * - `mosaik/zones`: private parts of a network.
+ * - `mosaik/advanced`: nodes with a custom set of services, custom protocols, transports and
+ *   storage.
  *
  * @example
  * ```ts
- * import { createNode, defineFunction, defineStream } from "mosaik";
+ * import { createNode, defineMap } from "mosaik";
  * import { z } from "zod";
  *
- * const Price = defineFunction("price", { input: z.string(), output: z.number() });
- * const Orders = defineStream("orders", { schema: z.object({ item: z.string(), cents: z.number() }) });
+ * const Prices = defineMap("prices", { schema: z.number() });
  *
- * await using shop = await createNode({ network: "market", listen: ["127.0.0.1:0"] });
- * shop.functions.serve(Price, (item) => (item === "book" ? 1_200 : 300));
- * const orders = shop.streams.consume(Orders);
+ * // These two nodes would usually be two processes.
+ * await using server = await createNode({ network: "market", data: "memory", listen: ["127.0.0.1:0"] });
+ * await using client = await createNode({ network: "market", seeds: [server.invite()] });
  *
- * await using customer = await createNode({ network: "market", seeds: [shop.invite()] });
- * const cents = await customer.functions.call(Price, "book");
- * await customer.streams.produce(Orders).send({ item: "book", cents });
- *
- * console.log(await orders.receive()); // { item: 'book', cents: 1200 }
+ * await (await server.open(Prices)).set("book", 1_200);
+ * console.log(await (await client.open(Prices)).get("book")); // 1200
  * ```
- *
- * This module has what applications write. The rest is in `mosaik/advanced` (nodes from chosen parts, your own
- * services and protocols, storages), `mosaik/operations` (health checks and metrics), `mosaik/opentelemetry`
- * (traces), `mosaik/testing` (nodes for your tests), `mosaik/tickets` (who may do what) and `mosaik/zones` (private
- * parts of a network).
  *
  * @module
  */

@@ -21,8 +21,8 @@ import {
   libp2pLog,
   libp2pTransport,
 } from "@mosaik/transport/libp2p";
-// Imported by the name of the package, so that the declarations of `mosaik` refer to those of `mosaik/advanced`. The
-// compiler of an application then knows that module, and can name its types when it writes declarations of its own.
+// Imported by package name, so that the declarations of `mosaik` refer to `mosaik/advanced`. An
+// application's compiler then knows that module, and can name its types when it emits declarations.
 import type { CheckedServices, ServiceFactories, ServicesOf } from "mosaik/advanced";
 import { checkDataOptions, type DataOptions, type DataTuning, dataNodeOf } from "./data-node.ts";
 import {
@@ -50,46 +50,49 @@ export interface NodeOptions
     DataOptions,
     StandardServicesOptions {
   /**
-   * Addresses of running nodes to connect to first: `host:port`, invites, `ws://` URLs, multiaddrs, or SRV names such
-   * as `_mosaik._tcp.seeds.example`. A DNS name may stand for several nodes. Default: none, so the node falls back to
-   * mDNS and waits for others.
+   * The addresses of running nodes to connect to first: `host:port`, invites, `ws://` URLs,
+   * multiaddrs, or SRV names such as `_mosaik._tcp.seeds.example`. A DNS name may resolve to
+   * several nodes. Default: none, so the node falls back to mDNS and waits for other nodes.
    *
-   * With `"dht"`, nodes in Node.js find each other through the public BitTorrent DHT, in records that only those with
-   * the secret can find and read. This needs a generated `secret`, the package `bittorrent-dht`, and one node that the
-   * others can dial.
+   * With `"dht"`, nodes in Node.js find each other through the public BitTorrent DHT. Only nodes
+   * that know the secret can find and read the records. This needs a generated `secret`, the
+   * package `bittorrent-dht`, and at least one node that the others can dial.
    */
   readonly seeds?: readonly string[] | "dht";
   /**
-   * A folder that belongs to this node alone, in Node.js. It makes the node a **data node**, which keeps the network's
-   * collections, queues, locks and schedules, unless `data` says otherwise. It also keeps the node's identity, the
-   * addresses of its peers, the logs of its groups, the history of streams and the checkpoints of views. Default: none,
-   * so the node is a client, and all of this ends with the process.
+   * A folder that belongs to this node alone (Node.js only). Unless `data` says otherwise, it makes
+   * the node a **data node**, which stores the network's collections, queues, locks and schedules.
+   * The folder also holds the node's identity, the addresses of its peers, the logs of its groups,
+   * the history of streams and the checkpoints of views. Default: none, so the node stores nothing
+   * on disk, and is a client unless `data` is `"memory"`.
    *
-   * **Never run a copy of the folder**: two nodes with one identity can cause data loss in groups.
+   * **Never start a node on a copy of the folder**: two nodes with the same identity can cause data
+   * loss in groups.
    */
   readonly dir?: string;
   /**
-   * A transport in place of libp2p, such as that of a memory network in tests. It cannot be combined with the options
-   * that configure libp2p, such as `listen`.
+   * A transport to use instead of libp2p, such as an in-memory network in tests. It cannot be
+   * combined with options that configure libp2p, such as `listen`.
    */
   readonly transport?: TransportFactory;
   /**
-   * Where the node logs: a logger of pino or winston, `console`, or `createLogger(write)` for any other library. A
-   * healthy node logs only at the level `debug`, which `console` does not get. Default: errors and warnings go to
-   * stderr, and `DEBUG=mosaik:*` shows more.
+   * Where the node logs: a pino or winston logger, `console`, or `createLogger(write)` for any
+   * other library. A healthy node logs only at the `debug` level, which `console` does not receive.
+   * Default: errors and warnings go to stderr, and `DEBUG=mosaik:*` shows more.
    */
   readonly log?: LogDestination;
   /**
-   * Closes the node gracefully on SIGTERM and SIGINT, **and then ends the process**, with the exit code 0 after SIGTERM
-   * and 130 after SIGINT. A second signal ends the process at once. With several such nodes, the process ends when all
-   * have closed. Default: false, so a signal ends the process without closing the node.
+   * Shuts the node down gracefully on SIGTERM and SIGINT, **and then exits the process**, with exit
+   * code 0 after SIGTERM and 130 after SIGINT. A second signal exits immediately. If several nodes
+   * have this option, the process exits when all of them have closed. Default: false, so a signal
+   * ends the process without closing the node.
    */
   readonly closeOnSignals?: boolean | CloseOnSignalsOptions;
-  /** Settings for experts and tests. The defaults suit most networks. */
+  /** Timings and limits for experts and tests. The defaults suit most networks. */
   readonly tuning?: NodeTuning;
 }
 
-/** The long form of `closeOnSignals`. */
+/** The object form of the option `closeOnSignals`. */
 export interface CloseOnSignalsOptions extends CloseOptions {
   /**
    * Runs after the nodes have closed and before the process ends, for at most three seconds. Use it to flush traces or
@@ -106,59 +109,75 @@ export interface NodeTuning extends ComposeNodeTuning, StandardServicesTuning {
   readonly transport?: Libp2pTuning | undefined;
 }
 
-/** A running node with the standard services. */
+/**
+ * A running node, as {@link createNode} returns it. Close it with `await node.close()`, or declare
+ * it with `await using`.
+ *
+ * | Task | Members |
+ * |---|---|
+ * | Shared data and job queues | `open`, `transaction`, `data` |
+ * | Coordination | `lock`, `elect`, `schedule` |
+ * | Messaging | `topics`, `presence`, `streams`, `history`, `views`, `functions` |
+ * | The network | `peer`, `invite`, `connect`, `discovery`, `status` |
+ * | Shutdown | `close`, `beforeClose`, `closing` |
+ */
 export interface Node extends NodeHandle, StandardServices {}
 
 /**
- * Starts a node with the standard services: discovery, streams, topics, presence, functions, shared data (collections, queues,
- * transactions, locks, elections and schedules), groups, history, views and diagnostics. Resolves once the node
- * listens; it joins its network in the background, unless you pass `joinWithinMs`.
+ * Starts a node. The promise resolves once the node is listening. The node joins its network in the
+ * background, unless you pass `joinWithinMs`.
  *
- * Shared data needs at least one data node in the network: a node with `dir`, or with `data: "memory"`. All other nodes
- * are clients, and the same calls work on both.
+ * Collections, queues, transactions, locks, elections and schedules need at least one data node in
+ * the network: a node with `dir` or with `data: "memory"`. All other nodes are clients, and the
+ * same calls work on both. Topics, streams and functions need no data node.
  *
- * @throws `TypeError` or `RangeError` if an option is unknown or not valid, or if a name in `services` is taken.
- * It also fails if the node cannot listen, and if `dir` cannot hold data, is used by a running node, or belongs to
- * another `secretKey`; and with `INCOMPATIBLE` if it would join a data node of this machine that keeps its data in
- * memory while this one has a disk, or the other way round. Whatever had started is closed.
+ * If the node cannot start, everything that it had opened is closed again.
+ *
+ * @throws `TypeError` or `RangeError` if an option is unknown or invalid, or if a name in
+ * `services` is taken.
+ * @throws An error that gives the reason if the node cannot listen, or if `dir` cannot hold data,
+ * is in use by a running node, or belongs to another `secretKey`.
+ * @throws `INCOMPATIBLE` if the node would join a data node on this machine, but only one of the
+ * two keeps its data on disk.
  * @example
  * ```ts
- * import { createNode, defineMap } from "mosaik";
- * import { z } from "zod";
- *
- * const Accounts = defineMap("accounts", { schema: z.number() });
- *
- * // In production: { network, secret, seeds, dir: "./data", founders: 3 } on three machines.
- * await using server = await createNode({ network: "shop", listen: ["127.0.0.1:0"], data: "memory" });
+ * // A data node and a client, which would usually be two processes.
+ * await using server = await createNode({ network: "shop", data: "memory", listen: ["127.0.0.1:0"] });
  * await using client = await createNode({ network: "shop", seeds: [server.invite()] });
- * await (await client.open(Accounts)).set("ann", 100);
- * console.log(await (await server.open(Accounts)).get("ann")); // 100
  * ```
+ *
  * @example
  * ```ts
- * import { createNode } from "mosaik";
- *
- * await using first = await createNode({ network: "example", listen: ["127.0.0.1:0"] });
- * await using second = await createNode({ network: "example", seeds: [first.invite()], tags: ["station"] });
- * await first.discovery.when.discovered({ tags: ["station"] });
- * console.log(first.discovery.info(second.peer)?.tags); // Set(1) { 'station' }
- * ```
- * @example
- * ```ts
- * import { createNode } from "mosaik";
- * import { zones } from "mosaik/zones";
- *
- * await using node = await createNode({
- *   network: "example",
- *   services: { zones: zones() }, // node.zones, beside node.streams and the others
- *   tuning: { discovery: { purgeMs: 60_000 } },
- * });
+ * // One of three data nodes in production.
+ * function startDataNode(secret: string) {
+ *   return createNode({
+ *     network: "shop",
+ *     secret,
+ *     dir: "/var/lib/shop",
+ *     listen: ["0.0.0.0:4180"],
+ *     seeds: ["db-1:4180", "db-2:4180", "db-3:4180"],
+ *     closeOnSignals: true,
+ *   });
+ * }
  * ```
  */
 export function createNode(options: NodeOptions & { readonly services?: undefined }): Promise<Node>;
+/**
+ * Starts a node with additional services, which become properties of the node. It takes the same
+ * options and throws the same errors as the form without `services`.
+ * @example
+ * ```ts
+ * import { zones } from "mosaik/zones";
+ *
+ * await using node = await createNode({ network: "shop", services: { zones: zones() } });
+ * ```
+ */
 export function createNode<const Added extends ServiceFactories>(
   options: NodeOptions & {
-    /** Further services, by the names that they get on the node. They may depend on the standard services. */
+    /**
+     * Additional services, by the property name that each gets on the node. They may depend on the
+     * standard services.
+     */
     readonly services: Added & CheckedServices<Added, keyof Node & string, StandardServices>;
   },
 ): Promise<Node & ServicesOf<Added>>;
@@ -330,7 +349,7 @@ function transportOf(options: NodeOptions): TransportFactory {
   if (options.transport === undefined) {
     return libp2pTransport({ ...Object.fromEntries(given), tuning });
   }
-  // Ignoring `listen` or `origins` in silence could expose a node that was meant to be local.
+  // Silently ignoring `listen` or `origins` could expose a node that was meant to be local.
   const unused = given[0]?.[0] ?? (tuning && "tuning.transport");
   if (unused !== undefined) {
     throw new TypeError(

@@ -9,27 +9,27 @@ import type { NodeOptions } from "./node.ts";
 type Variables = Readonly<Record<string, string | undefined>>;
 
 /**
- * Reads the options of a node from the environment variables that the `mosaik` command uses too, so that one `.env`
- * file configures both. An empty variable counts as not set, and lists are separated by commas, with or without spaces.
+ * Reads the options of a node from environment variables. The `mosaik` command reads the same
+ * variables, so one `.env` file configures both. An empty variable counts as not set, and lists are
+ * separated by commas, with or without spaces.
  *
- * | variable | option |
+ * | Variable | Option |
  * |---|---|
  * | `MOSAIK_NETWORK` | `network`; an invite also becomes a seed |
  * | `MOSAIK_SEED`, `MOSAIK_LISTEN`, `MOSAIK_ANNOUNCE`, `MOSAIK_TAG`, `MOSAIK_ORIGIN` | `seeds`, `listen`, `announce`, `tags`, `origins` |
- * | `MOSAIK_SECRET`, `MOSAIK_SECRET_FILE`, `MOSAIK_SECRET_ENV` | `secret`: itself, a file with it, or the name of a variable with it |
+ * | `MOSAIK_SECRET`, `MOSAIK_SECRET_FILE`, `MOSAIK_SECRET_ENV` | `secret`, given directly, as a file, or as the name of another variable |
  * | `MOSAIK_DIR`, `MOSAIK_DATA`, `MOSAIK_FOUNDERS`, `MOSAIK_QUOTA` | `dir`, `data` (`disk`, `memory` or `none`), `founders`, `quotaBytes` (such as `20G`) |
  * | `MOSAIK_KEY_FILE`, `MOSAIK_TICKET_FILE`, `MOSAIK_ADMIT`, `MOSAIK_AUTHORITY` | `secretKey`, `tickets`, `admit` (the issuer of tickets for joining), `authorities` |
  * | `MOSAIK_READ_KEY`, `MOSAIK_READ_KEY_FILE`, `MOSAIK_READ_KEY_ENV`, `MOSAIK_BEHIND_PROXY` | `diagnostics` |
  * | `MOSAIK_MDNS`, `MOSAIK_RELAY` | `mdns`, `relay` |
  *
- * @param defaults - the options that apply if their variables are not set. `MOSAIK_DIR` also overrides a default `data`.
- * @param env - the variables. Default: `process.env`.
- * @throws `INVALID_CONFIG` if there is no network, a value is not valid, or a file cannot be read. The message names
- * the variable, and never contains a secret.
+ * @param defaults - the options that apply if their variables are not set. `MOSAIK_DIR` also
+ * overrides a default for `data`.
+ * @param env - the variables to read. Default: `process.env`.
+ * @throws `INVALID_CONFIG` if no network is given, a value is invalid, or a file cannot be read.
+ * The message names the variable, and never contains a secret.
  * @example
  * ```ts
- * import { createNode, optionsFromEnv } from "mosaik";
- *
  * await using node = await createNode({ ...optionsFromEnv({ network: "shop" }), tags: ["api"] });
  * ```
  */
@@ -122,7 +122,7 @@ class Reader {
     const path = this.text(name);
     if (path === undefined) return undefined;
     try {
-      // An import of node:fs would keep pages from bundling this package.
+      // Importing node:fs would prevent web pages from bundling this package.
       return globalThis.process.getBuiltinModule("node:fs").readFileSync(path, "utf8");
     } catch (cause) {
       throw invalid(`MOSAIK_${name} names the file ${path}, which cannot be read`, cause);

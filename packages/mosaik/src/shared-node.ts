@@ -21,36 +21,41 @@ interface Shared {
 const nodesKey = Symbol.for("mosaik.shared-nodes");
 
 /**
- * Like {@link createNode}, but starts only one node for each network in this process, however often it is called. Use it
- * with the hot reloads of Next.js and Vite, which run your modules again after each edit.
+ * Like {@link createNode}, but starts only one node per network in this process, however often you
+ * call it. Use it with the hot reloads of Next.js and Vite, which run your modules again after each
+ * edit.
  *
- * On a shared node, a module that runs again replaces what it started before. `functions.serve()`, `queue.work()`,
- * `streams.work()`, `history.work()`, `elect()`, `schedule()` and `views.fold()` gracefully close their predecessor of
- * the same name, so **a shared node has one worker for each queue**. `streams.produce()`, `history.retain()` and
- * `groups.join()` continue with what exists. Consumers and watches have no name, and are not replaced. A function
- * of `beforeClose()` is replaced if you give it a `name`.
+ * On a shared node, a module that runs again replaces what it started before:
  *
- * The options of the first call count; if later options differ, a warning asks for a restart. After the node has closed
- * or has failed to start, the next call starts a new one.
+ * - `functions.serve()`, `queue.work()`, `streams.work()`, `history.work()`, `elect()`,
+ *   `schedule()` and `views.fold()` gracefully close their predecessor of the same name, so **a
+ *   shared node has one worker per queue**.
+ * - `streams.produce()`, `history.retain()` and `groups.join()` reuse what already exists.
+ * - A `beforeClose()` hook is replaced if you give it a `name`.
+ * - Consumers and watches have no name, and are not replaced.
  *
- * @throws as {@link createNode} does.
+ * The options of the first call apply. If later options differ, the node logs a warning that asks
+ * for a restart. After the node has closed or has failed to start, the next call starts a new node.
+ *
+ * @throws The same errors as {@link createNode}.
  * @example
  * ```ts
- * import { defineFunction, sharedNode } from "mosaik";
- *
  * const node = await sharedNode({ network: "shop", data: "memory" });
  *
- * // After an edit, the next call gets the new handler.
- * const Greet = defineFunction<string, string>("greet", {});
+ * // After an edit, this handler replaces the previous handler.
+ * const Greet = defineFunction("greet", { input: z.string(), output: z.string() });
  * node.functions.serve(Greet, (name) => `Hello, ${name}`);
- * console.log(await node.functions.call(Greet, "Ann")); // Hello, Ann
- * await node.close();
+ *
+ * await node.close(); // only at shutdown
  * ```
  */
 export function sharedNode(options: NodeOptions & { readonly services?: undefined }): Promise<Node>;
+/**
+ * Like the form without `services`, but adds services to the node when the first call starts it.
+ */
 export function sharedNode<const Added extends ServiceFactories>(
   options: NodeOptions & {
-    /** Further services, by the names that they get on the node. */
+    /** Additional services, by the property name that each gets on the node. */
     readonly services: Added & CheckedServices<Added, keyof Node & string, StandardServices>;
   },
 ): Promise<Node & ServicesOf<Added>>;
@@ -67,7 +72,8 @@ export async function sharedNode(options: AllOptions): Promise<NodeHandle> {
       warnOfChanges(options, shared.settings, settings);
       return node;
     }
-    // Its folder and its ports must be free before the next node starts. Whoever closes it hears of a failure.
+    // The folder and the ports must be free before the next node starts. A failure is reported to
+    // whoever closed the node.
     await node.close().catch(() => {});
     if (nodes.get(network) === shared) nodes.delete(network);
   }

@@ -22,31 +22,34 @@ import { type Presence, presence, type Topics, type TopicsTuning, topics } from 
 import { type DiagnosticsOptions, diagnostics, type ServiceFactories } from "@mosaik/transport";
 import type { DiagnosticsService } from "@mosaik/transport/advanced";
 
-/** The services that every node of `createNode` has. */
+/** The services that every node from `createNode` has. */
 export interface StandardServices extends KeyspaceServices {
-  /** The part of a data node that keeps the shared data, for operating it. It is `undefined` on a client. */
+  /**
+   * The state of this data node, such as its group and whether it is safe to stop another data
+   * node. It is `undefined` on a client.
+   */
   readonly dataNode?: DataNode | undefined;
-  /** The peers of the network. */
+  /** Lists the peers of the network, and waits for peers with certain tags. */
   readonly discovery: Discovery;
-  /** Streams: produce and consume. */
+  /** Produces and consumes typed streams, with backpressure and consumer groups. */
   readonly streams: Streams;
-  /** Topics: publish and subscribe to subjects whose names appear at run time. */
+  /** Pub/sub: publishes and subscribes to subjects, such as a chat room or a user. */
   readonly topics: Topics;
-  /** Presence: track who is online, and follow joins and leaves. */
+  /** Tracks who is online, and reports joins and leaves. */
   readonly presence: Presence;
-  /** Functions: serve and call. */
+  /** Serves functions, and calls them on other nodes (RPC). */
   readonly functions: Functions;
-  /** Replicated state machines. */
+  /** Runs your own state machines, replicated with Raft. */
   readonly groups: Groups;
-  /** The history of streams. */
+  /** Stores the items of streams, so that consumers can replay them. */
   readonly history: History;
-  /** State that is folded from streams. */
+  /** Folds the items of a stream into local state. */
   readonly views: Views;
-  /** The diagnostics of this node and of others. */
+  /** Reads the diagnostics of this node and of its peers. */
   readonly diagnostics: DiagnosticsService;
 }
 
-/** The options of `createNode` that are meant for the standard services. */
+/** The options of `createNode` that configure the standard services. */
 export interface StandardServicesOptions extends Pick<DiscoveryOptions, "catalog"> {
   /** Who may read the diagnostics of this node and run its actions. Default: programs on this machine may read. */
   readonly diagnostics?: Omit<DiagnosticsOptions, "localKey">;
@@ -64,17 +67,20 @@ export interface StandardServicesTuning {
   readonly functions?: FunctionsTuning | undefined;
 }
 
-/** The opened folder of a node: its identity, and the storages of its services. */
+/** The open folder of a node, with the node's identity and the storage for its services. */
 export interface DataFolder extends StoredIdentity {
-  /** For `discovery({ addressBook })`. */
+  /** The addresses of known peers. Pass it to `discovery({ addressBook })`. */
   readonly addressBook: AddressBook;
-  /** For `groups({ storage })`. */
+  /** The logs of groups. Pass it to `groups({ storage })`. */
   readonly groups: LogStorage;
-  /** For `history({ storage })`. */
+  /** The history of streams. Pass it to `history({ storage })`. */
   readonly streams: BlockStorage;
-  /** For `views({ storage })`. */
+  /** The checkpoints of views. Pass it to `views({ storage })`. */
   readonly views: CheckpointStorage;
-  /** The size of its disk in bytes, if the file system tells it. The default quota of a data node follows from it. */
+  /**
+   * The size of the folder's disk in bytes, if the file system reports it. It determines the
+   * default quota of a data node.
+   */
   readonly diskBytes: number | undefined;
 }
 

@@ -1,6 +1,10 @@
 /**
- * Nodes for the tests of an application, in Node.js. They run your production definitions and handlers on the real
- * code of mosaik, with a simulated network, disk and clock. They work in vitest, jest and `node:test`.
+ * Nodes for your application's tests, in Node.js. They run your production definitions and handlers
+ * on the real mosaik code, with a simulated network, disk and clock. They work in Vitest, Jest and
+ * `node:test`.
+ *
+ * Use {@link createTestNode} for most tests, and {@link createTestCluster} to test crashes, pauses
+ * and network partitions.
  *
  * @module
  */

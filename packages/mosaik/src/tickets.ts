@@ -1,3 +1,11 @@
+/**
+ * Access control with tickets. A ticket is a signed token that says what a node may do, such as
+ * joining the network or writing to a collection. Issue tickets with {@link issueTicket}, verify
+ * them with {@link jwtTickets}, and revoke them with {@link issueRevocation}.
+ *
+ * @module
+ */
+
 export {
   attestedPeers,
   type EvidenceVerifier,

@@ -53,17 +53,13 @@ export function cellParts<Value>(
 }
 
 /**
- * Defines a cell: one value, or none, that all nodes of a network share. Open it with `node.open`, or with `tx.open` in
- * a transaction.
+ * Defines a cell: a single value that all nodes of a network share. A new cell is empty. Open it
+ * with `node.open`, or with `tx.open` in a transaction.
  *
  * @param name - identifies the cell in the network; 1 to 128 characters.
  * @throws `TypeError` or `RangeError` if the name or an option is invalid.
  * @example
  * ```ts
- * import { createNode, defineCell } from "mosaik";
- * import { z } from "zod";
- *
- * await using node = await createNode({ network: "shop", data: "memory" });
  * const lastInvoice = await node.open(defineCell("last-invoice", { schema: z.number() }));
  * await lastInvoice.set(1_000);
  * console.log(await lastInvoice.increment()); // 1001
@@ -83,8 +79,9 @@ export function defineCell<Value, Input = Value>(
 }
 
 /**
- * The reads and writes of a cell. `tx.open` returns this, and `node.open` returns a {@link SharedCell}, which has more.
- * A cell behaves like one entry of a map, with the same guarantees and errors.
+ * The read and write methods of a cell. `tx.open` returns a `CellHandle`. `node.open` returns a
+ * {@link SharedCell}, which adds `watch()` and `replica()`. A cell behaves like one entry of a map,
+ * and the guarantees and common errors of a {@link MapHandle} apply.
  */
 export class CellHandle<Value, Input = Value> {
   /** The name of the cell. */
@@ -98,25 +95,73 @@ export class CellHandle<Value, Input = Value> {
     this.#remote = new RemoteValues(this.#table, values, schema);
   }
 
-  /** The value, or `undefined` if there is none or it has expired. */
+  /**
+   * Returns the value, or `undefined` if the cell is empty or its value has expired.
+   *
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema. `UNAVAILABLE` or
+   * `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * const text = (await banner.get()) ?? "Welcome";
+   * ```
+   */
   async get(options?: WaitOptions): Promise<Value | undefined> {
     return this.#remote.get(onlySlot, options);
   }
 
-  /** Stores a value of up to 500 KiB. **It removes an earlier TTL**, unless you pass `keepTtl` or a new `ttlMs`. */
+  /**
+   * Stores a value of up to 500 KiB. **This removes the TTL**, unless you pass `keepTtl` or a new
+   * `ttlMs`.
+   *
+   * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
+   * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
+   * integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await banner.set("Maintenance at noon", { ttlMs: 3_600_000 });
+   * ```
+   */
   async set(value: Input, options?: SetOptions): Promise<void> {
     return this.#remote.set(onlySlot, value, options);
   }
 
-  /** Stores a value if the cell is empty, and returns whether it did. */
+  /**
+   * Stores a value only if the cell is empty.
+   *
+   * @returns True if the value was stored.
+   * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
+   * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
+   * integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await lastInvoice.setIfAbsent(1_000);
+   * ```
+   */
   async setIfAbsent(value: Input, options?: TtlOptions): Promise<boolean> {
     checkOptions("setIfAbsent()", options, ttlOptions);
     return this.#remote.setIfAbsent(onlySlot, value, options);
   }
 
   /**
-   * Replaces the value if its content still equals `expected`, and returns whether it did. `undefined` stands for an
-   * empty cell in both places. The value keeps its TTL, unless you pass `ttlMs`.
+   * Atomically replaces the value if it still equals `expected`. Values are compared by content.
+   * The cell keeps its TTL, unless you pass `ttlMs`.
+   *
+   * @param expected - a value as `get` returns it, or `undefined` if the cell must be empty.
+   * @param next - the new value, or `undefined` to empty the cell.
+   * @returns True if the value matched and was replaced.
+   * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
+   * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
+   * integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await banner.compareAndSet("Maintenance at noon", "Maintenance is over");
+   * ```
    */
   async compareAndSet(
     expected: Value | undefined,
@@ -127,25 +172,52 @@ export class CellHandle<Value, Input = Value> {
   }
 
   /**
-   * Adds to a number atomically, and returns the new value. An empty cell counts as 0. The value keeps its TTL.
+   * Atomically adds to a number and returns the new value. An empty cell counts as 0. An existing
+   * value keeps its TTL. {@link MapHandle.increment} explains which rules of the schema are
+   * enforced.
    *
    * @param by - a finite number, which may be negative. Default: 1.
-   * @throws `REJECTED` or `UNREADABLE_VALUE`, as `increment` of a map does.
+   * @throws `REJECTED` if the result would be out of range or the value is not a number.
+   * `UNREADABLE_VALUE` if the result **was stored** but breaks another rule of the schema.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * const invoiceNumber = await lastInvoice.increment();
+   * ```
    */
   async increment(by = 1, options?: IncrementOptions): Promise<number> {
     return this.#remote.increment(onlySlot, by, options);
   }
 
-  /** Empties the cell, and returns whether it had a value. */
+  /**
+   * Empties the cell.
+   *
+   * @returns True if the cell had a value.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await banner.delete();
+   * ```
+   */
   async delete(options?: WaitOptions): Promise<boolean> {
     checkOptions("delete()", options, waitOptions);
     return this.#table.run(deleteEntry, onlySlot.encoded, options);
   }
 
   /**
-   * Gives the value a new TTL, and returns whether there is a value.
+   * Sets or removes the TTL without changing the value.
    *
-   * @param ttlMs - whole milliseconds from now, or `undefined` to keep the value for ever.
+   * @param ttlMs - whole milliseconds from now, or `undefined` to keep the value forever.
+   * @returns True if the cell has a value.
+   * @throws `RangeError` if `ttlMs` is not an integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await banner.expire(10 * 60_000);
+   * ```
    */
   async expire(ttlMs: number | undefined, options?: WaitOptions): Promise<boolean> {
     checkOptions("expire()", options, waitOptions);
@@ -153,7 +225,16 @@ export class CellHandle<Value, Input = Value> {
     return this.#table.run(expireEntry, { key: onlySlot.encoded, lifetime }, options);
   }
 
-  /** The milliseconds until the value expires: `Infinity` if it has no TTL, and `undefined` if the cell is empty. */
+  /**
+   * Returns the milliseconds until the value expires, `Infinity` if it has no TTL, or `undefined`
+   * if the cell is empty.
+   *
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * const leftMs = await banner.ttl();
+   * ```
+   */
   async ttl(options?: WaitOptions): Promise<number | undefined> {
     checkOptions("ttl()", options, waitOptions);
     return this.#table.ttl(onlySlot.encoded, options);
@@ -171,16 +252,34 @@ export class SharedCell<Value = unknown, Input = Value> extends CellHandle<Value
     this.#parts = parts;
   }
 
-  /** Yields every change once and in order, as `watch` of a map does. */
+  /**
+   * Yields every change once and in order, or a `resync` event if changes were missed. See
+   * {@link SharedMap.watch} for details.
+   *
+   * @throws `DATA_LOST` if the data nodes have lost the key space.
+   * @example
+   * ```ts
+   * async function logBanner() {
+   *   for await (const event of banner.watch({ after: 0 })) {
+   *     console.log(event.kind === "resync" ? event.view.get() : event.changes);
+   *   }
+   * }
+   * ```
+   */
   watch(options?: WatchOptions): ChangeStream<WatchEvent<CellView<Value>, CellChange<Value>>> {
     checkOptions("watch()", options, watchOptions);
     return watchChanges(this.#client, this.#parts.collection, this.#parts.tracking, options);
   }
 
   /**
-   * Loads a local copy with a synchronous `get`, which is kept up to date until you close it.
+   * Loads a local copy with a synchronous `get`, and keeps the copy up to date until you close it.
    *
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if it cannot be loaded.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the copy cannot be loaded.
+   * @example
+   * ```ts
+   * using localBanner = await banner.replica();
+   * const text = localBanner.get();
+   * ```
    */
   async replica(options?: WaitOptions): Promise<CellReplica<Value>> {
     const { collection, tracking } = this.#parts;

@@ -3,7 +3,9 @@ import { CollectionReplica, type ReplicaSource } from "../local/replica.ts";
 import type { Tracking } from "../local/watch.ts";
 import { onlySlot } from "../remote-values.ts";
 
-/** A change of a cell or a write-once value. Changing only the TTL counts as `set`. */
+/**
+ * A change to a cell or a write-once value. A write that changes only the TTL is reported as `set`.
+ */
 export type CellChange<Value> =
   | { readonly kind: "set"; readonly value: Value }
   | { readonly kind: "deleted" | "expired" };
@@ -11,7 +13,10 @@ export type CellChange<Value> =
 /** The content of a cell or a write-once value at one version. */
 export type CellView<Value> = Omit<CellReplica<Value>, keyof CollectionReplica>;
 
-/** A local copy of a cell or a write-once value. */
+/**
+ * A local copy of a cell or a write-once value. {@link CollectionReplica} describes its guarantees
+ * and errors.
+ */
 export class CellReplica<Value> extends CollectionReplica {
   readonly #values: FrozenValues<Value>;
 
@@ -20,7 +25,11 @@ export class CellReplica<Value> extends CollectionReplica {
     this.#values = values;
   }
 
-  /** The value, or `undefined` if there is none. @throws `UNREADABLE_VALUE` if the schema does not accept it. */
+  /**
+   * Returns the frozen value, or `undefined` if there is no value.
+   *
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema.
+   */
   get(): Value | undefined {
     const entry = this.table.get(onlySlot.encoded);
     return entry && this.#values.read(entry);

@@ -59,20 +59,14 @@ interface ListParts<Value> {
 }
 
 /**
- * Defines a list that all nodes of a network share. Open it with `node.open`, or with `tx.open` in a transaction.
+ * Defines a list that all nodes of a network share. Open it with `node.open`, or with `tx.open` in
+ * a transaction.
  *
  * @param name - identifies the list in the network; 1 to 128 characters.
  * @throws `TypeError` or `RangeError` if the name or an option is invalid.
  * @example
  * ```ts
- * import { createNode, defineList } from "mosaik";
- * import { z } from "zod";
- *
- * const RecentSearches = defineList("recent-searches", { schema: z.string() });
- *
- * await using node = await createNode({ network: "shop", data: "memory" });
- * const searches = await node.open(RecentSearches);
- * await searches.unshift("hammer", { ttlMs: 3_600_000 });
+ * const searches = await node.open(defineList("recent-searches", { schema: z.string() }));
  * await searches.unshift("nails", { ttlMs: 3_600_000 });
  * await searches.truncate(100); // keeps the newest hundred
  * console.log(await searches.at(0)); // nails
@@ -81,7 +75,7 @@ interface ListParts<Value> {
 export function defineList<Value, Input = Value>(
   name: string,
   options: ValueOptions<Value, Input> & {
-    /** A limit of its own. Default: only the quota of the key space. */
+    /** A size limit for this list. Default: only the quota of the key space applies. */
     readonly limit?: LimitOptions | undefined;
   },
 ): CollectionDefinition<SharedList<Value, Input>, ListHandle<Value, Input>> {
@@ -98,11 +92,14 @@ export function defineList<Value, Input = Value>(
 }
 
 /**
- * The reads and writes of a list. `tx.open` returns this, and `node.open` returns a {@link SharedList}, which has more.
+ * The read and write methods of a list. `tx.open` returns a `ListHandle`. `node.open` returns a
+ * {@link SharedList}, which adds `watch()` and `replica()`. The guarantees and common errors of a
+ * {@link MapHandle} apply.
  *
- * An index refers to the list as it is when the call is carried out, and counts from the end if it is negative. Calls
- * at the ends take O(log n). **Any other index is found by walking from the nearer end**, and one that is more than
- * 20,000 values away from both ends fails with `TOO_LARGE`. The other errors are those of a map.
+ * An index is an integer that refers to the list at the moment when the data nodes carry out the
+ * call. A negative index counts from the end. Calls at either end take O(log n). **Any other index
+ * is found by walking from the nearer end**, and an index that is more than 20,000 values away from
+ * both ends fails with `TOO_LARGE`.
  */
 export class ListHandle<Value = unknown, Input = Value> {
   /** The name of the list. */
@@ -116,13 +113,32 @@ export class ListHandle<Value = unknown, Input = Value> {
     this.#values = values;
   }
 
-  /** The number of values. The data nodes keep count, so this is cheap however many there are. */
+  /**
+   * Returns the number of values. The data nodes keep a count, so the call is cheap even for a long
+   * list.
+   *
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * console.log(`${await playlist.size()} songs`);
+   * ```
+   */
   async size(options?: WaitOptions): Promise<number> {
     checkOptions("size()", options, waitOptions);
     return this.#table.run(countEntries, null, options);
   }
 
-  /** The value at an index, or `undefined` if there is none. */
+  /**
+   * Returns the value at an index, or `undefined` if the index is outside the list.
+   *
+   * @throws `TOO_LARGE` if the index is more than 20,000 values from both ends. `UNREADABLE_VALUE`
+   * if stored data does not match this node's schema. `UNAVAILABLE` or `NO_QUORUM` if the data
+   * nodes do not answer.
+   * @example
+   * ```ts
+   * const lastSong = await playlist.at(-1);
+   * ```
+   */
   async at(index: number, options?: WaitOptions): Promise<Value | undefined> {
     checkOptions("at()", options, waitOptions);
     const item = await this.#table.run(readListItem, this.#index(index), options);
@@ -130,32 +146,65 @@ export class ListHandle<Value = unknown, Input = Value> {
   }
 
   /**
-   * Iterates over the values that `Array.slice(from, to)` would select, so `values(-10)` gives the last ten.
+   * Iterates over the values that `Array.slice(from, to)` would select, so `values(-10)` yields the
+   * last ten.
    *
-   * They are fetched in pages of 1,000 values or 256 KiB. **Each page is a linearizable read, but the iteration is not a
-   * snapshot.** Pushes and removals make it neither skip nor repeat another value, but an `insert` or a `swap` may. To
-   * see one version, iterate in a transaction or over a replica.
+   * Values are fetched in pages of 1,000 values or 256 KiB. **Each page is a linearizable read, but
+   * the iteration is not a snapshot.** Concurrent pushes and removals never make it skip or repeat
+   * another value, but an `insert` or a `swap` may. For a snapshot, iterate in a transaction or
+   * over a replica.
+   *
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema. `UNAVAILABLE` or
+   * `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * for await (const song of playlist.values(0, 10)) console.log(song);
+   * ```
    */
   values(from = 0, to?: number, options?: WaitOptions): AsyncIterableIterator<Value> {
     checkOptions("values()", options, waitOptions);
     return this.#slice(this.#index(from), to === undefined ? null : this.#index(to), options);
   }
 
+  /** Iterates over all values, like `values()`. */
   [Symbol.asyncIterator](): AsyncIterableIterator<Value> {
     return this.values();
   }
 
-  /** Adds a value of up to 500 KiB at the end. */
+  /**
+   * Adds a value of up to 500 KiB at the end of the list. With `ttlMs`, only this value expires.
+   *
+   * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
+   * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
+   * integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await playlist.push("Encore");
+   * ```
+   */
   async push(value: Input, options?: TtlOptions): Promise<void> {
     checkOptions("push()", options, ttlOptions);
     return this.#insert(null, value, options);
   }
 
   /**
-   * Adds many values at the end, in order. If one of them is invalid, none is added.
+   * Adds many values at the end of the list, in order. If any value is invalid, nothing is added.
    *
-   * **It is atomic only up to 1,000 values and about 256 KiB.** More are written in several atomic parts, between which
-   * others may push. If a later part fails, `data.written` of the error counts the values before it.
+   * **The write is atomic only up to 1,000 values and about 256 KiB.** Larger batches are written
+   * in several atomic parts, and other nodes may push between them. If a later part fails, the
+   * error's `data.written` is the number of values that were written before it.
+   *
+   * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
+   * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
+   * integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await playlist.pushMany(["Encore", "Outro"]);
+   * ```
    */
   async pushMany(values: Iterable<Input>, options?: TtlOptions): Promise<void> {
     checkOptions("pushMany()", options, ttlOptions);
@@ -170,22 +219,56 @@ export class ListHandle<Value = unknown, Input = Value> {
     );
   }
 
-  /** Adds a value at the start. */
+  /**
+   * Adds a value of up to 500 KiB at the start of the list. With `ttlMs`, only this value expires.
+   *
+   * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
+   * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
+   * integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await playlist.unshift("Overture");
+   * ```
+   */
   async unshift(value: Input, options?: TtlOptions): Promise<void> {
     checkOptions("unshift()", options, ttlOptions);
     return this.#insert(0, value, options);
   }
 
-  /** Inserts a value before an index, or at the end if the index is the size. @throws `REJECTED` for any other index. */
+  /**
+   * Inserts a value before an index. If the index equals the size of the list, the value is added
+   * at the end.
+   *
+   * @throws `REJECTED` for any other index outside the list. `INVALID_VALUE` if the schema rejects
+   * the input, `TOO_LARGE` if it exceeds the size limit, and `QUOTA_EXCEEDED` if there is no room
+   * for it. `RangeError` if `ttlMs` is not an integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await playlist.insert(1, "Interlude"); // becomes the second song
+   * ```
+   */
   async insert(index: number, value: Input, options?: TtlOptions): Promise<void> {
     checkOptions("insert()", options, ttlOptions);
     return this.#insert(this.#index(index), value, options);
   }
 
   /**
-   * Replaces the value at an index. **It removes an earlier TTL**, unless you pass `keepTtl` or a new `ttlMs`.
+   * Replaces the value at an index. **This removes the value's TTL**, unless you pass `keepTtl` or
+   * a new `ttlMs`.
    *
-   * @throws `REJECTED` if the index has no value.
+   * @throws `REJECTED` if the index is outside the list. `INVALID_VALUE` if the schema rejects the
+   * input, `TOO_LARGE` if it exceeds the size limit, and `QUOTA_EXCEEDED` if there is no room for
+   * it. `RangeError` if `ttlMs` is not an integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await playlist.set(0, "Intro (live)");
+   * ```
    */
   async set(index: number, value: Input, options?: SetOptions): Promise<void> {
     checkOptions("set()", options, setOptions);
@@ -195,8 +278,19 @@ export class ListHandle<Value = unknown, Input = Value> {
   }
 
   /**
-   * Replaces the value at an index if it equals `expected`, and returns whether it did. Values are compared by content.
-   * The value keeps its TTL, unless you pass `ttlMs`.
+   * Atomically replaces the value at an index if it still equals `expected`. Values are compared by
+   * content. The value keeps its TTL, unless you pass `ttlMs`.
+   *
+   * @returns True if the value matched and was replaced.
+   * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
+   * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
+   * integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await playlist.compareAndSet(0, "Intro", "Intro (live)");
+   * ```
    */
   async compareAndSet(
     index: number,
@@ -214,54 +308,122 @@ export class ListHandle<Value = unknown, Input = Value> {
     );
   }
 
-  /** Exchanges two values. Each takes its TTL along. @throws `REJECTED` if an index has no value. */
+  /**
+   * Atomically exchanges the values at two indexes. Each value keeps its own TTL.
+   *
+   * @throws `REJECTED` if an index is outside the list.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await playlist.swap(0, -1); // the first and the last song
+   * ```
+   */
   async swap(one: number, other: number, options?: WaitOptions): Promise<void> {
     checkOptions("swap()", options, waitOptions);
     return this.#table.run(swapListItems, [this.#index(one), this.#index(other)], options);
   }
 
   /**
-   * Removes the value at an index and returns it, or returns `undefined` if there is none.
+   * Removes the value at an index and returns it, or returns `undefined` if the index is outside
+   * the list.
    *
-   * @throws `UNREADABLE_VALUE` if the schema does not accept the value. **It has been removed**; `data.bytes` holds it.
+   * @throws `UNREADABLE_VALUE` if the value does not match the schema. **The value has been
+   * removed**, and the error's `data.bytes` holds it.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * const removed = await playlist.remove(1);
+   * ```
    */
   async remove(index: number, options?: WaitOptions): Promise<Value | undefined> {
     checkOptions("remove()", options, waitOptions);
     return this.#remove(this.#index(index), options);
   }
 
-  /** Removes the last value and returns it, as `remove(-1)` does. Each value is returned to one caller only. */
+  /**
+   * Removes the last value and returns it, or returns `undefined` if the list is empty. Only one
+   * caller gets each value. **The value is lost if that caller crashes or gets `UNKNOWN_OUTCOME`.**
+   *
+   * @throws `UNREADABLE_VALUE` if the removed value does not match the schema. The error's
+   * `data.bytes` holds the value.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * const lastSong = await playlist.pop();
+   * ```
+   */
   async pop(options?: WaitOptions): Promise<Value | undefined> {
     checkOptions("pop()", options, waitOptions);
     return this.#remove(-1, options);
   }
 
   /**
-   * Removes the first value and returns it, as `remove(0)` does. Each value is returned to one caller only. If that
-   * caller crashes, the value is gone; for work that must be done, use a queue.
+   * Removes the first value and returns it, or returns `undefined` if the list is empty. Only one
+   * caller gets each value. **The value is lost if that caller crashes or gets `UNKNOWN_OUTCOME`**,
+   * so use a job queue for work that must be done.
+   *
+   * @throws `UNREADABLE_VALUE` if the removed value does not match the schema. The error's
+   * `data.bytes` holds the value.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * const nextSong = await playlist.shift();
+   * ```
    */
   async shift(options?: WaitOptions): Promise<Value | undefined> {
     checkOptions("shift()", options, waitOptions);
     return this.#remove(0, options);
   }
 
-  /** Keeps the first `length` values, and returns how many it removed. It removes up to 1,000 in each atomic step. */
+  /**
+   * Keeps the first `length` values and removes the rest, up to 1,000 values in each atomic step.
+   *
+   * @returns The number of removed values.
+   * @throws `RangeError` if `length` is negative or not an integer.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await playlist.truncate(100);
+   * ```
+   */
   async truncate(length: number, options?: WaitOptions): Promise<number> {
     checkOptions("truncate()", options, waitOptions);
     checkInteger(`the length for "${this.name}"`, length, 0);
     return this.#table.removeInSteps(() => this.#table.run(truncateList, length, options));
   }
 
-  /** Removes all values atomically, in constant time. */
+  /**
+   * Removes all values atomically, in constant time.
+   *
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await playlist.clear();
+   * ```
+   */
   async clear(options?: WaitOptions): Promise<void> {
     checkOptions("clear()", options, waitOptions);
     return this.#table.run(clearEntries, null, options);
   }
 
   /**
-   * Gives the value at an index a new TTL, and returns whether there is such a value.
+   * Sets or removes the TTL of the value at an index.
    *
-   * @param ttlMs - whole milliseconds from now, or `undefined` to keep the value for ever.
+   * @param ttlMs - whole milliseconds from now, or `undefined` to keep the value forever.
+   * @returns True if there is a value at the index.
+   * @throws `RangeError` if `ttlMs` is not an integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await playlist.expire(-1, 60_000);
+   * ```
    */
   async expire(index: number, ttlMs: number | undefined, options?: WaitOptions): Promise<boolean> {
     checkOptions("expire()", options, waitOptions);
@@ -269,7 +431,16 @@ export class ListHandle<Value = unknown, Input = Value> {
     return this.#table.run(changeListItem, { index: this.#index(index), lifetime }, options);
   }
 
-  /** The milliseconds until a value expires: `Infinity` if it has no TTL, and `undefined` if the index has no value. */
+  /**
+   * Returns the milliseconds until the value at an index expires, `Infinity` if it has no TTL, or
+   * `undefined` if the index is outside the list.
+   *
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * const leftMs = await playlist.ttl(0);
+   * ```
+   */
   async ttl(index: number, options?: WaitOptions): Promise<number | undefined> {
     checkOptions("ttl()", options, waitOptions);
     const item = await this.#table.run(readListItem, this.#index(index), options);
@@ -329,16 +500,36 @@ export class SharedList<Value = unknown, Input = Value> extends ListHandle<Value
     this.#parts = parts;
   }
 
-  /** Yields every change from this call on, or a `resync` if changes were missed, as the `watch()` of a map does. */
+  /**
+   * Yields every change once and in order, or a `resync` event if changes were missed. Changes name
+   * a `position` instead of an index, as {@link ListChange} explains. See {@link SharedMap.watch}
+   * for details.
+   *
+   * @throws `DATA_LOST` if the data nodes have lost the key space.
+   * @example
+   * ```ts
+   * async function logEdits() {
+   *   for await (const event of playlist.watch()) {
+   *     if (event.kind === "changed") console.log(event.changes);
+   *   }
+   * }
+   * ```
+   */
   watch(options?: WatchOptions): ChangeStream<WatchEvent<ListView<Value>, ListChange<Value>>> {
     checkOptions("watch()", options, watchOptions);
     return watchChanges(this.#client, this.#parts.collection, this.#parts.tracking, options);
   }
 
   /**
-   * Loads the whole list into a local copy with synchronous reads, which is kept up to date until you close it.
+   * Loads the whole list into a local copy with synchronous reads, and keeps the copy up to date
+   * until you close it.
    *
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if it cannot be loaded.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the copy cannot be loaded.
+   * @example
+   * ```ts
+   * using localPlaylist = await playlist.replica();
+   * const songs = [...localPlaylist];
+   * ```
    */
   async replica(options?: WaitOptions): Promise<ListReplica<Value>> {
     const { collection, tracking } = this.#parts;

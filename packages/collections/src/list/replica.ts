@@ -6,9 +6,10 @@ import { firstItems, type ReplicaTable } from "../local/replica-table.ts";
 import type { Tracking } from "../local/watch.ts";
 
 /**
- * A change of a list. `position` is a text that sorts like the values of the list, and that does not change when other
- * values come and go. A `set` at a new position is an insertion. Rarely, an `insert` has to make room by moving its
- * neighbours, which then appear as `deleted` and `set` in the same event.
+ * A change to a list. `position` is a string that sorts in the order of the list, and stays the
+ * same when other values are added or removed. A `set` at a new position is an insertion. In rare
+ * cases an `insert` has to move its neighbours to make room, and they appear as `deleted` and `set`
+ * in the same event.
  */
 export type ListChange<Value> =
   | { readonly kind: "set"; readonly position: string; readonly value: Value }
@@ -18,10 +19,16 @@ export type ListChange<Value> =
 /** The values of a list at one version. */
 export type ListView<Value> = Omit<ListReplica<Value>, keyof CollectionReplica>;
 
-/** An index that is at most this far from an end is found by walking there, and any other in an array of all entries. */
+/**
+ * An index within this distance of an end is found by walking. Any other index is looked up in an
+ * array of all entries.
+ */
 const walkStepsMax = 32;
 
-/** A local copy of a list. Reads throw `UNREADABLE_VALUE` for a value that the schema does not accept. */
+/**
+ * A local copy of a list. Reads throw `UNREADABLE_VALUE` if a value does not match the schema.
+ * {@link CollectionReplica} describes the guarantees and the other errors.
+ */
 export class ListReplica<Value> extends CollectionReplica {
   readonly #name: string;
   readonly #values: FrozenValues<Value>;
@@ -39,8 +46,9 @@ export class ListReplica<Value> extends CollectionReplica {
   }
 
   /**
-   * The value at an index, which counts from the end if it is negative, or `undefined` if there is none. Away from the
-   * ends, the first call after a change takes time in proportion to the size, and later calls take constant time.
+   * Returns the value at an index, or `undefined` if the index is outside the list. A negative
+   * index counts from the end. For an index far from both ends, the first call after a change takes
+   * O(n), and later calls take constant time.
    */
   at(index: number): Value | undefined {
     checkIndex(this.#name, index);
@@ -48,7 +56,10 @@ export class ListReplica<Value> extends CollectionReplica {
     return entry && this.#values.read(entry);
   }
 
-  /** The values that `Array.slice(from, to)` would select, as they are now. Later changes do not affect the iteration. */
+  /**
+   * Iterates over the values that `Array.slice(from, to)` would select. Later changes do not affect
+   * the iteration.
+   */
   values(from = 0, to?: number): IterableIterator<Value> {
     checkIndex(this.#name, from);
     if (to !== undefined) checkIndex(this.#name, to);
@@ -59,7 +70,7 @@ export class ListReplica<Value> extends CollectionReplica {
     return this.#read(this.#entries().slice(from, to));
   }
 
-  /** The values with the positions by which `watch()` names them. */
+  /** Iterates over `[position, value]` pairs, with the positions that `watch()` reports. */
   entries(): IterableIterator<[position: string, value: Value]> {
     return firstItems(this.table.scan({}), Number.POSITIVE_INFINITY, (key, entry) => [
       positionOf(key),
@@ -67,6 +78,7 @@ export class ListReplica<Value> extends CollectionReplica {
     ]);
   }
 
+  /** Iterates over all values, like `values()`. */
   [Symbol.iterator](): IterableIterator<Value> {
     return this.values();
   }

@@ -292,7 +292,10 @@ function commitsOf(changes: readonly Change[]): Commit[] {
   return commits;
 }
 
-/** Something to iterate over that has started already. Leaving the loop ends it, and so does disposing of it. */
+/**
+ * An async iterator that is already subscribed, so it also yields what happens before your loop
+ * begins. Leaving the loop or disposing of the iterator ends the subscription.
+ */
 export interface ChangeStream<Item> extends AsyncIterableIterator<Item>, Disposable {
   return(): Promise<IteratorResult<Item>>;
 }
@@ -317,7 +320,10 @@ export function changeStream<Item>(
   return iterator;
 }
 
-/** Throws the error with which a feed has failed. The closing of the node is the normal end of an iteration. */
+/**
+ * Throws the error with which a feed has failed, unless the node was closed, which ends an
+ * iteration normally.
+ */
 export function throwUnlessClosed({ failure }: Feed): void {
   if (failure !== undefined && !isMosaikError(failure.error, "CLOSED")) throw failure.error;
 }

@@ -28,11 +28,15 @@ export interface ReplicaSource {
 }
 
 /**
- * A local copy of a collection that is kept up to date. Its reads are synchronous, and may be a moment old.
+ * A local copy of a collection that is kept up to date. Its reads are synchronous, and may be a
+ * moment old.
  *
- * It always shows a state that the collection really had: the changes of a transaction appear together, and expired
- * entries are hidden. While the data nodes are away it keeps answering, and `staleMs` grows. Values are frozen. Reads
- * throw `CLOSED` once the replica or its node is closed, and `DATA_LOST` if the data nodes have lost the key space.
+ * A replica always shows a state that the collection really had: the changes of a transaction
+ * appear together, and expired entries are hidden. While the data nodes are unreachable, the
+ * replica keeps answering and `staleMs` grows. Its values are frozen.
+ *
+ * Reads throw `CLOSED` once the replica or its node is closed, and `DATA_LOST` if the data nodes
+ * have lost the key space.
  */
 export abstract class CollectionReplica implements Disposable {
   readonly #source: ReplicaSource;
@@ -47,29 +51,47 @@ export abstract class CollectionReplica implements Disposable {
   }
 
   /**
-   * How long ago a data node last confirmed that the copy is up to date, in milliseconds. It stays below about 500 while
-   * all is well.
+   * How long ago a data node last confirmed that the copy is up to date, in milliseconds. In a
+   * healthy network, it stays below about 500.
    */
   get staleMs(): number {
     return this.#source.staleMs();
   }
 
   /**
-   * Yields the new `version` each time the copy has changed after this call. A slow loop skips versions, so nothing
-   * piles up. It ends when the replica or its node is closed, or the signal aborts.
+   * Yields the new `version` each time the copy changes after this call. A slow loop skips
+   * versions, so nothing piles up. The iteration ends when the replica or its node is closed, or
+   * when the signal aborts.
    *
-   * @throws `DATA_LOST`.
+   * @throws `DATA_LOST` if the data nodes have lost the key space.
+   * @example
+   * ```ts
+   * async function showPrices() {
+   *   using localPrices = await prices.replica();
+   *   for await (const _version of localPrices.changes()) console.table([...localPrices]);
+   * }
+   * ```
    */
   changes(options?: WaitOptions): ChangeStream<number> {
     checkOptions("changes()", options, waitOptions);
     return this.#source.changes(options?.signal);
   }
 
-  /** Stops following the collection. The memory is freed when the node's last replica of it is closed. */
+  /**
+   * Stops updating the copy. The memory is freed when the node's last replica of the collection is
+   * closed. It never throws.
+   * @example
+   * ```ts
+   * const localPrices = await prices.replica();
+   * const nail = localPrices.get("nail");
+   * localPrices.close(); // or declare the replica with `using`
+   * ```
+   */
   close(): void {
     this.#source.close();
   }
 
+  /** Closes the replica at the end of a `using` block. */
   [Symbol.dispose](): void {
     this.close();
   }
@@ -102,7 +124,7 @@ export function snapshotSource(collection: CollectionRef, table: ReplicaTable): 
   };
 }
 
-/** Loads a copy that has every write which was acknowledged before the call, and keeps it up to date. */
+/** Loads a copy that includes every write acknowledged before the call, and keeps it up to date. */
 export async function followCollection(
   client: KeyspaceClient,
   collection: CollectionRef,
@@ -134,7 +156,10 @@ class FeedSource implements ReplicaSource {
     this.#feed = Feed.join(client, collection, {}, this.#follower);
   }
 
-  /** Waits until the copy has reached the present version. The copy may be shared, and so be there but lag behind. */
+  /**
+   * Waits until the copy has reached the current version. A copy that is shared may already exist,
+   * but lag behind.
+   */
   async catchUp(signal: AbortSignal | undefined): Promise<void> {
     const client = this.#client;
     const feed = this.#feed;
@@ -147,7 +172,7 @@ class FeedSource implements ReplicaSource {
       await feed.until(isThere, deadline.signal);
       deadline[Symbol.dispose]();
       if (feed.failure !== undefined) throw feed.failure.error;
-      // The feed waits for the data nodes for ever, but this call has to say when they are gone.
+      // The feed waits for the data nodes forever, but this call must fail when they are gone.
       if (!isThere()) await probe();
     }
   }

@@ -21,30 +21,32 @@ import { type ReplicaSource, snapshotSource } from "./replica.ts";
 /** Options of `watch()`. */
 export interface WatchOptions extends WaitOptions {
   /**
-   * The version after which to start, from an earlier event or from a replica. If it is too old, the first event is a
-   * `resync`, and with 0 it always is. Default: the moment at which the request reaches a data node.
+   * Starts the watch after this version, which comes from an earlier event or from a replica. If
+   * the version is too old or is 0, the first event is a `resync`. Default: the watch starts when
+   * its request reaches a data node.
    */
   readonly after?: number | undefined;
-  /** Ends the iteration. */
+  /** Ends the iteration, without an error, when it aborts. */
   readonly signal?: AbortSignal | undefined;
 }
 
 export const watchOptions: OptionNames<WatchOptions> = { after: true, signal: true };
 
-/** Takes the place of a change whose key or value the schema of this node cannot read. */
+/** Replaces a change whose key or value does not match this node's schema. */
 export interface UnreadableChange {
   readonly kind: "unreadable";
-  /** `data.key` is the key, if the collection has keys. */
+  /** The reason. If the collection has keys, `error.data.key` is the key. */
   readonly error: MosaikError<"UNREADABLE_VALUE">;
 }
 
-/** What `watch()` yields. */
+/** An event of `watch()`: either the changes of one write, or a `resync` with the whole content. */
 export type WatchEvent<View, Event> =
   | {
       /** One write or transaction has changed the collection. */
       readonly kind: "changed";
+      /** The version of the key space after the write. Pass it as `after` to resume from here. */
       readonly version: number;
-      /** Its changes, in order. */
+      /** The changes, in order. */
       readonly changes: readonly (Event | UnreadableChange)[];
     }
   | {
@@ -53,6 +55,7 @@ export type WatchEvent<View, Event> =
        * Replace whatever you derived from earlier events with `view`.
        */
       readonly kind: "resync";
+      /** The version of the key space that `view` shows. */
       readonly version: number;
       /** The watched entries at that version. It never changes. */
       readonly view: View;
@@ -156,7 +159,7 @@ class Watcher<View, Event> implements Follower {
           this.#setNeedsCopy(false);
           yield { kind: "resync", version, view };
         } else {
-          // The copy is loaded only now that it is asked for, so a loop that is stuck costs nothing.
+          // Load the copy only when the loop asks for it, so that a stuck loop costs nothing.
           this.#setNeedsCopy(true);
           await feed.until(() => feed.isCurrent, signal);
         }

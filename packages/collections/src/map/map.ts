@@ -62,13 +62,15 @@ import { type MapChange, type MapReplica, type MapView, trackMap } from "./repli
 /** Options of {@link defineMap}. */
 export interface MapOptions<K, Value, Input = Value> extends ValueOptions<Value, Input> {
   /**
-   * The schema of the keys: strings, numbers, bigints, booleans or tuples of these. It may normalize keys, as `trim()`
-   * does, but not convert them. Default: any string.
+   * The schema of the keys: strings, numbers, bigints, booleans or tuples of these. An encoded key
+   * may have up to 1,536 bytes. The schema may normalize keys, as `trim()` does, but not convert
+   * them to another type. Default: any string.
    */
   readonly key?: Schema<K> | undefined;
   /**
-   * A limit of its own, such as `{ bytes: 100e6 }`, or `{ entries: 10_000, whenFull: "evict" }` for a cache. Default:
-   * only the quota of the key space.
+   * A size limit for this map, such as `{ bytes: 100e6 }`, or
+   * `{ entries: 10_000, whenFull: "evict" }` for a cache. Default: only the quota of the key space
+   * applies.
    */
   readonly limit?: CacheLimitOptions | undefined;
 }
@@ -89,25 +91,18 @@ interface MapParts<K extends CollectionKey, Value> {
 }
 
 /**
- * Defines a map that all nodes of a network share, sorted by key. Open it with `node.open`, or with `tx.open` in a
- * transaction.
+ * Defines a map that all nodes of a network share, sorted by key. Open it with `node.open`, or with
+ * `tx.open` in a transaction.
  *
  * @param name - identifies the map in the network; 1 to 128 characters.
  * @throws `TypeError` or `RangeError` if the name or an option is invalid.
  * @example
  * ```ts
- * import { createNode, defineMap } from "mosaik";
- * import { z } from "zod";
- *
  * const Accounts = defineMap("accounts", { schema: z.number() });
  *
- * await using node = await createNode({ network: "shop", data: "memory" });
  * const accounts = await node.open(Accounts);
  * await accounts.set("ann", 100);
- * await accounts.set("trial", 5, { ttlMs: 60_000 });
- * for await (const [name, balance] of accounts.entries({ prefix: "a" })) {
- *   console.log(name, balance); // ann 100
- * }
+ * console.log(await accounts.get("ann")); // 100
  * ```
  */
 export function defineMap<K extends CollectionKey = string, Value = unknown, Input = Value>(
@@ -131,16 +126,22 @@ export function defineMap<K extends CollectionKey = string, Value = unknown, Inp
 }
 
 /**
- * The reads and writes of a map. `tx.open` returns this, and `node.open` returns a {@link SharedMap}, which has more.
+ * The read and write methods of a map. `tx.open` returns a `MapHandle`. `node.open` returns a
+ * {@link SharedMap}, which adds `watch()` and `replica()`.
  *
- * Reads are linearizable: they see every write that was acknowledged before, on any node. A write resolves once a
- * majority of the data nodes has stored it. Every method may reject with one of these errors:
+ * Reads are linearizable: they see every write that was acknowledged earlier, on any node. A write
+ * resolves once a majority of the data nodes has stored it. In a transaction, writes take effect at
+ * the commit instead.
  *
- * - `INVALID_VALUE` or `TOO_LARGE`: a key or a value cannot be stored, and nothing has changed.
- * - `UNREADABLE_VALUE`: a stored entry does not fit the schemas of this node. `data.key` says which.
- * - `QUOTA_EXCEEDED`: the key space or the map is full, and nothing has changed. Reads and deletes still work.
- * - `UNAVAILABLE` or `NO_QUORUM`: nothing has changed; try again later.
- * - `UNKNOWN_OUTCOME`: the write may have been applied, at most once.
+ * A request fails if the data nodes have not answered for ten seconds. Besides the errors that each
+ * method lists, any call can reject with:
+ *
+ * - `INVALID_VALUE` or `TOO_LARGE` if a key is invalid or too long.
+ * - `NOT_ALLOWED` if the network uses tickets and this node has no grant for the call.
+ * - `OVERLOADED` if this node already has 64 MiB of pending requests.
+ * - `DATA_LOST` if the data nodes have lost the key space.
+ * - `CLOSED` if the node is closed or the transaction has ended.
+ * - The reason of `options.signal` if the signal aborts.
  */
 export class MapHandle<K extends CollectionKey = string, Value = unknown, Input = Value> {
   /** The name of the map. */
@@ -158,26 +159,61 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
     this.#values = values;
   }
 
-  /** The value of a key, or `undefined` if there is none or it has expired. Each call returns a new copy. */
+  /**
+   * Returns the value of a key, or `undefined` if the key is missing or has expired. Each call
+   * returns a new copy of the value.
+   *
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema. `UNAVAILABLE` or
+   * `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * const price = (await prices.get("nail")) ?? 0;
+   * ```
+   */
   async get(key: K, options?: WaitOptions): Promise<Value | undefined> {
     return this.#remote.get(this.#slot(key), options);
   }
 
-  /** Whether a key has a value. */
+  /**
+   * Returns true if the key exists and has not expired.
+   *
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * const isLoggedIn = await sessions.has(sessionId);
+   * ```
+   */
   async has(key: K, options?: WaitOptions): Promise<boolean> {
     checkOptions("has()", options, waitOptions);
     return this.#table.run(hasEntry, this.#keys.encode(key), options);
   }
 
-  /** The number of entries. The data nodes keep count, so this is cheap however many there are. */
+  /**
+   * Returns the number of entries. The data nodes keep a count, so the call is cheap even for a
+   * large map.
+   *
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * console.log(`${await sessions.size()} users are logged in`);
+   * ```
+   */
   async size(options?: WaitOptions): Promise<number> {
     checkOptions("size()", options, waitOptions);
     return this.#table.run(countEntries, null, options);
   }
 
   /**
-   * The values of several keys, in the same order, with `undefined` for each missing key. Up to 1,000 keys, with 30 KiB
-   * of keys and 256 KiB of values, are read at one version; more take several reads.
+   * Returns the values of several keys in the order of the keys, with `undefined` for each missing
+   * key. The result is a consistent snapshot for up to 1,000 keys, 30 KiB of keys and 256 KiB of
+   * values. Larger requests take several reads.
+   *
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema. `UNAVAILABLE` or
+   * `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * const [nail, screw] = await prices.getMany(["nail", "screw"]);
+   * ```
    */
   async getMany(keys: Iterable<K>, options?: WaitOptions): Promise<(Value | undefined)[]> {
     checkOptions("getMany()", options, waitOptions);
@@ -194,33 +230,56 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
   }
 
   /**
-   * Stores a value of up to 500 KiB. **It removes an earlier TTL**, unless you pass `keepTtl` or a new `ttlMs`.
+   * Stores a value of up to 500 KiB. **This removes the entry's TTL**, unless you pass `keepTtl` or
+   * a new `ttlMs`.
    *
-   * @throws `RangeError` if `ttlMs` is not a positive integer.
+   * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
+   * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
+   * integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await sessions.set(sessionId, { user: "ann" }, { ttlMs: 3_600_000 });
+   * ```
    */
   async set(key: K, value: Input, options?: SetOptions): Promise<void> {
     return this.#remote.set(this.#slot(key), value, options);
   }
 
-  /** Stores a value if the key has none, and returns whether it did. An existing entry and its TTL are left alone. */
+  /**
+   * Stores a value only if the key does not exist. An existing entry keeps its value and its TTL.
+   *
+   * @returns True if the value was stored.
+   * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
+   * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
+   * integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * const isNewOrder = await orders.setIfAbsent("A-1", "paid");
+   * ```
+   */
   async setIfAbsent(key: K, value: Input, options?: TtlOptions): Promise<boolean> {
     checkOptions("setIfAbsent()", options, ttlOptions);
     return this.#remote.setIfAbsent(this.#slot(key), value, options);
   }
 
   /**
-   * Replaces a value if it still equals `expected`, and returns whether it did. Values are compared by content, and the
-   * order of fields does not matter. The entry keeps its TTL, unless you pass `ttlMs`.
+   * Atomically replaces a value if it still equals `expected`. Values are compared by content, and
+   * the order of fields does not matter. The entry keeps its TTL, unless you pass `ttlMs`.
    *
-   * @param expected - a value as `get` returns it, or `undefined` if the key must have no value.
+   * @param expected - a value as `get` returns it, or `undefined` if the key must not exist.
    * @param next - the new value, or `undefined` to delete the entry.
+   * @returns True if the value matched and was replaced.
+   * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
+   * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
+   * integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
-   * import { createNode, defineMap } from "mosaik";
-   * import { z } from "zod";
-   *
-   * await using node = await createNode({ network: "shop", data: "memory" });
-   * const orders = await node.open(defineMap("orders", { schema: z.enum(["paid", "shipped"]) }));
    * await orders.set("A-1", "paid");
    * console.log(await orders.compareAndSet("A-1", "paid", "shipped")); // true
    * console.log(await orders.compareAndSet("A-1", "paid", "shipped")); // false
@@ -236,42 +295,65 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
   }
 
   /**
-   * Adds to a number atomically, and returns the new value. A missing entry counts as 0. The entry keeps its TTL;
-   * `ttlMs` applies only if this call creates it.
+   * Atomically adds to a number and returns the new value. A missing entry counts as 0. An existing
+   * entry keeps its TTL, and `ttlMs` applies only if this call creates the entry.
    *
-   * Data nodes cannot run your schema. They do enforce `min` and `max`, and the bounds of a schema that offers Standard
-   * JSON Schema, as those of Zod and ArkType do. For any other rule, increment in a transaction.
+   * The data nodes cannot run your schema. They do enforce `min` and `max`, and the bounds of a
+   * schema that supports Standard JSON Schema, such as a Zod or ArkType schema. To enforce any
+   * other rule, increment in a transaction.
    *
    * @param by - a finite number, which may be negative. Default: 1.
-   * @throws `REJECTED` if nothing has changed, with `data.reason`: `out-of-range`, `not-a-number`, or `missing` if there
-   * is no entry and the schema does not accept `by` as a value. `UNREADABLE_VALUE` if the result **was stored** but
-   * breaks another rule of the schema.
+   * @throws `REJECTED` if the increment was refused and nothing has changed. `data.reason` is
+   * `out-of-range`, `not-a-number`, or `missing` if there is no entry and the schema does not
+   * accept `by` as a first value.
+   * @throws `UNREADABLE_VALUE` if the result **was stored** but breaks another rule of the schema.
+   * `INVALID_VALUE` if the schema converts numbers, or accepts only integers and `by` is a
+   * fraction. `QUOTA_EXCEEDED` if there is no room for a new entry.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
-   * import { createNode, defineMap } from "mosaik";
-   * import { z } from "zod";
-   *
-   * await using node = await createNode({ network: "shop", data: "memory" });
-   * const stock = await node.open(defineMap("stock", { schema: z.number().min(0) }));
-   * console.log(await stock.increment("nail", 3)); // 3
-   * await stock.increment("nail", -5).catch((error) => console.log(error.data.reason)); // out-of-range
+   * await stock.increment("nail", 3); // 3
+   * await stock.increment("nail", -1, { min: 0 }); // 2
    * ```
    */
   async increment(key: K, by = 1, options?: IncrementOptions): Promise<number> {
     return this.#remote.increment(this.#slot(key), by, options);
   }
 
-  /** Deletes an entry, and returns whether there was one. */
+  /**
+   * Deletes an entry.
+   *
+   * @returns True if the entry existed.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await sessions.delete(sessionId);
+   * ```
+   */
   async delete(key: K, options?: WaitOptions): Promise<boolean> {
     checkOptions("delete()", options, waitOptions);
     return this.#table.run(deleteEntry, this.#keys.encode(key), options);
   }
 
   /**
-   * Stores many entries in order, and treats their TTLs as `set` does. If one of them is invalid, none is written.
+   * Stores many `[key, value]` pairs in order, and treats their TTLs as `set` does. If any entry is
+   * invalid, nothing is written.
    *
-   * **It is atomic only up to 1,000 entries and about 256 KiB.** More are written in several atomic parts, so readers
-   * may see the first parts alone. If a later part fails, `data.written` of the error counts the entries before it.
+   * **The write is atomic only up to 1,000 entries and about 256 KiB.** Larger batches are written
+   * in several atomic parts, so readers may see only the first parts. If a later part fails, the
+   * error's `data.written` is the number of entries that were written before it.
+   *
+   * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
+   * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
+   * integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await prices.setMany(Object.entries({ nail: 3, screw: 5 }));
+   * ```
    */
   async setMany(entries: Iterable<readonly [K, Input]>, options?: SetOptions): Promise<void> {
     checkOptions("setMany()", options, setOptions);
@@ -291,7 +373,17 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
     );
   }
 
-  /** Deletes many entries, and returns how many there were. It is atomic within the same limits as `setMany`. */
+  /**
+   * Deletes many entries. The call is atomic within the same limits as `setMany`.
+   *
+   * @returns The number of entries that existed.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * const deleted = await prices.deleteMany(["nail", "screw"]);
+   * ```
+   */
   async deleteMany(keys: Iterable<K>, options?: WaitOptions): Promise<number> {
     checkOptions("deleteMany()", options, waitOptions);
     const encoded = arrayFrom("the keys of deleteMany()", keys).map((key) =>
@@ -302,16 +394,33 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
     );
   }
 
-  /** Deletes all entries atomically, in constant time. */
+  /**
+   * Deletes all entries atomically, in constant time.
+   *
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await sessions.clear(); // logs everyone out
+   * ```
+   */
   async clear(options?: WaitOptions): Promise<void> {
     checkOptions("clear()", options, waitOptions);
     return this.#table.run(clearEntries, null, options);
   }
 
   /**
-   * Gives an entry a new TTL, and returns whether there is such an entry.
+   * Sets or removes the TTL of an entry without changing its value.
    *
-   * @param ttlMs - whole milliseconds from now, or `undefined` to keep the entry for ever.
+   * @param ttlMs - whole milliseconds from now, or `undefined` to keep the entry forever.
+   * @returns True if the entry exists.
+   * @throws `RangeError` if `ttlMs` is not an integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await sessions.expire(sessionId, 30 * 60_000); // another 30 minutes
+   * ```
    */
   async expire(key: K, ttlMs: number | undefined, options?: WaitOptions): Promise<boolean> {
     checkOptions("expire()", options, waitOptions);
@@ -319,33 +428,73 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
     return this.#table.run(expireEntry, { key: this.#keys.encode(key), lifetime }, options);
   }
 
-  /** The milliseconds until an entry expires: `Infinity` if it has no TTL, and `undefined` if there is no entry. */
+  /**
+   * Returns the milliseconds until an entry expires, `Infinity` if it has no TTL, or `undefined` if
+   * it does not exist.
+   *
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * const leftMs = await sessions.ttl(sessionId);
+   * ```
+   */
   async ttl(key: K, options?: WaitOptions): Promise<number | undefined> {
     checkOptions("ttl()", options, waitOptions);
     return this.#table.ttl(this.#keys.encode(key), options);
   }
 
   /**
-   * Iterates over the entries of a range, sorted by key. They are fetched in pages of 1,000 entries or 256 KiB.
+   * Iterates over the `[key, value]` pairs in a range, sorted by key. Entries are fetched in pages
+   * of 1,000 entries or 256 KiB.
    *
-   * **Each page is a linearizable read, but the iteration is not a snapshot.** No key appears twice, and every entry
-   * that exists throughout appears; entries that are written meanwhile may or may not. To see one version, iterate in a
-   * transaction or over a replica.
+   * **Each page is a linearizable read, but the iteration is not a snapshot.** No key appears
+   * twice, and every entry that exists during the whole iteration appears. Entries that are written
+   * meanwhile may or may not appear. For a snapshot, iterate in a transaction or over a replica.
+   *
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema. `UNAVAILABLE` or
+   * `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * for await (const [sku, price] of prices.entries({ prefix: "tools/", limit: 100 })) {
+   *   console.log(sku, price);
+   * }
+   * ```
    */
   entries(options?: ScanOptions<K>): AsyncIterableIterator<[K, Value]> {
     return this.#scan("entries()", options, (key, entry) => this.#entry(key, entry));
   }
 
-  /** Iterates over the keys of a range, as `entries` does. It also works if some values are unreadable. */
+  /**
+   * Iterates over the keys in a range, in pages like `entries`. It works even if some values do not
+   * match the schema.
+   *
+   * @throws `UNREADABLE_VALUE` if a stored key does not match this node's key schema. `UNAVAILABLE`
+   * or `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * for await (const id of orders.keys({ reverse: true, limit: 10 })) console.log(id);
+   * ```
+   */
   keys(options?: ScanOptions<K>): AsyncIterableIterator<K> {
     return this.#scan("keys()", options, (key) => this.#keys.decode(key));
   }
 
-  /** Iterates over the values of a range of keys, as `entries` does. */
+  /**
+   * Iterates over the values in a range of keys, in pages like `entries`.
+   *
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema. `UNAVAILABLE` or
+   * `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * let total = 0;
+   * for await (const count of stock.values()) total += count;
+   * ```
+   */
   values(options?: ScanOptions<K>): AsyncIterableIterator<Value> {
     return this.#scan("values()", options, (key, entry) => this.#entry(key, entry)[1]);
   }
 
+  /** Iterates over all `[key, value]` pairs, like `entries()`. */
   [Symbol.asyncIterator](): AsyncIterableIterator<[K, Value]> {
     return this.entries();
   }
@@ -386,28 +535,25 @@ export class SharedMap<
   }
 
   /**
-   * Yields every change once and in order, with the changes of one write in one event. If changes were missed, a
-   * `resync` with the whole content takes their place.
+   * Yields every change once and in order, with one event for each write or transaction. If the
+   * watcher has missed changes, it gets a `resync` event with the whole content instead.
    *
-   * It starts when its request reaches a data node, which is before any later write of this node does. To miss no write
-   * of other nodes either, pass the `version` of a replica as `after`, or 0 to begin with a `resync`.
+   * The watch starts when its request reaches a data node, so it sees every later write of this
+   * node. To be sure to see every write of other nodes too, pass the `version` of a replica as
+   * `after`, or pass `after: 0` to begin with a `resync`.
    *
-   * It waits while the data nodes are away, and ends when you leave the loop, the signal aborts or the node closes.
+   * While the data nodes are unreachable, the iteration waits. It ends when you leave the loop, the
+   * signal aborts or the node closes.
    *
-   * @param options - `prefix` selects the keys that begin with it.
+   * @param options - `prefix` limits the watch to keys that begin with it.
    * @throws `DATA_LOST` if the data nodes have lost the key space.
    * @example
    * ```ts
-   * import { createNode, defineMap } from "mosaik";
-   * import { z } from "zod";
-   *
-   * await using node = await createNode({ network: "shop", data: "memory" });
-   * const prices = await node.open(defineMap("prices", { schema: z.number() }));
-   * const events = prices.watch();
-   * await prices.set("nail", 3);
-   * for await (const event of events) {
-   *   if (event.kind === "changed") console.log(event.changes); // [ { kind: 'set', key: 'nail', value: 3 } ]
-   *   break;
+   * async function logPriceChanges(signal: AbortSignal) {
+   *   for await (const event of prices.watch({ signal })) {
+   *     if (event.kind === "resync") console.log("all prices:", new Map(event.view));
+   *     else console.log(event.changes); // [ { kind: 'set', key: 'nail', value: 3 } ]
+   *   }
    * }
    * ```
    */
@@ -421,20 +567,16 @@ export class SharedMap<
   }
 
   /**
-   * Loads the whole map into a local copy with synchronous reads, which is kept up to date until you close it. At first
-   * it has every write that was acknowledged before this call. All replicas of a map on one node share their memory.
+   * Loads the whole map into a local copy with synchronous reads, and keeps the copy up to date
+   * until you close it. The copy starts with every write that was acknowledged before this call.
+   * All replicas of a map on one node share their memory.
    *
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if it cannot be loaded.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the copy cannot be loaded.
    * @example
    * ```ts
-   * import { createNode, defineMap } from "mosaik";
-   * import { z } from "zod";
-   *
-   * await using node = await createNode({ network: "shop", data: "memory" });
-   * const flags = await node.open(defineMap("flags", { schema: z.boolean() }));
-   * await flags.set("new-checkout", true);
-   * using copy = await flags.replica();
-   * console.log(copy.get("new-checkout")); // true
+   * await prices.set("nail", 3);
+   * using localPrices = await prices.replica();
+   * console.log(localPrices.get("nail")); // 3, without a request
    * ```
    */
   async replica(options?: WaitOptions): Promise<MapReplica<K, Value>> {

@@ -6,7 +6,7 @@ import { firstItems } from "../local/replica-table.ts";
 import type { Tracking } from "../local/watch.ts";
 import { limitOf, type RangeOptions, rangeOptions } from "../options.ts";
 
-/** A change of a map. Changing only the TTL of an entry counts as `set`. */
+/** A change to a map. A write that changes only the TTL of an entry is reported as `set`. */
 export type MapChange<K, Value> =
   | { readonly kind: "set"; readonly key: K; readonly value: Value }
   | { readonly kind: "deleted" | "expired" | "evicted"; readonly key: K }
@@ -18,7 +18,16 @@ export type MapView<K extends CollectionKey, Value> = Omit<
   keyof CollectionReplica
 >;
 
-/** A local copy of a map, sorted by key. Reads throw `UNREADABLE_VALUE` for an entry that the schemas do not accept. */
+/**
+ * A local copy of a map, sorted by key. Reads throw `UNREADABLE_VALUE` if an entry does not match
+ * the schemas. {@link CollectionReplica} describes the guarantees and the other errors.
+ * @example
+ * ```ts
+ * using localPrices = await prices.replica();
+ * const nail = localPrices.get("nail");
+ * const tools = new Map(localPrices.entries({ prefix: "tools/" }));
+ * ```
+ */
 export class MapReplica<K extends CollectionKey, Value> extends CollectionReplica {
   readonly #name: string;
   readonly #keys: Keys<K>;
@@ -36,32 +45,35 @@ export class MapReplica<K extends CollectionKey, Value> extends CollectionReplic
     return this.table.count();
   }
 
-  /** The value of a key, or `undefined` if there is none. */
+  /** Returns the frozen value of a key, or `undefined` if the key is missing or has expired. */
   get(key: K): Value | undefined {
     const entry = this.table.get(this.#keys.encode(key));
     return entry && this.#values.read(entry, key);
   }
 
-  /** Whether a key has a value. */
+  /** Returns true if the key exists and has not expired. */
   has(key: K): boolean {
     return this.table.get(this.#keys.encode(key)) !== undefined;
   }
 
-  /** The entries of a range as they are now. Later changes do not affect the iteration. */
+  /**
+   * Iterates over the `[key, value]` pairs in a range. Later changes do not affect the iteration.
+   */
   entries(range?: RangeOptions<K>): IterableIterator<[K, Value]> {
     return this.#scan("entries()", range, (key, entry) => this.#entry(key, entry));
   }
 
-  /** The keys of a range as they are now. */
+  /** Iterates over the keys in a range. Later changes do not affect the iteration. */
   keys(range?: RangeOptions<K>): IterableIterator<K> {
     return this.#scan("keys()", range, (key) => this.#keys.decode(key));
   }
 
-  /** The values of a range of keys as they are now. */
+  /** Iterates over the values in a range of keys. Later changes do not affect the iteration. */
   values(range?: RangeOptions<K>): IterableIterator<Value> {
     return this.#scan("values()", range, (key, entry) => this.#entry(key, entry)[1]);
   }
 
+  /** Iterates over all `[key, value]` pairs, like `entries()`. */
   [Symbol.iterator](): IterableIterator<[K, Value]> {
     return this.entries();
   }

@@ -75,8 +75,9 @@ import {
 export interface PriorityQueueOptions<K, Value, Input = Value>
   extends Omit<MapOptions<K, Value, Input>, "limit"> {
   /**
-   * The most entries. A write that exceeds it evicts the entries with the lowest priority. It is not stored, so each
-   * write applies the capacity of its own definition. Default: no limit.
+   * The maximum number of entries. A write that exceeds the capacity evicts the entries with the
+   * lowest priority. The capacity is not stored, so each write applies the capacity of its own
+   * definition. Default: no limit.
    */
   readonly capacity?: number | undefined;
 }
@@ -99,19 +100,19 @@ interface PriorityQueueParts<K extends CollectionKey, Value> {
 type EncodedItem = readonly [priority: number, key: Key, value: Uint8Array];
 
 /**
- * Defines a priority queue that all nodes of a network share: a map whose entries are sorted by a number, like a sorted
- * set of Redis. It suits leaderboards and deadlines. For work that must be done, use `defineQueue`.
+ * Defines a priority queue that all nodes of a network share: a map whose entries are sorted by a
+ * number, like a Redis sorted set. It suits leaderboards and deadlines. For work that must be done,
+ * use `defineQueue`.
  *
  * @param name - identifies the priority queue in the network; 1 to 128 characters.
  * @throws `TypeError` or `RangeError` if the name or an option is invalid.
  * @example
  * ```ts
- * import { createNode, definePriorityQueue } from "mosaik";
- * import { z } from "zod";
+ * const TopTen = definePriorityQueue("top-ten", {
+ *   schema: z.object({ level: z.number() }),
+ *   capacity: 10,
+ * });
  *
- * const TopTen = definePriorityQueue("top-ten", { schema: z.object({ level: z.number() }), capacity: 10 });
- *
- * await using node = await createNode({ network: "game", data: "memory" });
  * const scores = await node.open(TopTen);
  * await scores.set(120, "ann", { level: 3 });
  * await scores.set(95, "bob", { level: 2 });
@@ -145,16 +146,17 @@ export function definePriorityQueue<
 }
 
 /**
- * The reads and writes of a priority queue. `tx.open` returns this, and `node.open` returns a
- * {@link SharedPriorityQueue}, which has more.
+ * The read and write methods of a priority queue. `tx.open` returns a `PriorityQueueHandle`.
+ * `node.open` returns a {@link SharedPriorityQueue}, which adds `watch()` and `replica()`. The
+ * guarantees and common errors of a {@link MapHandle} apply.
  *
- * Entries are sorted by priority, which is a finite number, and then by key. A call on one entry takes O(log n). The
- * errors are those of a map.
+ * Entries are sorted by priority and then by key. A priority is a finite number, and `NaN` or
+ * `Infinity` is refused with a `RangeError`. A call on one entry takes O(log n).
  */
 export class PriorityQueueHandle<K extends CollectionKey = string, Value = unknown, Input = Value> {
   /** The name of the priority queue. */
   readonly name: string;
-  /** The most entries, or `Infinity`. */
+  /** The maximum number of entries, or `Infinity` if there is no limit. */
   readonly capacity: number;
   readonly #table: RemoteTable;
   readonly #keys: Keys<K>;
@@ -171,13 +173,32 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
     this.#values = values;
   }
 
-  /** The number of entries. The data nodes keep count, so this is cheap however many there are. */
+  /**
+   * Returns the number of entries. The data nodes keep a count, so the call is cheap even for a
+   * large queue.
+   *
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * console.log(`${await scores.size()} players`);
+   * ```
+   */
   async size(options?: WaitOptions): Promise<number> {
     checkOptions("size()", options, waitOptions);
     return countItems(await this.#table.run(countEntries, null, options));
   }
 
-  /** The entry of a key, or `undefined` if there is none or it has expired. */
+  /**
+   * Returns `{ priority, key, value }` for a key, or `undefined` if the key is missing or has
+   * expired.
+   *
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema. `UNAVAILABLE` or
+   * `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * const points = (await scores.get("ann"))?.priority ?? 0;
+   * ```
+   */
   async get(key: K, options?: WaitOptions): Promise<PriorityEntry<K, Value> | undefined> {
     checkOptions("get()", options, waitOptions);
     const encoded = this.#keys.encode(key);
@@ -185,30 +206,68 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
     return item && this.#decode(encoded, item);
   }
 
-  /** Whether a key has an entry. */
+  /**
+   * Returns true if the key exists and has not expired.
+   *
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * const hasPlayed = await scores.has("ann");
+   * ```
+   */
   async has(key: K, options?: WaitOptions): Promise<boolean> {
     checkOptions("has()", options, waitOptions);
     return this.#table.run(hasEntry, itemPrefix + this.#keys.encode(key), options);
   }
 
-  /** The entry with the lowest priority, or `undefined` if the queue is empty. */
+  /**
+   * Returns the entry with the lowest priority without removing it, or `undefined` if the queue is
+   * empty.
+   *
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema. `UNAVAILABLE` or
+   * `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * const scoreToBeat = (await scores.min())?.priority;
+   * ```
+   */
   async min(options?: WaitOptions): Promise<PriorityEntry<K, Value> | undefined> {
     checkOptions("min()", options, waitOptions);
     return this.#peek(false, options);
   }
 
-  /** The entry with the highest priority, or `undefined` if the queue is empty. */
+  /**
+   * Returns the entry with the highest priority without removing it, or `undefined` if the queue is
+   * empty.
+   *
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema. `UNAVAILABLE` or
+   * `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * const winner = (await scores.max())?.key;
+   * ```
+   */
   async max(options?: WaitOptions): Promise<PriorityEntry<K, Value> | undefined> {
     checkOptions("max()", options, waitOptions);
     return this.#peek(true, options);
   }
 
   /**
-   * Iterates over the entries of a range of priorities, from the lowest. `{ reverse: true, limit: 10 }` gives the top ten.
+   * Iterates over the entries in a range of priorities, starting with the lowest. Entries are
+   * fetched in pages of 1,000 entries or 256 KiB.
    *
-   * They are fetched in pages of 1,000 entries or 256 KiB. **Each page is a linearizable read, but the iteration is not a
-   * snapshot**, so an entry whose priority changes meanwhile may appear twice or not at all. To see one version, iterate
-   * in a transaction or over a replica.
+   * **Each page is a linearizable read, but the iteration is not a snapshot**, so an entry whose
+   * priority changes meanwhile may appear twice or not at all. For a snapshot, iterate in a
+   * transaction or over a replica.
+   *
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema. `UNAVAILABLE` or
+   * `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * for await (const { key, priority } of scores.entries({ reverse: true, limit: 10 })) {
+   *   console.log(key, priority); // the top ten
+   * }
+   * ```
    */
   entries(
     options?: PriorityRangeOptions & WaitOptions,
@@ -223,22 +282,46 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
     );
   }
 
+  /** Iterates over all entries from the lowest priority, like `entries()`. */
   [Symbol.asyncIterator](): AsyncIterableIterator<PriorityEntry<K, Value>> {
     return this.entries();
   }
 
   /**
-   * Sets the priority and the value of a key. If that exceeds the capacity, the lowest entry is evicted. **It removes an
-   * earlier TTL**, unless you pass `keepTtl` or a new `ttlMs`.
+   * Sets the priority and the value of a key. If the queue then exceeds its capacity, the lowest
+   * entry is evicted. **This removes the entry's TTL**, unless you pass `keepTtl` or a new `ttlMs`.
    *
-   * @returns False if the new entry itself was the lowest, and so was evicted.
+   * @returns False if the new entry was itself the lowest and was evicted at once.
+   * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
+   * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
+   * integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await scores.set(120, "ann", { level: 3 });
+   * ```
    */
   async set(priority: number, key: K, value: Input, options?: SetOptions): Promise<boolean> {
     checkOptions("set()", options, setOptions);
     return (await this.#put([this.#encode({ priority, key, value })], false, options)) === 1;
   }
 
-  /** Adds an entry if its key has none, and returns whether it was added and not evicted at once. */
+  /**
+   * Adds an entry only if its key does not exist. An existing entry keeps its priority, its value
+   * and its TTL.
+   *
+   * @returns True if the entry was added and not evicted at once.
+   * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
+   * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
+   * integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await scores.setIfAbsent(0, "eve", { level: 1 });
+   * ```
+   */
   async setIfAbsent(
     priority: number,
     key: K,
@@ -250,10 +333,24 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
   }
 
   /**
-   * Sets many entries in order, as `set` does. If one of them is invalid, none is written.
+   * Sets many entries in order, as `set` does. If any entry is invalid, nothing is written.
    *
-   * **It is atomic only up to 1,000 entries and about 256 KiB.** More are written in several atomic parts. If a later
-   * part fails, `data.written` of the error counts the entries before it.
+   * **The write is atomic only up to 1,000 entries and about 256 KiB.** Larger batches are written
+   * in several atomic parts. If a later part fails, the error's `data.written` is the number of
+   * entries that were written before it.
+   *
+   * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
+   * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
+   * integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await scores.setMany([
+   *   { priority: 120, key: "ann", value: { level: 3 } },
+   *   { priority: 95, key: "bob", value: { level: 2 } },
+   * ]);
+   * ```
    */
   async setMany(entries: Iterable<PriorityEntry<K, Input>>, options?: SetOptions): Promise<void> {
     checkOptions("setMany()", options, setOptions);
@@ -269,14 +366,37 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
     );
   }
 
-  /** Changes the priority of an entry, and returns whether there is such an entry. It keeps its TTL. */
+  /**
+   * Changes the priority of an entry. The entry keeps its value and its TTL.
+   *
+   * @returns True if the entry exists.
+   * @throws `RangeError` if the priority is not finite.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await scores.setPriority("ann", 150);
+   * ```
+   */
   async setPriority(key: K, priority: number, options?: WaitOptions): Promise<boolean> {
     checkOptions("setPriority()", options, waitOptions);
     const change = { key: this.#keys.encode(key), priority: finitePriority(this.name, priority) };
     return this.#table.run(changeRankedItem, { ...change, lifetime: "keep" }, options);
   }
 
-  /** Changes the value of an entry, and returns whether there is such an entry. It keeps its TTL. */
+  /**
+   * Changes the value of an entry. The entry keeps its priority and its TTL.
+   *
+   * @returns True if the entry exists.
+   * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
+   * limit, and `QUOTA_EXCEEDED` if there is no room for it.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await scores.setValue("ann", { level: 4 });
+   * ```
+   */
   async setValue(key: K, value: Input, options?: WaitOptions): Promise<boolean> {
     checkOptions("setValue()", options, waitOptions);
     const [, encoded, bytes] = this.#encode({ priority: 0, key, value });
@@ -288,10 +408,20 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
   }
 
   /**
-   * Replaces the value of an entry if it equals `expected`, and returns whether it did. Values are compared by content.
-   * The entry keeps its priority, and its TTL unless you pass `ttlMs`.
+   * Atomically replaces the value of an entry if it still equals `expected`. Values are compared by
+   * content. The entry keeps its priority, and it keeps its TTL unless you pass `ttlMs`.
    *
    * @param next - the new value, or `undefined` to delete the entry.
+   * @returns True if the value matched and was replaced.
+   * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
+   * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
+   * integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await scores.compareAndSet("ann", { level: 3 }, { level: 4 });
+   * ```
    */
   async compareAndSet(
     key: K,
@@ -318,29 +448,70 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
   }
 
   /**
-   * Removes the entry with the lowest priority and returns it, or returns `undefined` if the queue is empty. Each entry
-   * is returned to one caller only.
+   * Removes the entry with the lowest priority and returns it, or returns `undefined` if the queue
+   * is empty. Only one caller gets each entry. **The entry is lost if that caller crashes or gets
+   * `UNKNOWN_OUTCOME`.**
    *
-   * @throws `UNREADABLE_VALUE` if the schemas do not accept the entry. **It has been removed**; `data.bytes` holds its value.
+   * @throws `UNREADABLE_VALUE` if the removed entry does not match the schemas. The error's
+   * `data.bytes` holds its value.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * const eliminated = await scores.popMin();
+   * ```
    */
   async popMin(options?: WaitOptions): Promise<PriorityEntry<K, Value> | undefined> {
     checkOptions("popMin()", options, waitOptions);
     return this.#pop("min", options);
   }
 
-  /** Removes the entry with the highest priority and returns it, as `popMin` does for the lowest. */
+  /**
+   * Removes the entry with the highest priority and returns it, or returns `undefined` if the queue
+   * is empty. Only one caller gets each entry. **The entry is lost if that caller crashes or gets
+   * `UNKNOWN_OUTCOME`.**
+   *
+   * @throws `UNREADABLE_VALUE` if the removed entry does not match the schemas. The error's
+   * `data.bytes` holds its value.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * const promoted = await scores.popMax();
+   * ```
+   */
   async popMax(options?: WaitOptions): Promise<PriorityEntry<K, Value> | undefined> {
     checkOptions("popMax()", options, waitOptions);
     return this.#pop("max", options);
   }
 
-  /** Deletes an entry, and returns whether there was one. */
+  /**
+   * Deletes an entry.
+   *
+   * @returns True if the entry existed.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await scores.delete("ann");
+   * ```
+   */
   async delete(key: K, options?: WaitOptions): Promise<boolean> {
     checkOptions("delete()", options, waitOptions);
     return (await this.#table.run(deleteRankedItems, [this.#keys.encode(key)], options)) === 1;
   }
 
-  /** Deletes many entries, and returns how many there were. It is atomic within the same limits as `setMany`. */
+  /**
+   * Deletes many entries. The call is atomic within the same limits as `setMany`.
+   *
+   * @returns The number of entries that existed.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await scores.deleteMany(["ann", "bob"]);
+   * ```
+   */
   async deleteMany(keys: Iterable<K>, options?: WaitOptions): Promise<number> {
     checkOptions("deleteMany()", options, waitOptions);
     const encoded = arrayFrom("the keys of deleteMany()", keys).map((key) =>
@@ -351,9 +522,22 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
     );
   }
 
-  /** Deletes the entries with priorities in a range, and returns their number. It deletes up to 1,000 in each atomic step. */
+  /**
+   * Deletes the entries whose priorities are in a range, up to 1,000 entries in each atomic step.
+   *
+   * @returns The number of deleted entries.
+   * @throws `TypeError` if the range is missing or has an unknown field, and `RangeError` if a
+   * bound is not finite.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await scores.deleteRange({ below: 10 });
+   * ```
+   */
   async deleteRange(range: PriorityRange, options?: WaitOptions): Promise<number> {
-    // A missing range, or a limit with a wrong name, would be no limit, and every entry would be deleted.
+    // A missing range or a misspelled bound would mean "no bound", and every entry would be
+    // deleted.
     checkType(
       "the range of deleteRange()",
       "an object such as { below: 10 }",
@@ -366,16 +550,33 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
     return this.#table.removeInSteps(() => this.#table.run(deleteRankedRange, limits, options));
   }
 
-  /** Deletes all entries atomically, in constant time. */
+  /**
+   * Deletes all entries atomically, in constant time.
+   *
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await scores.clear(); // a new season
+   * ```
+   */
   async clear(options?: WaitOptions): Promise<void> {
     checkOptions("clear()", options, waitOptions);
     return this.#table.run(clearEntries, null, options);
   }
 
   /**
-   * Gives an entry a new TTL, and returns whether there is such an entry.
+   * Sets or removes the TTL of an entry.
    *
-   * @param ttlMs - whole milliseconds from now, or `undefined` to keep the entry for ever.
+   * @param ttlMs - whole milliseconds from now, or `undefined` to keep the entry forever.
+   * @returns True if the entry exists.
+   * @throws `RangeError` if `ttlMs` is not an integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await scores.expire("ann", 7 * 86_400_000);
+   * ```
    */
   async expire(key: K, ttlMs: number | undefined, options?: WaitOptions): Promise<boolean> {
     checkOptions("expire()", options, waitOptions);
@@ -383,7 +584,16 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
     return this.#table.run(changeRankedItem, { key: this.#keys.encode(key), lifetime }, options);
   }
 
-  /** The milliseconds until an entry expires: `Infinity` if it has no TTL, and `undefined` if there is no entry. */
+  /**
+   * Returns the milliseconds until an entry expires, `Infinity` if it has no TTL, or `undefined` if
+   * it does not exist.
+   *
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * const leftMs = await scores.ttl("ann");
+   * ```
+   */
   async ttl(key: K, options?: WaitOptions): Promise<number | undefined> {
     checkOptions("ttl()", options, waitOptions);
     return this.#table.ttl(itemPrefix + this.#keys.encode(key), options);
@@ -447,7 +657,20 @@ export class SharedPriorityQueue<
     this.#parts = parts;
   }
 
-  /** Yields every change from this call on, or a `resync` if changes were missed, as the `watch()` of a map does. */
+  /**
+   * Yields every change once and in order, or a `resync` event if changes were missed. See
+   * {@link SharedMap.watch} for details.
+   *
+   * @throws `DATA_LOST` if the data nodes have lost the key space.
+   * @example
+   * ```ts
+   * async function logScores() {
+   *   for await (const event of scores.watch()) {
+   *     if (event.kind === "changed") console.log(event.changes);
+   *   }
+   * }
+   * ```
+   */
   watch(
     options?: WatchOptions,
   ): ChangeStream<WatchEvent<PriorityQueueView<K, Value>, PriorityQueueChange<K, Value>>> {
@@ -456,9 +679,15 @@ export class SharedPriorityQueue<
   }
 
   /**
-   * Loads the whole priority queue into a local copy with synchronous reads, which is kept up to date until you close it.
+   * Loads the whole priority queue into a local copy with synchronous reads, and keeps the copy up
+   * to date until you close it.
    *
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if it cannot be loaded.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the copy cannot be loaded.
+   * @example
+   * ```ts
+   * using localScores = await scores.replica();
+   * const topTen = [...localScores.entries({ reverse: true, limit: 10 })];
+   * ```
    */
   async replica(options?: WaitOptions): Promise<PriorityQueueReplica<K, Value>> {
     const { collection, tracking } = this.#parts;

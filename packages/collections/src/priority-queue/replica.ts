@@ -22,12 +22,15 @@ import { limitOf } from "../options.ts";
 
 /** An entry of a priority queue. */
 export interface PriorityEntry<K, Value> {
+  /** The finite number by which the entries are sorted. */
   readonly priority: number;
+  /** The unique key of the entry. Entries with equal priorities are sorted by key. */
   readonly key: K;
+  /** The value that is stored with the key. */
   readonly value: Value;
 }
 
-/** A change of a priority queue. An entry that is popped or evicted counts as `deleted`. */
+/** A change to a priority queue. An entry that is popped or evicted is reported as `deleted`. */
 export type PriorityQueueChange<K, Value> =
   | ({ readonly kind: "set" } & PriorityEntry<K, Value>)
   | { readonly kind: "deleted" | "expired"; readonly key: K }
@@ -35,9 +38,9 @@ export type PriorityQueueChange<K, Value> =
 
 /** Selects entries of a priority queue. */
 export interface PriorityRangeOptions extends PriorityRange {
-  /** Whether to begin with the highest priority. Default: false. */
+  /** Starts with the highest priority instead of the lowest. Default: false. */
   readonly reverse?: boolean | undefined;
-  /** The most entries to return. Default: all. */
+  /** The maximum number of entries to return. Default: all. */
   readonly limit?: number | undefined;
 }
 
@@ -64,8 +67,9 @@ export type PriorityQueueView<K extends CollectionKey, Value> = Omit<
 type ReadItem<K, Value> = (key: Key, item: Entry) => PriorityEntry<K, Value>;
 
 /**
- * A local copy of a priority queue, sorted by priority and then by key. Reads throw `UNREADABLE_VALUE` for an entry that
- * the schemas do not accept.
+ * A local copy of a priority queue, sorted by priority and then by key. Reads throw
+ * `UNREADABLE_VALUE` if an entry does not match the schemas. {@link CollectionReplica} describes
+ * the guarantees and the other errors.
  */
 export class PriorityQueueReplica<K extends CollectionKey, Value> extends CollectionReplica {
   readonly #name: string;
@@ -84,31 +88,33 @@ export class PriorityQueueReplica<K extends CollectionKey, Value> extends Collec
     return countItems(this.table.count());
   }
 
-  /** The entry of a key, or `undefined` if there is none. */
+  /** Returns the entry of a key, or `undefined` if the key is missing or has expired. */
   get(key: K): PriorityEntry<K, Value> | undefined {
     const encoded = this.#keys.encode(key);
     const item = this.table.get(itemPrefix + encoded);
     return item && this.#read(encoded, item);
   }
 
-  /** Whether a key has an entry. */
+  /** Returns true if the key exists and has not expired. */
   has(key: K): boolean {
     return this.table.get(itemPrefix + this.#keys.encode(key)) !== undefined;
   }
 
-  /** The entry with the lowest priority, or `undefined` if the queue is empty. */
+  /** Returns the entry with the lowest priority, or `undefined` if the queue is empty. */
   min(): PriorityEntry<K, Value> | undefined {
     const [first] = this.entries();
     return first;
   }
 
-  /** The entry with the highest priority, or `undefined` if the queue is empty. */
+  /** Returns the entry with the highest priority, or `undefined` if the queue is empty. */
   max(): PriorityEntry<K, Value> | undefined {
     const [last] = this.entries({ reverse: true });
     return last;
   }
 
-  /** The entries of a range of priorities as they are now. Later changes do not affect the iteration. */
+  /**
+   * Iterates over the entries in a range of priorities. Later changes do not affect the iteration.
+   */
   entries(range?: PriorityRangeOptions): IterableIterator<PriorityEntry<K, Value>> {
     checkOptions("entries()", range, priorityRangeOptions);
     const items = scanItems(this.table.snapshot(), rankRange(this.#name, range));
@@ -117,6 +123,7 @@ export class PriorityQueueReplica<K extends CollectionKey, Value> extends Collec
     );
   }
 
+  /** Iterates over all entries from the lowest priority, like `entries()`. */
   [Symbol.iterator](): IterableIterator<PriorityEntry<K, Value>> {
     return this.entries();
   }

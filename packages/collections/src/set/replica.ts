@@ -5,7 +5,7 @@ import { firstItems } from "../local/replica-table.ts";
 import type { Tracking } from "../local/watch.ts";
 import { limitOf, type RangeOptions, rangeOptions } from "../options.ts";
 
-/** A change of a set. Changing the TTL of a member counts as `added`. */
+/** A change to a set. A write that changes only the TTL of a member is reported as `added`. */
 export type SetChange<Value> =
   | { readonly kind: "added" | "deleted" | "expired" | "evicted"; readonly value: Value }
   | { readonly kind: "cleared" };
@@ -13,7 +13,10 @@ export type SetChange<Value> =
 /** The members of a set at one version. */
 export type SetView<Value extends CollectionKey> = Omit<SetReplica<Value>, keyof CollectionReplica>;
 
-/** A local copy of a set, sorted. */
+/**
+ * A local copy of a set, in sorted order. {@link CollectionReplica} describes its guarantees and
+ * errors.
+ */
 export class SetReplica<Value extends CollectionKey> extends CollectionReplica {
   readonly #name: string;
   readonly #members: Keys<Value>;
@@ -29,12 +32,12 @@ export class SetReplica<Value extends CollectionKey> extends CollectionReplica {
     return this.table.count();
   }
 
-  /** Whether a value is a member. */
+  /** Returns true if the value is a member of the set. */
   has(value: Value): boolean {
     return this.table.get(this.#members.encode(value)) !== undefined;
   }
 
-  /** The members of a range as they are now. Later changes do not affect the iteration. */
+  /** Iterates over the members in a range. Later changes do not affect the iteration. */
   values(range?: RangeOptions<Value>): IterableIterator<Value> {
     checkOptions("values()", range, rangeOptions);
     const limit = limitOf(this.#name, range?.limit);
@@ -42,6 +45,7 @@ export class SetReplica<Value extends CollectionKey> extends CollectionReplica {
     return firstItems(entries, limit, (key) => this.#members.decode(key));
   }
 
+  /** Iterates over all members, like `values()`. */
   [Symbol.iterator](): IterableIterator<Value> {
     return this.values();
   }

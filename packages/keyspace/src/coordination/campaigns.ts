@@ -20,11 +20,14 @@ import { nameKey } from "./names.ts";
 /** Options of `node.elect`. */
 export interface ElectionOptions {
   /**
-   * How long the others wait after the leader has crashed or was cut off, in milliseconds, from 500 to 24 hours. Choose
-   * more than the longest pause of the process. Default: 4,000.
+   * How long the other nodes wait after the leader has crashed or was cut off, in milliseconds,
+   * from 500 ms to 24 hours. Choose a value above the longest pause of the process. Default: 4,000.
    */
   readonly leaseMs?: number | undefined;
-  /** Ends this node's part in the election, and aborts the function if it runs here. */
+  /**
+   * Withdraws this node from the election when it aborts. If the function is running here, its
+   * signal aborts too.
+   */
   readonly signal?: AbortSignal | undefined;
 }
 

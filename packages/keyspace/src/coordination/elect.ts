@@ -7,35 +7,39 @@ import type { Leadership } from "./lock.ts";
 
 const optionNames: OptionNames<ElectionOptions> = { leaseMs: true, signal: true };
 
-/** `node.elect`. */
+/** The type of `node.elect`. */
 export interface Elections extends Service {
   /**
-   * Runs a function on one node at a time, elected among the nodes that use this name (leader election).
+   * Runs a function on one node at a time, elected among the nodes that use this name (leader
+   * election).
    *
-   * If the leader crashes or is cut off, its `signal` aborts, and the function starts on another node within five
-   * seconds. If the leader closes, the function gets five seconds to end, and then starts on the next node at once. If
-   * the function throws, the error is logged, and it starts on another node, or here after a pause. While the data
-   * nodes cannot be reached, it runs nowhere, and the node's status has the problem `election.blocked`.
+   * - If the leader crashes or is cut off, its `signal` aborts, and the function starts on another
+   *   node within five seconds, with the default `leaseMs`.
+   * - If the leader closes, the function gets five seconds to end, and then starts on the next node
+   *   at once.
+   * - If the function throws, the error is logged, and the function starts on another node, or on
+   *   this node after a pause.
+   * - While the data nodes are unreachable, the function runs nowhere, and `node.status` reports
+   *   the problem `election.blocked`.
    *
-   * @param name - any text of 1 to 512 bytes.
-   * @returns The function's result, once it has returned on this node without losing the lease. It then starts on the
-   * next node, so **a function that should run on only one node must not return before its signal aborts.**
-   * @throws `RangeError` if this node already takes part under this name; `CLOSED` or the reason of `signal` if the
-   * function has not returned by then. Those two do not count as unhandled if the promise is ignored.
+   * @param name - any string of 1 to 512 bytes.
+   * @returns The function's result, once it has returned on this node without losing the lease. The
+   * function then starts on the next node, so **a function that should run on only one node must
+   * not return before its signal aborts.**
+   * @throws `RangeError` if this node already takes part in an election with this name.
+   * @throws `CLOSED` if the node closes, or the reason of `signal` if it aborts, before the
+   * function has returned. If you ignore the promise, these two errors do not count as unhandled
+   * rejections.
    * @example
    * ```ts
-   * import { createNode } from "mosaik";
+   * import { setTimeout as sleep } from "node:timers/promises";
    *
-   * await using node = await createNode({ network: "shop", data: "memory" });
-   * const imported = await node.elect("importer", async ({ signal }) => {
-   *   let count = 0;
-   *   for (const file of ["may.csv", "june.csv"]) {
-   *     signal.throwIfAborted(); // another node may be about to take over
-   *     if (file.endsWith(".csv")) count++;
+   * void node.elect("importer", async ({ signal }) => {
+   *   while (!signal.aborted) {
+   *     console.log("importing new files");
+   *     await sleep(60_000, undefined, { signal });
    *   }
-   *   return count;
    * });
-   * console.log(imported); // 2
    * ```
    */
   <Result>(

@@ -16,16 +16,21 @@ import { locksCollection } from "../kinds/locks.ts";
 import { checkLeaseMs, type QueuedClaim, queueForLock, waitForTurn } from "./acquire.ts";
 import { nameKey } from "./names.ts";
 
-/** What the holder of a lock, the leader of an election and a scheduled run have in common. */
+/**
+ * The right to act alone, which the holder of a lock, the leader of an election and a scheduled run
+ * all have.
+ */
 export interface Leadership {
   /**
-   * The fencing token. It is unique, and higher than that of every earlier holder, even across a restore. Send it with
-   * each request to an outside resource, and let that resource refuse tokens below the highest that it has seen.
+   * The fencing token. It is unique, and higher than the token of every earlier holder, even after
+   * a restore. Send it with each request to an external resource, and have that resource refuse
+   * tokens below the highest it has seen.
    */
   readonly token: number;
   /**
-   * Aborts when the holder must stop: with `LEASE_LOST` if the lease could not be renewed, and otherwise because it was
-   * released or the node closes. Unless this process was paused, it aborts before any other node takes over.
+   * Aborts when the holder must stop: the lease could not be renewed (the reason is then
+   * `LEASE_LOST`), it was released, or the node is closing. Unless this process was paused, the
+   * signal aborts before any other node takes over.
    */
   readonly signal: AbortSignal;
   /** The lease, which `node.transaction(fn, { lock })` checks when it commits. */
@@ -35,8 +40,18 @@ export interface Leadership {
 /** A lock that this node holds. It is renewed until it is released, or until the node closes. */
 export interface Lock extends Leadership, AsyncDisposable {
   /**
-   * Aborts `signal` and hands the lock to the next waiter. Await the writes that the lock protects first. It never
-   * rejects and may be called again; if no data node answers, the lock becomes free when its lease runs out.
+   * Aborts `signal` and hands the lock to the next waiter. Await the writes that the lock protects
+   * before you call it. It never rejects, and calling it again is harmless. If no data node
+   * answers, the lock becomes free when its lease expires.
+   * @example
+   * ```ts
+   * const lock = await node.lock("invoice:7");
+   * try {
+   *   console.log("sending invoice 7");
+   * } finally {
+   *   await lock.release(); // or declare the lock with `await using`
+   * }
+   * ```
    */
   release(): Promise<void>;
 }
@@ -44,14 +59,15 @@ export interface Lock extends Leadership, AsyncDisposable {
 /** Options of `node.lock`. */
 export interface LockOptions {
   /**
-   * How long to wait while others hold the lock, in milliseconds. With 0 the call fails at once if the lock is taken,
-   * and with `Infinity` it has no limit. A request that is under way is awaited, for at most ten seconds; use `signal`
-   * for a hard limit. Default: 30 seconds.
+   * How long to wait while others hold the lock, in milliseconds. With 0, the call fails at once if
+   * the lock is taken. With `Infinity`, it waits forever. A request that is under way is still
+   * awaited for up to ten seconds, so use `signal` for a hard limit. Default: 30 seconds.
    */
   readonly waitMs?: number | undefined;
   /**
-   * How long the lock stays taken after its holder has crashed or was cut off, in milliseconds, from 500 to 24 hours.
-   * It does not limit how long the lock can be held. Choose more than the longest pause of the process. Default: 4,000.
+   * How long the lock stays taken after its holder has crashed or was cut off, in milliseconds,
+   * from 500 ms to 24 hours. This does not limit how long you can hold the lock. Choose a value
+   * above the longest pause of the process. Default: 4,000.
    */
   readonly leaseMs?: number | undefined;
   /** Ends the wait with the signal's reason. It has no effect once the lock is held. */
@@ -60,29 +76,28 @@ export interface LockOptions {
 
 const optionNames: OptionNames<LockOptions> = { waitMs: true, leaseMs: true, signal: true };
 
-/** `node.lock`. */
+/** The type of `node.lock`. */
 export interface Locks extends Service {
   /**
-   * Takes a distributed lock. Waiters get it in the order in which they asked, and a free lock costs one commit.
+   * Takes a distributed lock, and renews it until you release it. Waiters get the lock in the order
+   * in which they asked. Taking a free lock costs one commit.
    *
-   * Locks are not re-entrant: a second call for the same name waits for the first to be released, also on the same
-   * node. A lock that is never released stays held until its node closes or dies.
+   * Locks are not re-entrant: a second call with the same name waits until the first lock is
+   * released, even on the same node. A lock that is never released stays held until its node closes
+   * or dies.
    *
-   * @param name - any text of 1 to 512 bytes.
-   * @throws `TIMEOUT` after `waitMs`; `UNAVAILABLE` or `NO_QUORUM` if the data nodes cannot be reached; `CLOSED`; the
-   * reason of `signal`. In each case the lock is not held, and the place in its queue is given up.
+   * @param name - any string of 1 to 512 bytes.
+   * @throws `TIMEOUT` after `waitMs`, `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer,
+   * `CLOSED` if the node closes, or the reason of `signal`. In each case this node neither holds
+   * the lock nor waits for it any longer.
+   * @throws `TypeError` or `RangeError` if the name or an option is invalid.
    * @example
    * ```ts
-   * import { createNode, defineMap } from "mosaik";
-   * import { z } from "zod";
+   * const Invoices = defineMap("invoices", { schema: z.string() });
    *
-   * await using node = await createNode({ network: "shop", data: "memory" });
-   * const invoices = await node.open(defineMap("invoices", { schema: z.string() }));
-   * {
-   *   await using lock = await node.lock("invoice:7", { waitMs: 5_000 });
-   *   await invoices.set("7", "sent", { signal: lock.signal });
-   * } // the lock is released here
-   * console.log(await invoices.get("7")); // sent
+   * await using lock = await node.lock("invoice:7", { waitMs: 5_000 });
+   * // Send the invoice here. The transaction commits only if the lock is still held.
+   * await node.transaction((tx) => tx.open(Invoices).set("7", "sent"), { lock });
    * ```
    */
   (name: string, options?: LockOptions): Promise<Lock>;
@@ -136,11 +151,13 @@ async function takeLock(
     } catch (error) {
       signal.throwIfAborted();
       if (isMosaikError(error, "TIMEOUT")) break;
-      // Whatever became of the write, the lease was given back, so the outcome that matters is known.
+      // The lease was given back whether or not the write was applied, so the outcome that matters
+      // is known: the lock is not held.
       const cause = isMosaikError(error, "UNKNOWN_OUTCOME") ? error.cause : error;
       if (cause === undefined) continue;
       const isOutage = isMosaikError(cause, "NO_QUORUM") || isMosaikError(cause, "UNAVAILABLE");
-      // A first request fails like any other call. A waiter that has lost its place outlasts the outage if it can.
+      // A first request fails like any other call. A waiter that has lost its place in the queue
+      // keeps trying until `waitMs`.
       if (isOutage && hasQueued && leftMs() > 0) continue;
       throw cause;
     }

@@ -26,24 +26,34 @@ export interface CronOptions {
   /** The time zone of the expression, as an IANA name such as `Europe/Berlin`. Default: `UTC`. */
   readonly timeZone?: string | undefined;
   /**
-   * What happens to times that could not start within ten seconds, because nothing was running or the previous run
-   * took too long. `once`: one run makes up for all of them, with the latest of those times. `skip`: they do not run.
-   * Default: `once`.
+   * What happens to scheduled times that could not start within ten seconds, because no node was
+   * running or the previous run took too long. With `"once"`, a single run makes up for all of
+   * them, and its `at` is the latest missed time. With `"skip"`, missed runs are skipped. Default:
+   * `"once"`.
    */
   readonly missed?: "once" | "skip" | undefined;
 }
 
 /** A schedule, as `node.schedule.list()` shows it. */
 export interface ScheduleInfo {
+  /** The name of the schedule. */
   readonly name: string;
-  /** The queue that it adds jobs to, or `undefined` if it is a schedule of `node.schedule`. */
+  /**
+   * The queue to which the schedule adds jobs, or `undefined` for a schedule of `node.schedule`.
+   */
   readonly queue: string | undefined;
+  /** The cron expression. */
   readonly cron: string;
+  /** The IANA name of the expression's time zone. */
   readonly timeZone: string;
+  /** Whether one run makes up for missed times, or they are skipped. */
   readonly missed: "once" | "skip";
-  /** The first time that has not started yet, if there is one. It lies in the past if no node runs the schedule. */
+  /**
+   * The next scheduled time that has not started yet, if there is any. It is in the past if no node
+   * runs the schedule.
+   */
   readonly next: Date | undefined;
-  /** The scheduled time of the last run that has started, if there was one. */
+  /** The scheduled time of the most recent run, or `undefined` if no run has started yet. */
   readonly last: Date | undefined;
 }
 

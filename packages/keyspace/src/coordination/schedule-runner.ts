@@ -23,11 +23,14 @@ import type { Leadership } from "./lock.ts";
 import { SchedulePlan, type ScheduleStep } from "./schedule-plan.ts";
 import { prepareUpdate } from "./schedule-records.ts";
 
-/** One run of a schedule. Its `token` belongs to the node's leadership, so consecutive runs may share it. */
+/**
+ * The argument of a scheduled function. Its `token` belongs to the node's leadership, so
+ * consecutive runs may have the same token.
+ */
 export interface ScheduledRun extends Leadership {
   /** The scheduled time. It identifies the run, so it can serve as an idempotency key. */
   readonly at: Date;
-  /** 1, or higher if the run for this time was interrupted before. */
+  /** The number of this attempt: 1, or higher if an earlier run for this time was interrupted. */
   readonly attempt: number;
 }
 
@@ -63,7 +66,8 @@ export class ScheduleRunner {
     let record: StoredSchedule | null = null;
     for (;;) {
       signal.throwIfAborted();
-      // The leader's terms apply, whichever release it is. They are stored again if the record was changed by others.
+      // The expression and options of the elected node apply, whichever release it runs. They are
+      // stored again if another node has changed the record.
       if (record === null) {
         const update = { terms: this.#terms, action: null, known: this.#known };
         const store = await prepareUpdate(this.#client, update, { signal });
@@ -114,7 +118,8 @@ export class ScheduleRunner {
     const attempts = this.#repeatsInterrupted ? attempt : 0;
     const started = await this.#advance(before, { ...progress, attempts }, leadership);
     if (started === null) return null;
-    // Looking at the lease also aborts the signal if the process was paused while the start was being recorded.
+    // Reading `isHeld` also aborts the signal if the process was paused while the start was being
+    // recorded.
     if (!lease.isHeld) return null;
     // The node began to close in that moment, so the next node gets the run as if it had never been started.
     if (signal.aborted) return this.#advance(started, before, leadership);

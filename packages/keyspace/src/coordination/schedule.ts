@@ -16,8 +16,9 @@ import { type ScheduledRun, ScheduleRunner } from "./schedule-runner.ts";
 /** Options of `node.schedule`. */
 export interface ScheduledRunOptions extends ElectionOptions, CronOptions {
   /**
-   * What happens to a run whose node dies, or which throws after its signal has aborted. `repeat`: it starts again
-   * with the same `at`, up to three times in all. `skip`: no time ever starts twice. Default: `repeat`.
+   * What happens to a run whose node dies, or that throws after its signal has aborted. With
+   * `"repeat"`, the run starts again with the same `at`, up to three times in total. With `"skip"`,
+   * a scheduled time never starts twice. Default: `"repeat"`.
    */
   readonly interrupted?: "repeat" | "skip" | undefined;
 }
@@ -30,26 +31,29 @@ const optionNames: OptionNames<ScheduledRunOptions> = {
   signal: true,
 };
 
-/** `node.schedule`. */
+/** The type of `node.schedule`, which is a function with the methods `list` and `delete`. */
 export interface Schedules extends Service {
   /**
-   * Runs a function once at each time of a cron expression, on one node that is elected among the nodes that use this
-   * name. The data nodes remember which times have run, so that holds across restarts, deploys and changed
-   * expressions. Times follow the clocks of the data nodes, not the clock of this node.
+   * Runs a function on a cron schedule, on one node that is elected among the nodes that use this
+   * name. The data nodes remember which times have run, so each time runs once, even across
+   * restarts, deploys and changes of the expression. Times follow the clocks of the data nodes, not
+   * the clock of this node.
    *
-   * Runs do not overlap. A run that throws is logged and not repeated. A run that returns counts as finished, even if
-   * its signal has aborted; to have it repeated on the next node, throw, as `signal.throwIfAborted()` does. A closing node
-   * lets a run finish, and aborts its signal only near the deadline of `node.close()`.
+   * Runs do not overlap. A run that throws is logged and is not retried; use `queue.schedule` if
+   * you need retries. A run that returns counts as finished, even if its signal has aborted. To
+   * have an aborted run repeated on the next node, throw, for example with
+   * `signal.throwIfAborted()`. A closing node lets the current run finish, and aborts its signal
+   * only near the deadline of `node.close()`.
    *
-   * @param name - any text of 1 to 512 bytes.
-   * @param cron - five fields (minute, hour, day, month, weekday), six with seconds first, or a name such as `@daily`.
-   * @returns Resolves once `signal` has aborted or the node closes, and a run that was under way has ended.
-   * @throws `RangeError` if the expression or the time zone cannot work, or if this node already runs this schedule.
+   * @param name - any string of 1 to 512 bytes.
+   * @param cron - five fields (minute, hour, day, month, weekday), six with seconds first, or a
+   * name such as `@daily`.
+   * @returns A promise that resolves once `signal` has aborted or the node closes, and the current
+   * run has ended. Do not await it at startup.
+   * @throws `RangeError` if the expression or the time zone is invalid, or if this node already
+   * runs this schedule.
    * @example
    * ```ts
-   * import { createNode } from "mosaik";
-   *
-   * await using node = await createNode({ network: "shop", data: "memory" });
    * void node.schedule("cleanup", "0 3 * * *", ({ at }) => console.log("cleaning up for", at), {
    *   timeZone: "Europe/Berlin",
    * });
@@ -62,18 +66,29 @@ export interface Schedules extends Service {
     options?: ScheduledRunOptions,
   ): Promise<void>;
   /**
-   * Lists all schedules of the network with their next and last times, including those of queues. A schedule of
-   * `node.schedule` appears once a node has been elected for it, and stays until it is deleted.
+   * Lists all schedules of the network with their next and last times, including the schedules of
+   * queues. A schedule of `node.schedule` appears once a node has been elected for it, and stays
+   * until you delete it.
    *
-   * @throws `UNAVAILABLE` or `NO_QUORUM`.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * for (const { name, cron, next } of await node.schedule.list()) console.log(name, cron, next);
+   * ```
    */
   list(options?: WaitOptions): Promise<ScheduleInfo[]>;
   /**
-   * Deletes the record of a schedule of `node.schedule` that is no longer in use. This does not stop a node that still
-   * runs the schedule: it creates the record again at the next time.
+   * Deletes the record of a `node.schedule` schedule that is no longer in use. This does not stop a
+   * node that still runs the schedule: that node creates the record again at the next scheduled
+   * time.
    *
-   * @returns Whether there was such a schedule.
-   * @throws `UNAVAILABLE`, `NO_QUORUM` or `UNKNOWN_OUTCOME`.
+   * @returns True if the schedule existed.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await node.schedule.delete("old-cleanup");
+   * ```
    */
   delete(name: string, options?: WaitOptions): Promise<boolean>;
 }

@@ -26,15 +26,28 @@ import type { Call } from "../operation.ts";
 import { Attempt } from "./attempt.ts";
 import { CallFailures } from "./call-failures.ts";
 
-/** What the callback of `node.transaction` gets. It is valid until the callback has ended. */
+/** The argument of a `node.transaction` callback. It is valid until the callback ends. */
 export interface Transaction {
   /**
-   * Opens a collection or a queue inside the transaction. Its reads see the earlier writes of the transaction, and its
-   * writes take effect at the commit. The collection is created by its first write.
+   * Opens a collection or a queue inside the transaction. Reads through the handle see the
+   * transaction's earlier writes, and writes take effect at the commit. The first write creates the
+   * collection.
    *
-   * If the name is stored with another kind or codec, its first read or the commit fails with `INCOMPATIBLE`.
+   * If the name is in use with another kind or codec, the first read or the commit fails with
+   * `INCOMPATIBLE`.
    *
-   * @throws `CLOSED` after the callback has ended, and `TypeError` for anything but a definition.
+   * @throws `CLOSED` if the callback has ended, and `TypeError` if the argument is not a
+   * definition.
+   * @example
+   * ```ts
+   * const Orders = defineMap("orders", { schema: z.string() });
+   * const Receipts = defineQueue("receipts", { schema: z.string() });
+   *
+   * await node.transaction(async (tx) => {
+   *   await tx.open(Orders).set("A-1", "paid");
+   *   await tx.open(Receipts).add("A-1"); // the job exists only if the order does
+   * });
+   * ```
    */
   open<Handle>(definition: CollectionDefinition<unknown, Handle>): Handle;
 }
@@ -42,16 +55,19 @@ export interface Transaction {
 /** Options of `node.transaction`. */
 export interface TransactionOptions {
   /**
-   * How long all attempts together may take, in milliseconds. A commit that has been sent by then is still awaited, so
-   * that its outcome is known. Default: 30 seconds.
+   * How long all attempts together may take, in milliseconds. A commit that has already been sent
+   * is still awaited, so that its outcome is known. Default: 30 seconds.
    */
   readonly timeoutMs?: number | undefined;
   /**
-   * Ends the transaction with the signal's reason, and nothing is written. If the commit is under way already, the
-   * error is `UNKNOWN_OUTCOME` instead.
+   * Aborts the transaction with the signal's reason, and nothing is written. If the commit is
+   * already under way, the error is `UNKNOWN_OUTCOME` instead.
    */
   readonly signal?: AbortSignal | undefined;
-  /** A lock, a leadership or a scheduled run. The transaction commits only if that is still held at the commit. */
+  /**
+   * A lock, a leadership or a scheduled run. The transaction commits only if its lease is still
+   * held, and fails with `LEASE_LOST` otherwise.
+   */
   readonly lock?: { readonly lease: Lease } | undefined;
 }
 
@@ -61,36 +77,36 @@ const transactionOptions: OptionNames<TransactionOptions> = {
   lock: true,
 };
 
-/** `node.transaction`. */
+/** The type of `node.transaction`. */
 export interface Transact extends Service {
   /**
-   * Runs a serializable transaction over any collections and queues, and resolves with the result of the callback once
-   * its writes are committed. All reads of the callback see one version of the data.
+   * Runs a serializable transaction over any collections and queues. It resolves with the
+   * callback's result once the writes are committed. All reads in the callback see one version of
+   * the data.
    *
-   * **The callback runs again if something that it has read changes before the commit**, so it should have no other
-   * effects. Only the handles from `tx.open` belong to the transaction. Handles from `node.open`, and a nested
-   * `node.transaction`, write at once and in every attempt.
+   * **The callback runs again if something that it has read changes before the commit**, so it
+   * should have no side effects. Only handles from `tx.open` belong to the transaction. A handle
+   * from `node.open` or a nested `node.transaction` writes immediately, in every attempt.
    *
-   * @throws The error of the callback, and nothing is written. The same holds for `CONFLICT` (other writes kept
-   * interfering until `timeoutMs`), `TIMEOUT` (the first attempt took that long), `LEASE_LOST` (`lock` is no longer
-   * held), `TOO_LARGE` (the commit exceeds 510 KiB), `INCOMPATIBLE`, `UNAVAILABLE` and `NO_QUORUM`. After
-   * `UNKNOWN_OUTCOME`, either all or none of it was written, and the callback is not run again.
+   * @throws Whatever the callback throws. Nothing was written.
+   * @throws `CONFLICT` if other writes kept interfering until `timeoutMs`, `TIMEOUT` if the first
+   * attempt took that long, `LEASE_LOST` if `lock` is no longer held, and `TOO_LARGE` if the commit
+   * exceeds 510 KiB. After these errors, and after `QUOTA_EXCEEDED`, `INCOMPATIBLE`, `UNAVAILABLE`
+   * or `NO_QUORUM`, nothing was written.
+   * @throws `UNKNOWN_OUTCOME` if the commit was sent but not confirmed. Either all writes were
+   * applied or none, and the callback does not run again.
    * @example
    * ```ts
-   * import { createNode, defineMap } from "mosaik";
-   * import { z } from "zod";
-   *
    * const Accounts = defineMap("accounts", { schema: z.number() });
-   * await using node = await createNode({ network: "bank", data: "memory" });
    * await (await node.open(Accounts)).set("ann", 100);
    *
-   * const left = await node.transaction(async (tx) => {
+   * const balance = await node.transaction(async (tx) => {
    *   const accounts = tx.open(Accounts);
    *   if (((await accounts.get("ann")) ?? 0) < 30) throw new Error("insufficient funds");
    *   await accounts.increment("bob", 30);
    *   return accounts.increment("ann", -30);
    * });
-   * console.log(left); // 70
+   * console.log(balance); // 70
    * ```
    */
   <Value>(

@@ -1,7 +1,10 @@
 import { readFile, rename, writeFile } from "node:fs/promises";
 import type { AddressBook } from "@mosaik/discovery";
 
-/** An {@link AddressBook} in a file of JSON, which is replaced as a whole. A damaged one counts as empty. */
+/**
+ * An {@link AddressBook} in a JSON file, which is replaced as a whole. A damaged file counts as
+ * empty.
+ */
 export function addressFile(path: string): AddressBook {
   return {
     load: async () => {
@@ -23,7 +26,7 @@ function parsePeers(text: string): readonly (readonly string[])[] {
     const value: unknown = JSON.parse(text);
     return Array.isArray(value) ? value.filter(isAddressList) : [];
   } catch {
-    return []; // it only saves time: the seeds remain
+    return []; // The address book only saves time: the node still has its seeds.
   }
 }
 

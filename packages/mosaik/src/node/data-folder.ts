@@ -7,11 +7,13 @@ import type { DataFolder } from "../standard-services.ts";
 import { addressFile } from "./address-file.ts";
 
 /**
- * Opens the folder of a node, or creates it, and locks it until it is closed: for nodes of
+ * Opens or creates the folder of a node, and locks it until it is closed. Use it with
  * `composeNode`. With `createNode`, pass `dir` instead.
  *
- * @param secretKey - the key that the folder must have, or that a new one gets. Default: any.
- * @throws as `openIdentity` of `@mosaik/storage/node` does; `RangeError` for an empty path.
+ * @param secretKey - the key that an existing folder must have, and that a new folder gets.
+ * Default: the folder's own key, or a new random key.
+ * @throws `RangeError` if the path is empty. An error that gives the reason if the folder cannot
+ * hold data, is in use by a running node, or belongs to another `secretKey`.
  * @example
  * ```ts
  * import { tmpdir } from "node:os";

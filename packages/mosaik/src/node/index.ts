@@ -1,4 +1,4 @@
-// What `#platform` is in Node.js. `../browser.ts` has the same names.
+// The Node.js version of `#platform`. `../browser.ts` exports the same names.
 export { fileStorage } from "@mosaik/groups/node";
 export { sqliteEngine } from "@mosaik/keyspace/node";
 export { localKey } from "@mosaik/storage/node";

@@ -21,7 +21,10 @@ const registerWaitMs = 20_000;
 const registerBackoff = { firstMs: 2, longestMs: 100 };
 
 interface Entry extends LocalDataNode {
-  /** Set if `dir` holds the key space: when its node's key was written, which tells it from a later folder there. */
+  /**
+   * When the node's key was written, if `dir` holds the key space. It distinguishes this folder
+   * from a later folder at the same path.
+   */
   readonly keyWrittenMs?: number | undefined;
 }
 
@@ -43,7 +46,8 @@ export async function registerDataNode(
     const otherKind = running.find((other) => !isSameKind(other) && other.usesMdns);
     if (otherKind !== undefined && own.usesMdns) throw neverMix(otherKind);
     const neighbours = running.filter(isSameKind);
-    // A spare that still waits for the data keeps nobody from starting the key space.
+    // A spare that is still waiting for the data does not prevent another node from starting the
+    // key space.
     const resting = stopped.filter((other) => isSameKind(other) && other.dir !== own.dir);
     const holder = [...neighbours, ...resting].find(
       ({ dir, keyWrittenMs }) => dir === undefined || keyWrittenMs !== undefined,
@@ -67,7 +71,7 @@ export async function registerDataNode(
         writing = writing.then(() => write(true));
         return writing;
       },
-      // The entry stays, and is removed by the next process that finds it useless.
+      // The entry stays. The next process removes it if it is no longer needed.
       close: () => writing.catch(() => {}).then(() => lock.close()),
     };
   } finally {
@@ -96,8 +100,8 @@ async function openRegister(): Promise<{ path: string; lock: Directory } | undef
 }
 
 /**
- * The entries of the same network: of the nodes that run, and of the stopped ones whose folders still hold the key
- * space. Entries that mean nothing any more are removed, whatever their network.
+ * Reads the entries of the same network: running nodes, and stopped nodes whose folders still hold
+ * the key space. It also removes obsolete entries of any network.
  */
 async function readOthers(
   register: string,
@@ -120,7 +124,7 @@ async function readOthers(
       continue;
     }
     if (hasData) stopped.push(entry);
-    // The new entry of a restarted node takes the place of its former one.
+    // The new entry of a restarted node replaces its old entry.
     if (!hasData || entry.dir === own.dir) await rm(folder, { recursive: true, force: true });
   }
   return { running, stopped };

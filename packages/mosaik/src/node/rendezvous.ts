@@ -13,15 +13,24 @@ import { ed25519, systemClock, systemRandom } from "@mosaik/primitives/system";
 import type { NodeHandle } from "@mosaik/transport";
 import type DHT from "bittorrent-dht";
 
-/** The number of records of a network, each with the addresses of one node: enough seeds for any number of nodes. */
+/**
+ * The number of DHT records per network. Each record holds the addresses of one node, which gives
+ * enough seeds for a network of any size.
+ */
 const slots = 8;
-/** Pauses between looks: while no peer is connected, and otherwise. */
+/** The pauses between lookups: first while no peer is connected, and then while connected. */
 const aloneMs = 5_000;
 const connectedMs = 300_000;
-/** The age at which a node renews its record, and at which others may replace it. The DHT forgets after two hours. */
+/**
+ * The age at which a node renews its record, and the age at which others may replace it. The DHT
+ * forgets records after two hours.
+ */
 const renewMs = 900_000;
 const staleMs = 3_600_000;
-/** Bytes of the addresses in a record: the DHT takes less than 1,000 with all that is around them. */
+/**
+ * The maximum size of the addresses in a record. The DHT accepts less than 1,000 bytes for the
+ * whole record.
+ */
 const addressBytesMax = 700;
 
 interface Entry {
@@ -37,9 +46,9 @@ interface Slot {
 }
 
 /**
- * Finds nodes of a network through the public DHT of BitTorrent (BEP 44), and lets them find this one. The place, the
- * signature and the encryption of the records come from the network's secret: who does not know it can neither find,
- * read nor write them.
+ * Finds the nodes of a network through the public BitTorrent DHT (BEP 44), and lets them find this
+ * node. The location, signature and encryption of the records are derived from the network's
+ * secret, so nobody can find, read or write them without it.
  */
 export class Rendezvous {
   readonly #node: NodeHandle;
@@ -61,7 +70,9 @@ export class Rendezvous {
     void this.#look();
   }
 
-  /** Starts it. @throws TypeError where the package `bittorrent-dht` is not installed. */
+  /**
+   * Starts the rendezvous. @throws `TypeError` if the package `bittorrent-dht` is not installed.
+   */
   static async open(init: { node: NodeHandle; secret: string; log: Logger }): Promise<Rendezvous> {
     const Dht = await loadDht();
     const bootstrap = process.env["MOSAIK_DHT"]?.split(",");
@@ -102,7 +113,7 @@ export class Rendezvous {
     }
   }
 
-  /** Writes the addresses of this node to its own record, or to one that is free. */
+  /** Writes this node's addresses to its own record, or to a free record. */
   async #publish(found: readonly Slot[]): Promise<void> {
     const now = systemClock.now();
     const addresses = fitting(this.#node.addresses);
@@ -111,7 +122,7 @@ export class Rendezvous {
     if (addresses.length === 0 || (isSame && now - (own?.entry?.at ?? 0) < renewMs)) return;
     const free = found.filter(({ entry }) => entry === undefined || now - entry.at > staleMs);
     const slot = own ?? free[Math.floor(systemRandom.next() * free.length)];
-    if (slot === undefined) return; // others are seeds enough
+    if (slot === undefined) return; // All records are taken, so there are enough seeds.
     const v = this.#encrypt({ peer: this.#node.peer, at: now, addresses }, slot.salt);
     const seq = Math.max(slot.seq + 1, Math.floor(now / 1_000));
     const k = Buffer.from(encodeId(this.#writer.peer));
@@ -144,7 +155,7 @@ export class Rendezvous {
     return Buffer.concat([nonce, cipher.getAuthTag(), bytes]);
   }
 
-  /** The entry of a record; `undefined` for bytes that no node with the secret wrote. */
+  /** Decrypts a record. Returns `undefined` if it was not written by a node with the secret. */
   #decrypt(record: Uint8Array, salt: Buffer): Entry | undefined {
     try {
       const [nonce, tag] = [record.subarray(0, 12), record.subarray(12, 28)];

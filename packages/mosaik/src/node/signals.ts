@@ -20,8 +20,8 @@ interface Registry {
 
 const signals = ["SIGTERM", "SIGINT"] as const;
 /**
- * A signal that comes this soon after the first is its echo, in milliseconds. Ctrl-C goes to every process of the
- * terminal, and `npm run` or `node --watch` then pass it on once more.
+ * A signal within this many milliseconds of the first counts as a duplicate. Ctrl-C goes to every
+ * process in the terminal, and `npm run` or `node --watch` then forward it once more.
  */
 const echoMs = 500;
 /** How long `beforeExit` may take, in milliseconds. With the default deadline, that stays below 30 seconds. */

@@ -20,7 +20,8 @@ export function exceptionOf(error: Error): Error {
   for (let depth = 0; depth < causesMax && cause instanceof Error; depth++) {
     const withheld = isMosaikError(cause) ? withheldMessages[cause.code] : undefined;
     if (withheld !== undefined) {
-      // An error of the application keeps its own words. One of mosaik may have shortened what it quotes.
+      // An application's error keeps its own message. A mosaik error may have shortened the text
+      // that it quotes.
       const message = isMosaikError(error)
         ? withheld
         : String(error.message).replaceAll(cause.message, withheld);

@@ -6,12 +6,15 @@ import { OpenTelemetryTracer } from "./tracer.ts";
 
 /** Options of {@link openTelemetry}. */
 export interface OpenTelemetryOptions {
-  /** The provider that gets the spans. Default: the global one, even if it is registered after the node has started. */
+  /**
+   * The provider that receives the spans. Default: the global provider, even if it is registered
+   * after the node has started.
+   */
   readonly tracerProvider?: TracerProvider | undefined;
   /**
-   * The provider that gets the metrics. Default: the global one, even if it is registered after the node has started.
-   * If a process has several nodes, give each its own: otherwise their counters are added up, and a gauge shows the
-   * value of only one of them.
+   * The provider that receives the metrics. Default: the global provider, even if it is registered
+   * after the node has started. If a process has several nodes, give each node its own provider.
+   * Otherwise their counters are added up, and a gauge shows the value of only one node.
    */
   readonly meterProvider?: MeterProvider | undefined;
 }

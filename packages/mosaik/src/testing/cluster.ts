@@ -27,10 +27,11 @@ import {
 import { checkDuration, checkOpen, type TestTime, testTime } from "./test-time.ts";
 
 /**
- * Starts a node for a test. It keeps its own shared data, opens no sockets and no files, and runs on virtual time: time
- * stands still, except while the test awaits `advance()`, `advanceUntil()` or a call of the node that needs time.
+ * Starts a node for a test. The node keeps its own shared data, and opens no sockets or files. It
+ * runs on virtual time, which stands still unless the test awaits `advance()`, `advanceUntil()` or
+ * a call of the node that needs time to pass.
  *
- * @throws `TypeError` or `RangeError` if an option is unknown or not valid.
+ * @throws `TypeError` or `RangeError` if an option is unknown or invalid.
  * @example
  * ```ts
  * import { defineMap } from "mosaik";
@@ -64,10 +65,11 @@ export async function createTestNode<const Added extends ServiceFactories = Reco
 }
 
 /**
- * Starts data nodes in a simulated network, for a test that crashes, pauses or partitions nodes. Resolves when they
- * have a leader. Time behaves as with {@link createTestNode}, and the same `seed` gives the same run.
+ * Starts data nodes in a simulated network, for a test that crashes, pauses or partitions nodes.
+ * The promise resolves when the data nodes have elected a leader. Time behaves as it does with
+ * {@link createTestNode}, and the same `seed` gives the same run.
  *
- * @throws `TypeError` or `RangeError` if an option is unknown or not valid.
+ * @throws `TypeError` or `RangeError` if an option is unknown or invalid.
  * @example
  * ```ts
  * import { defineMap } from "mosaik";
@@ -94,63 +96,117 @@ export async function createTestCluster(options: TestClusterOptions = {}): Promi
 
 /** Options of {@link TestCluster.disturb}. */
 export interface DisturbOptions {
-  /** For how long faults begin, in virtual milliseconds. */
+  /** The period during which new faults begin, in virtual milliseconds. */
   readonly forMs: number;
-  /** The nodes that may be hit. Default: the data nodes and all nodes with a `setup`. */
+  /** The nodes that faults may hit. Default: the data nodes and all nodes with a `setup`. */
   readonly nodes?: readonly TestNode[] | undefined;
 }
 
 /**
- * Nodes in a simulated network. Its methods throw a `TypeError` for a node of another cluster, and an `Error` for a
- * node that is in the wrong state, such as `resume()` for a node that is not paused.
+ * A group of nodes in a simulated network. Its methods throw a `TypeError` if a node belongs to
+ * another cluster, and an `Error` if a node is in the wrong state, such as `resume()` for a node
+ * that is not paused.
  */
 export interface TestCluster extends TestTime, AsyncDisposable {
   /** The nodes that keep the shared data, including those that have crashed. */
   readonly dataNodes: readonly TestNode[];
   /**
-   * Starts a client, as one process of your application. Resolves when it has met the other nodes and run its `setup`,
-   * which takes up to a second of virtual time.
+   * Starts a client, which stands for one process of your application. The promise resolves when
+   * the client has connected to the other nodes and run its `setup`, which takes up to a second of
+   * virtual time.
    *
-   * @throws the error of `setup`.
+   * @throws Whatever `setup` throws, and `TypeError` or `RangeError` if an option is invalid.
+   * @example
+   * ```ts
+   * const Mails = defineQueue("mails", { schema: z.string() });
+   *
+   * const worker = await cluster.addNode({
+   *   setup: async (worker) => (await worker.open(Mails)).work((to) => console.log(to)),
+   * });
+   * ```
    */
   addNode<const Added extends ServiceFactories = Record<never, never>>(
     options?: AddNodeOptions<Added, ServicesOf<Added>>,
   ): Promise<TestNode & ServicesOf<Added>>;
   /**
-   * The data node that leads. Time advances until there is one.
+   * Returns the data node that is currently the leader. If there is no leader, time advances until
+   * one is elected.
    *
-   * @throws `Error` if none is elected within two virtual minutes.
+   * @throws `Error` if no leader is elected within two virtual minutes.
+   * @example
+   * ```ts
+   * const leader = await cluster.leader();
+   * ```
    */
   leader(): Promise<TestNode>;
   /**
-   * Ends a node at once, as `kill -9` does. It says no goodbye and releases nothing, and its disk stays. A handler that
-   * is running cannot be stopped, but its calls never finish and its outcome reaches nobody.
+   * Kills a node immediately, as `kill -9` does. The node notifies nobody and releases nothing, and
+   * its disk is kept. A running handler cannot be stopped, but its calls never finish and its
+   * result reaches nobody.
+   * @example
+   * ```ts
+   * cluster.crash(await cluster.leader());
+   * ```
    */
   crash(node: TestNode): void;
   /**
-   * Starts a node again with its identity and its disk, and runs its `setup`. A node that still runs is closed
-   * gracefully first. Handles from before the restart, such as opened queues, must be opened again.
+   * Starts a node again with the same identity and disk, and runs its `setup`. If the node is still
+   * running, it is closed gracefully first. Handles from before the restart, such as open queues,
+   * must be opened again.
+   *
+   * @throws Whatever `setup` throws.
+   * @example
+   * ```ts
+   * const worker = await cluster.addNode();
+   * cluster.crash(worker);
+   * await cluster.restart(worker);
+   * ```
    */
   restart(node: TestNode): Promise<void>;
-  /** Stops a node as SIGSTOP or a long garbage collection does. Its connections stay open, and its leases run out. */
+  /**
+   * Freezes a node, as SIGSTOP or a long garbage collection does. Its connections stay open, and
+   * its leases expire.
+   * @example
+   * ```ts
+   * const worker = await cluster.addNode();
+   * cluster.pause(worker);
+   * await cluster.advance(5_000); // long enough to lose its locks
+   * cluster.resume(worker);
+   * ```
+   */
   pause(node: TestNode): void;
   /** Lets a paused node continue. */
   resume(node: TestNode): void;
   /**
-   * Splits the network. Nodes in different groups cannot reach each other, and the nodes that are in no group form one
-   * more. So `partition([node])` isolates one node. Several partitions add up.
+   * Splits the network, so that nodes in different groups cannot reach each other. All nodes that
+   * you do not list form one more group, so `partition([node])` isolates a single node. Several
+   * partitions add up.
+   * @example
+   * ```ts
+   * cluster.partition([await cluster.leader()]);
+   * await cluster.advance(5_000); // the other data nodes elect a new leader
+   * cluster.heal();
+   * ```
    */
   partition(...groups: readonly (readonly TestNode[])[]): void;
   /** Ends all partitions. */
   heal(): void;
   /**
-   * Crashes, pauses and isolates nodes at random while time advances, one node at a time and for up to 20 seconds.
-   * The seed decides the faults. Resolves when the last fault has been repaired.
+   * Crashes, pauses and isolates random nodes while time advances. Faults hit one node at a time
+   * and last up to 20 seconds, and the seed determines them. The promise resolves when the last
+   * fault has been repaired.
    *
-   * @returns What happened, one line for each fault.
+   * @returns A description of each fault, one line per fault.
+   * @example
+   * ```ts
+   * const faults = await cluster.disturb({ forMs: 10_000 });
+   * ```
    */
   disturb(options: DisturbOptions): Promise<string[]>;
-  /** Ends all faults and closes all nodes as `node.close()` does. Time advances meanwhile. Idempotent. */
+  /**
+   * Ends all faults and closes all nodes as `node.close()` does, while time advances. Calling it
+   * again is harmless.
+   */
   close(options?: CloseOptions): Promise<void>;
 }
 
@@ -392,7 +448,7 @@ class Cluster implements TestCluster {
     );
   }
 
-  /** The machine of a node that a fault is about to hit or to leave. */
+  /** Returns the machine of a node whose fault is about to begin or end. */
   #disturbed(what: string, node: TestNode, states: readonly Machine["state"][]): Machine {
     checkOpen(this.#driver, what);
     const machine = this.#machineOf(node);

@@ -65,7 +65,10 @@ export class Driver {
   readonly #waits = new Set<Wait>();
   /** The runs that time waits for, unless they await a call themselves. */
   readonly #working = new Set<Run>();
-  /** Callbacks that have outlasted our patience before. Their later runs get two ticks. */
+  /**
+   * Callbacks that have exceeded `patienceMs` before. Time waits only two ticks for their later
+   * runs.
+   */
   readonly #waiters = new WeakSet<object>();
   /** Locks that were taken a moment ago, with their ticks since. Their holders may be doing real work. */
   readonly #freshLocks = new Map<{ readonly life: Life; readonly signal: AbortSignal }, number>();
@@ -197,7 +200,7 @@ export class Driver {
     }
   }
 
-  /** Keeps those who wait for a lock from timing out while its new holder does real work. */
+  /** Prevents the waiters of a lock from timing out while its new holder does real work. */
   locked(life: Life, signal: AbortSignal): void {
     const lock = { life, signal };
     this.#freshLocks.set(lock, 0);
@@ -341,7 +344,10 @@ export class Driver {
     return skipMs;
   }
 
-  /** Runs in real time. It ends our patience with handlers and lock holders, and explains a test that hangs. */
+  /**
+   * Runs in real time. It stops waiting for idle handlers and lock holders, and explains a test
+   * that hangs.
+   */
   #tick(): void {
     for (const [lock, ticks] of this.#freshLocks) {
       if (ticks < ticksPerPatience) this.#freshLocks.set(lock, ticks + 1);

@@ -11,13 +11,22 @@ import { Handles } from "./handles.ts";
 import type { ClusterSettings, OwnNodeOptions } from "./options.ts";
 import { checkDuration, type TestTime, testTime } from "./test-time.ts";
 
-/** A node in a test. Pass it wherever your code expects a `Node`. It stays the same object when it is restarted. */
+/**
+ * A node in a test. Pass it wherever your code expects a `Node`. It remains the same object after a
+ * restart.
+ */
 export interface TestNode extends Node, TestTime {
   /**
-   * Waits for `ms` milliseconds of virtual time, or for ever with `Infinity`. Use it to make a handler slow. In a
-   * handler or in `setup`, it waits until the test advances time. If the test itself awaits it, time advances by `ms`.
+   * Waits for `ms` milliseconds of virtual time, or forever with `Infinity`. Use it to simulate a
+   * slow handler. In a handler or in `setup`, it waits until the test advances time. If the test
+   * itself awaits it, time advances by `ms`.
    *
-   * @throws the reason of `signal` when it aborts.
+   * @throws The reason of `signal` if it aborts.
+   * @example
+   * ```ts
+   * const reports = await testNode.open(defineQueue("reports", { schema: z.string() }));
+   * reports.work(() => testNode.sleep(5_000)); // each report takes five seconds
+   * ```
    */
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
 }

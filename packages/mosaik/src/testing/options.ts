@@ -13,23 +13,24 @@ import type { TestNode } from "./machine.ts";
 
 /** Options of the simulation in which a test runs. */
 interface SimulationOptions {
-  /** The seed of all randomness: ids, jitter, elections and random faults. An integer. Default: 1. */
+  /** An integer that seeds all randomness: ids, jitter, elections and random faults. Default: 1. */
   readonly seed?: number | undefined;
   /** When the test begins, as a date or in milliseconds since 1970. Default: 1 January 2026, 00:00 UTC. */
   readonly now?: Date | number | undefined;
   /**
-   * How long time waits for a handler that shows no sign of work, such as one that waits for a server, in real
-   * milliseconds. A test that hangs is explained after twice this time. Default: 1,000.
+   * How long virtual time waits for a handler that shows no activity, such as a handler that waits
+   * for a real server, in real milliseconds. If a test hangs for twice this time, mosaik prints
+   * what it is waiting for. Default: 1,000.
    */
   readonly patienceMs?: number | undefined;
   /** Where the nodes log, such as `console`. Default: errors go to stderr, and `DEBUG=mosaik:*` shows more. */
   readonly log?: LogDestination | undefined;
 }
 
-/** The options of `createNode` that mean something in a simulation. */
+/** The options of `createNode` that also apply in a simulation. */
 export interface OwnNodeOptions<Added = ServiceFactories>
   extends Pick<NodeOptions, "tags" | "telemetry"> {
-  /** Further services, as for `createNode`. */
+  /** Additional services, as in `createNode`. */
   readonly services?: Added | undefined;
 }
 
@@ -53,9 +54,12 @@ export interface TestClusterOptions extends SimulationOptions, Pick<NodeOptions,
 /** Options of `cluster.addNode()`. */
 export interface AddNodeOptions<Added = ServiceFactories, Services = unknown>
   extends OwnNodeOptions<Added> {
-  /** The name of the node in logs and explanations. Default: `node-1`, `node-2` and so on. */
+  /** The name of the node in logs and error messages. Default: `node-1`, `node-2` and so on. */
   readonly name?: string | undefined;
-  /** Keeps the logs of its groups on a simulated disk, as `dir` does in production, so they survive a crash. Default: false. */
+  /**
+   * Keeps the logs of the node's groups on a simulated disk, as `dir` does in production, so that
+   * they survive a crash. Default: false.
+   */
   readonly hasDisk?: boolean | undefined;
   /** What your process does when it starts, such as starting workers. It runs again after each restart. */
   readonly setup?: ((node: TestNode & Services) => unknown) | undefined;

@@ -13,20 +13,45 @@ export interface TestTime {
   /** The virtual time, in milliseconds since 1970. `Date.now()` does not follow it. */
   now(): number;
   /**
-   * Advances time by `ms` milliseconds, and runs the retries, expiries and schedules that become due, in their order.
-   * Resolves when the handlers that this has started have finished too. Idle time is skipped, so a month takes a moment.
-   * `advance(0)` only lets the nodes finish what they can do now.
+   * Advances time by `ms` milliseconds, and runs the retries, expiries and schedules that become
+   * due, in order. The promise resolves when the handlers that were started have finished too. Idle
+   * time is skipped, so a month passes in a moment. `advance(0)` lets the nodes finish only what
+   * they can do now.
    *
-   * @throws `RangeError` if `ms` is negative or not finite. `Error` if the node or cluster is closed.
+   * @throws `RangeError` if `ms` is negative or not finite, and `Error` if the node or cluster is
+   * closed.
+   * @example
+   * ```ts
+   * const codes = await testNode.open(defineMap("codes", { schema: z.string() }));
+   * await codes.set("ann", "123456", { ttlMs: 600_000 });
+   * await testNode.advance(600_000);
+   * console.log(await codes.has("ann")); // false
+   * ```
    */
   advance(ms: number): Promise<void>;
   /**
-   * Advances time until a promise of your own has settled, and returns its value; or until a synchronous condition is
-   * true. Calls of mosaik, such as `queue.waitFor(job)`, need no such help.
+   * Advances time until your own promise has settled, and returns its value. You do not need this
+   * for mosaik's own calls, such as `queue.waitFor(job)`.
    *
-   * @throws the error of the promise or the condition. `Error` if `withinMs` has passed first.
+   * @throws The promise's error if it rejects, and `Error` if `withinMs` passes first.
+   * @example
+   * ```ts
+   * const firstRun = new Promise((resolve) => void testNode.schedule("report", "@hourly", resolve));
+   * await testNode.advanceUntil(firstRun);
+   * ```
    */
   advanceUntil<Value>(promise: PromiseLike<Value>, options?: AdvanceUntilOptions): Promise<Value>;
+  /**
+   * Advances time until a synchronous condition is true.
+   *
+   * @throws Whatever the condition throws, and `Error` if `withinMs` passes first.
+   * @example
+   * ```ts
+   * let runs = 0;
+   * void testNode.schedule("report", "@hourly", () => runs++);
+   * await testNode.advanceUntil(() => runs === 2);
+   * ```
+   */
   advanceUntil(condition: () => boolean, options?: AdvanceUntilOptions): Promise<void>;
 }
 

@@ -1,0 +1,6 @@
+import type { Context } from "../context.ts";
+
+export const context = {
+  ip: () => "203.0.113.7",
+  sendInvoice: () => async (_id: number) => {},
+} satisfies Context;
