@@ -24,7 +24,7 @@ interface Promised {
 }
 
 const promised: Readonly<Record<string, Promised>> = {
-  start: { first: /says 5\n/ },
+  start: { last: /sent to user3@/ },
   chat: { readyAt: /now others read/, types: "hello", first: /: hello\n/ },
   documents: { readyAt: /others join/, types: "milk", first: /the last one: milk\n/ },
   home: { readyAt: /to buy: /, types: "milk", first: /to buy: milk\n/ },
@@ -76,7 +76,6 @@ async function follow(name: string, folder: string, packages: readonly string[])
     }
     const [first] = terminals;
     if (first === undefined) throw new Error("the page has no program to run");
-    if (name === "start") start(commands.at(-1)?.text ?? ""); // "the same command in a second terminal"
     const isAlone = terminals.length === 1 && name !== "page-calls" && name !== "order-workflow";
     if (isAlone) {
       const [, printed = ""] = await first.said(/: (node \S+\.mts .+)\n/);
