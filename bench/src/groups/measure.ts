@@ -28,7 +28,7 @@ export const plans: { readonly full: Plan; readonly quick: Plan } = {
 };
 
 /** The measurements of one side, with all clients at one member. */
-export interface Load {
+interface Load {
   /** The median of the runs. */
   readonly perSecond: number;
   /** From the call to its answer, microseconds, of all runs. */
