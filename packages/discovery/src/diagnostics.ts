@@ -78,6 +78,11 @@ export const DisappearedSection = defineSection("catalog.disappeared", {
       offers: v.record(text, v.array(text)),
       /** The time at which it was found missing, by the wall clock of the node, milliseconds. */
       at: v.number(),
+      /**
+       * The last time at which the node knew it to be alive, by the same clock. This is up to about three seconds
+       * before it failed. Missing if the two were never connected.
+       */
+      aliveAt: v.optional(v.number()),
       /** True after {@link DismissAction}. */
       dismissed: v.optional(v.boolean()),
     }),

@@ -33,6 +33,17 @@ test("a peer that is dismissed is news when it disappears again", () => {
   expect(isDismissed()).toEqual([false]);
 });
 
+test("the last sign of life is kept with a peer, and does not outlast its return", () => {
+  const peers = new DisappearedPeers();
+  const crash = { kind: "departed", entry: entryOf("a"), reason: "unreachable" } as const;
+  peers.noteAlive("a" as PeerId, 400);
+  peers.apply(crash, 1_000);
+  expect(peers.all).toMatchObject([{ at: 1_000, aliveAt: 400 }]);
+  peers.apply({ kind: "discovered", entry: entryOf("a") }, 2_000);
+  peers.apply(crash, 3_000);
+  expect(peers.all).toMatchObject([{ at: 3_000, aliveAt: undefined }]);
+});
+
 test("a late leave message counts, and an hour is the limit", () => {
   const { peers, names } = disappeared({ a: "unreachable", b: "unreachable" });
   peers.sweep(2_000, (peer) => peer === ("a" as PeerId));

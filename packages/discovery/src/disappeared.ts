@@ -8,6 +8,8 @@ interface DisappearedPeer {
   readonly entry: PeerEntry;
   /** The time at which it was found missing, wall-clock ms. */
   readonly at: number;
+  /** The last time at which it answered on a connection to this node, wall-clock ms. Undefined if there was none. */
+  readonly aliveAt: number | undefined;
   /** True if an operator declared that it is gone for good. */
   readonly dismissed: boolean;
 }
@@ -15,14 +17,22 @@ interface DisappearedPeer {
 /** The peers that disappeared without a leave message in the last hour, and have not returned. */
 export class DisappearedPeers {
   readonly #peers = new Map<PeerId, DisappearedPeer>();
+  readonly #aliveAt = new Map<PeerId, number>();
+
+  /** Notes that a peer of the catalog was still alive at a wall-clock time, ms. */
+  noteAlive(peer: PeerId, at: number): void {
+    this.#aliveAt.set(peer, at);
+  }
 
   /** Applies an event that happened at a wall-clock time, ms. */
   apply(event: Extract<DiscoveryEvent, { kind: "discovered" | "departed" }>, at: number): void {
     const { entry } = event;
     this.#peers.delete(entry.peer);
     if (event.kind === "discovered") return;
+    const aliveAt = this.#aliveAt.get(entry.peer);
+    this.#aliveAt.delete(entry.peer);
     if (event.reason === "left" || event.reason === "evicted") return;
-    this.#peers.set(entry.peer, { entry, at, dismissed: false });
+    this.#peers.set(entry.peer, { entry, at, aliveAt, dismissed: false });
     const [oldest] = this.#peers.keys();
     if (this.#peers.size > disappearedLimits.peersMax && oldest) this.#peers.delete(oldest);
   }

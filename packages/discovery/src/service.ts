@@ -395,14 +395,22 @@ class RunningDiscovery implements Discovery {
     const { catalog } = this.#store;
     const hasLeft = (peer: PeerId): boolean =>
       !catalog.peers.has(peer) && this.#store.bytesOf(peer) !== undefined; // a leave message
-    this.#disappeared.sweep(this.#context.clock.now(), hasLeft);
+    const now = this.#context.clock.now();
+    for (const [peer, { silentMs }] of this.#context.connections.value) {
+      if (catalog.peers.has(peer)) this.#disappeared.noteAlive(peer, Math.round(now - silentMs));
+    }
+    this.#disappeared.sweep(now, hasLeft);
   }
 
   #describeDisappeared(): Infer<typeof DisappearedSection.value> {
     this.#sweepDisappeared();
-    const described = this.#disappeared.all.map(({ entry, at, dismissed }) => {
+    const described = this.#disappeared.all.map(({ entry, at, aliveAt, dismissed }) => {
       const { tags, offers } = entryValue(entry, 0);
-      return [entry.peer, { tags, offers, at, ...(dismissed && { dismissed }) }] as const;
+      const optional = {
+        ...(aliveAt !== undefined && { aliveAt }),
+        ...(dismissed && { dismissed }),
+      };
+      return [entry.peer, { tags, offers, at, ...optional }] as const;
     });
     return Object.fromEntries(described);
   }

@@ -3,13 +3,19 @@ import type { ProducedStream } from "@mosaik/streams";
 import type { EventFact } from "@mosaik/transport/advanced";
 import type { NodeReport } from "../report.ts";
 
-/** The state of a network at one time, as one of its nodes sees it. */
+/**
+ * The input of {@link assessNetwork}: the state of a network at one time, as seen by one of its
+ * nodes (the reader).
+ */
 export interface NetworkState {
-  /** The time by the clock of the reader, wall-clock milliseconds. */
+  /** The current time on the reader's clock, in milliseconds since 1970. */
   readonly at: number;
   /** All nodes in the catalog, and the reader itself. */
   readonly nodes: readonly ObservedNode[];
-  /** Events of the last minutes, if they are known: without them, changes over time are not found. */
+  /**
+   * The events of the last few minutes. Without them, problems such as frequent leader changes are
+   * not detected.
+   */
   readonly events?: readonly ObservedEvent[];
 }
 
@@ -34,45 +40,60 @@ interface Earlier<Name extends keyof NodeReport> {
 /** A node's report, together with its catalog entry and what the reader knows about it. */
 export interface ObservedNode extends Omit<NodeReport, "catalog"> {
   readonly tags: readonly string[];
-  /** Ids by kind of offer, from its catalog entry. */
+  /** The ids of what the node offers according to its catalog entry, by kind of offer. */
   readonly offers: Readonly<Record<string, readonly string[]>>;
-  /** `opening` until it answers; `refused` without the right key; `silent` if it does not answer. */
+  /**
+   * Whether the node can be inspected: `open` if it can, `opening` until it first answers,
+   * `refused` without the right key, and `silent` if it does not answer.
+   */
   readonly access: "opening" | "open" | "refused" | "silent";
   /** The reason why it cannot be inspected. */
   readonly failure?: string | undefined;
-  /** The alarms of its catalog. The peers in it are not needed, and there may be thousands. */
+  /**
+   * The alarms of the node's catalog. The catalog's peers are left out, because there may be
+   * thousands.
+   */
   readonly catalog?: Pick<Reported<"catalog">, "refused" | "duplicate"> | undefined;
   readonly streamsBefore?: Earlier<"streams"> | undefined;
   readonly groupsBefore?: Earlier<"groups"> | undefined;
 }
 
-/** Codes of errors of nodes that run, and do not let the reader inspect them. */
+/** The error codes of nodes that are running but do not let the reader inspect them. */
 const refusals: ReadonlySet<string> = new Set<ErrorCode>([
   "NOT_ALLOWED",
   "UNSUPPORTED",
   "OVERLOADED",
 ]);
 
-/** The `access` to a node that cannot be inspected, by the code of the error. */
+/** Returns the `access` value for a node whose inspection failed with this error code. */
 export function accessAfter(code: string): "refused" | "silent" {
   return refusals.has(code) ? "refused" : "silent";
 }
 
-/** A node that disappeared without a leave message. */
+/** A node that disappeared without leaving gracefully: it crashed, froze or was cut off. */
 export type DisappearedNode = Readonly<{ peer: string } & Reported<"disappeared">[string]>;
 
-/** Tags of nodes that only look or measure: they come and go, and are not part of the network. */
+/**
+ * The tags of tools that only observe or benchmark. They come and go, so they do not count as part
+ * of the network.
+ */
 const observerTags: readonly string[] = ["inspector", "cli", "bench"];
 
-/** A network as the checks see it: observers are left out, except where they know of others. */
+/**
+ * A network as the checks see it. Observers are left out, but what they report about other nodes is
+ * used.
+ */
 export interface Look {
   readonly at: number;
   readonly nodes: readonly ObservedNode[];
   /** Peers that offer to produce a stream, by its id. */
   readonly producers: ReadonlyMap<string, readonly string[]>;
-  /** Nodes that disappeared, and neither returned nor were replaced; the first that did is first. */
+  /**
+   * Nodes that disappeared and have neither returned nor been replaced, in the order of their
+   * disappearance.
+   */
   readonly gone: readonly DisappearedNode[];
-  /** Times at which nodes disappeared, by name or else by peer. */
+  /** The times at which nodes disappeared, by name, or by peer id for nodes without a name. */
   readonly departures: ReadonlyMap<string, readonly number[]>;
   readonly events: readonly ObservedEvent[];
   /** The name of a peer from its tag `name=…`, or else its shortened id. */
@@ -100,7 +121,7 @@ export function lookAt({ at, nodes, events = [] }: NetworkState): Look {
   };
 }
 
-/** The name of a peer: from its tag `name=…`, or else the start of its id. */
+/** Returns a peer's name from its `name=…` tag, or the start of its id if it has no such tag. */
 export function nameFrom(tags: Iterable<string>, peer: string): string {
   return nameTagOf([...tags])?.slice(5, 45) ?? `${peer.slice(0, 8)}…`;
 }
@@ -110,12 +131,18 @@ export function withNames({ nameOf }: Look, text: string): string {
   return text.replaceAll(/\b[0-9a-f]{64}\b(?:#[0-9a-f]+)?/g, (id) => nameOf(id.slice(0, 64)));
 }
 
-/** The role of a node: its first tag that is not of the form `key=value`. */
+/**
+ * Returns a node's role, which is its first tag that is not of the form `key=value`, or `node` if
+ * there is none.
+ */
 export function roleFrom(tags: Iterable<string>): string {
   return [...tags].find((tag) => tag !== "" && !tag.includes("="))?.slice(0, 24) ?? "node";
 }
 
-/** True for a node that only looks or measures. */
+/**
+ * Returns true for a tool that only observes or benchmarks: a node tagged `inspector`, `cli` or
+ * `bench`.
+ */
 export function isObserver({ tags }: { readonly tags: Iterable<string> }): boolean {
   return [...tags].some((tag) => observerTags.includes(tag));
 }
@@ -135,7 +162,7 @@ function findGone(nodes: readonly ObservedNode[]): Pick<Look, "gone" | "departur
       first.set(peer, { peer, ...one });
   }
   const all = [...first.values()].sort((a, b) => a.at - b.at);
-  // a node that was restarted with a new key several times is one
+  // A named node counts once, even if it was restarted several times with new keys.
   const keyOf = (one: DisappearedNode): string => nameTagOf(one.tags) ?? one.peer;
   const distinct = new Map(all.map((one) => [keyOf(one), one]));
   const departures = new Map<string, number[]>();
@@ -143,27 +170,52 @@ function findGone(nodes: readonly ObservedNode[]): Pick<Look, "gone" | "departur
     departures.set(keyOf(one), [...(departures.get(keyOf(one)) ?? []), one.at]);
   }
   const others = [...nodes];
+  const aliveAt = lastSignsOfLife(nodes);
   const gone = [...distinct.values()].filter((one) => {
-    const place = others.findIndex((node) => replaces(node, one));
+    const failedAfter = Math.max(one.at - noticeMs, aliveAt.get(one.peer) ?? 0);
+    const place = others.findIndex((node) => replaces(node, one, failedAfter));
     if (place >= 0) others.splice(place, 1);
     return place < 0;
   });
   return { gone, departures };
 }
 
-/** Time that it may take to notice that a node is gone, ms: its replacement may have started earlier. */
+/** The last time at which any node knew each disappeared peer to be alive, by the reader's clock. */
+function lastSignsOfLife(nodes: readonly ObservedNode[]): ReadonlyMap<string, number> {
+  const times = new Map<string, number>();
+  for (const { disappeared = {}, node, readAt } of nodes) {
+    const behindMs = node === undefined || readAt === undefined ? 0 : readAt - node.now;
+    for (const [peer, { aliveAt }] of Object.entries(disappeared)) {
+      if (aliveAt !== undefined)
+        times.set(peer, Math.max(times.get(peer) ?? 0, aliveAt + behindMs));
+    }
+  }
+  return times;
+}
+
+/** How long it can take to notice that a node is gone, in milliseconds. Its replacement may start in the meantime. */
 const noticeMs = 15_000;
 
-/** True for a node of the same name, or without names for one with the same tags that started since. */
-function replaces({ tags, node, readAt }: ObservedNode, gone: DisappearedNode): boolean {
+/**
+ * True if a node has the name of the node that disappeared. If that had no name, a replacement has the same tags and
+ * started after `failedAfter`: a node that ran beside it is a sibling, and the network is still one node short.
+ */
+function replaces(
+  { tags, node, readAt }: ObservedNode,
+  gone: DisappearedNode,
+  failedAfter: number,
+): boolean {
   const name = nameTagOf(gone.tags);
   if (name !== undefined) return tags.includes(name);
   if (node === undefined || readAt === undefined) return false;
   const startedAt = readAt - (node.now - node.startedAt);
-  return startedAt > gone.at - noticeMs && [...tags].sort().join() === [...gone.tags].sort().join();
+  return startedAt > failedAfter && [...tags].sort().join() === [...gone.tags].sort().join();
 }
 
-/** Number of items that a send queue holds at most, if they are of the size of those that wait in it. */
+/**
+ * Estimates how many items fit into a send queue, assuming that they are as large as the items
+ * already in it.
+ */
 export function queueCapacity(
   { itemsMax, bytesMax }: Pick<ProducedStream["lag"], "itemsMax" | "bytesMax">,
   {
