@@ -22,21 +22,22 @@ export type Arguments =
     };
 
 /** The help text. */
-export const usage = `Starts a cluster of mosaik nodes, each in a process of its own on this machine, and shows it.
-On a terminal: live, with keys. Without one, or with --headless: a story of joins and faults,
-each step checked and timed; exit code 1 where one does not hold.
+export const usage = `Starts a cluster of mosaik nodes on this machine, each in its own process.
+On a terminal it shows a live dashboard, in which you can kill, pause and cut off nodes.
+Without a terminal, or with --headless, it plays a story of joins and faults, checks and
+times each step, and exits with 1 if a check fails.
 
 Usage: demo [options]
 
   --headless           play the story even on a terminal
-  --seconds <n>        leave acts out where the story would take longer (50; at least 15)
-  --json               end standard output with one line of JSON, everything else on standard error
-  --sensors <n>        sensor processes (4; 4 to 32)
-  --aggregators <n>    aggregator processes, a replicated group (3; 3 to 7)
-  --metrics            every node answers Prometheus, each on a port of its own, and says where
-  --network <name>     the network's name (a random one)
-  --log <level>        what the nodes log: error, warn, info, debug (error)
-  --help               this text
+  --seconds <n>        skip optional acts that would exceed this time (default: 50; at least 15)
+  --json               print the result as one line of JSON, and everything else to stderr
+  --sensors <n>        number of sensors, 4 to 32 (default: 4)
+  --aggregators <n>    number of aggregators, which are the data nodes, 3 to 7 (default: 3)
+  --metrics            serve Prometheus metrics from every node, and print the addresses
+  --network <name>     name of the network (default: a random name)
+  --log <level>        log level of the nodes: error, warn, info or debug (default: error)
+  --help               print this help
 `;
 
 /** Understands a command line, without the program's own name. */

@@ -15,11 +15,9 @@ export interface NodeView {
   readonly peer: string;
   readonly name: string;
   readonly role: Role | undefined;
-  /** The time at which its catalog entry was discovered, in milliseconds of the observer's clock. */
-  readonly discoveredAt: number;
   readonly departed?: { readonly at: number; readonly reason: string };
-  /** The newest statuses, oldest first, for the calculation of rates. */
-  readonly statuses: readonly { readonly status: Status; readonly at: number }[];
+  /** Its latest report. */
+  readonly status: Status | undefined;
 }
 
 /** A subscription as its consumer reported it. */
@@ -31,7 +29,6 @@ export interface LinkView {
   readonly bytes: number;
   readonly dropped: number;
   readonly lagMs: number | undefined;
-  readonly perSecond: number;
   /** When the consumer reported it, milliseconds of its wall clock. */
   readonly at: number;
 }
@@ -40,15 +37,11 @@ export interface LinkView {
 export interface LedgerView {
   readonly status: GroupStatus;
   readonly state: LedgerState;
-  /** Entries a second. */
-  readonly perSecond: number;
 }
 
 /** Number of versions of shared states that are remembered. */
 const versionsMax = 256;
 
-/** Time over which rates are calculated. */
-const rateWindowMs = 2_000;
 /** Departed nodes that are remembered; the oldest are forgotten. */
 const departedMax = 64;
 
@@ -63,7 +56,6 @@ export class ClusterView {
   readonly #summaries = new Map<string, NumberedSummary>();
   readonly #changes = new WatchSource(0);
   readonly #acknowledged = new Map<string, Ranges>();
-  readonly #entries: { readonly count: number; readonly at: number }[] = [];
   #ledger: LedgerView | undefined;
   readonly #totals = new Map<string, TotalsState>();
   readonly #shares = new Map<number, NonNullable<Status["latest"]>>();
@@ -97,7 +89,7 @@ export class ClusterView {
   /** Items that all nodes together have consumed so far, according to their reports. */
   get items(): number {
     let items = this.#forgottenItems;
-    for (const node of this.#nodes.values()) items += statusOf(node)?.audit.items ?? 0;
+    for (const node of this.#nodes.values()) items += node.status?.audit.items ?? 0;
     return items;
   }
 
@@ -112,15 +104,14 @@ export class ClusterView {
   }
 
   /** An entry came into the catalog, or changed. */
-  discovered(entry: PeerEntry, now: number): void {
+  discovered(entry: PeerEntry): void {
     const known = this.#nodes.get(entry.peer);
     const fresh = known === undefined || known.departed !== undefined;
     this.#nodes.set(entry.peer, {
       peer: entry.peer,
       ...claimOf(entry),
-      discoveredAt: fresh ? now : known.discoveredAt,
       // The reports from before it departed are outdated.
-      statuses: fresh ? [] : known.statuses,
+      status: fresh ? undefined : known.status,
     });
     this.#changed();
   }
@@ -134,34 +125,25 @@ export class ClusterView {
     const gone = [...this.#nodes.values()].filter((node) => node.departed !== undefined);
     const [oldest] = gone.sort((a, b) => (a.departed?.at ?? 0) - (b.departed?.at ?? 0));
     if (gone.length > departedMax && oldest !== undefined) {
-      this.#forgottenItems += statusOf(oldest)?.audit.items ?? 0;
+      this.#forgottenItems += oldest.status?.audit.items ?? 0;
       this.#nodes.delete(oldest.peer);
     }
     this.#changed();
   }
 
   /** A node sent its status. */
-  reported(peer: string, status: Status, now: number): void {
+  reported(peer: string, status: Status): void {
     const known = this.#nodes.get(peer);
     if (known === undefined || known.departed !== undefined) return;
     const told = status.ledger?.acknowledged;
     if (told !== undefined) this.#acknowledged.set(told.writer, told.ranges);
-    const recent = known.statuses.filter(({ at }, index) => {
-      const next = known.statuses[index + 1];
-      return next !== undefined ? next.at > now - rateWindowMs : at > now - 2 * rateWindowMs;
-    });
-    this.#nodes.set(peer, { ...known, statuses: [...recent, { status, at: now }] });
+    this.#nodes.set(peer, { ...known, status });
     this.#changed();
   }
 
   /** The state or the status of the group changed. */
-  agreed(status: GroupStatus, state: LedgerState, now: number): void {
-    this.#entries.push({ count: state.entries, at: now });
-    while ((this.#entries[1]?.at ?? now) <= now - rateWindowMs) this.#entries.shift();
-    const first = this.#entries[0] ?? { count: state.entries, at: now };
-    const elapsed = Math.max(rateWindowMs / 2, now - first.at);
-    const perSecond = ((state.entries - first.count) * 1_000) / elapsed;
-    this.#ledger = { status, state, perSecond };
+  agreed(status: GroupStatus, state: LedgerState): void {
+    this.#ledger = { status, state };
     this.#changed();
   }
 
@@ -205,13 +187,8 @@ function remember<Key, Value>(versions: Map<Key, Value>, version: Key, value: Va
   if (versions.size > versionsMax && oldest !== undefined) versions.delete(oldest);
 }
 
-/** The newest status of a node. */
-export function statusOf(node: NodeView): Status | undefined {
-  return node.statuses.at(-1)?.status;
-}
-
 function linksOf(node: NodeView): LinkView[] {
-  const last = statusOf(node);
+  const last = node.status;
   if (last === undefined) return [];
   return last.inputs.map((input) => ({
     stream: input.stream,
@@ -221,20 +198,6 @@ function linksOf(node: NodeView): LinkView[] {
     bytes: input.bytes,
     dropped: input.dropped,
     lagMs: input.lagMs,
-    perSecond: rate(node, last, input),
     at: last.at,
   }));
-}
-
-/** Items a second of a subscription, over the statuses that know this very subscription. */
-function rate(node: NodeView, last: Status, input: Status["inputs"][number]): number {
-  const established = last.at - input.uptimeMs;
-  for (const { status } of node.statuses) {
-    const earlier = status.inputs.find(
-      (one) => one.stream === input.stream && one.peer === input.peer,
-    );
-    if (earlier === undefined || status.at < established || status.at >= last.at) continue;
-    return ((input.items - earlier.items) * 1_000) / (last.at - status.at);
-  }
-  return input.uptimeMs > 0 ? (input.items * 1_000) / input.uptimeMs : 0;
 }

@@ -1,4 +1,4 @@
-import { defineStream, defineTopic, type PeerEntry } from "mosaik";
+import { definePresence, defineStream, defineTopic, type PeerEntry } from "mosaik";
 import type { PeerPredicate } from "mosaik/advanced";
 import { z } from "zod";
 import { Ranges } from "./ranges.ts";
@@ -79,9 +79,6 @@ const Input = Subscribed.extend({
 export const Status = z.object({
   /** Wall-clock milliseconds. */
   at: z.number(),
-  pid: count,
-  uptimeMs: ms,
-  memoryBytes: bytes,
   /** The other peers in its catalog. */
   peers: z.array(peer).max(1_000),
   /** Its subscriptions as a consumer. */
@@ -123,6 +120,9 @@ export const Statuses = defineStream("demo.status", { schema: Status });
 
 /** How long a slow reader rests after each reading. The subject is its name, which is only known at run time. */
 export const Pace = defineTopic("demo.pace", { schema: z.object({ restMs: ms }) });
+
+/** The processes that are online. The subject is the role of a process, and the key is its name. */
+export const Online = definePresence("demo.online", { schema: z.object({ pid: count }) });
 
 /** The producing and the consuming roles of a stream, for the predicates of both sides. */
 export interface Flow {

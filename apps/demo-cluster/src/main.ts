@@ -1,9 +1,10 @@
+import { once } from "node:events";
+import { showDashboard } from "@mosaik/cli/terminal";
 import { sanitizeText } from "@mosaik/primitives";
 import { type Arguments, readArguments, usage } from "./arguments.ts";
-import { createCluster } from "./cluster.ts";
-import { runDashboard } from "./dashboard/dashboard.ts";
-import { DashboardModel } from "./dashboard/model.ts";
+import { type Cluster, createCluster } from "./cluster.ts";
 import { offerInspector } from "./inspector-page.ts";
+import { EventLog, ProcessPage } from "./process-page.ts";
 import { playStory } from "./story/story.ts";
 
 type Run = Extract<Arguments, { kind: "run" }>;
@@ -12,7 +13,7 @@ const { NO_COLOR, TERM } = process.env;
 
 const exitCodes = { ok: 0, failed: 1, misuse: 2, interrupted: 130 } as const;
 
-/** Plays the story; the exit code says whether all held. */
+/** Plays the story. The exit code says whether every check passed. */
 async function story(run: Run, signal: AbortSignal): Promise<number> {
   const say = (line: string): void => (run.json ? console.error(line) : console.log(line));
   say(`network ${run.network}: about ${run.seconds} s`);
@@ -27,38 +28,49 @@ async function story(run: Run, signal: AbortSignal): Promise<number> {
   if (run.json) console.log(JSON.stringify(result));
   else {
     const figures = `${nodes} nodes, ${subscriptions} subscriptions, ${items} items`;
-    say(`${ok ? "ok" : "FAILED"}: ${figures}, found together in ${convergenceMs} ms`);
+    say(`${ok ? "ok" : "FAILED"}: ${figures}, converged in ${convergenceMs} ms`);
   }
   if (signal.aborted) return exitCodes.interrupted;
   return ok ? exitCodes.ok : exitCodes.failed;
 }
 
-/** Shows the cluster live. */
+/** Shows the cluster in the dashboard of `mosaik top`, with an additional tab for its processes. */
 async function live(run: Run, signal: AbortSignal): Promise<number> {
-  console.log("starting the seed ...");
-  const model = new DashboardModel(run.network, performance.now());
+  console.log("starting the nodes ...");
+  const events = new EventLog();
   const cluster = await createCluster({
     ...run,
     signal,
-    say: (name, text) => model.note(`${name}: ${text}`, Date.now()),
+    say: (name, text) => events.add(`${name}: ${text}`),
   });
-  const inspector = await offerInspector(cluster);
-  void cluster.started.then(inspector.open);
   try {
-    const how = await runDashboard({
-      cluster,
-      model,
-      inspector,
+    const { supervisor, observer } = cluster;
+    const inspector = await offerInspector(cluster);
+    await untilStarted(cluster, signal);
+    inspector.open();
+    const [, host, port] =
+      /\/ip4\/([\d.]+)\/tcp\/(\d+)/.exec(observer.node.addresses[0] ?? "") ?? [];
+    const topCommand = `mosaik top -n ${run.network} --seed ${host}:${port}`;
+    const end = await showDashboard(observer.node, {
       input: process.stdin,
       output: process.stdout,
       color: !NO_COLOR,
+      everyMs: 500,
+      page: new ProcessPage({ supervisor, inspector, topCommand, events }),
       signal,
     });
-    return how === "quit" ? exitCodes.ok : exitCodes.interrupted;
+    return end === "quit" ? exitCodes.ok : exitCodes.interrupted;
   } finally {
     console.log("stopping all nodes ...");
     await cluster.close();
   }
+}
+
+/** Waits until every process is up. Rejects if a process fails to start, or if the signal aborts. */
+async function untilStarted({ started }: Cluster, signal: AbortSignal): Promise<void> {
+  signal.throwIfAborted();
+  await Promise.race([started, once(signal, "abort")]);
+  signal.throwIfAborted();
 }
 
 async function main(): Promise<number> {

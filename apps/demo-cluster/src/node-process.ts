@@ -5,14 +5,14 @@ import { stderrLog } from "@mosaik/cli/terminal";
 import { createNode, type Node, parseGroupKey } from "mosaik";
 import { libp2pTransport } from "mosaik/advanced";
 import { serveMetrics } from "mosaik/operations";
-import { anyOf, flowOf, nameOf, roles, Statuses } from "./contract.ts";
+import { anyOf, flowOf, nameOf, Online, roles, Statuses } from "./contract.ts";
 import { Command, keyVariable, type Notice } from "./messages.ts";
 import { Partition } from "./partition.ts";
 import { Reporter } from "./reporter.ts";
 import { type Work, work } from "./roles/role.ts";
-import { dataFounders } from "./shared-data.ts";
+import { dataFounders, inBackground } from "./shared-data.ts";
 
-/** Leaving takes at most this long, on a busy machine too; then the process just ends. */
+/** The deadline for closing the node, in milliseconds. The supervisor kills the process a little later. */
 const leaveTimeoutMs = 4_000;
 
 const { values } = parseArgs({
@@ -51,10 +51,12 @@ async function run(): Promise<void> {
   }
   const reporter = new Reporter(node);
   const statuses = node.streams.produce(Statuses, { allow: anyOf(flowOf(Statuses).to) });
+  const name = nameOf(values.tag) ?? role;
+  inBackground(node, node.presence.track(Online, role, name, { pid: process.pid }));
   const running = work[role]({
     node,
     reporter,
-    name: nameOf(values.tag) ?? role,
+    name,
     key: parseGroupKey(process.env[keyVariable] ?? ""),
   });
   const reporting = reporter.start((status) => statuses.trySend(status));
@@ -66,10 +68,9 @@ async function run(): Promise<void> {
 /** Executes the supervisor's commands. Leaves the network at its command, or when it is gone. */
 function obey(node: Node, running: Work, reporting: Disposable): void {
   const leave = async (): Promise<void> => {
-    setTimeout(() => process.exit(1), leaveTimeoutMs).unref();
     reporting[Symbol.dispose]();
     running.close();
-    await node.close();
+    await node.close({ timeoutMs: leaveTimeoutMs });
     process.exit(0);
   };
   const commands: Record<Command["kind"], () => void> = {

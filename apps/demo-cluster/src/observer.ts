@@ -44,7 +44,7 @@ export async function createObserver(init: {
   const reporter = new Reporter(node);
   void followCatalog(node, view);
   const statuses = node.streams.consume(Statuses, { peers: anyOf(flowOf(Statuses).from) });
-  void reporter.follow(statuses, (status, peer) => view.reported(peer, status, performance.now()));
+  void reporter.follow(statuses, (status, peer) => view.reported(peer, status));
   const summaries = node.streams.consume(Summaries, { peers: anyOf(flowOf(Summaries).from) });
   void reporter.follow(summaries, (summary, peer, number) =>
     view.summarised(peer, { ...summary, number }),
@@ -59,7 +59,7 @@ export async function createObserver(init: {
   const totals = node.views.read(Totals);
   void followTotals(totals, view);
   // Its own status needs no network to reach it.
-  const reporting = reporter.start((status) => view.reported(node.peer, status, performance.now()));
+  const reporting = reporter.start((status) => view.reported(node.peer, status));
   return {
     node,
     view,
@@ -79,7 +79,7 @@ async function followTotals(totals: View<Total>, view: ClusterView): Promise<voi
 function followLedger(ledger: LedgerGroup, view: ClusterView): void {
   const look = async (): Promise<void> => {
     const { value: state } = await ledger.query("state");
-    view.agreed(ledger.status.value, state, performance.now());
+    view.agreed(ledger.status.value, state);
   };
   const follow = (): void => void look().catch(() => {}); // closed: nothing more to see
   ledger.status.subscribe(follow);
@@ -93,7 +93,7 @@ async function followCatalog(node: Node, view: ClusterView): Promise<void> {
     const now = performance.now();
     if (event.kind === "lagged") readCatalog(node, view);
     else if (event.kind === "departed") view.departed(event.entry.peer, event.reason, now);
-    else view.discovered(event.entry, now);
+    else view.discovered(event.entry);
   }
 }
 
@@ -102,7 +102,7 @@ function readCatalog(node: Node, view: ClusterView): void {
   const { me, peers } = node.discovery.catalog.value;
   const now = performance.now();
   const entries = new Map<string, PeerEntry>([...peers, [me.peer, me]]);
-  for (const entry of entries.values()) view.discovered(entry, now);
+  for (const entry of entries.values()) view.discovered(entry);
   for (const { peer } of view.present) {
     if (!entries.has(peer)) view.departed(peer, "unnoticed", now);
   }

@@ -151,9 +151,6 @@ export class Reporter {
     const latest = this.#latest;
     return {
       at: Date.now(),
-      pid: process.pid,
-      uptimeMs: performance.now(),
-      memoryBytes: process.memoryUsage.rss(),
       peers: [...this.#catalog.peers.keys()],
       inputs,
       outputs: [...this.#producers].flatMap((producer) =>

@@ -1,10 +1,8 @@
-import type { GroupStatus, PeerEntry, PeerId } from "mosaik";
-import type { MemberId } from "mosaik/advanced";
+import type { PeerEntry, PeerId } from "mosaik";
 import type { ClusterView } from "./cluster-view.ts";
 import { type Role, type Status, tagsOf } from "./contract.ts";
-import type { LedgerState } from "./ledger.ts";
 
-// Fixtures for unit tests of the view, the expectations and the dashboard.
+// Fixtures for unit tests of the view and the expectations.
 
 /** The id of the peer of a number. */
 export function peerNumber(number: number): PeerId {
@@ -37,9 +35,6 @@ export function subscribed(
 export function statusWith(peers: readonly PeerId[], status: Partial<Status> = {}): Status {
   return {
     at: 1_000,
-    pid: 42,
-    uptimeMs: 61_000,
-    memoryBytes: 80_000_000,
     peers: [...peers],
     inputs: [],
     outputs: [],
@@ -49,29 +44,6 @@ export function statusWith(peers: readonly PeerId[], status: Partial<Status> = {
   };
 }
 
-/** A group that the first of some peers leads; the last one has no vote yet. */
-export function groupStatus(peers: readonly PeerId[], term = 3): GroupStatus {
-  const members = peers.map((peer, at) => {
-    const isLast = at === peers.length - 1;
-    const id = `${peer}#1` as MemberId; // it has the form of one
-    return { id, peer, kind: "data", voting: !isLast, bonded: true } as const;
-  });
-  return {
-    state: "running",
-    role: "follower",
-    term,
-    leader: members[0]?.id,
-    members,
-    applied: 120,
-    online: true,
-  } as unknown as GroupStatus; // the rest does not matter here
-}
-
-/** A ledger of so many entries. */
-export function ledgerState(entries: number): LedgerState {
-  return { recorded: {}, entries, readings: 4 * entries, repeated: 0 };
-}
-
 /** A node of a scene. */
 export interface Player {
   readonly role: Role;
@@ -79,13 +51,13 @@ export interface Player {
 }
 
 /** Puts nodes into a view, each of which knows all the others; returns their ids in order. */
-export function settle(view: ClusterView, players: readonly Player[], now = 0): PeerId[] {
+export function settle(view: ClusterView, players: readonly Player[]): PeerId[] {
   const peers = players.map((_, index) => peerNumber(index + 1));
   for (const [index, player] of players.entries()) {
     const peer = peers[index];
     if (peer === undefined) continue;
-    view.discovered(entryOf(peer, player.role, player.name), now);
-    view.reported(peer, statusWith(peers.filter((other) => other !== peer)), now);
+    view.discovered(entryOf(peer, player.role, player.name));
+    view.reported(peer, statusWith(peers.filter((other) => other !== peer)));
   }
   return peers;
 }

@@ -23,9 +23,15 @@ export function whenOpen<Handle>(
   definition: CollectionDefinition<Handle>,
   use: (handle: Handle) => unknown,
 ): void {
-  patiently(() => node.open(definition))
-    .then(use)
-    .catch((error: unknown) => {
-      if (!node.closing.aborted) throw error;
-    });
+  inBackground(node, patiently(() => node.open(definition)).then(use));
+}
+
+/**
+ * Lets a task run without waiting for it. If the node closes first, the task fails with `CLOSED`, which is expected.
+ * Any other failure ends the process.
+ */
+export function inBackground(node: Node, task: Promise<unknown>): void {
+  task.catch((error: unknown) => {
+    if (!node.closing.aborted) throw error;
+  });
 }

@@ -57,6 +57,7 @@ export class Supervisor {
   readonly #members = new Map<string, Member>();
   readonly #children = new Map<string, ChildProcess>();
   readonly #pids: number[] = [];
+  readonly #crashed: string[] = [];
   /** The one address that the others are given; the seed itself gets it back on its restart. */
   #seedAddress: string | undefined;
   #closing: Promise<void> | undefined;
@@ -74,6 +75,11 @@ export class Supervisor {
   /** Every process it ever started, its own helper included. */
   get pids(): readonly number[] {
     return [...this.#pids, this.#reaper.pid];
+  }
+
+  /** The names of the processes that exited with an error code. */
+  get crashed(): readonly string[] {
+    return this.#crashed;
   }
 
   /** A name of a role that no member has had. */
@@ -157,10 +163,17 @@ export class Supervisor {
 
   /** Stops all nodes and waits until their processes have ended. Idempotent. */
   close(): Promise<void> {
-    this.#closing ??= Promise.all([...this.#children.keys()].map((name) => this.leave(name))).then(
-      () => this.#reaper.close(),
-    );
+    this.#closing ??= this.#close();
     return this.#closing;
+  }
+
+  async #close(): Promise<void> {
+    const leave = (names: string[]) => Promise.all(names.map((name) => this.leave(name)));
+    // The data nodes go last. A recorder finishes its job before it leaves, and needs them to store the result.
+    const isClient = (name: string): boolean => this.#members.get(name)?.role !== "aggregator";
+    await leave([...this.#children.keys()].filter(isClient));
+    await leave([...this.#children.keys()]);
+    await this.#reaper.close();
   }
 
   /** The command-line arguments of a node: the network, the seed, its tags. */
@@ -200,6 +213,7 @@ export class Supervisor {
       child.once("exit", (code, signal) => {
         this.#reaper.remove(child.pid ?? 0);
         this.#children.delete(name);
+        if (code !== null && code !== 0) this.#crashed.push(name);
         const how = signal ?? `code ${code}`;
         this.#change(name, { state: { kind: "ended", how }, paused: false, partitioned: false });
         this.#init.say(name, `ended (${how})`);

@@ -17,31 +17,34 @@ test("in 80 columns and 24 rows, a killed node stays selected until it is restar
     env: { DISPLAY: "", WAYLAND_DISPLAY: "" }, // no browser
   });
   running.push(demo);
-  const selected = (): string => demo.lines().find((line) => line.startsWith(" ▸ ")) ?? "";
+  const selected = (): string => demo.lines().find((line) => line.startsWith("▸ ")) ?? "";
   const showsAlways = async (): Promise<void> => {
-    await demo.shows(/ aggregator-\d leads {3}inspector: http:\/\/127\.0\.0\.1:\d+\/[\w-]{22}\/$/);
+    await demo.shows(/^inspector: http:\/\/127\.0\.0\.1:\d+\/[\w-]{22}\/$/);
     await demo.shows(/mosaik top -n \S+ --seed [\d.:]+$/);
     await demo.shows(/q quit$/);
   };
 
   await demo.shows(/● HEALTHY/);
+  await demo.shows(/ aggregator-\d .* leads demo\.ledger/);
   await showsAlways();
-  for (let step = 0; step < 3; step++) demo.process.write(down);
-  await demo.shows(/^ ▸ sensor-2 /);
+  for (let step = 0; step < 2; step++) demo.process.write(down);
+  await demo.shows(/^▸ sensor-2 /);
   demo.process.write("k");
-  await demo.shows(/^ ▸ sensor-2 .* departed /);
+  await demo.shows(/^▸ sensor-2 .* ended \(SIGKILL\)/);
   await demo.shows(/▌ sensor-2 disappeared/);
   await showsAlways();
 
   demo.process.write("a"); // another sensor: the selection does not move to it
-  await demo.shows(/^ {3}sensor-5 .* up /);
+  await demo.shows(/^ {2}sensor-5 .* up/);
   expect(selected()).toMatch(/sensor-2/);
   demo.process.write("r");
-  await demo.shows(/^ ▸ sensor-2 .* up /);
+  await demo.shows(/^▸ sensor-2 .* up/);
   await showsAlways();
 
   demo.process.write(up);
-  await demo.shows(/^ ▸ sensor-1 /);
+  await demo.shows(/^▸ sensor-1 /);
+  demo.process.write("2"); // the other tabs are those of `mosaik top`
+  await demo.shows(/^demo\.telemetry +5 /);
   demo.process.write("q");
   expect(await demo.ended).toBe(0);
 }, 900_000);

@@ -1,12 +1,13 @@
 import { expect, test } from "vitest";
 import { processesOf, start } from "./headless.ts";
 
-test("Ctrl-C leaves no process behind, not even one that is starting", async () => {
+test("Ctrl-C stops all processes cleanly, even those that are still starting", async () => {
   const demo = start([]);
-  await pidOf(demo.network, "sensor-1");
+  await expect.poll(demo.stdout, { timeout: 170_000, interval: 20 }).toContain("-- nodes start");
   demo.child.kill("SIGINT");
   expect(await demo.ended).toBe(130);
   expect(demo.stdout()).toContain("interrupted by SIGINT");
+  expect(demo.stdout()).not.toContain("ended (code 1)");
   expect(processesOf(demo.network)).toEqual([]);
 });
 

@@ -24,10 +24,13 @@ test("the story without a terminal: all checks hold, and it ends with one line o
   expect(result.items).toBeGreaterThan(1_000);
   expect(lines).toHaveLength(1);
   expect(demo.stderr()).toContain("pass  its data flows again after its restart");
-  expect(demo.stderr()).toContain("pass  another leads, and entries are committed again");
-  expect(demo.stderr()).toContain("pass  no acknowledged entry of the ledger is lost");
-  expect(demo.stderr()).toContain("pass  no transaction was applied in part");
-  expect(demo.stderr()).toContain("pass  it is completed exactly once");
+  expect(demo.stderr()).toContain("pass  a new leader is elected and commits entries");
+  expect(demo.stderr()).toContain("pass  no acknowledged entry was lost");
+  expect(demo.stderr()).toContain("pass  every transaction was applied completely");
+  expect(demo.stderr()).toContain("pass  the job is completed exactly once");
+  expect(demo.stderr()).toContain("pass  its presence entry disappears with it");
+  expect(demo.stderr()).toContain("pass  a new process finishes the workflow");
+  expect(demo.stderr()).toContain("pass  every process shuts down cleanly");
   expect(code).toBe(0);
   expect(processesOf(demo.network)).toEqual([]);
 }, 600_000);

@@ -7,7 +7,7 @@ import { Latest } from "../latest.ts";
 import { joinLedger, type LedgerGroup } from "../ledger.ts";
 import { add, type Ranges } from "../ranges.ts";
 import { type Report, Reports, type Span } from "../reports.ts";
-import { whenOpen } from "../shared-data.ts";
+import { inBackground, whenOpen } from "../shared-data.ts";
 import { SummaryWindow } from "../window.ts";
 import type { RoleContext, Work } from "./role.ts";
 
@@ -36,7 +36,7 @@ export function aggregator({ node, name, reporter, key }: RoleContext): Work {
   });
   const summaries = node.streams.produce(Summaries, { allow: anyOf(flowOf(Summaries).to) });
   reporter.produces(summaries);
-  void node.history.retain(Summaries, { peers: "own" });
+  inBackground(node, node.history.retain(Summaries, { peers: "own" }));
   let latest: SharedMap<string, Summary> | undefined;
   let reports: Queue<Span, Report> | undefined;
   const timers = [
@@ -78,10 +78,11 @@ export function aggregator({ node, name, reporter, key }: RoleContext): Work {
     timers.push(setInterval(order, reportMs));
   });
   node.functions.serve(Calibrate, () => Date.now());
-  void joinLedger(node, key, "normal").then((group) => {
+  const joined = joinLedger(node, key, "normal").then((group) => {
     reporter.keeps(group, () => bookkeeper.acknowledged);
     timers.push(setInterval(() => void bookkeeper.enter(group), entryMs));
   });
+  inBackground(node, joined);
   return { close: () => timers.forEach(clearInterval) };
 }
 

@@ -4,7 +4,7 @@ import { Digests, writeDigest } from "../digests.ts";
 import { followLatest } from "../latest.ts";
 import { joinLedger } from "../ledger.ts";
 import { Reports } from "../reports.ts";
-import { whenOpen } from "../shared-data.ts";
+import { inBackground, whenOpen } from "../shared-data.ts";
 import { Totals } from "../totals.ts";
 import type { RoleContext, Work } from "./role.ts";
 
@@ -26,9 +26,15 @@ export function recorder({ node, name, reporter, key }: RoleContext): Work {
     peers: anyOf(flowOf(Summaries).from),
     group: "recorders",
   });
-  void node.history.retain(Summaries, { peers: { produce: anyOf(flowOf(Summaries).from) } });
+  inBackground(
+    node,
+    node.history.retain(Summaries, { peers: { produce: anyOf(flowOf(Summaries).from) } }),
+  );
   reporter.folds(node.views.fold(Totals));
-  void joinLedger(node, key, "observer").then((group) => reporter.keeps(group));
+  inBackground(
+    node,
+    joinLedger(node, key, "observer").then((group) => reporter.keeps(group)),
+  );
   followLatest(node, (latest) => reporter.shares(latest));
   whenOpen(node, Reports, (reports) =>
     reports.work(
@@ -43,7 +49,9 @@ export function recorder({ node, name, reporter, key }: RoleContext): Work {
       { leaseMs },
     ),
   );
-  whenOpen(node, Digests, (digests) => digests.work(writeDigest, { leaseMs }));
+  whenOpen(node, Digests, (digests) =>
+    digests.work((span, run) => writeDigest(name, span, run), { leaseMs }),
+  );
   return { close: () => {} };
 }
 

@@ -1,5 +1,6 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { anyOf, flowOf, Pace, Telemetry } from "../contract.ts";
+import { inBackground } from "../shared-data.ts";
 import type { RoleContext, Work } from "./role.ts";
 
 /** At first it rests this long after each reading: sensors together send some hundred times as much. */
@@ -11,11 +12,12 @@ const windowBytes = 4_096;
 /** Consumes readings much more slowly than they arrive, until a message on the topic `demo.pace` changes its pace. */
 export function slowReader({ node, reporter, name }: RoleContext): Work {
   let restMs = firstRestMs;
-  void node.topics.subscribe(Pace, name, {
+  const subscribed = node.topics.subscribe(Pace, name, {
     onMessage: ({ value }) => {
       restMs = value.restMs;
     },
   });
+  inBackground(node, subscribed);
   const closed = new AbortController();
   const readings = node.streams.consume(Telemetry, {
     peers: anyOf(flowOf(Telemetry).from),

@@ -54,5 +54,5 @@ export function sinceUp(member: RunningMember): string {
   const now = performance.now();
   const startMs = Math.round(member.state.at - member.spawnedAt);
   const inAll = Math.round(now - member.spawnedAt);
-  return `from the moment its node was up; ${inAll} ms from the start of the process, which took ${startMs}`;
+  return `measured from when its node was up; ${inAll} ms including the ${startMs} ms that the process took to start`;
 }

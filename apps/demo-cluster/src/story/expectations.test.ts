@@ -31,7 +31,7 @@ test("nothing is missing if all nodes know each other", () => {
 });
 
 test("incomplete catalogs are reported, and catalogs with departed peers", () => {
-  view.reported(seed, statusWith([sensor1, sensor2, aggregator]), 1);
+  view.reported(seed, statusWith([sensor1, sensor2, aggregator]));
   expect(missingPeers(view, new Set(peers))).toEqual(["seed does not know 1 of the others"]);
   const without = new Set(peers.filter((peer) => peer !== sensor2));
   view.departed(sensor2, "unreachable", 2);
@@ -71,10 +71,10 @@ test("a subscription is missing until its consumer reports it, and carries nothi
       subscribed(Summaries.name, aggregator, { items: 1 }),
       ...[seed, sensor1, sensor2, aggregator].map((peer) => subscribed(Statuses.name, peer)),
     ];
-    view.reported(dashboard, statusWith([], { inputs }), 1);
+    view.reported(dashboard, statusWith([], { inputs }));
     const readings = [sensor1, sensor2].filter((peer) => peer !== except);
     const fed = readings.map((peer) => subscribed(Telemetry.name, peer, { items: 3 }));
-    view.reported(aggregator, statusWith([], { inputs: fed }), 1);
+    view.reported(aggregator, statusWith([], { inputs: fed }));
   };
   all(sensor2);
   expect(missingLinks(view)).toEqual(["no demo.telemetry from sensor-2 to aggregator-1"]);

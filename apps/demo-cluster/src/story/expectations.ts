@@ -1,5 +1,4 @@
 import type { ClusterView, LinkView, NodeView } from "../cluster-view.ts";
-import { statusOf } from "../cluster-view.ts";
 import { flows } from "../contract.ts";
 
 // Expectations of the cluster. Each function lists what is missing; if the list is empty, it holds.
@@ -14,7 +13,7 @@ export function missingPeers(view: ClusterView, expected: ReadonlySet<string>): 
       complaints.push(`the dashboard still knows ${node.name}`);
       continue;
     }
-    const status = statusOf(node);
+    const status = node.status;
     if (status === undefined) {
       // commands and inspectors only look
       if (node.role !== undefined) complaints.push(`${node.name} has said nothing yet`);
@@ -70,7 +69,7 @@ export function missingLinks(view: ClusterView, question: LinkQuestion = {}): st
 export function stillKnowing(view: ClusterView, peer: string): string[] {
   const here = view.nodes.get(peer)?.departed === undefined ? ["the dashboard"] : [];
   const knowing = view.present.filter(
-    (node) => node.peer !== peer && statusOf(node)?.peers.includes(peer),
+    (node) => node.peer !== peer && node.status?.peers.includes(peer),
   );
   return [...here, ...knowing.map((node) => node.name)];
 }

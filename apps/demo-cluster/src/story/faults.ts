@@ -1,3 +1,4 @@
+import { Online } from "../contract.ts";
 import { type Act, livePeers, memberOf, notFlowing, sinceUp, unconverged } from "./act.ts";
 import { keyOf, missingPeers, stillKnowing } from "./expectations.ts";
 import { carriedOn, readingsWithout } from "./measures.ts";
@@ -10,14 +11,28 @@ export const killAndRestart: Act = {
   async play(stage) {
     const { supervisor, observer } = stage.cluster;
     const victim = memberOf(stage, "sensor-2");
+    await using online = await observer.node.presence.watch(Online, "sensor");
+    const isOnline = (pid: number): boolean =>
+      online.entries().some(({ metadata }) => metadata.pid === pid);
+    await stage.checks.holds({
+      name: "presence lists the sensor as online",
+      targetMs: 1_000,
+      missing: () => (isOnline(victim.pid) ? [] : [`${victim.name} is not listed`]),
+    });
     const killedAt = performance.now();
     await supervisor.kill(victim.name);
     await stage.checks.holds({
-      name: "all nodes notice that a killed node is gone",
+      name: "all nodes notice that it is gone",
       since: killedAt,
       targetMs: 3_000,
       missing: () => stillKnowing(observer.view, victim.state.peer),
       detail: () => `${victim.name}, noticed by ${observer.view.present.length} nodes`,
+    });
+    await stage.checks.holds({
+      name: "its presence entry disappears with it",
+      since: killedAt,
+      targetMs: 3_000,
+      missing: () => (isOnline(victim.pid) ? [`${victim.name} is still listed`] : []),
     });
     const again = await supervisor.start(victim.role, victim.name);
     await stage.checks.holds({
@@ -44,15 +59,15 @@ export const pauseAndResume: Act = {
     const before = view.links.filter((link) => link.from === state.peer);
     supervisor.resume(name);
     await stage.checks.holds({
-      name: "a paused node goes on over the same subscriptions",
+      name: "it continues over the same subscriptions",
       targetMs: 1_000,
       missing: () => {
         const now = new Map(view.links.map((link) => [keyOf(link), link.items]));
         return before
           .filter((link) => (now.get(keyOf(link)) ?? 0) <= link.items)
-          .map((link) => `nothing new of ${link.stream}`);
+          .map((link) => `no new item on ${link.stream}`);
       },
-      detail: () => `${before.length} of them`,
+      detail: () => `${before.length} subscriptions`,
     });
   },
 };
@@ -78,7 +93,7 @@ export const seedDies: Act = {
     await stage.checks.pass(2_000);
     const after = readingsWithout(view, state.peer);
     stage.checks.note({
-      name: "data flows without the seed as with it",
+      name: "data keeps flowing without the seed",
       ...carriedOn(before, after),
     });
     const again = await supervisor.start("seed", name);
@@ -101,13 +116,13 @@ export const partitionAndHeal: Act = {
     const { name, state } = memberOf(stage, "aggregator-2");
     supervisor.partition(name);
     await stage.checks.holds({
-      name: "all nodes notice that a node is cut off",
+      name: "all nodes notice that it is cut off",
       targetMs: 15_000,
       missing: () => stillKnowing(observer.view, state.peer),
     });
     supervisor.heal(name);
     await stage.checks.holds({
-      name: "after the partition all find together again",
+      name: "all nodes reconnect when the partition ends",
       targetMs: 10_000,
       missing: () => unconverged(stage),
     });

@@ -7,7 +7,7 @@ export async function join(stage: Stage): Promise<number> {
   const members = await stage.cluster.started;
   const spawnedAt = Math.max(...members.map((member) => member.spawnedAt));
   const result = await stage.checks.holds({
-    name: "every catalog is complete and every expected subscription is up",
+    name: "all nodes find each other, and consumers connect to producers",
     since: Math.max(...members.map((member) => member.state.at)),
     targetMs: 3_000,
     missing: () => unconverged(stage),
@@ -18,7 +18,7 @@ export async function join(stage: Stage): Promise<number> {
     },
   });
   await stage.checks.holds({
-    name: "every sensor is calibrated by a call, and every subscription carries data",
+    name: "sensors set their clocks with a remote call, and every stream carries data",
     targetMs: 3_000,
     missing: () => missingLinks(view, { itemsMin: 1 }),
   });
@@ -33,7 +33,7 @@ export const newConsumer: Act = {
   async play(stage) {
     const late = await stage.cluster.supervisor.start("aggregator");
     await stage.checks.holds({
-      name: "a new consumer is fed by every producer",
+      name: "it receives items from every producer",
       since: late.state.at,
       targetMs: 2_000,
       missing: () => notFlowing(stage, "to", late.state.peer),

@@ -1,26 +1,25 @@
-import { statusOf } from "../cluster-view.ts";
 import { type Act, type Stage, sinceUp } from "./act.ts";
 
 /** Differences between a node's map of newest summaries and the dashboard's at the same version. */
 function notTheSame({ cluster }: Stage, peer: string): string[] {
   const { view } = cluster.observer;
   const node = view.nodes.get(peer);
-  const latest = node && statusOf(node)?.latest;
+  const latest = node?.status?.latest;
   if (latest === undefined || latest.version === 0) return ["it has nothing yet"];
   const here = view.shares.get(latest.version);
   if (here === undefined) return [`version ${latest.version} is not here yet`];
-  return here.hash === latest.hash ? [] : [`at version ${latest.version} its state is another`];
+  return here.hash === latest.hash ? [] : [`at version ${latest.version} its state differs`];
 }
 
 /** Differences between a node's view and the one that the dashboard read at the same version. */
 function notTheSameView({ cluster }: Stage, peer: string): string[] {
   const { view } = cluster.observer;
   const node = view.nodes.get(peer);
-  const totals = node && statusOf(node)?.totals;
+  const totals = node?.status?.totals;
   if (totals === undefined || totals.size === 0) return ["it has folded nothing yet"];
   const here = view.totals.get(totals.version);
   if (here === undefined) return [`what it folded is not here yet: ${totals.version}`];
-  return here.hash === totals.hash ? [] : ["of the same summaries it made another state"];
+  return here.hash === totals.hash ? [] : ["it computed a different state from the same summaries"];
 }
 
 /** A reader joins late, and must get the complete replicated state. */
@@ -31,25 +30,25 @@ export const lateReader: Act = {
   async play(stage) {
     const late = await stage.cluster.supervisor.start("recorder");
     await stage.checks.holds({
-      name: "a late reader has the same newest summaries as the others, by their hash",
+      name: "its replica of a shared map matches the other replicas",
       since: late.state.at,
       targetMs: 3_000,
       missing: () => notTheSame(stage, late.state.peer),
       detail: () => {
         const { view } = stage.cluster.observer;
         const node = view.nodes.get(late.state.peer);
-        const { size, hash } = (node && statusOf(node)?.latest) ?? {};
-        return `${size} of them, ${hash}; ${sinceUp(late)}`;
+        const { size, hash } = node?.status?.latest ?? {};
+        return `${size} entries, ${hash}; ${sinceUp(late)}`;
       },
     });
     await stage.checks.holds({
-      name: "its view of all summaries has the same hash as that of nodes that were there before",
+      name: "its view of the stream's history matches the other nodes' views",
       since: late.state.at,
       targetMs: 5_000,
       missing: () => notTheSameView(stage, late.state.peer),
       detail: () => {
         const node = stage.cluster.observer.view.nodes.get(late.state.peer);
-        const { size, hash } = (node && statusOf(node)?.totals) ?? {};
+        const { size, hash } = node?.status?.totals ?? {};
         return `${size} entries, ${hash}`;
       },
     });

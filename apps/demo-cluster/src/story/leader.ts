@@ -1,5 +1,4 @@
 import { isMosaikError } from "mosaik";
-import { statusOf } from "../cluster-view.ts";
 import { readBooks } from "../credits.ts";
 import { discrepancies, type LedgerGroup, type LedgerState } from "../ledger.ts";
 import { patiently } from "../shared-data.ts";
@@ -19,7 +18,7 @@ function notVoting({ cluster }: Stage, peer: string, position: number): string[]
   const { view } = cluster.observer;
   const member = view.ledger?.status.members.find((one) => one.peer === peer);
   const node = view.nodes.get(peer);
-  const applied = (node && statusOf(node)?.ledger?.applied) ?? 0;
+  const applied = node?.status?.ledger?.applied ?? 0;
   if (member === undefined) return ["it is not a member"];
   if (!member.voting) return ["it is a learner"];
   return applied >= position ? [] : [`it has applied ${applied} of ${position}`];
@@ -41,7 +40,7 @@ async function readLedger(ledger: LedgerGroup, signal: AbortSignal): Promise<Led
 export async function compareLedger({ cluster, checks }: Stage): Promise<void> {
   const { view, ledger } = cluster.observer;
   const acknowledged = new Map(view.acknowledged);
-  const name = "no acknowledged entry of the ledger is lost, none was carried out twice";
+  const name = "no acknowledged entry was lost or applied twice";
   try {
     const state = await readLedger(ledger, AbortSignal.timeout(60_000));
     const wrong = discrepancies(acknowledged, state);
@@ -66,7 +65,7 @@ export const leaderDies: Act = {
     const { supervisor, observer } = stage.cluster;
     const { view } = observer;
     await stage.checks.holds({
-      name: "the aggregators have founded a group and write to its ledger",
+      name: "the aggregators have formed a Raft group and write to its ledger",
       targetMs: 3_000,
       missing: () => {
         if (leaderOf(stage) === undefined) return ["it has no leader"];
@@ -76,7 +75,7 @@ export const leaderDies: Act = {
     });
     using books = poll(() => readBooks(observer.node));
     await stage.checks.holds({
-      name: "they are data nodes, and move credits in transactions",
+      name: "they are also data nodes, and transfer credits in transactions",
       targetMs: 1_000,
       missing: () => ((books.value?.transfers ?? 0) > 0 ? [] : ["no credit was moved"]),
     });
@@ -86,7 +85,7 @@ export const leaderDies: Act = {
     await supervisor.kill(victim.name);
     let entries: number | undefined;
     await stage.checks.holds({
-      name: "another leads, and entries are committed again",
+      name: "a new leader is elected and commits entries",
       since: killedAt,
       targetMs: 2_000,
       missing: () => {
@@ -97,12 +96,12 @@ export const leaderDies: Act = {
         entries ??= state.entries;
         return state.entries > entries ? [] : ["nothing was committed since"];
       },
-      detail: () => `${leaderOf(stage)} after ${victim.name}, of term ${view.ledger?.status.term}`,
+      detail: () => `${leaderOf(stage)} after ${victim.name}, in term ${view.ledger?.status.term}`,
     });
     await compareLedger(stage);
     const before = await patiently(() => readBooks(observer.node));
     await stage.checks.holds({
-      name: "transactions go on without that data node",
+      name: "transactions continue without that data node",
       since: killedAt,
       targetMs: 3_000,
       missing: () =>
@@ -110,14 +109,14 @@ export const leaderDies: Act = {
     });
     const { transfers, given, taken } = books.value ?? before;
     stage.checks.note({
-      name: "no transaction was applied in part",
+      name: "every transaction was applied completely or not at all",
       ok: given === transfers && taken === transfers,
       detail: `${transfers} transfers, ${given} credits given, ${taken} taken`,
     });
     const again = await supervisor.start(victim.role, victim.name);
     const position = view.ledger?.status.applied ?? 0;
     await stage.checks.holds({
-      name: "the killed member comes back as the voter it was, and catches up",
+      name: "the killed member restarts as the same voter and catches up",
       since: again.state.at,
       targetMs: 4_000,
       missing: () => {

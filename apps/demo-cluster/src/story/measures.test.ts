@@ -20,7 +20,6 @@ const carried = (
     bytes: 0,
     dropped: 0,
     lagMs: 1,
-    perSecond: 20,
     at,
     ...link,
   },
@@ -35,9 +34,9 @@ test("only subscriptions to readings between other peers are checked", () => {
     { role: "sensor", name: "sensor-1" },
     { role: "aggregator", name: "aggregator-1" },
   ]);
-  view.reported(sensor, statusWith([reader], { offered: 7, at: 3 }), 1);
+  view.reported(sensor, statusWith([reader], { offered: 7, at: 3 }));
   const inputs = [subscribed(Telemetry.name, sensor), subscribed("demo.status", sensor)];
-  view.reported(reader, statusWith([sensor], { inputs }), 1);
+  view.reported(reader, statusWith([sensor], { inputs }));
   expect(readingsWithout(view, peerNumber(9))).toMatchObject([
     { link: { stream: Telemetry.name, from: sensor, to: reader }, offered: 7, offeredAt: 3 },
   ]);
@@ -79,9 +78,9 @@ function accounts(dropped: number, told: number, gaps: number, lost = 0): string
   ]);
   const outputs = [subscribed(Telemetry.name, reader, { dropped })];
   const inputs = [subscribed(Telemetry.name, sensor, { dropped: told })];
-  view.reported(sensor, statusWith([reader], { outputs }), 1);
+  view.reported(sensor, statusWith([reader], { outputs }));
   const audit = { items: 9, gaps, lost, disorder: 0 };
-  view.reported(reader, statusWith([sensor], { inputs, audit }), 1);
+  view.reported(reader, statusWith([sensor], { inputs, audit }));
   return untold(view.present, reader);
 }
 

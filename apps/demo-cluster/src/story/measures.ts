@@ -1,4 +1,4 @@
-import { type ClusterView, type LinkView, type NodeView, statusOf } from "../cluster-view.ts";
+import type { ClusterView, LinkView, NodeView } from "../cluster-view.ts";
 import { Telemetry } from "../contract.ts";
 import type { CheckResult } from "./checks.ts";
 import { keyOf } from "./expectations.ts";
@@ -22,7 +22,7 @@ export interface Carried {
 export function readingsWithout(view: ClusterView, peer: string): Carried[] {
   return view.links.flatMap((link) => {
     const sensor = view.nodes.get(link.from);
-    const status = sensor === undefined ? undefined : statusOf(sensor);
+    const status = sensor === undefined ? undefined : sensor.status;
     const apart = link.from !== peer && link.to !== peer;
     if (link.stream !== Telemetry.name || !apart || status === undefined) return [];
     return { link, offered: status.offered, offeredAt: status.at };
@@ -76,7 +76,7 @@ export function droppedFor(nodes: readonly NodeView[], peer: string): Map<string
 /** Differences between the account of a consumer and those of its sensors. */
 export function untold(nodes: readonly NodeView[], peer: string): string[] {
   const consumer = nodes.find((node) => node.peer === peer);
-  const status = consumer === undefined ? undefined : statusOf(consumer);
+  const status = consumer === undefined ? undefined : consumer.status;
   if (status === undefined) return ["the consumer says nothing"];
   let gaps = 0;
   const differing = nodes.flatMap((node) => {
@@ -93,7 +93,7 @@ export function untold(nodes: readonly NodeView[], peer: string): string[] {
 }
 
 function outputTo(node: NodeView, peer: string) {
-  return statusOf(node)?.outputs.find(
+  return node.status?.outputs.find(
     (output) => output.stream === Telemetry.name && output.peer === peer,
   );
 }

@@ -1,4 +1,3 @@
-import { statusOf } from "../cluster-view.ts";
 import { Reports } from "../reports.ts";
 import { patiently } from "../shared-data.ts";
 import { type Act, memberOf, type Stage } from "./act.ts";
@@ -11,7 +10,7 @@ const summariesMin = 2;
 function recorded({ cluster }: Stage): ReadonlyMap<string, readonly number[]> {
   const all = new Map<string, number[]>();
   for (const node of cluster.observer.view.nodes.values()) {
-    for (const [aggregator, numbers] of Object.entries(statusOf(node)?.recorded ?? {})) {
+    for (const [aggregator, numbers] of Object.entries(node.status?.recorded ?? {})) {
       all.set(aggregator, [...(all.get(aggregator) ?? []), ...numbers]);
     }
   }
@@ -47,7 +46,7 @@ export const workerDies: Act = {
       return undefined;
     });
     await stage.checks.holds({
-      name: "a recorder writes a report, which is a job",
+      name: "a recorder is running a job",
       targetMs: 2_000,
       missing: () => (running.value ? [] : ["no report is being written"]),
     });
@@ -60,7 +59,7 @@ export const workerDies: Act = {
     const diedAt = Date.now();
     const firsts = new Map<string, number>();
     await stage.checks.holds({
-      name: "the job runs elsewhere",
+      name: "the job runs again on another recorder",
       since: killedAt,
       targetMs: 5_000,
       missing: () => {
@@ -70,7 +69,7 @@ export const workerDies: Act = {
       },
     });
     await stage.checks.holds({
-      name: "the other recorders share the summaries, each of which one of them has",
+      name: "the consumer group delivers each new summary to exactly one recorder",
       since: killedAt,
       targetMs: 5_000,
       missing: () => {
@@ -82,7 +81,7 @@ export const workerDies: Act = {
       detail: () => `${firsts.size} aggregators`,
     });
     await stage.checks.holds({
-      name: "it is completed exactly once",
+      name: "the job is completed exactly once",
       targetMs: 3_000,
       missing: () => {
         const job = followed.value;

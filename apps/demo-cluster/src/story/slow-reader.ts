@@ -14,7 +14,7 @@ export const slowReader: Act = {
     const { peer } = slow.state;
     const before = readingsWithout(view, peer);
     await checks.holds({
-      name: "sensors drop the oldest readings of a reader that is too slow",
+      name: "the sensors drop its oldest readings",
       targetMs: 8_000,
       missing: () =>
         [...droppedFor(view.present, peer)].flatMap(([name, count]) =>
@@ -24,12 +24,12 @@ export const slowReader: Act = {
     await checks.pass(2_000);
     const after = readingsWithout(view, peer);
     checks.note({
-      name: "a slow reader does not delay others",
+      name: "it does not delay the other consumers",
       ...carriedOn(before, after),
     });
     await observer.node.topics.publish(Pace, slow.name, { restMs: 0 });
     await checks.holds({
-      name: "the slow reader is told of exactly as many lost readings as were dropped",
+      name: "a message on a topic speeds it up, and it learns exactly how much it missed",
       targetMs: 3_000,
       missing: () => untold(view.present, peer),
       detail: () => `${[...droppedFor(view.present, peer).values()].join(" + ")} readings`,
@@ -37,12 +37,12 @@ export const slowReader: Act = {
     const leftAt = performance.now();
     await supervisor.leave(slow.name);
     await checks.holds({
-      name: "all nodes learn at once that a node leaves",
+      name: "it leaves gracefully, and all nodes know at once",
       since: leftAt,
       targetMs: 2_000,
       missing: () => {
         const reason = view.nodes.get(peer)?.departed?.reason ?? "left";
-        const wrong = reason === "left" ? [] : [`it was taken for ${reason}`];
+        const wrong = reason === "left" ? [] : [`its departure was recorded as ${reason}`];
         return [...stillKnowing(view, peer), ...wrong];
       },
     });

@@ -1,6 +1,5 @@
 import { sumOf } from "../audit.ts";
 import type { Cluster } from "../cluster.ts";
-import { statusOf } from "../cluster-view.ts";
 import type { Act, Stage } from "./act.ts";
 import { type CheckResult, Checks } from "./checks.ts";
 import { killAndRestart, partitionAndHeal, pauseAndResume, seedDies } from "./faults.ts";
@@ -9,6 +8,7 @@ import { lateReader } from "./late-reader.ts";
 import { compareLedger, leaderDies } from "./leader.ts";
 import { workerDies } from "./reports.ts";
 import { slowReader } from "./slow-reader.ts";
+import { workflowSurvives } from "./workflow.ts";
 
 /** The outcome of a story. */
 export interface StoryResult {
@@ -55,6 +55,7 @@ const acts: readonly Act[] = [
   newConsumer,
   lateReader,
   workerDies,
+  workflowSurvives,
   partitionAndHeal,
   seedDies,
   pauseAndResume,
@@ -81,12 +82,12 @@ export async function playStory({
     await compareLedger(stage);
   } catch (error) {
     const detail = error instanceof Error ? error.message : String(error);
-    checks.note({ name: "the story is played to its end", ok: false, detail });
+    checks.note({ name: "the story runs to its end", ok: false, detail });
   } finally {
     peak[Symbol.dispose]();
   }
   await cluster.close();
-  checks.note(leftOver(cluster.supervisor.pids));
+  checks.note(cleanStop(cluster.supervisor));
   return {
     ok: checks.results.every((result) => result.ok),
     ...peak.figures,
@@ -103,7 +104,7 @@ async function playActs(
   say: (line: string) => void,
   played: Played,
 ): Promise<void> {
-  say("-- nodes start with a network's name, one seed and their tags");
+  say("-- nodes start with a network name, one seed and their tags");
   played.convergenceMs = await join(stage);
   for (const act of acts) {
     if (act.optional && performance.now() + act.needsMs > deadline) {
@@ -128,16 +129,16 @@ function lineOf(result: CheckResult): string {
 /** The check that no consumer missed an item or received one twice, by the items' numbers. */
 function accounts({ cluster }: Stage): CheckResult {
   const nodes = [...cluster.observer.view.nodes.values()];
-  const sum = sumOf(nodes.flatMap((node) => statusOf(node)?.audit ?? []));
+  const sum = sumOf(nodes.flatMap((node) => node.status?.audit ?? []));
   return {
-    name: "no item was lost without a word, none came out of order",
+    name: "no stream item was lost silently or arrived out of order",
     ok: sum.items > 0 && sum.lost === 0 && sum.disorder === 0,
-    detail: `${sum.items} items, ${sum.gaps} announced as lost, ${sum.lost} silently, ${sum.disorder} out of order`,
+    detail: `${sum.items} items, ${sum.gaps} reported as lost, ${sum.lost} lost silently, ${sum.disorder} out of order`,
   };
 }
 
-/** The check that no started process is left over. */
-function leftOver(pids: readonly number[]): CheckResult {
+/** Checks that no process has exited with an error, and that no process is still running. */
+function cleanStop({ pids, crashed }: Cluster["supervisor"]): CheckResult {
   const left = pids.filter((pid) => {
     try {
       return process.kill(pid, 0);
@@ -145,10 +146,14 @@ function leftOver(pids: readonly number[]): CheckResult {
       return false;
     }
   });
+  const wrong = [
+    ...crashed.map((name) => `${name} exited with an error`),
+    ...left.map((pid) => `process ${pid} is still running`),
+  ];
   return {
-    name: "no process is left",
-    ok: left.length === 0,
-    detail: left.length === 0 ? `of ${pids.length} started` : `left: ${left.join(", ")}`,
+    name: "every process shuts down cleanly",
+    ok: wrong.length === 0,
+    detail: wrong.length === 0 ? `${pids.length} were started` : wrong.join(", "),
   };
 }
 

@@ -9,7 +9,7 @@ import { cell, type Line, type Style, widthOf, wrap } from "./text.ts";
 /** The colours of the verdict. */
 export const stateStyles = { healthy: "green", degraded: "yellow", failing: "red" } as const;
 
-/** The verdict on a network in one line, with the time since which there is a problem. */
+/** Formats the verdict on a network in one line, including how long it has had a problem. */
 export function verdictLine({ state, summary, problems }: NetworkHealth, now: number): Line {
   const starts = problems.flatMap(({ since }) => (since === undefined ? [] : [since]));
   const lasted = starts.length === 0 ? "" : ` for ${spanOf(now - Math.min(...starts))}`;
@@ -20,7 +20,7 @@ export function verdictLine({ state, summary, problems }: NetworkHealth, now: nu
 }
 
 /** The problems of a network, each with its evidence and remedy. */
-export function problemLines(problems: readonly Problem[], columns: number): Line[] {
+function problemLines(problems: readonly Problem[], columns: number): Line[] {
   return problems.flatMap(({ severity, title, evidence, remedy, since, endedAt }) => {
     const style: Style = endedAt !== undefined ? "dim" : severity === "error" ? "red" : "yellow";
     const time = since === undefined ? "" : `  since ${clockOf(since)}`;
@@ -38,7 +38,10 @@ export function problemLines(problems: readonly Problem[], columns: number): Lin
   });
 }
 
-/** The answer to three questions: is it all right, what is wrong, what may be lost. */
+/**
+ * Formats the overview: the verdict, the problems, the roles, and the fault tolerance of each
+ * group.
+ */
 export function overviewLines(health: NetworkHealth, now: number, columns: number): Line[] {
   const { problems, groups, roles, past } = health;
   const names = groups.map(({ name }) => widthOf(name));
@@ -80,7 +83,7 @@ export function overviewLines(health: NetworkHealth, now: number, columns: numbe
   ];
 }
 
-/** The colour of a group's margin. */
+/** Returns the colour for a group's fault tolerance. */
 export function marginStyle({
   canCommit,
   mayLose,
@@ -88,7 +91,7 @@ export function marginStyle({
   return !canCommit ? "red" : mayLose > 0 ? "green" : "yellow";
 }
 
-/** The time of day of this machine, to the second. */
+/** Formats a time in milliseconds since 1970 as the local time of day, such as `12:00:04`. */
 export function clockOf(at: number): string {
   return new Date(at).toTimeString().slice(0, 8);
 }

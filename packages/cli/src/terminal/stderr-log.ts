@@ -10,7 +10,7 @@ import {
 /** Log levels, the most severe first. */
 export const logLevels: readonly string[] = ["error", "warn", "info", "debug"];
 
-/** A log that writes messages of a level and more severe ones to stderr. */
+/** Creates a logger that writes messages of the given level and above to stderr. */
 export function stderrLog(level: string, name = "mosaik"): Logger {
   return logOf(level, name, (own, from, message, facts) => {
     const details = inspect(facts, { breakLength: Number.POSITIVE_INFINITY, depth: 4 });

@@ -34,7 +34,9 @@ export function widthOf(text: string): number {
   return width;
 }
 
-/** Fits a text into a number of columns: cut with an ellipsis, or filled with spaces. */
+/**
+ * Fits a text into a number of columns, by cutting it with an ellipsis or padding it with spaces.
+ */
 export function cell(text: string, columns: number, align: "left" | "right" = "left"): string {
   const clean = sanitizeText(text);
   const width = widthOf(clean);
@@ -58,7 +60,7 @@ export function paint(line: Line, columns: number, color: boolean): string {
   return painted;
 }
 
-/** Splits a text into lines of at most so many columns, at spaces where it has some. */
+/** Wraps a text at spaces into lines of at most `columns` columns. */
 export function wrap(text: string, columns: number): string[] {
   const lines: string[] = [];
   let line = "";

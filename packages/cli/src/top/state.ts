@@ -7,10 +7,10 @@ import { type StreamFacts, type StreamRow, streamRows } from "../streams/list.ts
 /** The tables that `top` can show. */
 export const tabs = ["overview", "peers", "streams", "groups"] as const;
 
-/** One of the {@link tabs}. */
-export type Tab = (typeof tabs)[number];
+/** One of the {@link tabs}, or the page that the host program added. */
+export type Tab = (typeof tabs)[number] | "page";
 
-/** The reports of all nodes at one time of a monotonic clock, ms. */
+/** The reports of all nodes. `at` is a monotonic time in milliseconds. */
 export interface Sample {
   readonly at: number;
   readonly reports: readonly NodeReport[];
@@ -20,6 +20,8 @@ export interface Sample {
 /** The view that the user selected. */
 export interface TopState {
   readonly tab: Tab;
+  /** True if the host program added a page. */
+  readonly hasPage: boolean;
   /** Index of the column that sorts the rows. */
   readonly sort: number;
   readonly descending: boolean;
@@ -34,6 +36,7 @@ export interface TopState {
 /** The initial view. */
 export const initialState: TopState = {
   tab: "overview",
+  hasPage: false,
   sort: 0,
   descending: false,
   filter: "",
@@ -141,18 +144,24 @@ function groupRow(group: GroupView): TopGroupRow {
   };
 }
 
-/** The state after a key press, or "quit". */
-export function press(state: TopState, key: string): TopState | "quit" {
-  if (key === "\u0003") return "quit";
+/** The tabs in the order of their number keys. */
+export function tabsOf({ hasPage }: TopState): readonly Tab[] {
+  return hasPage ? [...tabs, "page"] : tabs;
+}
+
+/** Returns the state after a key press, or how the key closes the dashboard. */
+export function press(state: TopState, key: string): TopState | "quit" | "interrupt" {
+  if (key === "\u0003") return "interrupt";
   if (state.isFiltering) return pressInFilter(state, key);
-  const at = tabs.indexOf(state.tab);
-  const numbered = /^\d$/.test(key) ? tabs[Number(key)] : undefined;
+  const all = tabsOf(state);
+  const at = all.indexOf(state.tab);
+  const numbered = /^\d$/.test(key) ? all[Number(key)] : undefined;
   if (numbered !== undefined) return { ...state, tab: numbered, sort: 0, scroll: 0 };
   switch (key) {
     case "q":
       return "quit";
     case "\t":
-      return { ...state, tab: tabs[(at + 1) % tabs.length] ?? "overview", sort: 0, scroll: 0 };
+      return { ...state, tab: all[(at + 1) % all.length] ?? "overview", sort: 0, scroll: 0 };
     case "s":
       return { ...state, sort: state.sort + 1 };
     case "r":

@@ -67,7 +67,7 @@ const rowsOf = (text: string): TopRows => ({
 function press1(state: TopState, ...keys: string[]): TopState {
   return keys.reduce((now: TopState, key) => {
     const next = press(now, key);
-    if (next === "quit") throw new Error("it ended");
+    if (typeof next === "string") throw new Error("it ended");
     return next;
   }, state);
 }
@@ -94,6 +94,26 @@ describe("the screen of top", () => {
         },
       ),
     );
+  });
+
+  it("shows an added page as the last tab", () => {
+    const page = {
+      name: "processes",
+      keys: "k kill",
+      lines: () => [[{ text: "seed" }]],
+      press: () => false,
+    };
+    const state = press1({ ...initialState, hasPage: true }, "4");
+    const lines = renderTop("n", rowsOf("a"), state, { columns: 80, rows: 6 }, page);
+    expect(lines.slice(1).map((line) => paint(line, 80, false).trim())).toEqual([
+      "0 overview  1 peers  2 streams  3 groups  4 processes",
+      "",
+      "seed",
+      "",
+      "k kill",
+    ]);
+    expect(press1(state, "\t").tab).toBe("overview");
+    expect(press1(initialState, "4").tab).toBe("overview");
   });
 
   it("sorts, filters and scrolls", () => {

@@ -1,17 +1,22 @@
-import { formatMargin } from "@mosaik/operations";
+import { formatMargin, type NetworkHealth } from "@mosaik/operations";
 import { formatBytes } from "@mosaik/primitives";
 import { type Column, formatCount, formatDuration, layOut } from "../output/printer.ts";
 import type { StreamRow } from "../streams/list.ts";
 import { marginStyle, overviewLines, stateStyles } from "../terminal/overview.ts";
 import type { Line, TextSpan } from "../terminal/text.ts";
-import {
-  type Tab,
-  type TopGroupRow,
-  type TopPeerRow,
-  type TopRows,
-  type TopState,
-  tabs,
-} from "./state.ts";
+import { type TopGroupRow, type TopPeerRow, type TopRows, type TopState, tabsOf } from "./state.ts";
+
+/** A tab that a program adds to the dashboard, with its own content and keys. */
+export interface DashboardPage {
+  /** The name in the tab bar. */
+  readonly name: string;
+  /** The help for its keys, which is shown in the last line. */
+  readonly keys: string;
+  /** Returns the content. Lines beyond `height` are cut off. */
+  lines(health: NetworkHealth, height: number): readonly Line[];
+  /** Handles a key while the tab is shown. Returns false to leave the key to the dashboard. */
+  press(key: string): boolean;
+}
 
 /** A column that rows can be sorted by. */
 interface Sorted<Row> extends Column<Row> {
@@ -139,9 +144,16 @@ export function renderTop(
   rows: TopRows | undefined,
   state: TopState,
   size: { readonly columns: number; readonly rows: number },
+  page?: DashboardPage,
 ): Line[] {
-  const title = header(network, rows, state.tab);
+  const title = header(network, rows, state, page);
   if (rows === undefined) return [...title, [{ text: "loading…", style: "dim" }]];
+  if (state.tab === "page" && page !== undefined) {
+    const height = Math.max(1, size.rows - title.length - 1);
+    const content = page.lines(rows.health, height);
+    const filled = Array.from({ length: height }, (_, at) => content[at] ?? []);
+    return [...title, ...filled, [{ text: page.keys, style: "dim" }]];
+  }
   const isOverview = state.tab === "overview";
   const room = Math.max(1, size.rows - title.length - 2);
   const table = isOverview
@@ -156,7 +168,12 @@ export function renderTop(
   return [...title, head, ...lines, footer(state)];
 }
 
-function header(network: string, rows: TopRows | undefined, tab: Tab): Line[] {
+function header(
+  network: string,
+  rows: TopRows | undefined,
+  view: TopState,
+  page: DashboardPage | undefined,
+): Line[] {
   const facts: TextSpan[] = [{ text: "mosaik top ", style: "bold" }, { text: network }];
   if (rows !== undefined) {
     const { state, problems, groups } = rows.health;
@@ -167,9 +184,9 @@ function header(network: string, rows: TopRows | undefined, tab: Tab): Line[] {
     if (weakest !== undefined)
       facts.push({ text: `  ${formatMargin(weakest)}`, style: marginStyle(weakest) });
   }
-  const names = tabs.map((name, at): TextSpan => {
-    const text = ` ${at} ${name} `;
-    return name === tab ? { text, style: "selected" } : { text };
+  const names = tabsOf(view).map((tab, at): TextSpan => {
+    const text = ` ${at} ${tab === "page" ? page?.name : tab} `;
+    return tab === view.tab ? { text, style: "selected" } : { text };
   });
   return [facts, names, []];
 }
@@ -206,7 +223,8 @@ function emptiness({ tab, filter }: TopState): string {
   return filter === "" ? `no ${tab} yet` : `no ${tab} with '${filter}'`;
 }
 
-function footer({ isFiltering, filter }: TopState): Line {
+function footer(state: TopState): Line {
+  const { isFiltering, filter } = state;
   if (isFiltering)
     return [
       { text: `/${filter}`, style: "bold" },
@@ -215,7 +233,7 @@ function footer({ isFiltering, filter }: TopState): Line {
   const kept = filter === "" ? "" : `  filter: ${filter}`;
   return [
     {
-      text: `tab 0-3: view  s r: sort  /: filter  up down: scroll  q: quit${kept}`,
+      text: `tab 0-${tabsOf(state).length - 1}: view  s r: sort  /: filter  up down: scroll  q: quit${kept}`,
       style: "dim",
     },
   ];
