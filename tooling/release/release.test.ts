@@ -243,7 +243,7 @@ describe.each([
     expect(JSON.parse(printed).findings).toContainEqual({
       check: "packages",
       level: "ok",
-      text: "no library is installed in two versions",
+      text: "no library is installed in more than one version",
     });
   });
 });

@@ -67,13 +67,13 @@ export type StreamBenchOptions = JoinFlags & {
 };
 
 const codecs = { superjson: superjsonCodec, msgpack: msgpackCodec, raw: rawCodec } as const;
-/** Smallest item: it starts with the time of sending, in 8 bytes. */
+/** The smallest item size, in bytes. An item starts with an 8-byte timestamp. */
 const itemMin = 8;
 /** Small send queue: with a large one, latency would mostly measure the queue. */
 const lag = { policy: "wait", itemsMax: 1_024, bytesMax: 1024 * 1024 } as const;
 /** Interval for checking that items arrive, ms. */
 const lookMs = 10;
-/** Most latencies that are recorded, one per received batch. */
+/** The maximum number of latency samples. One sample is taken per received batch. */
 const latenciesMax = 1_000_000;
 
 /** Measures throughput and latency from producers to consumers, each a separate node. */
@@ -298,7 +298,7 @@ export async function benchDiscovery(
       );
       const convergedMs = performance.now() - from;
       const facts = { nodes: count, others: known, startedMs, convergedMs };
-      const text = `all discovered each other after ${formatDuration(convergedMs)}`;
+      const text = `they had all discovered each other after ${formatDuration(convergedMs)}`;
       printer.one(facts, () => [
         [{ text: `${count} nodes started in ${formatDuration(startedMs)}; ${text}` }],
       ]);

@@ -25,7 +25,7 @@ function on(signal: "SIGINT" | "SIGTERM" | "SIGHUP", exitCode: number): void {
 on("SIGINT", 130);
 on("SIGTERM", 143);
 on("SIGHUP", 129);
-// the reader of the output has gone, as in `mosaik … | head`
+// The reader of the output has exited, as in `mosaik … | head`.
 process.stdout.on("error", (error: NodeJS.ErrnoException) => {
   if (error.code === "EPIPE") process.exit(0);
   throw error;
@@ -34,7 +34,7 @@ process.stdout.on("error", (error: NodeJS.ErrnoException) => {
 const environment = processEnvironment(stop.signal);
 const args = process.argv.slice(2);
 const running = setInterval(() => {}, 60_000); // a command may wait for its deadline only, an unref'd timer
-// Loaded last: what they import may not even load on a Node that is too old.
+// These are imported last, because their own imports may fail on an unsupported version of Node.js.
 const { backgroundWord, runInBackground, startBackground } = await import("./background/client.ts");
 if (args[0] === backgroundWord) {
   const { serveBackground } = await import("./background/server.ts");

@@ -10,7 +10,7 @@ export interface CompletedCommand {
   readonly typed: readonly string[];
   readonly subcommands: readonly { readonly name: string; readonly about: string }[];
   readonly options: readonly { readonly long: string; readonly about: string }[];
-  /** The kind of things that its first argument names, if they are in the network. */
+  /** What the command's first argument names, if the names can be read from the network. */
   readonly names: string | undefined;
 }
 
@@ -24,7 +24,10 @@ const namesByArea: Readonly<Record<string, string>> = {
   streams: "streams",
 };
 
-/** Asks the network for names of a kind. A process in the background makes the next call fast. */
+/**
+ * Returns the shell command that asks the network for names. It starts the background process, so
+ * later calls are fast.
+ */
 const askFor = (kind: string): string =>
   `MOSAIK_BACKGROUND=on command mosaik names ${kind} --timeout 3s 2>/dev/null`;
 

@@ -10,8 +10,8 @@ export interface ErrorPage {
 
 const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
   UNAVAILABLE: {
-    meaning: "The request reached no node that could take it, so it was not carried out.",
-    hint: "retry later; see which nodes can take it: mosaik data status, or mosaik functions ls",
+    meaning: "The request did not reach a node that could handle it, so it had no effect.",
+    hint: "retry later; see which nodes can handle it: mosaik data status, or mosaik functions ls",
   },
   NO_QUORUM: {
     meaning:
@@ -23,7 +23,7 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
     hint: "await the pending requests before you send more, or retry later",
   },
   TIMEOUT: {
-    meaning: "Something that was awaited did not happen in time. It may still happen.",
+    meaning: "The operation did not finish in time. It may still finish later.",
     hint: "allow more time: --timeout 30s",
   },
   UNKNOWN_OUTCOME: {
@@ -31,8 +31,8 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
     hint: "check whether it took effect before you retry",
   },
   CLOSED: {
-    meaning: "The node, service or handle is closed, and the request was not carried out.",
-    hint: "stop using it before you close it, or open a new one",
+    meaning: "The node, service or handle is closed, so the request had no effect.",
+    hint: "finish using it before you close it, or open it again",
   },
   REJECTED: {
     meaning: "The state machine or the collection refused the change, and its state is unchanged.",
@@ -41,12 +41,12 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
   CONFLICT: {
     meaning:
       "A transaction kept conflicting with other writes until its deadline, and nothing was written.",
-    hint: "retry later, or let it read fewer of the keys that others change",
+    hint: "retry later, or read fewer frequently changing keys in the transaction",
   },
   DATA_LOST: {
     meaning:
-      "The data nodes hold another key space than the one that this node has used. This is data loss.",
-    hint: "bring the former data nodes back, or restore a backup: mosaik data restore FILE",
+      "The data nodes no longer hold the key space that this node used before. This is data loss.",
+    hint: "bring the previous data nodes back, or restore a backup: mosaik data restore FILE",
   },
   HANDLER_FAILED: {
     meaning: "The handler of a function, a query or a diagnostics action threw an error.",
@@ -54,15 +54,15 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
   },
   JOB_FAILED: {
     meaning: "All attempts of a job have failed. The queue keeps it as a dead letter.",
-    hint: "read the error, remove its cause, then send the job back: mosaik queue retry QUEUE JOB",
+    hint: "read the error, fix its cause, then retry the job: mosaik queue retry QUEUE JOB",
   },
   STEP_FAILED: {
-    meaning: "All attempts of a step of a job have failed.",
-    hint: "remove the cause, then let the job continue at that step: mosaik queue retry QUEUE JOB",
+    meaning: "A workflow step has failed on all of its attempts.",
+    hint: "fix the cause, then resume the workflow at that step: mosaik queue retry QUEUE JOB",
   },
   JOB_CANCELLED: {
     meaning: "The job was cancelled, or it was replaced or removed while it was running.",
-    hint: "if a cancelled job should run after all, send it back: mosaik queue retry QUEUE JOB",
+    hint: "if a cancelled job should run after all, retry it: mosaik queue retry QUEUE JOB",
   },
   LEASE_LOST: {
     meaning: "This node lost its leadership, lock or job, and another node may have taken over.",
@@ -74,12 +74,12 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
   },
   UNREADABLE_VALUE: {
     meaning:
-      "A stored value, or the answer to a call that has run, does not match this node's schema.",
+      "A stored value, or the result of a completed call, does not match this node's schema.",
     hint: "use the same definition on all nodes, and a new `version` for each change",
   },
   QUOTA_EXCEEDED: {
     meaning:
-      "The key space has reached its quota, or a collection its limit, so nothing was written.",
+      "The key space has reached its quota, or a collection has reached its limit, so nothing was written.",
     hint: "find the large collections with mosaik collections ls and delete data, or restart the data nodes with a higher --quota",
   },
   TOO_LARGE: {
@@ -87,32 +87,34 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
     hint: "split it into smaller parts, or send a reference to the data",
   },
   NOT_FOUND: {
-    meaning: "The thing that was named does not exist in the network, or is not known yet.",
-    hint: "run the ls command of its kind to list what exists",
+    meaning:
+      "Nothing with this name exists in the network, or this node has not learned of it yet.",
+    hint: "list what exists with an ls command, such as mosaik queue ls",
   },
   ALREADY_EXISTS: {
-    meaning: "This node already produces, serves, retains or has opened the thing.",
-    hint: "use the existing one, or close it first",
+    meaning:
+      "Something with this name or id already exists, such as a stream that this node produces or a function that it serves.",
+    hint: "use the existing handle, or close it first",
   },
   NOT_ALLOWED: {
     meaning: "This node lacks the ticket or the key that the request needs.",
     hint: "give the node the ticket that `allow` asks for",
   },
   WRONG_NETWORK: {
-    meaning: "The peer has another network name or another secret.",
+    meaning: "The peer uses a different network name or secret.",
     hint: "use the same network name and secret on both nodes",
   },
   VERIFICATION_FAILED: {
-    meaning: "A signature, ticket, attestation or ciphertext did not pass its check.",
-    hint: "do not trust it; read the message, and obtain a valid one",
+    meaning: "A signature, ticket, attestation or ciphertext failed verification.",
+    hint: "do not trust it; the message says which check failed",
   },
   INCOMPATIBLE: {
-    meaning: "The version of the peer or of the JavaScript runtime does not work with this one.",
+    meaning:
+      "The peer's version, or the JavaScript runtime, is incompatible with this version of mosaik.",
     hint: "run the same major version of mosaik on both sides",
   },
   UNSUPPORTED: {
-    meaning:
-      "The node that was asked runs without the service, or is a witness that keeps no state.",
+    meaning: "The node does not run the requested service, or is a witness and keeps no state.",
     hint: "ask another node, or add the service to that node",
   },
   INVALID_CONFIG: {
@@ -122,11 +124,11 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
   LISTEN_FAILED: {
     meaning:
       "Cannot listen on an address: the port is in use, or this machine does not have the address.",
-    hint: "choose another port, or 0 for any free one: --listen 127.0.0.1:0",
+    hint: "choose another port, or 0 for any free port: --listen 127.0.0.1:0",
   },
   STORAGE_LOCKED: {
     meaning:
-      "A folder, a database or a stored identity is in use by this or another process or tab.",
+      "A folder, a database or a stored identity is already in use, in this or another process or browser tab.",
     hint: "use a separate folder or name for each process",
   },
   STORAGE_FAILED: {
@@ -136,7 +138,7 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
   },
   CORRUPT_DATA: {
     meaning: "A snapshot is damaged or belongs to something else, and was not used.",
-    hint: "create a new one: mosaik groups snapshot GROUP --out FILE",
+    hint: "create a new snapshot: mosaik groups snapshot GROUP --out FILE",
   },
   HALTED: {
     meaning:
@@ -144,7 +146,7 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
     hint: "keep its files and report its log",
   },
   USAGE: {
-    meaning: "An argument is unknown, missing, ambiguous or not valid, or two exclude each other.",
+    meaning: "An argument is unknown, missing, ambiguous or invalid, or two arguments conflict.",
     hint: "run the command with --help",
   },
   FILE_ERROR: {
@@ -156,7 +158,8 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
     hint: "see the output above",
   },
   INTERNAL: {
-    meaning: "An unexpected error: a bug in mosaik or a problem of this machine.",
+    meaning:
+      "An unexpected error occurred. It is either a bug in mosaik or a problem with this machine.",
     hint: "if it persists, report it with the output of 'mosaik debug bundle'",
   },
 };
@@ -179,7 +182,7 @@ const hintsByDetail: Readonly<Partial<Record<ErrorDetail, string>>> = {
   "not-admitted": "use a ticket for this node's key: --ticket-file and --key-file",
   "diagnostics-key": "add --read-key-file or --authority-key",
   "diagnostics-grant": "add --authority-key, or --key-file and a --ticket-file with that grant",
-  "zone-key": "join the zone first; keys that no member has any more are lost",
+  "zone-key": "join the zone first; a key is lost once no member has it",
   "different-network": "check --network: the names must match exactly",
   "wrong-secret": "use the secret of the network: --secret-file",
   revocation: "use the key whose peer id is among the `authorities` of the nodes",
@@ -187,7 +190,7 @@ const hintsByDetail: Readonly<Partial<Record<ErrorDetail, string>>> = {
   revoked: "do not trust the machine; ask its provider",
   outdated: "have the provider update the machine, or accept its state with `statuses`",
   "other-measurements": "compare the measurements in the message with those of your image",
-  "other-peer": "make the evidence for the id of the node that shows it",
+  "other-peer": "create the evidence for the peer id of the node that presents it",
   runtime: "install Node 22.18, 24.11, 26 or newer",
   protocol: "add the service to that node; inspection needs the diagnostics service",
   section: "run the same version of mosaik on both sides",
@@ -198,12 +201,12 @@ const hintsByDetail: Readonly<Partial<Record<ErrorDetail, string>>> = {
   invite: "copy the whole line, from 'mosaik:' to its end, and use the network that it is for",
   "group-key":
     "copy the whole line, from 'mosaik-key:' to its end; 'mosaik keygen --group' generates one",
-  foreign: "give each node a folder of its own",
-  identity: "give each node a folder of its own, and restore a damaged node.key from a backup",
+  foreign: "give each node its own folder",
+  identity: "give each node its own folder, and restore a damaged node.key from a backup",
   unusable:
     "read the message: it names the path and the reason; choose a folder on a local disk that this user can write",
   removed:
-    "save groups without other members: mosaik groups snapshot GROUP --out FILE; then restart the node",
+    "back up any group that has no other members: mosaik groups snapshot GROUP --out FILE; then restart the node",
 };
 
 /** The explanations of all error codes. The types ensure that none is missing. */

@@ -92,7 +92,7 @@ function print(printer: Printer, peer: PeerId, event: DiagnosticEvent | MissedEv
   ]);
 }
 
-/** A fact with the name of a peer or of the peer of a member instead of its id. */
+/** Formats a fact, and replaces the id of a peer or a member with the peer's name. */
 function named(fact: EventFact): string {
   const [, peer] = /^([0-9a-f]{64})(?:#.*)?$/.exec(String(fact)) ?? [];
   return peer === undefined ? String(fact) : peerLabel(peer);

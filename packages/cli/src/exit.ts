@@ -12,7 +12,7 @@ export const exitCodes = {
   interrupted: 130,
 } as const;
 
-/** The reason of aborts that a signal caused. */
+/** The abort reason when the process receives a signal. */
 export class Interrupted extends Error {
   override readonly name: string = "Interrupted";
   readonly exitCode: number;

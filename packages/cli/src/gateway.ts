@@ -91,7 +91,7 @@ async function importExposed({ cwd }: Environment, module: string): Promise<Expo
     throw new CliError("INVALID_CONFIG", `${module} cannot be imported: ${cause}`, { cause });
   });
   if (functions ?? queues ?? maps ?? streams) return { functions, queues, maps, streams };
-  throw new CliError("INVALID_CONFIG", `${module} exports no list of definitions`, {
+  throw new CliError("INVALID_CONFIG", `${module} does not export an array of definitions`, {
     hint: "export functions, queues, maps or streams, as in: export const queues = [Mails];",
   });
 }

@@ -89,7 +89,7 @@ function writeNew(file: string, text: string): void {
     writeFileSync(file, `${text}\n`, { mode: 0o600, flag: "wx" });
   } catch (cause) {
     const exists = cause instanceof Error && "code" in cause && cause.code === "EEXIST";
-    const reason = exists ? "the file exists already, and keys are not overwritten" : String(cause);
+    const reason = exists ? "the file already exists, and keys are not overwritten" : String(cause);
     throw new CliError("FILE_ERROR", `${file} cannot be written: ${reason}`, { cause });
   }
 }

@@ -31,7 +31,7 @@ export async function printNames(
         return (await readCollections(session, dataNode)).map(({ name }) => name);
       },
     };
-    // shells split at spaces, and peers choose these names
+    // Peers choose these names, and shells would split them at spaces.
     const names = (await named[kind]()).filter((name) => /^[\w.:/-]+…?$/.test(name));
     const all = [...new Set(names)].map((name) => name.replace("…", "")).sort();
     const isId = (name: string): boolean => /^[0-9a-f]{8}$/.test(name);

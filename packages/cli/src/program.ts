@@ -117,8 +117,8 @@ const ownFirst: Help["groupItems"] = (unsorted, visible, groupOf) => {
 };
 
 const footer = `
-Options can also be set by MOSAIK_<OPTION> in the environment, by ./mosaik.config.json
-or by a context, in this order ('mosaik config show --sources' prints where each comes from).
+Options can also come from MOSAIK_<OPTION> variables, ./mosaik.config.json or a context,
+in that order of precedence. 'mosaik config show --sources' shows where each value comes from.
 Exit codes: 0 ok, 1 failed, 2 usage, 3 not found, 4 unreachable, 5 no quorum, 6 refused,
 7 unhealthy, 124 timed out, 130 interrupted.`;
 
@@ -133,7 +133,7 @@ export async function run(args: readonly string[], environment: Environment): Pr
     await program.parseAsync([...args], { from: "user" });
     return exitCodes.ok;
   } catch (error) {
-    // help was printed: nothing else needs to be loaded
+    // Help was printed, so nothing else needs to be loaded.
     if (error instanceof CommanderError && error.exitCode === 0) return exitCodes.ok;
     const { exitCodeOf } = await import("./report-error.ts");
     const exitCode = exitCodeOf(error);

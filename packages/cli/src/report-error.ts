@@ -28,7 +28,7 @@ const exitCodeByCode: Readonly<Partial<Record<ErrorCode, number>>> = {
   TIMEOUT: exitCodes.timedOut,
 };
 
-/** The cases whose exit code differs from the exit code of their error code. */
+/** The error details whose exit code differs from the usual exit code of their error code. */
 const exitCodeByDetail: Readonly<Partial<Record<ErrorDetail, number>>> = {
   settings: exitCodes.failed, // 124 is kept for --timeout
   runtime: exitCodes.failed, // no peer has refused anything
@@ -73,8 +73,8 @@ export async function reportError(
 type FormatFlags = Pick<PrintFlags, "json" | "output">;
 
 /**
- * True if errors are printed as JSON. Arguments and environment decide if the command did not
- * start.
+ * True if errors are printed as JSON. If the command never started, the arguments and the
+ * environment decide.
  */
 function isJson(
   { env }: Environment,

@@ -20,7 +20,7 @@ export type RevokeFlags = JoinFlags & {
   readonly yes?: true | undefined;
 };
 
-/** Shuts a peer out of the network, or lets it in again. */
+/** Bans a peer from the network, or lifts the ban. */
 export async function banPeer(
   environment: Environment,
   named: string,
@@ -32,8 +32,8 @@ export async function banPeer(
       : await findPeer(environment, options, session, named);
     const name = peerLabel(peer);
     if (options.lift) return { of: { peer }, done: `${name} may join again` };
-    await confirm(environment, options, `shut ${name} out of the network?`);
-    return { of: { peer }, done: `${name} is shut out` };
+    await confirm(environment, options, `ban ${name} from the network?`);
+    return { of: { peer }, done: `${name} is banned` };
   });
 }
 
@@ -45,7 +45,7 @@ export async function revokeTicket(
 ): Promise<void> {
   const ticket = given === "-" ? (await readInput(environment)).trim() : given;
   if (!isId(ticket) && ticket.split(".").length !== 3) {
-    throw new CliError("VERIFICATION_FAILED", "the text is neither a ticket nor the id of one", {
+    throw new CliError("VERIFICATION_FAILED", "this is neither a ticket nor a ticket id", {
       hint: "decode it: mosaik ticket inspect TOKEN",
     });
   }
@@ -79,7 +79,7 @@ async function revoke(
     const answers = [...(await node.revoke(signed))];
     const obeying = answers.filter(([, obeys]) => obeys).map(([peer]) => peer);
     if (obeying.length === 0) {
-      const message = "no connected node obeys this key, so nothing has changed";
+      const message = "no connected node trusts this key, so nothing has changed";
       const hint = `start all nodes with --authority ${authority}, or \`authorities\``;
       throw new CliError("NOT_ALLOWED", message, { hint });
     }

@@ -9,7 +9,10 @@ import { notice, Printer } from "./output/printer.ts";
 import { whenAborted } from "./output/repeat.ts";
 import { stateStyles } from "./terminal/overview.ts";
 
-/** Time between two reports of a node, ms: consumers that are too slow show in the difference. */
+/**
+ * The time between two reports of a node, in milliseconds. Slow consumers show up in the difference
+ * between them.
+ */
 const rateOverMs = 500;
 
 /** Assesses the network once. */
@@ -32,7 +35,11 @@ async function serveStatus(
 ): Promise<void> {
   const key = await readKeyOf(environment, options);
   await using server = await serveVerdict(node, { listen: address, key });
-  notice(environment, options, `problems for Prometheus: ${server.url}/metrics`);
+  notice(
+    environment,
+    options,
+    `serving the problems as Prometheus metrics at ${server.url}/metrics`,
+  );
   await whenAborted(signal);
 }
 

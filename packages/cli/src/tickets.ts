@@ -41,7 +41,7 @@ async function secretKeyOf(environment: Environment, file: string): Promise<Uint
 export async function issuerKey(environment: Environment, named: string): Promise<CryptoKey> {
   const peer = isId(named) ? named : readText(environment, named).trim();
   if (isId(peer)) return imported(publicJwk(peer));
-  throw new CliError("USAGE", `'${named}' is neither a peer id nor a file with one`);
+  throw new CliError("USAGE", `'${named}' is neither a peer id nor a file that contains a peer id`);
 }
 
 function publicJwk(peer: string): JWK {
@@ -172,7 +172,7 @@ export async function inspectTicket(
     const facts = { header: decodeProtectedHeader(token), claims: decodeJwt(token) };
     print(environment, options, { kind: "ticket", ...facts });
   } catch (cause) {
-    throw new CliError("VERIFICATION_FAILED", "the text is neither a ticket nor an invite", {
+    throw new CliError("VERIFICATION_FAILED", "this is neither a ticket nor an invite", {
       cause,
       hint: "decode it: mosaik ticket inspect TOKEN",
     });

@@ -48,8 +48,9 @@ test("inspect serves its page under a secret URL and stops cleanly on Ctrl-C", a
     }
   })();
   const screen = open("inspect", "--no-open", "--port", "0", "--page", page);
-  await screen.shows(/open this URL \(valid once\): http/);
-  const [, link = ""] = /open this URL \(valid once\): (\S+)/.exec(screen.lines().join("\n")) ?? [];
+  await screen.shows(/open this URL \(it works once\): http/);
+  const [, link = ""] =
+    /open this URL \(it works once\): (\S+)/.exec(screen.lines().join("\n")) ?? [];
   const { origin, host } = new URL(link);
   const { status, location: path } = await ask(link);
   expect(status).toBe(302);

@@ -22,15 +22,15 @@ export const networkWatchLimits = {
   rateMs: 4_000,
   /** A node may answer with a section that it computed this many milliseconds ago. */
   sectionAgeMs: 500,
-  /** How long events are kept, in milliseconds: as far as any check looks back. */
+  /** How long events are kept, in milliseconds. No check looks back further. */
   eventsMs: 120_000,
   /** How long `settle` waits to see whether a possible problem lasts, in milliseconds. */
   doubtMs: 3_000,
   /** How often `settle` looks while it waits, in milliseconds. */
   pollMs: 200,
   /**
-   * The diagnostics of at most this many nodes are read, since each needs a connection. About any
-   * further nodes, the verdict knows only what is in the catalog.
+   * The maximum number of nodes whose diagnostics are read, since each needs a connection. For any
+   * further nodes, the verdict uses only their catalog entries.
    */
   nodesMax: 64,
 } as const;

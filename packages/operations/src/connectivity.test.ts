@@ -122,8 +122,8 @@ const cases: readonly (readonly [
   ["different-network", "a refusal", {}, refusal("different-network"), /different names/],
   ["wrong-secret", "a dial", failed("two", "wrong-secret"), {}, /different network secrets/],
   ["wrong-secret", "a refusal", {}, refusal("wrong-secret"), /different network secrets/],
-  ["not-admitted", "a dial", failed("two", "not-admitted"), {}, /shut out, or has no valid ticket/],
-  ["not-admitted", "a refusal", {}, refusal("not-admitted"), /shut out, or has no valid ticket/],
+  ["not-admitted", "a dial", failed("two", "not-admitted"), {}, /banned, or has no valid ticket/],
+  ["not-admitted", "a refusal", {}, refusal("not-admitted"), /banned, or has no valid ticket/],
   ["incompatible", "a dial", failed("two", "peer-version"), {}, /versions/],
   ["no-capacity", "a dial", failed("two", "no-capacity"), {}, /maximum number of connections/],
   [

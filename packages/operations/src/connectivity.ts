@@ -6,12 +6,19 @@ import type { NodeReport } from "./report.ts";
 
 /** A reason why two nodes are not connected, or do not exchange items. */
 export interface ConnectivityCause {
+  /** Identifies the cause, for programs. */
   readonly kind: ConnectivityCauseKind;
-  /** `certain`: a node reports it as a fact. `likely`: concluded from what the nodes report. */
+  /**
+   * `certain` if a node reports the cause as a fact, `likely` if it is inferred from the nodes'
+   * reports.
+   */
   readonly certainty: "certain" | "likely";
-  /** Description in one sentence. May contain text that the peers chose. */
+  /**
+   * The cause in one sentence. It may contain text chosen by peers, so escape it before you display
+   * it.
+   */
   readonly text: string;
-  /** The action that would solve it. */
+  /** What to do about it. */
   readonly remedy: string;
 }
 
@@ -37,7 +44,7 @@ export const connectivityCauseKinds = [
   "cannot-look",
 ] as const;
 
-/** See {@link connectivityCauseKinds}. */
+/** The kind of a {@link ConnectivityCause}, such as `disappeared` or `connected`. */
 export type ConnectivityCauseKind = (typeof connectivityCauseKinds)[number];
 
 /** Options of {@link explainDisconnect}. */
@@ -105,10 +112,10 @@ function rank({ kind, certainty }: ConnectivityCause): number {
 }
 
 /**
- * Explains why a consumer has no subscription with a producer: the causes of {@link explainDisconnect}
- * that concern streams.
+ * Explains why a consumer is not subscribed to a producer. These are the causes of
+ * {@link explainDisconnect} that concern streams.
  *
- * @param stream - id of the stream. Default: any.
+ * @param stream - The id of the stream. Default: any stream.
  */
 export function explainNoSubscription(
   consumer: Pick<NodeReport, "peer" | "streams">,
@@ -122,7 +129,7 @@ export function explainNoSubscription(
     const reason =
       consumed.refusals[producer.peer] ?? produced?.refused[consumer.peer]?.reason ?? "";
     const differs = produced !== undefined && formatOf(produced) !== formatOf(consumed);
-    // versions alone may differ: one side may translate
+    // Different versions alone are not a cause, because one side may convert between them.
     if (differs && (reason === "incompatible" || produced.codec !== consumed.codec)) {
       const [theirs, ours] = [formatOf(produced), formatOf(consumed)];
       causes.push({
@@ -143,7 +150,7 @@ function formatOf({ codec, version }: Pick<ProducedStream, "codec" | "version">)
   return `${codec} in version ${version}`;
 }
 
-/** Causes by the reason of a refused subscription. */
+/** The cause for each reason with which a subscription can be refused. */
 const subscriptionCauses: ReadonlyMap<string, ConnectivityCause> = new Map(
   Object.entries<ConnectivityCause>({
     "not-allowed": {
@@ -179,7 +186,7 @@ const subscriptionCauses: ReadonlyMap<string, ConnectivityCause> = new Map(
   }),
 );
 
-/** The cause for a peer that disappeared, as the other one remembers it. */
+/** Returns a cause if the first node remembers that the second node disappeared. */
 function absence({ node, disappeared }: NodeReport, to: NodeReport): ConnectivityCause[] {
   const gone = to.node === undefined ? disappeared?.[to.peer] : undefined;
   if (gone === undefined || node === undefined) return [];
@@ -188,13 +195,16 @@ function absence({ node, disappeared }: NodeReport, to: NodeReport): Connectivit
     {
       kind: "disappeared",
       certainty: "certain",
-      text: `one of them disappeared ${ago} ago without a goodbye: it crashed, froze or was cut off`,
+      text: `one of them disappeared ${ago} ago without leaving gracefully: it crashed, froze or was cut off`,
       remedy: "start it again, or check its connection",
     },
   ];
 }
 
-/** Causes from refused connections: network name, secret, version, capacity. */
+/**
+ * Finds connections that were refused because of the network name, the secret, the version or a
+ * limit.
+ */
 function admission(from: NodeReport, to: NodeReport): ConnectivityCause[] {
   const [ours, theirs] = [from.node?.network, to.node?.network];
   if (ours !== undefined && theirs !== undefined && ours !== theirs) {
@@ -250,7 +260,7 @@ const admissionCauses: { readonly [Kind in AdmissionKind]: ConnectivityCause } =
   "not-admitted": {
     kind: "not-admitted",
     certainty: "certain",
-    text: "one node does not admit the other: it was shut out, or has no valid ticket",
+    text: "one node does not admit the other: it is banned, or has no valid ticket",
     remedy: "give the node a valid ticket: mosaik ticket issue",
   },
   incompatible: {
@@ -267,7 +277,7 @@ const admissionCauses: { readonly [Kind in AdmissionKind]: ConnectivityCause } =
   },
 };
 
-/** Causes for which one node cannot find or reach the other. */
+/** Finds the reasons why one node cannot discover or dial the other. */
 function reachability(from: NodeReport, to: NodeReport): ConnectivityCause[] {
   const causes = [
     differentClocks(from, to),
@@ -279,7 +289,7 @@ function reachability(from: NodeReport, to: NodeReport): ConnectivityCause[] {
   return causes.filter((cause) => cause !== undefined);
 }
 
-/** Difference of clocks from which on catalog entries are refused because of their time. */
+/** Catalog entries are refused if two clocks differ by more than this, in milliseconds. */
 const driftMs = 10_000;
 
 function differentClocks(from: NodeReport, to: NodeReport): ConnectivityCause | undefined {
@@ -297,11 +307,13 @@ function differentClocks(from: NodeReport, to: NodeReport): ConnectivityCause | 
     };
   }
   if (future + expired === 0 || from.catalog?.peers[to.peer] !== undefined) return undefined;
-  const text = `one node refused ${future + expired} catalog entries because of their time: a clock is wrong`;
+  const text = `one node refused ${future + expired} catalog entries because of their timestamps: a clock is wrong`;
   return { kind: "clock", certainty: "likely", text, remedy };
 }
 
-/** Connected nodes whose clocks differ: each is in no catalog of the other. */
+/**
+ * Finds connected nodes whose clocks differ so much that neither accepts the other's catalog entry.
+ */
 function connectedClocks(from: NodeReport, to: NodeReport): ConnectivityCause[] {
   const aheadMs = from.connections?.[to.peer]?.clockAheadMs ?? 0;
   if (Math.abs(aheadMs) <= driftMs) return [];
@@ -315,7 +327,7 @@ function clockAheadMs({ node, readAt }: NodeReport): number | undefined {
   return node === undefined || readAt === undefined ? undefined : node.now - readAt;
 }
 
-/** True unless the catalog of a node is known to lack the other, though it should have it. */
+/** False only if a node's catalog should contain the other node and is known not to. */
 function mayKnow({ catalog }: NodeReport, other: NodeReport): boolean {
   return catalog === undefined || catalog.partial === true || other.peer in catalog.peers;
 }
@@ -348,8 +360,8 @@ function unreachable(from: NodeReport, to: NodeReport): ConnectivityCause | unde
     certainty: "certain",
     text: `a dial failed: ${tried || (dial.reason ?? "no reason was reported")}`,
     remedy: isForThisMachine(addressesOf(to, from))
-      ? "check that the node runs; to connect from other machines, give all nodes the same `secret`, or set `listen`"
-      : "check that the node runs, that its address is right, and that no firewall blocks it",
+      ? "check that the node is running; to connect from other machines, give all nodes the same `secret`, or set `listen`"
+      : "check that the node is running, that its address is right, and that no firewall blocks it",
   };
 }
 
@@ -379,7 +391,7 @@ function unknownPeer({ catalog, node }: NodeReport, to: NodeReport): Connectivit
     remedy:
       isAlone && (node?.seeds ?? []).length === 0
         ? "give it a seed: the address or an invite of a running node"
-        : "make sure that a chain of connected nodes leads from one to the other",
+        : "make sure that the two nodes are connected through other nodes",
   };
 }
 
@@ -402,7 +414,8 @@ function lostConnection(one: NodeReport, two: NodeReport): ConnectivityCause | u
     kind: "connection-lost",
     certainty: "likely",
     text: "the nodes were connected before: the connection was idle and closed, or it was lost",
-    remedy: "nothing if neither needs the other; otherwise look at the events of both nodes",
+    remedy:
+      "nothing, unless one node needs the other; in that case, look at the events of both nodes",
   };
 }
 
@@ -419,7 +432,7 @@ function noOtherCause(one: NodeReport, two: NodeReport): ConnectivityCause {
     kind: "cannot-look",
     certainty: "likely",
     text: "at least one of the nodes denies access to its diagnostics, and the other reports no cause",
-    remedy: "pass the diagnostics key, or run this on the same machine as the node",
+    remedy: "pass the read key, or run this on the same machine as the node",
   };
 }
 

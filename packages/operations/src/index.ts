@@ -1,3 +1,12 @@
+/**
+ * Tools for running mosaik in production: liveness and readiness probes, Prometheus metrics, graceful shutdown of an
+ * HTTP server, and a verdict that says what is wrong in the network and how to fix it.
+ *
+ * Start with {@link serveHealth}, {@link serveMetrics} and {@link watchNetwork}. If you use the `mosaik` package, import
+ * them from `mosaik/operations`.
+ *
+ * @module
+ */
 export {
   type ConnectivityCause,
   type ConnectivityCauseKind,

@@ -43,22 +43,22 @@ export interface WatchNetworkOptions {
 const optionNames: OptionNames<WatchNetworkOptions> = { key: true, everyMs: true, clock: true };
 
 /**
- * Keeps reading the diagnostics of this node and of the others in its catalog, and says what is
- * wrong in the network. This is the verdict that `mosaik status` and `mosaik top` show.
+ * Keeps reading the diagnostics of this node and of the other nodes in its catalog, and reports
+ * what is wrong in the network. This is the verdict that `mosaik status` and `mosaik top` show.
  *
- * The watch connects to at most 64 nodes, and a node that does not answer delays no other. Nodes on
- * other machines answer only if `key` is their read key. It ends when it is closed, or with the node.
+ * The watch connects to at most 64 nodes, and a node that does not answer does not delay the
+ * others. Nodes on other machines answer only if `key` is their read key. The watch ends when it or
+ * its node is closed.
  *
+ * @throws `TypeError` for an unknown option, and `RangeError` if `everyMs` is not a positive
+ * integer.
  * @example
  * ```ts
- * import { createNode } from "mosaik";
  * import { watchNetwork } from "mosaik/operations";
  *
- * await using node = await createNode({ network: "shop" });
  * using watch = watchNetwork(node);
- *
  * const { state, problems } = await watch.settle();
- * console.log(state); // healthy
+ * console.log(state); // "healthy", "degraded" or "failing"
  * for (const { title, remedy } of problems) console.warn(`${title}: ${remedy}`);
  * ```
  */
@@ -71,7 +71,7 @@ export function watchNetwork(node: WatchingNode, options?: WatchNetworkOptions):
 
 interface WatchedNode {
   readonly stop: AbortController;
-  /** False while the limit of nodes is reached. */
+  /** False if the node is not read because the limit on nodes has been reached. */
   isRead: boolean;
   access: ObservedNode["access"];
   failure: string | undefined;
@@ -154,12 +154,11 @@ export class NetworkWatch implements Disposable {
   }
 
   /**
-   * Waits until the verdict is reliable, and returns it: each node has answered twice or has failed
-   * to answer, and anything that looks like a problem has either lasted or gone. This takes about a
-   * second in a healthy network, and several seconds if nodes do not answer.
+   * Waits until the verdict is reliable, and returns it. By then, each node has answered twice or
+   * has failed to answer, and anything that looked like a problem has either lasted or ended. This
+   * takes about a second in a healthy network, and several seconds if nodes do not answer.
    *
-   * @throws the reason of `signal` when it aborts; `CLOSED` if the watch
-   * or its node is closed.
+   * @throws `CLOSED` if the watch or its node is closed, and the reason of `signal` if it aborts.
    */
   async settle(options?: { readonly signal?: AbortSignal | undefined }): Promise<NetworkHealth> {
     checkOptions("settle()", options, { signal: true });
@@ -180,7 +179,7 @@ export class NetworkWatch implements Disposable {
     return health;
   }
 
-  /** Stops reading the nodes. Calling it again does no harm. */
+  /** Stops reading the nodes. It is safe to call this more than once. */
   close(): void {
     this.#closed.abort(new MosaikError("CLOSED", "the watch or its node was closed"));
     for (const following of this.#following) following[Symbol.dispose]();
@@ -276,9 +275,9 @@ export class NetworkWatch implements Disposable {
   }
 
   /**
-   * Keeps memory bounded and the start times of problems exact, however rarely the owner asks. The
-   * first assessment is left to the owner, because an earlier one would remember as problems what
-   * is only missing from the first reports.
+   * Assesses the network regularly, which bounds memory and keeps the start times of problems exact
+   * however rarely the owner asks. The first assessment is left to the owner: an earlier assessment
+   * would record problems that are only gaps in the first reports.
    */
   #keepUp(): void {
     if (this.#health === undefined) this.#forget();

@@ -9,7 +9,7 @@ import { topicsMetrics } from "@mosaik/topics";
 import { type MetricsSection, transportMetrics } from "@mosaik/transport/advanced";
 import type { NetworkHealth } from "./health/network-health.ts";
 
-/** The definitions of all metrics that a node can have, by area. */
+/** Returns the definitions of all metrics that a node can have, by area. */
 export function metricsByArea(): Readonly<Record<string, readonly Metric[]>> {
   return {
     Connections: Object.values(transportMetrics),
@@ -78,8 +78,8 @@ export const verdictMetrics = {
 } as const;
 
 /**
- * Formats the verdict on a network: a sample for each problem, and their number by severity, which is
- * there also while the network is healthy.
+ * Formats the verdict for Prometheus: one sample per problem, and the number of problems by
+ * severity. The numbers are present even while the network is healthy.
  */
 export function formatProblems({ problems }: Pick<NetworkHealth, "problems">): string {
   const { problem, problems: count } = verdictMetrics;

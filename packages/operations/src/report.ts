@@ -26,18 +26,31 @@ export interface NodeReport {
   readonly peer: string;
   /** When `node` was read, in milliseconds by the reader's wall clock. It reveals clocks that differ. */
   readonly readAt?: number | undefined;
+  /** The node's network, tags, clock and package versions. */
   readonly node?: Infer<typeof NodeSection.value> | undefined;
+  /** Its open connections, by peer id. */
   readonly connections?: Infer<typeof ConnectionsSection.value> | undefined;
+  /** Its recent attempts to connect. */
   readonly dials?: Infer<typeof DialsSection.value> | undefined;
+  /** The connections that were refused recently. */
   readonly refusals?: Infer<typeof RefusalsSection.value> | undefined;
+  /** Whether other nodes can dial it. */
   readonly reachability?: Infer<typeof ReachabilitySection.value> | undefined;
+  /** Its use as a relay. */
   readonly relay?: Infer<typeof RelaySection.value> | undefined;
+  /** The peers that it knows. */
   readonly catalog?: Infer<typeof CatalogSection.value> | undefined;
+  /** The peers that disappeared in the last hour without leaving gracefully. */
   readonly disappeared?: Infer<typeof DisappearedSection.value> | undefined;
+  /** The streams that it produces and consumes. */
   readonly streams?: Infer<typeof StreamsSection.value> | undefined;
+  /** Its memberships of groups, by group id. */
   readonly groups?: Infer<typeof GroupsSection.value> | undefined;
+  /** The shared data that it holds, if it is a data node. */
   readonly dataNode?: Infer<typeof DataNodeSection.value> | undefined;
+  /** Its state as a client of the data nodes. */
   readonly dataClient?: Infer<typeof ClientSection.value> | undefined;
+  /** The streams whose history it retains. */
   readonly histories?: Infer<typeof RetainedStreamsSection.value> | undefined;
 }
 

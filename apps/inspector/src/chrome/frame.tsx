@@ -66,7 +66,7 @@ export function Frame() {
   return (
     <>
       <a class="skip" href="#main">
-        Skip to the content
+        Skip to content
       </a>
       <TopBar />
       <Navigation current={screen.id} />

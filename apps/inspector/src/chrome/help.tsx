@@ -43,8 +43,8 @@ const others = [
   ["/", "Search"],
   ["?", "This help"],
   ["t", "Topology: graph or table"],
-  ["← ↑ → ↓", "Graph: go to the nearest node in that direction"],
-  ["Enter", "Graph: select; with Shift, compare with the selected one"],
+  ["← ↑ → ↓", "Graph: move to the nearest node in that direction"],
+  ["Enter", "Graph: select a node; with Shift, compare it with the selected node"],
   ["p", "Graph: pin a node to its position"],
 ] as const;
 

@@ -45,7 +45,7 @@ export function TimeBar() {
         <span class="now">{source.value.kind === "network" ? "Live" : "End"}</span>
       ) : (
         <button type="button" class="primary" onClick={() => updateRoute({ at: undefined })}>
-          {source.value.kind === "network" ? "Back to live" : "To the end"}
+          {source.value.kind === "network" ? "Back to live" : "Jump to the end"}
         </button>
       )}
       <button

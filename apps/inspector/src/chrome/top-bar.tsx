@@ -31,7 +31,7 @@ export function TopBar() {
         <button
           type="button"
           aria-pressed={paused.value}
-          title="Pauses the display; data is still collected"
+          title="Pause the display while data is still being collected"
           onClick={togglePause}
         >
           {paused.value ? "Resume" : "Pause"}

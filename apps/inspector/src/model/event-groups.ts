@@ -163,9 +163,9 @@ const sentences: ReadonlyMap<string, Sentence> = new Map(
     "connection.refused": (_, fact) =>
       `refused a connection from ${fact("peer")}: ${fact("reason")}`,
     "stream.refused": (_, fact) =>
-      `does not send ${fact("stream")} to ${fact("consumer")}: ${fact("reason")}`,
+      `is not sending ${fact("stream")} to ${fact("consumer")}: ${fact("reason")}`,
     "stream.too-slow": (_, fact) =>
-      `disconnected ${fact("consumer")}, which fell too far behind in ${fact("stream")}`,
+      `disconnected ${fact("consumer")}, which fell too far behind on ${fact("stream")}`,
     "stream.returned": (_, fact) =>
       `gives ${fact("items")} items of ${fact("stream")}, which ${fact("consumer")} did not acknowledge, to other members of ${fact("group")}`,
     "stream.connected": (_, fact) => `sends ${fact("stream")} to ${fact("reporter")}`,

@@ -25,7 +25,8 @@ export function parseRecording(
   const [first = "", ...rest] = text.split("\n");
   const lines = rest.filter((line) => line !== "");
   const header = parseJson(first);
-  if (!isHead(header)) return no("the file is not a recording of mosaik, or is of another version");
+  if (!isHead(header))
+    return no("the file is not a mosaik recording, or was saved by a different version");
   if (lines.length > linesMax) return no(`the recording has more than ${linesMax} lines`);
   const facts: Fact[] = [];
   for (const [at, line] of lines.entries()) {

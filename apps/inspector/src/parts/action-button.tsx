@@ -51,7 +51,7 @@ export function ActionButton<Input, Output>(props: {
         title={
           may
             ? undefined
-            : "Needs the grant operate:node: start mosaik inspect with --authority-key"
+            : "This needs the operate:node grant. Start mosaik inspect with --authority-key."
         }
         onClick={confirm(true)}
       >

@@ -5,7 +5,7 @@ import { catchUpShare, formatCatchUp } from "@mosaik/operations";
 export function CatchUpBar({ progress }: { readonly progress: CatchUpProgress }) {
   return (
     <span class="fill">
-      <progress value={catchUpShare(progress)} aria-label="Progress of catching up" />
+      <progress value={catchUpShare(progress)} aria-label="Catch-up progress" />
       {formatCatchUp(progress)}
     </span>
   );

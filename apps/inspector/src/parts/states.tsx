@@ -95,8 +95,8 @@ export function ScreenFrame({
 function OnlyNode() {
   return (
     <Empty title="No nodes to show">
-      The inspector knows of no other node in this network. Nodes appear here as soon as it finds
-      them.
+      The inspector has not found any nodes in this network yet. They will appear here as soon as it
+      does.
     </Empty>
   );
 }

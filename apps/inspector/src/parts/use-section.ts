@@ -36,9 +36,10 @@ export function useSection<Value, Query>(
       turn.value += 1;
     };
     if (!isOn) return;
-    if (!isLive) return none("Only available in the live network.");
+    if (!isLive) return none("This is only available for a live network.");
     if (inspection === undefined) return none("This node cannot be inspected at the moment.");
-    if (!inspection.sections.has(section.name)) return none("This node does not provide this.");
+    if (!inspection.sections.has(section.name))
+      return none("This node does not provide this information.");
     const follow = async (): Promise<void> => {
       for await (const value of inspection.follow(section, { query, everyMs, signal })) {
         state.value = { state: "ready", value };

@@ -61,7 +61,7 @@ export function CollectionDetail({ collection, peer }: Props) {
           action={DropCollectionAction}
           input={() => ({ collection: name })}
           label={queue === undefined ? "Drop collection" : "Drop queue"}
-          question={`${title} will be removed with everything in it. This cannot be undone. Continue?`}
+          question={`${title} and everything in it will be deleted. This cannot be undone. Continue?`}
           describe={() => "dropped"}
         />
       </div>
@@ -234,7 +234,7 @@ function Edit({ collection: { name, kind }, peer }: Props) {
           action={EditEntriesAction}
           input={() => ({ collection: name, change: "set" as const, entries: [filled()] })}
           label="Set"
-          question={`${what} will be ${setting}, and ${expiry}. No schema checks it. Continue?`}
+          question={`${what} will be ${setting}, and ${expiry}. The value is not checked against a schema. Continue?`}
           describe={describe}
         />
         <ActionButton

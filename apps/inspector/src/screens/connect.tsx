@@ -38,7 +38,7 @@ function RecordingPicker() {
         <input type="file" accept=".ndjson" onChange={(event) => void load(event.currentTarget)} />
         <span>Open a .mosaik.ndjson file</span>
       </label>
-      <p class="hint">Replays a saved session. Does not need a network.</p>
+      <p class="hint">Replay a saved session. No network is needed.</p>
       <p class="error" role="alert">
         {failure.value}
       </p>

@@ -25,8 +25,8 @@ export function Data() {
     return (
       <ScreenFrame title="Data">
         <Empty title="No data nodes">
-          No inspected node keeps the shared data. Run <code>mosaik node --dir data</code>, or pass{" "}
-          <code>dir</code> to <code>createNode</code>.
+          None of the inspected nodes is a data node. Run <code>mosaik node --dir data</code>, or
+          pass <code>dir</code> to <code>createNode</code>.
         </Empty>
       </ScreenFrame>
     );
@@ -151,7 +151,7 @@ function Collections({ data: { collections, source } }: { readonly data: SharedD
       <h2 id="collections">Collections and queues</h2>
       {collections.length === 0 ? (
         <p class="hint">
-          There are none yet. A program creates one with <code>node.open(…)</code>.
+          There are no collections yet. Create a collection with <code>node.open(…)</code>.
         </p>
       ) : (
         <DataTable

@@ -55,7 +55,7 @@ const handlerColumns: readonly Column<Handler>[] = [
           min={0}
           max={maxConcurrent}
           value={running}
-          aria-label="Share of the calls that may run at the same time"
+          aria-label="Share of the concurrency limit in use"
         />
         {formatCount(running)}
       </span>

@@ -117,7 +117,7 @@ export function Functions() {
     <ScreenFrame title="Functions">
       {functions.length === 0 ? (
         <Empty title="No functions">
-          No inspected node serves or calls a function. Serve one with{" "}
+          None of the inspected nodes serves or calls a function. Serve a function with{" "}
           <code>node.functions.serve(…)</code>.
         </Empty>
       ) : (

@@ -217,7 +217,7 @@ function Elections({ group }: { readonly group: Group }) {
     <section aria-labelledby="elections">
       <h2 id="elections">Leaders by term</h2>
       {terms.length === 0 ? (
-        <p class="hint">No election in the recorded time.</p>
+        <p class="hint">There was no election during the recording.</p>
       ) : (
         <>
           <svg class="terms" viewBox="0 0 100 6" preserveAspectRatio="none" aria-hidden="true">

@@ -100,8 +100,8 @@ export function Groups() {
     <ScreenFrame title="Groups">
       {groups.length === 0 ? (
         <Empty title="No groups">
-          No inspected node is in a group. Nodes form a group by calling <code>groups.join</code>{" "}
-          with the same key.
+          None of the inspected nodes is in a group. Nodes form a group by calling{" "}
+          <code>groups.join</code> with the same key.
         </Empty>
       ) : (
         <DataTable

@@ -15,7 +15,7 @@ const changes = [
     change: "retry",
     states: ["failed", "cancelled"],
     label: "Retry job",
-    question: "The job will run again, with all its attempts. Continue?",
+    question: "The job will run again with a fresh set of attempts. Continue?",
   },
   {
     change: "promote",
@@ -72,7 +72,7 @@ export function JobDetail({ queue, id, peer }: JobPlace) {
                   label={label}
                   question={question}
                   describe={({ changed }) =>
-                    changed === 1 ? "done" : "the job had changed meanwhile"
+                    changed === 1 ? "done" : "the job had already changed"
                   }
                 />
               ))}

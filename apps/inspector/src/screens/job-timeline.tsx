@@ -73,8 +73,7 @@ export function JobTimeline({
         </ol>
         <p class="hint">
           From {formatDateTime(fromMs)} to {formatDateTime(toMs)}.
-          {keptSignals > 0 &&
-            ` Signals that the job has received, but not waited for: ${keptSignals}.`}
+          {keptSignals > 0 && ` Signals received but not yet awaited: ${keptSignals}.`}
         </p>
         {total > steps.length && (
           <Pager shown={steps.length} total={total} start={start} next={next} />
@@ -154,7 +153,7 @@ function SignalForm({ queue, id, peer, awaited }: JobPlace & { readonly awaited:
         })}
         label="Send signal"
         question={`The job will get the signal "${sanitize(name.value, 60)}". This cannot be undone. Continue?`}
-        describe={({ isSent }) => (isSent ? "sent" : "the job had ended meanwhile")}
+        describe={({ isSent }) => (isSent ? "sent" : "the job had already ended")}
       />
     </div>
   );

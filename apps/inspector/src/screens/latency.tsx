@@ -52,7 +52,7 @@ export function Latency() {
           {peers.length <= matrixMax && <Matrix peers={peers.map(({ id }) => id)} pairs={pairs} />}
           <DataTable
             name="pairs"
-            caption="Pairs, the slowest first"
+            caption="Pairs, slowest first"
             columns={columns}
             rows={pairs}
             keyOf={({ from, to }) => `${from} ${to}`}
@@ -98,8 +98,8 @@ function Matrix({
     <div class="table matrix" role="region" aria-label="Round trips by pair" tabIndex={0}>
       <table>
         <caption class="unseen">
-          Round-trip times in milliseconds, from the row to the column; ~ where there is no
-          connection, estimated
+          Round-trip times in milliseconds, from row to column. ~ marks an estimate for nodes that
+          are not connected
         </caption>
         <thead>
           <tr>

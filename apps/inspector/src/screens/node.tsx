@@ -38,8 +38,8 @@ function Absent({ id }: { readonly id: string }) {
   }
   return (
     <Empty title={`Missing since ${formatClock(missing.heardAt).slice(0, 8)}`}>
-      It disappeared without a goodbye: it crashed, froze or was cut off. Start it again, or check
-      its connection. Its tags were <Tags of={tagsOf(missing)} />
+      It disappeared without leaving gracefully: it crashed, froze or was cut off. Start it again,
+      or check its connection. Its tags were <Tags of={tagsOf(missing)} />
     </Empty>
   );
 }
@@ -142,7 +142,7 @@ function Logs({ peer }: { readonly peer: Peer }) {
       action={LogNamespacesAction}
       input={() => ({ namespaces: next })}
       label="Change log level"
-      question={`Let this node log ${next === "" ? "nothing" : next}?`}
+      question={`Set this node's logging to ${next === "" ? "off" : next}?`}
       describe={(output) => `logs ${output.namespaces || "nothing"}`}
     >
       <label>
@@ -191,7 +191,9 @@ function Streams({ peer }: { readonly peer: Peer }) {
     <section aria-labelledby="streams">
       <h2 id="streams">Streams</h2>
       {all.length === 0 && (
-        <p class="hint">{reported === undefined ? "This node does not provide them." : "None."}</p>
+        <p class="hint">
+          {reported === undefined ? "This node does not provide this information." : "None."}
+        </p>
       )}
       <ul class="flows">
         {all.map(({ way, does, name, stream, others, items, bytes }, at) => (
@@ -224,7 +226,9 @@ function Memberships({ peer }: { readonly peer: Peer }) {
     <section aria-labelledby="memberships">
       <h2 id="memberships">Groups</h2>
       {all.length === 0 && (
-        <p class="hint">{reported === undefined ? "This node does not provide them." : "None."}</p>
+        <p class="hint">
+          {reported === undefined ? "This node does not provide this information." : "None."}
+        </p>
       )}
       <ul class="flows">
         {all.map(([id, { machine, role, applied, state }]) => (
@@ -300,7 +304,7 @@ function Connections({ peer }: { readonly peer: Peer }) {
     <section aria-labelledby="connections" class="wide">
       <h2 id="connections">Connections</h2>
       {reported === undefined ? (
-        <p class="hint">This node does not provide them.</p>
+        <p class="hint">This node does not provide this information.</p>
       ) : (
         <DataTable
           name="connections"

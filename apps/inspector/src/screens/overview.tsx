@@ -43,7 +43,7 @@ export function Overview() {
           <LastHour />
         </div>
         <section aria-labelledby="newest">
-          <h2 id="newest">Last events</h2>
+          <h2 id="newest">Recent events</h2>
           <EventList
             eventGroups={groupEvents(
               events,
@@ -51,7 +51,7 @@ export function Overview() {
               (event) => !isRoutine(event) && (!hasOthers || !isOwnEvent(event, snapshot.me)),
             )}
             snapshot={snapshot}
-            label="The last events, newest first"
+            label="Recent events, newest first"
           />
         </section>
       </div>
@@ -66,7 +66,7 @@ const formatSecond = (at: number): string => formatClock(at).slice(0, 8);
 function Problems({ problems }: { readonly problems: readonly Problem[] }) {
   if (problems.length === 0) return null;
   return (
-    <ul class="problems" aria-label="Problems, the most severe first">
+    <ul class="problems" aria-label="Problems, most severe first">
       {problems.map((problem) => {
         const { id, severity, title, evidence, remedy, since, endedAt, subject } = problem;
         return (
@@ -121,7 +121,7 @@ function Dismissals({ of }: { readonly of: Problem }) {
             action={DismissAction}
             input={() => ({ peer: id })}
             label={`Dismiss ${name}`}
-            question={`Is ${name} gone for good? Then it is not a problem any more.`}
+            question={`Is ${name} gone for good? It will no longer be reported as a problem.`}
             describe={() => ""}
           />
         );
@@ -221,7 +221,7 @@ function LastHour() {
   if (pastProblems.length === 0) return null;
   return (
     <section class="card" aria-labelledby="past">
-      <h2 id="past">Over in the last hour</h2>
+      <h2 id="past">Resolved in the last hour</h2>
       <ul class="margins">
         {pastProblems.map(({ id, title, since, endedAt = 0 }) => (
           <li key={`${id} ${endedAt}`}>

@@ -169,7 +169,7 @@ export function QueueJobs(props: {
           action={ChangeQueueAction}
           input={change("retry")}
           label="Retry failed jobs"
-          question="Up to 256 failed jobs will run again, with all their attempts. Continue?"
+          question="Up to 256 failed jobs will run again with a fresh set of attempts. Continue?"
           describe={({ changed }) => `${formatCount(changed)} sent back`}
         />
         <ActionButton

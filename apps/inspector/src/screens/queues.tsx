@@ -58,7 +58,7 @@ export function Queues() {
     return (
       <ScreenFrame title="Queues">
         <Empty title="No queues">
-          No inspected data node keeps a job queue. A program creates one with{" "}
+          None of the inspected data nodes has a job queue. Create a queue with{" "}
           <code>node.open(defineQueue(…))</code>.
         </Empty>
       </ScreenFrame>

@@ -94,7 +94,7 @@ const columns: readonly Column<Subscription>[] = [
 /** The items that a consumer takes, in words. */
 function choiceOf({ filter, lag, group }: Subscription): string {
   const choices = [
-    group === undefined ? "" : `a share, as member of ${group}`,
+    group === undefined ? "" : `a share, as a member of ${group}`,
     filter ?? "",
     lag ?? "",
   ].filter((choice) => choice !== "");
@@ -138,7 +138,7 @@ const producerColumns: readonly Column<ProducerRow>[] = [
   },
   {
     name: "queue",
-    title: "Buffer for each",
+    title: "Buffer per consumer",
     by: ({ lag }) => lag.itemsMax,
     cell: ({ lag }) => `${formatCount(lag.itemsMax)} items, ${formatBytes(lag.bytesMax)}`,
   },

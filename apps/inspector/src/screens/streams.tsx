@@ -99,7 +99,7 @@ export function Streams() {
     <ScreenFrame title="Streams">
       {streams.length === 0 ? (
         <Empty title="No streams">
-          No inspected node produces or consumes a stream. Create one with{" "}
+          None of the inspected nodes produces or consumes a stream. Create a stream with{" "}
           <code>node.streams.produce(…)</code>.
         </Empty>
       ) : (

@@ -157,6 +157,6 @@ async function only<Value>(schema: Schema<Value>, values: AsyncIterable<unknown>
 function checked<Value>(schema: Schema<Value>, value: unknown): Value {
   const result = validate(schema, value);
   if (result.ok) return result.value;
-  const message = "the answer does not fit its section";
+  const message = "the answer does not match the schema of its section";
   throw new MosaikError("UNREADABLE_VALUE", message, { cause: result.error });
 }

@@ -18,7 +18,7 @@ const one = (link: string, name: string, ...shows: string[]): Stop => {
 };
 
 const stops: readonly Stop[] = [
-  at("o", "overview", "9 nodes", "aggregator", "Last events", "/s"),
+  at("o", "overview", "9 nodes", "aggregator", "Recent events", "/s"),
   at("t", "topology", "sensor-1", "Streams", "Gossip"),
   at("n", "nodes", "recorder", "Up for"),
   one(

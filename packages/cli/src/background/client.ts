@@ -11,8 +11,8 @@ import {
 } from "./protocol.ts";
 
 /**
- * Has the background process run a command, which saves the time to join the network. Returns the exit
- * code, or `undefined` if there is none or it cannot run the command.
+ * Runs a command in the background process, which saves the time that it takes to join the network.
+ * Returns the exit code, or `undefined` if there is no such process or it cannot run the command.
  */
 export async function runInBackground(
   args: readonly string[],
@@ -39,7 +39,7 @@ export async function runInBackground(
   signal.removeEventListener("abort", stop);
   if (signal.aborted) return (signal.reason as Interrupted).exitCode; // see Environment.signal
   if (exitCode !== undefined || !hasOutput) return exitCode;
-  stderr.write("the background process ended during the answer: run the command again\n");
+  stderr.write("the background process exited before it had answered: run the command again\n");
   return exitCodes.failed;
 }
 
@@ -55,8 +55,9 @@ function requestOf(
 }
 
 /**
- * Starts the background process after a command that only looks, on a terminal: the next one is answered
- * at once. It runs the same command first, to join the network, and ends by itself.
+ * Starts the background process after a read-only command on a terminal, so that the next command
+ * is answered at once. The process repeats that command first to join the network, and later exits
+ * by itself.
  */
 export function startBackground(args: readonly string[], environment: Environment): void {
   const { env, stdout } = environment;
@@ -72,5 +73,5 @@ export function startBackground(args: readonly string[], environment: Environmen
   child.unref();
 }
 
-/** The argument of the background process. Not a command for people. */
+/** The internal argument that starts the background process. */
 export const backgroundWord = "__background";

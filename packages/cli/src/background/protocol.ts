@@ -9,11 +9,11 @@ import { version } from "../version.ts";
 
 /** A command for the background process. */
 export interface BackgroundRequest {
-  /** None: the process ends. */
+  /** The command's arguments. An empty list tells the process to exit. */
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly cwd: string;
-  /** The width of each terminal; absent where the output is not one. */
+  /** The widths of stdout and stderr, if they are terminals. */
   readonly columns: { readonly stdout?: number; readonly stderr?: number };
 }
 
@@ -22,7 +22,7 @@ export type BackgroundAnswer =
   | { readonly to: "stdout" | "stderr"; readonly data: string }
   | { readonly exitCode: number };
 
-/** Commands that only look, by their first words. */
+/** The read-only commands, by their first words. */
 const looks = new Set([
   "names groups",
   "names peers",
@@ -49,13 +49,16 @@ const looks = new Set([
   "streams show",
 ]);
 
-/** Options that need this very process: its input, its log, or an end that is not by itself. */
+/**
+ * Options that must be handled by the calling process, because they use its stdin or its log, or
+ * run until interrupted.
+ */
 const ownOptions = /^(-[wvh]|--(watch|verbose|help|listen)\b)|(^|=)-$/;
 
 /**
- * The socket for the background process of this user and build, so that no process answers with other code
- * than this one has. None on Windows, if it is switched off, and for a program that runs from its sources
- * unless it is switched on.
+ * Returns the socket path of the background process. It depends on the user and the build, so that
+ * a process with different code never answers. There is no path on Windows or if the feature is
+ * turned off. When running from source, the feature must be turned on explicitly.
  */
 export function socketPath({ env }: Pick<Environment, "env">): string | undefined {
   const { MOSAIK_BACKGROUND: wanted } = env;
@@ -81,7 +84,7 @@ export function socketPath({ env }: Pick<Environment, "env">): string | undefine
 /** The folder of all packages, for a program that runs from its sources. */
 const packagesFolder = fileURLToPath(new URL("../../../", import.meta.url));
 
-/** Differs after each change of a source file of the packages in a folder. */
+/** Returns a value that changes whenever a source file of the packages in the folder changes. */
 export function lastChange(folder: string): string {
   const sources = globSync("*/src/**/*.ts", { cwd: folder });
   const times = sources.map((source) => statSync(join(folder, source)).mtimeMs);

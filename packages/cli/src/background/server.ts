@@ -14,12 +14,12 @@ import {
   socketPath,
 } from "./protocol.ts";
 
-/** The process ends after this time without a command, ms. */
+/** The process exits after this many milliseconds without a command. */
 const idleMs = 120_000;
 
 /**
- * Runs commands of the same user that only look, with nodes that stay in their networks between them.
- * Ends after two minutes without a command, or if there is another such process.
+ * Runs this user's read-only commands, and keeps their nodes connected between commands. It exits
+ * after two minutes without a command, or if another background process is already running.
  */
 export async function serveBackground(environment: Environment): Promise<void> {
   const path = socketPath(environment);
@@ -66,7 +66,10 @@ export async function serveBackground(environment: Environment): Promise<void> {
   await nodes.close();
 }
 
-/** Listens on the socket, unless another process does. One that was killed leaves its file behind. */
+/**
+ * Listens on the socket unless another process already does. A process that was killed leaves a
+ * stale socket file behind.
+ */
 async function isAlone(server: Server, path: string): Promise<boolean> {
   const other = await connectTo(path);
   other?.destroy();

@@ -12,7 +12,10 @@ import { notice, Printer } from "../output/printer.ts";
 import { parseLine } from "./lines.ts";
 import { findCollectionReport, getCollectionReport, noCollection } from "./list.ts";
 
-/** An import sends its lines in writes of at most this many entries and characters. A longer line goes alone. */
+/**
+ * An import writes batches of at most this many entries and characters. A longer line is written by
+ * itself.
+ */
 const batchEntries = 256;
 const batchLength = 64 * 1_024;
 
@@ -41,7 +44,10 @@ export async function setEntry(
       signal: session.deadline,
     });
     if (changed === 0)
-      throw new CliError("ALREADY_EXISTS", `'${name}' can be set only once, and has a value`);
+      throw new CliError(
+        "ALREADY_EXISTS",
+        `'${name}' can be set only once, and already has a value`,
+      );
     printer.one({ collection: name, version }, () => [[{ text: "set" }]]);
   });
 }
@@ -91,7 +97,7 @@ export async function dropWholeCollection(
     await confirm(
       environment,
       options,
-      `drop the ${kind} '${name}' with all it holds (${size})? This cannot be undone`,
+      `drop the ${kind} '${name}' and everything in it (${size})? This cannot be undone`,
     );
     const { version } = await dataNode.act(
       DropCollectionAction,
@@ -102,7 +108,10 @@ export async function dropWholeCollection(
   });
 }
 
-/** Writes the entries on standard input, one on each line, as `export` prints them. A list gets them appended. */
+/**
+ * Writes the entries from stdin, one per line in the format of `export`. For a list, they are
+ * appended.
+ */
 export async function importEntries(
   environment: Environment,
   name: string,

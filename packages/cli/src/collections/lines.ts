@@ -25,9 +25,10 @@ function keyFacts(text: string): Facts {
 }
 
 /**
- * Reads a line of `export`. An entry keeps its time of expiry, and the result is `undefined` if that has passed by `now`.
+ * Parses a line of `export`. The entry keeps its expiry time, and the result is `undefined` if it
+ * has expired by `now`.
  *
- * @throws `USAGE` if the line is malformed, or if its value is not complete.
+ * @throws `USAGE` if the line is malformed or its value was truncated.
  */
 export function parseLine(line: string, number: number, now: number): EntryEdit | undefined {
   let facts: unknown;

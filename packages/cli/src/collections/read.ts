@@ -11,7 +11,10 @@ import { type Column, type Facts, notice, Printer } from "../output/printer.ts";
 import { factsOf } from "./lines.ts";
 import { getCollectionReport } from "./list.ts";
 
-/** The most entries that a data node returns at a time, and so the most that can be watched. */
+/**
+ * The maximum number of entries that a data node returns at a time. This also limits how many can
+ * be watched.
+ */
 const pageEntries = 256;
 
 /** Prints the value of a key, of an index or of a cell. */
@@ -121,8 +124,8 @@ export interface Watched {
 type Change = "set" | "delete";
 
 /**
- * Prints the present entries and each change, or runs a command for each, until it is interrupted. Changes during a
- * run of the command are combined.
+ * Prints the current entries and then each change, or runs a command for each, until interrupted.
+ * Changes that happen while the command is running are combined.
  */
 export async function watchCollection(
   environment: Environment,
@@ -150,8 +153,8 @@ export async function watchCollection(
     for await (const page of dataNode.follow(EntriesSection, { query, signal })) {
       // An entry that no longer fits into the page would look as if it had been deleted.
       if (page.next !== undefined) {
-        const message = `too much to watch: more than ${pageEntries} entries, or very large values`;
-        throw new CliError("TOO_LARGE", message, { hint: "name a key, or use --prefix" });
+        const message = `cannot watch more than ${pageEntries} entries, or very large values`;
+        throw new CliError("TOO_LARGE", message, { hint: "watch a single key, or use --prefix" });
       }
       const now = new Map(page.entries.map((entry) => [entry.key, entry]));
       for (const entry of now.values()) {

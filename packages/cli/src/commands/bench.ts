@@ -17,7 +17,7 @@ function stream(environment: Environment) {
     .option("--producers <number>", "number of producers (default: 1)", parseCount)
     .option("--consumers <number>", "number of consumers (default: 3)", parseCount)
     .option("--size <bytes>", "size of an item (default: 256)", parseSize)
-    .option("--duration <duration>", "duration of the measurement (default: 10s)", parseDuration)
+    .option("--duration <duration>", "how long to measure (default: 10s)", parseDuration)
     .addOption(
       new Option("--codec <codec>", "encoding of items (default: superjson)").choices([
         "superjson",
@@ -36,7 +36,7 @@ function group(environment: Environment) {
     .description("measure throughput and latency of commands in a new group")
     .option("--members <number>", "number of members (default: 3)", parseCount)
     .option("--clients <number>", "number of concurrent commands (default: 8)", parseCount)
-    .option("--duration <duration>", "duration of the measurement (default: 10s)", parseDuration)
+    .option("--duration <duration>", "how long to measure (default: 10s)", parseDuration)
     .action(async (options) => {
       const { benchGroup } = await import("../bench.ts");
       await benchGroup(environment, options);

@@ -19,7 +19,7 @@ export function collectionsCommand(environment: Environment) {
 }
 
 const nameText = "name of the collection";
-const keyText = "key as JSON or plain text; for a list the index";
+const keyText = "key as JSON or plain text (for a list, the index)";
 
 function ls(environment: Environment) {
   return listing(createCommand("ls"))
@@ -46,7 +46,7 @@ function keys(environment: Environment) {
     .description("print the keys of a collection")
     .argument("<name>", nameText)
     .option("--prefix <text>", "only keys that start with this")
-    .option("--limit <number>", "largest number of entries to print", parseCount)
+    .option("--limit <number>", "maximum number of entries to print", parseCount)
     .action(async (name, options) => {
       const { printEntries } = await import("../collections/read.ts");
       await printEntries(environment, name, "keys", options);
@@ -55,10 +55,10 @@ function keys(environment: Environment) {
 
 function exporting(environment: Environment) {
   return inspecting(createCommand("export"))
-    .description("print the entries of a collection, one per line, for import")
+    .description("print a collection's entries, one per line, in the format that import reads")
     .argument("<name>", nameText)
     .option("--prefix <text>", "only keys that start with this")
-    .option("--limit <number>", "largest number of entries to print", parseCount)
+    .option("--limit <number>", "maximum number of entries to print", parseCount)
     .action(async (name, options) => {
       const { printEntries } = await import("../collections/read.ts");
       await printEntries(environment, name, "entries", options);
@@ -70,7 +70,7 @@ function watch(environment: Environment) {
     .description("print the entries of a collection and every change (Ctrl-C to stop)")
     .usage("[options] <name> [key] [-- command...]")
     .argument("<name>", nameText)
-    .argument("[rest...]", `${keyText}; after --: a command to run for each change instead`)
+    .argument("[rest...]", `${keyText}; after --, a command to run for each change`)
     .option("--prefix <text>", "only keys that start with this")
     .action(async (name, rest, options, command) => {
       const after = behindDashes(command);
@@ -94,14 +94,10 @@ function set(environment: Environment) {
   return acting(createCommand("set"))
     .description("write an entry, without checking it against any schema")
     .argument("<name>", nameText)
-    .argument("<key>", `${keyText}; for a cell, or to append to a list, the value`)
-    .argument("[value]", "value as JSON; - for standard input")
-    .option(
-      "--ttl <duration>",
-      "time after which the entry expires (default: never)",
-      parseDuration,
-    )
-    .option("--priority <number>", "priority of the entry, in a priority queue", Number)
+    .argument("<key>", `${keyText}; for a cell, or to append to a list, give only the value`)
+    .argument("[value]", "value as JSON, or - for stdin")
+    .option("--ttl <duration>", "time to live of the entry (default: no expiry)", parseDuration)
+    .option("--priority <number>", "priority of the entry (priority queues only)", Number)
     .action(async (name, key, value, options) => {
       const { setEntry } = await import("../collections/edit.ts");
       await setEntry(environment, name, [key, value], options);
@@ -121,7 +117,7 @@ function deleting(environment: Environment) {
 
 function drop(environment: Environment) {
   return acting(createCommand("drop"))
-    .description("remove a collection or a queue with everything in it")
+    .description("delete a collection or a queue and everything in it")
     .argument("<name>", nameText)
     .action(async (name, options) => {
       const { dropWholeCollection } = await import("../collections/edit.ts");
@@ -131,7 +127,7 @@ function drop(environment: Environment) {
 
 function importing(environment: Environment) {
   return acting(createCommand("import"))
-    .description("write the entries on standard input, one per line, as printed by export")
+    .description("read entries from stdin, in the format of export, and write them to a collection")
     .argument("<name>", nameText)
     .action(async (name, options) => {
       const { importEntries } = await import("../collections/edit.ts");

@@ -5,7 +5,7 @@ import type { Environment } from "../environment.ts";
 /** The `data` command. */
 export function dataCommand(environment: Environment) {
   return createCommand("data")
-    .description("inspect, back up and restore the shared data as a whole")
+    .description("inspect, back up and restore the shared data")
     .addCommand(status(environment))
     .addCommand(locks(environment))
     .addCommand(schedules(environment))
@@ -16,8 +16,8 @@ export function dataCommand(environment: Environment) {
 
 function status(environment: Environment) {
   return listing(createCommand("status"))
-    .description("list the data nodes, and say how many of them may fail")
-    .option("--check", "exit with 7 if they have a problem")
+    .description("list the data nodes and show how many failures they tolerate")
+    .option("--check", "exit with 7 if the data nodes have a problem")
     .action(async (options) => {
       const { dataStatus } = await import("../data/status.ts");
       await dataStatus(environment, options);
@@ -54,9 +54,9 @@ function backup(environment: Environment) {
 
 function restore(environment: Environment) {
   return acting(createCommand("restore"))
-    .description("replace all shared data by a backup")
-    .argument("<file>", "file that mosaik data backup wrote")
-    .option("--save <file>", "file for the present data (default: <file>.before)")
+    .description("replace all shared data with a backup")
+    .argument("<file>", "file created by mosaik data backup")
+    .option("--save <file>", "file to save the current data to (default: <file>.before)")
     .action(async (file, options) => {
       const { restore } = await import("../data/backup.ts");
       await restore(environment, file, options);
@@ -65,7 +65,7 @@ function restore(environment: Environment) {
 
 function recover(environment: Environment) {
   return acting(createCommand("recover"))
-    .description("continue with the remaining data node after most of them were lost for good")
+    .description("recover from a surviving data node after a majority was permanently lost")
     .action(async (options) => {
       const { recover } = await import("../data/backup.ts");
       await recover(environment, options);
@@ -80,12 +80,12 @@ export function lockCommand(environment: Environment) {
     .argument("<command...>", "command and its arguments, after --")
     .option(
       "--wait <duration>",
-      "longest wait for the lock; 0 to give up at once if it is held (default: no limit)",
+      "how long to wait for the lock; 0 fails at once if it is held (default: no limit)",
       parseDuration,
     )
     .option(
       "--lease <duration>",
-      "how long the lock outlasts a crash of this process (default: 4s)",
+      "how long the lock stays held if this process crashes (default: 4s)",
       parseDuration,
     )
     .action(async (name, command, options) => {

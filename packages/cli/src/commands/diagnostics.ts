@@ -8,7 +8,7 @@ export function statusCommand(environment: Environment) {
     .description("show the health of the network in one line; exits with 7 if it has a problem")
     .option(
       "--metrics <address>",
-      "serve the problems for Prometheus on this address, such as 127.0.0.1:9465",
+      "serve the network's problems as Prometheus metrics on this address, such as 127.0.0.1:9465",
     )
     .action(async (options) => {
       const { showStatus } = await import("../status.ts");
@@ -33,10 +33,10 @@ export function eventsCommand(environment: Environment) {
     .description("stream events from all nodes (Ctrl-C to stop)")
     .option(
       "--kind <start>",
-      "only events whose name starts with this, such as group or peer.departed; repeatable",
+      "only events whose name has this prefix, such as group or peer.departed; repeatable",
       collect,
     )
-    .option("--old", "also print past events that the nodes still have")
+    .option("--old", "also print the recent events that the nodes have kept")
     .action(async (options) => {
       const { followEvents } = await import("../events.ts");
       await followEvents(environment, options);
@@ -59,8 +59,8 @@ export function inspectCommand(environment: Environment) {
   return acting(createCommand("inspect"))
     .description("open the inspector in a browser")
     .option("--port <address>", "local address to serve it on (default: 127.0.0.1:4181)")
-    .option("--page <folder>", "folder with another build of the inspector")
-    .option("--no-open", "only print the URL, do not open a browser")
+    .option("--page <folder>", "serve a different build of the inspector from this folder")
+    .option("--no-open", "print the URL without opening a browser")
     .action(async (options) => {
       const { inspect } = await import("../inspector/inspect.ts");
       await inspect(environment, options);
@@ -71,11 +71,12 @@ export function inspectCommand(environment: Environment) {
 export function metricsCommand(environment: Environment) {
   return inspecting(createCommand("metrics"))
     .description("print the metrics of nodes in Prometheus format")
-    .argument("[id]", "name or id of the node, or the start of the id (default: all nodes)")
+    .argument("[id]", "node's name, id or id prefix (default: all nodes)")
     .addOption(
-      new Option("--generate <what>", "print a dashboard for these metrics instead").choices([
-        "grafana",
-      ] as const),
+      new Option(
+        "--generate <what>",
+        "print a dashboard definition instead of the metrics",
+      ).choices(["grafana"] as const),
     )
     .action(async (peer, options) => {
       if (options.generate !== undefined) {

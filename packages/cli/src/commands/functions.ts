@@ -12,7 +12,7 @@ import type { Environment } from "../environment.ts";
 /** The `functions` command. */
 export function functionsCommand(environment: Environment) {
   return createCommand("functions")
-    .description("list, call, serve and measure functions")
+    .description("list, call, serve and benchmark functions")
     .addCommand(ls(environment))
     .addCommand(call(environment))
     .addCommand(serve(environment))
@@ -21,7 +21,7 @@ export function functionsCommand(environment: Environment) {
 
 function ls(environment: Environment) {
   return listing(createCommand("ls"))
-    .description("list the functions, the nodes that serve them, rates, errors and durations")
+    .description("list the functions with their servers, call rates, errors and latencies")
     .action(async (options) => {
       const { listFunctions } = await import("../functions/list.ts");
       await listFunctions(environment, options);
@@ -31,7 +31,7 @@ function ls(environment: Environment) {
 /** Adds the options of commands that call a function. */
 function calling(command: Command) {
   return inspecting(command)
-    .option("--peer <id>", "only on the node with this name or id, or the start of the id")
+    .option("--peer <id>", "only on the node with this name, id or id prefix")
     .option("--with-tag <tag>", "only on nodes with this tag; repeatable", collect)
     .option(
       "--function-version <number>",
@@ -42,9 +42,9 @@ function calling(command: Command) {
 
 function call(environment: Environment) {
   return calling(createCommand("call"))
-    .description("call a function and print its answer")
+    .description("call a function and print its result")
     .argument("<name>", "name of the function")
-    .argument("[input]", "input as JSON; - for standard input, one item per line if it is streamed")
+    .argument("[input]", "input as JSON, or - for stdin (one item per line for a streaming input)")
     .option("--all", "call it on all nodes that serve it")
     .action(async (name, input, options) => {
       const { callFunction } = await import("../functions/call.ts");
@@ -54,12 +54,10 @@ function call(environment: Environment) {
 
 function serve(environment: Environment) {
   return joining(createCommand("serve"))
-    .description(
-      "serve a function by a command, which reads the input and prints the answer, both as JSON",
-    )
+    .description("serve a function with a command that reads JSON from stdin and prints JSON")
     .argument("<name>", "name of the function")
     .argument("<command...>", "command and its arguments, after --")
-    .option("--max-concurrent <number>", "calls that may run at the same time", parseCount)
+    .option("--max-concurrent <number>", "maximum number of concurrent calls", parseCount)
     .option("--function-version <number>", "version of the function (default: 1)", parseCount)
     .addOption(
       new Option("--codec <codec>", "encoding of values (default: superjson)").choices([
@@ -76,11 +74,11 @@ function serve(environment: Environment) {
 
 function bench(environment: Environment) {
   return calling(createCommand("bench"))
-    .description("call a function again and again, and print the rate and durations")
-    .argument("<name>", "name of the function; its calls take effect")
-    .argument("[input]", "input of every call as JSON; - for standard input")
-    .option("--pending <number>", "calls that are pending at any time (default: 64)", parseCount)
-    .option("--duration <duration>", "duration of the measurement (default: 10s)", parseDuration)
+    .description("call a function repeatedly, and print its throughput and latency")
+    .argument("<name>", "name of the function; the calls are real and have their usual effects")
+    .argument("[input]", "input of every call as JSON, or - for stdin")
+    .option("--pending <number>", "number of concurrent calls (default: 64)", parseCount)
+    .option("--duration <duration>", "how long to measure (default: 10s)", parseDuration)
     .action(async (name, input, options) => {
       const { benchFunction } = await import("../functions/bench.ts");
       await benchFunction(environment, name, input, options);

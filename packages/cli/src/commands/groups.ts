@@ -18,11 +18,11 @@ export function groupsCommand(environment: Environment) {
     .addCommand(restore(environment));
 }
 
-const groupText = "name of the group's state machine, or the start of the group's id";
+const groupText = "name of the group's state machine, or a prefix of the group's id";
 
 function ls(environment: Environment) {
   return listing(createCommand("ls"))
-    .description("list the groups with their leaders, and how many losses each survives")
+    .description("list the groups with their leaders and fault tolerance")
     .action(async (options) => {
       const { listGroups } = await import("../groups/show.ts");
       await listGroups(environment, options);
@@ -63,18 +63,18 @@ function stepDown(environment: Environment) {
 
 function configure(environment: Environment) {
   return acting(createCommand("configure"))
-    .description("change the timings and the number of voters of a group, or print them")
+    .description("show or change a group's timings and number of voters")
     .argument("<group>", groupText)
     .addOption(
       new Option(
         "--timings <name>",
-        "lan: for one data centre; default: for members anywhere",
+        "lan for members in one data centre, default for members anywhere",
       ).choices(["lan", "default"] as const),
     )
-    .option("--voters <number>", "number of members that vote; others are spares", parseCount)
+    .option("--voters <number>", "number of voting members; the rest are spares", parseCount)
     .option(
       "--min-voters <number>",
-      "number of voters that remain when members fall silent",
+      "minimum number of voters, even if members stop answering",
       parseCount,
     )
     .action(async (group, options) => {
@@ -112,10 +112,10 @@ function snapshot(environment: Environment) {
 
 function keep(environment: Environment) {
   return acting(createCommand("keep"))
-    .description("end a split brain: keep one instance of a group and save the other to a file")
+    .description("resolve a split brain: keep one instance of a group and save the other to a file")
     .argument("<group>", groupText)
-    .argument("<instance>", "id of the instance to keep, or the start of it (see mosaik doctor)")
-    .option("--save <file>", "output file for the state of the other; must not exist yet")
+    .argument("<instance>", "id or id prefix of the instance to keep (see mosaik doctor)")
+    .option("--save <file>", "file for the state of the other instance; must not exist yet")
     .action(async (group, instance, options) => {
       const { keepInstance } = await import("../groups/keep.ts");
       await keepInstance(environment, group, instance, options);
@@ -124,7 +124,7 @@ function keep(environment: Environment) {
 
 function recover(environment: Environment) {
   return acting(createCommand("recover"))
-    .description("continue a group after most of its voters were lost for good")
+    .description("recover a group that has permanently lost a majority of its voters")
     .argument("<group>", groupText)
     .action(async (group, options) => {
       const { recoverGroup } = await import("../groups/recover.ts");
@@ -134,10 +134,10 @@ function recover(environment: Environment) {
 
 function restore(environment: Environment) {
   return acting(createCommand("restore"))
-    .description("replace the state of a group by a snapshot (see mosaik groups snapshot)")
+    .description("replace a group's state with a snapshot (see mosaik groups snapshot)")
     .argument("<group>", groupText)
     .argument("<file>", "file with the snapshot")
-    .option("--save <file>", "output file for the present state (default: <file>.before)")
+    .option("--save <file>", "file to save the current state to (default: <file>.before)")
     .action(async (group, file, options) => {
       const { restoreGroup } = await import("../groups/recover.ts");
       await restoreGroup(environment, group, file, options);

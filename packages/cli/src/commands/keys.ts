@@ -8,10 +8,7 @@ export function keygenCommand(environment: Environment) {
     .description("generate a node key, a group key or a network secret")
     .option("--out <path>", "file to write the key to (mode 600); prints the peer id")
     .option("--group", "generate a group key")
-    .option(
-      "--renew <path>",
-      "generate the next key of a group, from the file with its present key",
-    )
+    .option("--renew <path>", "generate a group's next key from the file with its current key")
     .option("--network-secret", "generate a network secret; also suitable as a read key")
     .addOption(
       new Option("--format <format>", "format of a node key")
@@ -29,7 +26,7 @@ export function idCommand(environment: Environment) {
   return printing(createCommand("id"))
     .description("print the id of a network, a stream or a peer")
     .argument("<kind>", "network, stream or peer")
-    .argument("<name>", "name; for a peer the file with its key, or - for standard input")
+    .argument("<name>", "the name; for a peer, its key file, or - for stdin")
     .action(async (kind, name, options) => {
       const { printId } = await import("../keys.ts");
       await printId(environment, { kind, name }, options);
@@ -39,7 +36,7 @@ export function idCommand(environment: Environment) {
 /** The `ticket` command. */
 export function ticketCommand(environment: Environment) {
   return createCommand("ticket")
-    .description("issue, revoke and verify tickets (JWT, EdDSA), create invites")
+    .description("issue, revoke and verify tickets (EdDSA JWTs), and create invites")
     .addCommand(issue(environment))
     .addCommand(revoke(environment))
     .addCommand(verify(environment))
@@ -50,18 +47,18 @@ export function ticketCommand(environment: Environment) {
 function issue(environment: Environment) {
   return printing(createCommand("issue"))
     .description("issue a ticket to a peer")
-    .option("--issuer-key <path>", "file with the issuer's key, from keygen; - for standard input")
-    .option("-n, --network <name>", "name of the network in which it is valid, or an invite to it")
-    .option("--context <name>", "context to take the network from")
+    .option("--issuer-key <path>", "issuer's key file, created by keygen, or - for stdin")
+    .option("-n, --network <name>", "name or invite of the network in which the ticket is valid")
+    .option("--context <name>", "use the network of this saved context")
     .option("--sub <peer>", "peer that may use the ticket")
-    .option("--any", "any peer may use the ticket")
-    .option("--class <name>", "class of the ticket, which rules ask for, such as join")
+    .option("--any", "let any peer use the ticket")
+    .option("--class <name>", "ticket class that access rules check, such as join")
     .option(
       "--grant <grant>",
-      "right on shared data, such as add:queue:emails; repeatable",
+      "permission for shared data, such as add:queue:emails; repeatable",
       collect,
     )
-    .option("--ttl <duration>", "lifetime (default: 1h)", parseDuration)
+    .option("--ttl <duration>", "how long the ticket is valid (default: 1h)", parseDuration)
     .option("--claims <json>", "additional claims as a JSON object")
     .action(async (options) => {
       const { printNewTicket } = await import("../tickets.ts");
@@ -71,8 +68,8 @@ function issue(environment: Environment) {
 
 function revoke(environment: Environment) {
   return revoking(createCommand("revoke"))
-    .description("revoke a ticket before it expires, on all nodes of the network")
-    .argument("<ticket>", "ticket or its id; - for standard input")
+    .description("revoke a ticket on all nodes before it expires")
+    .argument("<ticket>", "the ticket or its id, or - for stdin")
     .action(async (ticket, options) => {
       const { revokeTicket } = await import("../revoke.ts");
       await revokeTicket(environment, ticket, options);
@@ -84,11 +81,11 @@ function verify(environment: Environment) {
     .description(
       "check the signature, lifetime, class and peer of a ticket; exits with 6 if it is not valid",
     )
-    .argument("<token>", "ticket; - for standard input")
-    .option("--key <id>", "peer id of the issuer, or a file with it")
+    .argument("<token>", "the ticket, or - for stdin")
+    .option("--key <id>", "issuer's peer id, or a file that contains it")
     .option("--jwks <url>", "URL of the issuers' JWK set")
     .option("--peer <id>", "peer that presents the ticket")
-    .option("--class <name>", "what the ticket must permit")
+    .option("--class <name>", "class that the ticket must have")
     .option(
       "-t, --timeout <duration>",
       "time limit for fetching the JWK set (default: 10s)",
@@ -103,7 +100,7 @@ function verify(environment: Environment) {
 function inspect(environment: Environment) {
   return printing(createCommand("inspect"))
     .description("decode a ticket or an invite without verifying it")
-    .argument("<token>", "ticket or invite; - for standard input")
+    .argument("<token>", "the ticket or invite, or - for stdin")
     .action(async (token, options) => {
       const { inspectTicket } = await import("../tickets.ts");
       await inspectTicket(environment, token, options);

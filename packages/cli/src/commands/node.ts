@@ -6,24 +6,24 @@ import type { Environment } from "../environment.ts";
 export function nodeCommand(environment: Environment) {
   return nodeOptions("node")
     .aliases(["bootstrap", "beacon"])
-    .description("run a seed node, which with --dir is also a data node (Ctrl-C to stop)")
+    .description("run a seed node, or with --dir a data node (Ctrl-C to stop)")
     .addOption(
       new Option(
         "--data <where>",
-        "where it keeps the shared data (default: disk with --dir, otherwise none)",
+        "where to store the shared data (default: disk with --dir, otherwise none)",
       ).choices(["disk", "memory", "none"] as const),
     )
     .option(
       "--founders <number or tags>",
-      "data nodes that start the key space together, such as 3 or db-1,db-2,db-3 (default: 3, or 1 without a secret and seeds)",
+      "how many data nodes bootstrap the cluster, or their tags, such as 3 or db-1,db-2,db-3 (default: 3, or 1 if there is no secret and no seed)",
       parseFounders,
     )
     .option(
       "--quota <size>",
-      "how much shared data it can hold, such as 20G; the smallest among the data nodes counts (default: 8G or a quarter of the disk; in memory a quarter of the heap)",
+      "limit on the size of the shared data, such as 20G; the smallest quota of all data nodes applies (default: 8G or a quarter of the disk; in memory, a quarter of the heap)",
       parseSize,
     )
-    .option("--relay", "also relay for nodes that cannot accept connections")
+    .option("--relay", "also act as a relay for nodes that cannot accept connections")
     .action(async (options) => {
       const { runNode } = await import("../node/run-node.ts");
       await runNode(environment, { ...options, relay: options.relay ?? false });
@@ -34,7 +34,7 @@ function parseFounders(text: string): number | string[] {
   if (/^[-+\d.]+$/.test(text)) return parseCount(text);
   const tags = text.split(",").map((tag) => tag.trim());
   if (tags.includes(""))
-    throw new InvalidArgumentError("expected a number, or tags with commas between them.");
+    throw new InvalidArgumentError("expected a number or a comma-separated list of tags.");
   return tags;
 }
 
@@ -44,22 +44,22 @@ export function relayCommand(environment: Environment) {
     .description("run a relay for nodes that cannot accept connections, such as browsers")
     .option(
       "--max-reservations <number>",
-      "number of nodes that can use the relay (default: 1024)",
+      "maximum number of nodes that use the relay (default: 1024)",
       parseCount,
     )
     .option(
       "--limit-bytes <size>",
-      "bytes that a relayed connection may carry (default: unlimited)",
+      "maximum bytes per relayed connection (default: unlimited)",
       parseSize,
     )
     .option(
       "--limit-duration <duration>",
-      "lifetime of a relayed connection (default: unlimited)",
+      "maximum lifetime of a relayed connection (default: unlimited)",
       parseDuration,
     )
     .option(
       "--limit-hourly <size>",
-      "bytes that all relayed connections may carry in an hour (default: unlimited)",
+      "maximum bytes per hour over all relayed connections (default: unlimited)",
       parseSize,
     )
     .action(async (options) => {
@@ -72,7 +72,7 @@ export function relayCommand(environment: Environment) {
 export function joinCommand(environment: Environment) {
   return joining(createCommand("join"))
     .description("join a network and print its peers as they come and go")
-    .argument("[where]", "invite, or address of a node")
+    .argument("[where]", "an invite, or the address of a node")
     .option("--once", "print the current peers and exit")
     .action(async (where, options) => {
       const { joinNetwork } = await import("../peers/watch.ts");

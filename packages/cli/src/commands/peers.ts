@@ -27,8 +27,8 @@ export function peersCommand(environment: Environment) {
 
 function ban(environment: Environment) {
   return revoking(createCommand("ban"))
-    .description("shut a peer out of the network, on all nodes and for as long as --ttl says")
-    .argument("<id>", "name or id of the peer, or the start of the id")
+    .description("ban a peer from the network on all nodes")
+    .argument("<id>", "peer's name, id or id prefix")
     .action(async (id, options) => {
       const { banPeer } = await import("../revoke.ts");
       await banPeer(environment, id, options);
@@ -37,10 +37,8 @@ function ban(environment: Environment) {
 
 function dismiss(environment: Environment) {
   return acting(createCommand("dismiss"))
-    .description(
-      "declare that a peer which disappeared is gone for good, so that it is not reported",
-    )
-    .argument("<id>", "name or id of the peer, or the start of the id")
+    .description("stop reporting a peer that disappeared and will not come back")
+    .argument("<id>", "peer's name, id or id prefix")
     .action(async (id, options) => {
       const { dismissPeer } = await import("../peers/dismiss.ts");
       await dismissPeer(environment, id, options);
@@ -50,9 +48,9 @@ function dismiss(environment: Environment) {
 function why(environment: Environment) {
   return inspecting(createCommand("why"))
     .description("explain why two peers are not connected")
-    .argument("<id>", "name or id of a peer, or the start of the id")
-    .argument("<other>", "name or id of the other peer")
-    .option("--stream <name>", "stream that one should receive from the other (default: any)")
+    .argument("<id>", "first peer's name, id or id prefix")
+    .argument("<other>", "second peer's name, id or id prefix")
+    .option("--stream <name>", "stream that should flow between the two peers (default: any)")
     .action(async (one, other, options) => {
       const { why } = await import("../peers/connections.ts");
       await why(environment, [one, other], options);
@@ -64,7 +62,7 @@ function ls(environment: Environment) {
     .description("list the peers of the network")
     .option("--with-tag <tag>", "only peers with this tag; repeatable", collect)
     .option("--stream <name>", "only peers that produce this stream")
-    .option("--group <id>", "only members of the group with this id, or the start of it")
+    .option("--group <id>", "only members of the group with this id or id prefix")
     .option("--stale", "only peers whose last announcement is overdue")
     .action(async (options) => {
       const { listPeers } = await import("../peers/list.ts");
@@ -74,8 +72,8 @@ function ls(environment: Environment) {
 
 function show(environment: Environment) {
   return inspecting(createCommand("show"))
-    .description("print the catalog entry of a peer, its signature and who dialled it")
-    .argument("<id>", "name or id of the peer, or the start of the id")
+    .description("show a peer's catalog entry, its signature, and which nodes dialled it")
+    .argument("<id>", "peer's name, id or id prefix")
     .action(async (id, options) => {
       const { showPeer } = await import("../peers/show.ts");
       await showPeer(environment, id, options);
@@ -85,7 +83,7 @@ function show(environment: Environment) {
 function ping(environment: Environment) {
   return inspecting(createCommand("ping"))
     .description("measure the round-trip time to a peer")
-    .argument("<id>", "name or id of the peer, or the start of the id")
+    .argument("<id>", "peer's name, id or id prefix")
     .option("--count <number>", "number of requests (default: 5)", parseCount)
     .action(async (id, options) => {
       const { pingPeer } = await import("../peers/connections.ts");
@@ -106,7 +104,7 @@ function graph(environment: Environment) {
   return inspecting(createCommand("graph"))
     .description("print the connections between peers for Graphviz or Mermaid")
     .addOption(
-      new Option("--as <language>", "language of the graph")
+      new Option("--as <language>", "graph format")
         .choices(["dot", "mermaid"] as const)
         .default("dot" as const),
     )

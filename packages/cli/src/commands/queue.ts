@@ -12,14 +12,18 @@ export function queueCommand(environment: Environment) {
     .addCommand(add(environment))
     .addCommand(signal(environment))
     .addCommand(retry(environment))
-    .addCommand(change(environment, "promote", "end the delay of jobs"))
+    .addCommand(change(environment, "promote", "make delayed jobs ready to run now"))
     .addCommand(
-      change(environment, "cancel", "cancel jobs and keep a record; running ones are aborted"),
+      change(environment, "cancel", "cancel jobs but keep their records; running jobs are aborted"),
     )
-    .addCommand(change(environment, "remove", "remove jobs from a queue; running ones are aborted"))
-    .addCommand(mode(environment, "pause", "start no more jobs; running ones continue"))
-    .addCommand(mode(environment, "drain", "accept no more jobs; those in the queue still run"))
-    .addCommand(mode(environment, "resume", "accept and start jobs again"));
+    .addCommand(change(environment, "remove", "remove jobs from a queue; running jobs are aborted"))
+    .addCommand(
+      mode(environment, "pause", "pause a queue: no new jobs start, and running jobs continue"),
+    )
+    .addCommand(
+      mode(environment, "drain", "drain a queue: new jobs are refused, and queued jobs still run"),
+    )
+    .addCommand(mode(environment, "resume", "resume a paused or draining queue"));
 }
 
 const nameText = "name of the queue";
@@ -35,7 +39,7 @@ function ls(environment: Environment) {
 
 function jobs(environment: Environment) {
   return inspecting(createCommand("jobs"))
-    .description("list the failed jobs of a queue with their errors, or those in another state")
+    .description("list a queue's jobs in one state; by default, the failed jobs and their errors")
     .argument("<name>", nameText)
     .addOption(
       new Option("--state <state>", "state of the jobs (default: failed)").choices([
@@ -48,7 +52,7 @@ function jobs(environment: Environment) {
         "cancelled",
       ] as const),
     )
-    .option("--limit <number>", "largest number of jobs to print (default: 64)", parseCount)
+    .option("--limit <number>", "maximum number of jobs to print (default: 64)", parseCount)
     .action(async (name, options) => {
       const { listJobs } = await import("../queues/show.ts");
       await listJobs(environment, name, options);
@@ -88,14 +92,14 @@ function add(environment: Environment) {
     .description("add a job to a queue; only its worker checks the value against the schema")
     .argument("<name>", nameText)
     .argument("<value>", "value of the job as JSON")
-    .option("--id <id>", "id that deduplicates the job (default: a new one)")
+    .option("--id <id>", "job id, used for deduplication (default: a new id)")
     .option("--key <key>", "jobs with the same key run in order, and keys take turns")
     .option(
       "--priority <number>",
       "jobs with a higher priority start first (default: 0)",
       parsePriority,
     )
-    .option("--delay <duration>", "time before the job may start, such as 30s", parseDuration)
+    .option("--delay <duration>", "delay the job by this long, such as 30s", parseDuration)
     .action(async (name, value, options) => {
       const { addJobToQueue } = await import("../queues/change.ts");
       await addJobToQueue(environment, name, value, options);
@@ -109,9 +113,9 @@ function parsePriority(text: string): number {
 
 function retry(environment: Environment) {
   return acting(createCommand("retry"))
-    .description("send failed or cancelled jobs back to their queue, with all their attempts")
+    .description("retry failed or cancelled jobs with a fresh set of attempts")
     .argument("<name>", nameText)
-    .argument("[jobs...]", "ids of the jobs; without any, all failed ones")
+    .argument("[jobs...]", "ids of the jobs (default: all failed jobs)")
     .action(async (name, ids, options) => {
       const { changeQueue } = await import("../queues/change.ts");
       await changeQueue(environment, name, { change: "retry", ids }, options);

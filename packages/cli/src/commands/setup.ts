@@ -7,10 +7,10 @@ import { version } from "../version.ts";
 /** The `init` command. */
 export function initCommand(environment: Environment) {
   return printing(createCommand("init"))
-    .description("create a small example program")
+    .description("create a project from a template")
     .argument("[dir]", "folder to create; must be empty or not exist yet")
     .addOption(
-      new Option("--template <name>", "example to create").choices([
+      new Option("--template <name>", "template to use").choices([
         "stream",
         "group",
         "collection",
@@ -31,7 +31,7 @@ export function initCommand(environment: Environment) {
 /** The `context` command. */
 export function contextCommand(environment: Environment) {
   return createCommand("context")
-    .description("manage named sets of settings, one per network")
+    .description("manage contexts, which are saved settings for a network")
     .addCommand(add(environment))
     .addCommand(ls(environment))
     .addCommand(select(environment))
@@ -62,7 +62,7 @@ function ls(environment: Environment) {
 
 function select(environment: Environment) {
   return printing(createCommand("select"))
-    .description("use a context by default")
+    .description("make a context the default")
     .argument("<name>", "name of the context")
     .action(async (name) => {
       const { selectContext } = await import("../config/sources.ts");
@@ -73,7 +73,7 @@ function select(environment: Environment) {
 function show(environment: Environment) {
   return printing(createCommand("show"))
     .description("print a context, without its secrets")
-    .argument("[name]", "name of the context (default: the selected one)")
+    .argument("[name]", "name of the context (default: the selected context)")
     .action(async (name, options) => {
       const { showContext } = await import("../config/show.ts");
       showContext(environment, name, options);
@@ -104,7 +104,7 @@ function rm(environment: Environment) {
 function validate(environment: Environment) {
   return printing(createCommand("validate"))
     .description("check the fields of a context")
-    .argument("[name]", "name of the context (default: the selected one)")
+    .argument("[name]", "name of the context (default: the selected context)")
     .option("--connect", "also check that its network can be joined")
     .action(async (name, options, command) => {
       const { validateContext } = await import("../config/show.ts");
@@ -139,7 +139,7 @@ export function completionCommand(environment: Environment) {
 export function namesCommand(environment: Environment) {
   return inspecting(createCommand("names"))
     .description("print the names of all peers, groups, streams or collections")
-    .addArgument(createArgument("<kind>", "kind of things that have names").choices(namedThings))
+    .addArgument(createArgument("<kind>", "what to list").choices(namedThings))
     .action(async (kind, options) => {
       const { printNames } = await import("../names.ts");
       await printNames(environment, kind, options);

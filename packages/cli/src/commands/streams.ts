@@ -22,11 +22,11 @@ export function streamsCommand(environment: Environment) {
 function codecOption() {
   return new Option(
     "--codec <codec>",
-    "encoding of items (default: what the nodes of the stream use)",
+    "encoding of items (default: the codec that the stream's nodes use)",
   ).choices(["superjson", "json", "msgpack", "raw"] as const);
 }
 
-const versionText = "version of the stream (default: what its nodes use)";
+const versionText = "version of the stream (default: the version that its nodes use)";
 
 function ls(environment: Environment) {
   return listing(createCommand("ls"))
@@ -40,7 +40,7 @@ function ls(environment: Environment) {
 function show(environment: Environment) {
   return inspecting(createCommand("show"))
     .description("print the producers and consumers of a stream, and refused subscriptions")
-    .argument("<name>", "name of the stream, or the start of its id")
+    .argument("<name>", "stream's name or id prefix")
     .action(async (name, options) => {
       const { showStream } = await import("../streams/list.ts");
       await showStream(environment, name, options);
@@ -51,14 +51,14 @@ function sub(environment: Environment) {
   return inspecting(createCommand("sub"))
     .description("subscribe to a stream and print its items")
     .argument("<name>", "name of the stream")
-    .option("--peer <id>", "only from the peer with this name or id, or the start of the id")
+    .option("--peer <id>", "only from the peer with this name, id or id prefix")
     .option("--with-tag <tag>", "only from peers with this tag; repeatable", collect)
     .option(
       "--filter <condition>",
       "only items that match, such as 'celsius >= 21'; repeatable",
       collect,
     )
-    .option("--schema <file>", "only items that match the schema exported by this module")
+    .option("--schema <file>", "only items that match the schema that this module exports")
     .option("--limit <number>", "stop after this many items", parseCount)
     .option("--stream-version <number>", versionText, parseCount)
     .addOption(codecOption())
@@ -72,7 +72,7 @@ function pub(environment: Environment) {
   return inspecting(createCommand("pub"))
     .description("publish items to a stream")
     .argument("<name>", "name of the stream")
-    .argument("[item]", "item as JSON; - for one per line on standard input", "-")
+    .argument("[item]", "item as JSON, or - to read one item per line from stdin", "-")
     .option("--size <bytes>", "send text of this size instead of an item", parseSize)
     .option("--count <number>", "number of times to send the item", parseCount)
     .option("--interval <duration>", "time between items", parseDuration)

@@ -30,7 +30,7 @@ export function printing(command: Command) {
       ),
     )
     .option("--json", "same as --output json")
-    .option("--no-color", "print without colours")
+    .option("--no-color", "turn off colours")
     .option("-q, --quiet", "print only data and errors")
     .optionsGroup(optionGroups.own);
 }
@@ -39,28 +39,28 @@ export function printing(command: Command) {
 export function joining(command: Command) {
   return printing(command)
     .optionsGroup(optionGroups.connection)
-    .option("-n, --network <name>", "name of the network, or an invite to it")
+    .option("-n, --network <name>", "network name or invite")
     .option(
       "-s, --seed <address>",
       "address or invite of a node to connect to; repeatable",
       collect,
     )
     .option("--secret <text>", "network secret (prefer --secret-file)")
-    .option("--secret-file <path>", "file with the network secret; - for standard input")
-    .option("--secret-env <name>", "environment variable with the network secret")
-    .option("--ticket-file <path>", "file with the tickets of this node's key, one a line")
-    .option("--key-file <path>", "file with this node's own key, from keygen (default: a new key)")
+    .option("--secret-file <path>", "file that contains the network secret, or - for stdin")
+    .option("--secret-env <name>", "environment variable that contains the network secret")
+    .option("--ticket-file <path>", "file with this node's tickets, one per line")
+    .option("--key-file <path>", "this node's key file, created by keygen (default: a new key)")
     .option(
       "--admit <issuer>",
-      'peer id of an issuer: admit only peers with a ticket of the class "join" from it',
+      'admit only peers that have a "join" ticket from the issuer with this peer id',
     )
     .option(
       "--authority <id>",
       "peer id of a key that may ban peers, revoke tickets and operate nodes; repeatable",
       collect,
     )
-    .option("--context <name>", "context to take settings from")
-    .option("--tag <tag>", "tag of this node in the catalog; repeatable (default: cli)", collect)
+    .option("--context <name>", "use the settings of this saved context")
+    .option("--tag <tag>", "tag that this node announces; repeatable (default: cli)", collect)
     .option("--listen <address>", "address to listen on; repeatable", collect)
     .option(
       "--announce <address>",
@@ -69,7 +69,7 @@ export function joining(command: Command) {
     )
     .option("--mdns", "find nodes on the local network with multicast DNS")
     .option("-t, --timeout <duration>", "time limit (default: 10s)", parseDuration)
-    .option("-v, --verbose", "log to stderr; -vv for more detail", louder)
+    .option("-v, --verbose", "write logs to stderr; -vv for more detail", louder)
     .optionsGroup(optionGroups.own);
 }
 
@@ -77,12 +77,12 @@ export function joining(command: Command) {
 export function inspecting(command: Command) {
   return joining(command)
     .optionsGroup(optionGroups.connection)
-    .option("--read-key <text>", "read key of the nodes' diagnostics (prefer --read-key-file)")
-    .option("--read-key-file <path>", "file with the key; - for standard input")
-    .option("--read-key-env <name>", "environment variable with the key")
+    .option("--read-key <text>", "read key for the nodes' diagnostics (prefer --read-key-file)")
+    .option("--read-key-file <path>", "file that contains the read key, or - for stdin")
+    .option("--read-key-env <name>", "environment variable that contains the read key")
     .option(
       "--authority-key <path>",
-      "file with the key of an authority, to act on nodes and read their data",
+      "authority's key file, needed to change nodes and read their data",
     )
     .optionsGroup(optionGroups.own);
 }
@@ -92,16 +92,16 @@ export function acting(command: Command) {
   return inspecting(command).option("-y, --yes", "do not ask for confirmation");
 }
 
-/** Adds the options of commands that shut out peers or revoke tickets. */
+/** Adds the options of commands that ban peers or revoke tickets. */
 export function revoking(command: Command) {
   return joining(command)
-    .option("--authority-key <path>", "file with the key of an authority of the network")
+    .option("--authority-key <path>", "key file of one of the network's authorities")
     .option(
       "--ttl <duration>",
-      "time after which it ends (default: as long as it is needed)",
+      "how long it stays in effect (default: for as long as it is needed)",
       parseDuration,
     )
-    .option("--lift", "take an earlier one back")
+    .option("--lift", "undo an earlier ban or revocation")
     .option("-y, --yes", "do not ask for confirmation");
 }
 
@@ -137,19 +137,12 @@ const units: Readonly<Record<string, number>> = {
   d: 86_400_000,
 };
 
-/** A command that runs a node, with the options that all such commands share. */
-export function nodeOptions(name: string) {
-  return joining(createCommand(name))
-    .option(
-      "--dir <path>",
-      "folder that keeps the node's key and data, created if it does not exist",
-    )
-    .option("--read-key <text>", "key that allows inspecting this node (prefer --read-key-file)")
-    .option("--read-key-file <path>", "file with the key; - for standard input")
-    .option("--read-key-env <name>", "environment variable with the key")
+/** Adds the options of commands that run as a service: health checks, metrics and the log format. */
+export function serving(command: Command) {
+  return joining(command)
     .option(
       "--health <address>",
-      "serve /healthz and /readyz on this address, such as 127.0.0.1:8080",
+      "serve /healthz and /readyz on this address, such as 127.0.0.1:8081",
     )
     .option(
       "--metrics <address>",
@@ -160,10 +153,19 @@ export function nodeOptions(name: string) {
         "text",
         "json",
       ] as const),
-    )
+    );
+}
+
+/** Creates a command that runs a node, with the options that all such commands share. */
+export function nodeOptions(name: string) {
+  return serving(createCommand(name))
+    .option("--dir <path>", "folder for the node's key and data; created if it does not exist")
+    .option("--read-key <text>", "key that allows inspecting this node (prefer --read-key-file)")
+    .option("--read-key-file <path>", "file that contains the read key, or - for stdin")
+    .option("--read-key-env <name>", "environment variable that contains the read key")
     .option(
       "--origin <origin>",
-      "origin of web pages that may connect, such as https://app.example; repeatable",
+      "allow web pages from this origin to connect, such as https://app.example; repeatable",
       collect,
     )
     .option("--behind-proxy", "do not trust loopback connections (use behind a reverse proxy)");
@@ -216,8 +218,8 @@ export function collect(text: string, before: readonly string[] | undefined): st
 }
 
 /**
- * Secrets that options can give. Each has three options: the text, a file and an environment
- * variable.
+ * The secrets that can be passed as options. Each has three options: for the text, a file and an
+ * environment variable.
  */
 const secretNames = ["secret", "read-key", "token"] as const;
 

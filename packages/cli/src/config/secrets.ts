@@ -3,7 +3,7 @@ import { resolve } from "node:path";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 
-/** The place of a secret. */
+/** Where to read a secret from. */
 export interface SecretPlace {
   readonly text?: string | undefined;
   /** A path, or `-` for standard input. */

@@ -82,7 +82,7 @@ export function showContext(
 function namedOrSelected(environment: Environment, name: string | undefined): string {
   const context = name ?? selectedContext(environment);
   if (context !== undefined) return context;
-  throw new CliError("USAGE", "no context is given or selected", {
+  throw new CliError("USAGE", "no context was given, and none is selected", {
     hint: "mosaik context select NAME",
   });
 }

@@ -81,7 +81,7 @@ export function openSources(environment: Environment, context: string | undefine
   };
 }
 
-/** True for `MOSAIK_MDNS=off` and for a port there, which the transport reads itself. */
+/** True if `MOSAIK_MDNS` is `off` or a port. The transport reads those values itself. */
 function isForTransport(variable: string, { env }: Environment): boolean {
   return variable === "MOSAIK_MDNS" && /^(off|\d{2,})$/.test(env[variable] ?? "");
 }
@@ -99,7 +99,7 @@ function textIn(fields: Fields, key: string): string | undefined {
 
 function parsed(option: Option, raw: unknown, source: string): unknown {
   try {
-    // options that count their occurrences, such as --verbose
+    // Some options count how often they are given, such as --verbose.
     if (option.isBoolean() && option.parseArg && /^\d+$/.test(`${raw}`)) return Number(raw);
     if (!option.required) {
       const truth = /^(true|1)$/.test(`${raw}`) ? true : /^(false|0)$/.test(`${raw}`) ? false : raw;
@@ -242,9 +242,10 @@ export async function fillFromSources(environment: Environment, command: Command
   const givenSecrets = new Set(given.map(secretOf));
   const { context }: { context?: unknown } = command.opts();
   const sources = openSources(environment, typeof context === "string" ? context : undefined);
-  // One file serves all commands, so it may have the options of others. A misspelt `admit` must not pass.
+  // All commands share one file, so it may contain the options of other commands. A misspelt
+  // `admit` must still be refused.
   const known = withSubcommands(programOf(command)).flatMap(({ options }) => options);
-  // The commands for contexts must still work with a broken one, to show or to remove it.
+  // The context commands must work even with a broken context, so that it can be shown or removed.
   if (command.parent?.name() !== "context") {
     sources.checkNames(known.map((option) => option.attributeName()));
   }
@@ -254,7 +255,7 @@ export async function fillFromSources(environment: Environment, command: Command
     const isOpen = secret === undefined ? !isGiven(option) : !givenSecrets.has(secret);
     const found = isOpen ? sources.find(option) : undefined;
     if (found === undefined) continue;
-    // a secret can be given in several ways: only the source with the highest precedence counts
+    // A secret can be given in several ways. Only the source with the highest precedence is used.
     const key = secret ?? option.attributeName();
     if (found.rank < (best.get(key)?.[1].rank ?? Number.POSITIVE_INFINITY)) {
       best.set(key, [option, found]);

@@ -11,7 +11,9 @@ import { peerLabel } from "../output/peer-label.ts";
 import { notice, Printer } from "../output/printer.ts";
 import { readKeyspaceGroup } from "./status.ts";
 
-/** Writes the whole key space, as it is at one moment, to a new file. Clients keep writing meanwhile. */
+/**
+ * Writes a consistent snapshot of the whole key space to a new file, while clients keep writing.
+ */
 export async function backUp(
   environment: Environment,
   name: string,
@@ -24,7 +26,7 @@ export async function backUp(
     if (group.best.view.instance === "") {
       throw new CliError(
         "NO_QUORUM",
-        "the key space has not started, so there is nothing to save",
+        "the data nodes have not bootstrapped yet, so there is nothing to back up",
         {
           hint: "mosaik data status",
         },
@@ -43,7 +45,10 @@ export async function backUp(
   });
 }
 
-/** Replaces the whole key space by a backup. After any error but `UNKNOWN_OUTCOME`, nothing has changed. */
+/**
+ * Replaces the whole key space with a backup. After any error except `UNKNOWN_OUTCOME`, nothing has
+ * changed.
+ */
 export async function restore(
   environment: Environment,
   file: string,
@@ -66,13 +71,16 @@ export async function restore(
       verified,
     );
     printer.one({ file: path, peer, ...(saved && { saved: saved.file }), behind }, () => [
-      ...(saved ? [[{ text: `the former data is in ${saved.file}` }]] : []),
+      ...(saved ? [[{ text: `the previous data was saved to ${saved.file}` }]] : []),
       [{ text: `restored ${path}` }],
     ]);
   });
 }
 
-/** Continues the key space with the data node that has the most of its log, after a majority was lost for good. */
+/**
+ * Recovers the key space from the data node with the longest log, after a majority was permanently
+ * lost.
+ */
 export function recover(environment: Environment, options: ActFlags): Promise<void> {
   return recoverGroup(environment, keyspaceMachineName, options);
 }

@@ -37,7 +37,10 @@ export async function runLocked(
     const lock = await node.lock(name, { waitMs, leaseMs, signal }).catch((cause: unknown) => {
       if (!isMosaikError(cause, "TIMEOUT")) throw cause;
       const hint = "raise --wait, or see who holds it: mosaik data locks";
-      throw new CliError("TIMEOUT", `the lock '${name}' is not free`, { cause, hint });
+      throw new CliError("TIMEOUT", `the lock '${name}' is held by another process`, {
+        cause,
+        hint,
+      });
     });
     process.on("SIGTSTP", ignore);
     try {

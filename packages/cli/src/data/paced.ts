@@ -1,12 +1,13 @@
 import { isMosaikError } from "@mosaik/primitives";
 import { pause } from "../output/repeat.ts";
 
-/** The pause before a request is repeated that a node was too busy for, in milliseconds. */
+/** How long to wait before repeating a request that a node was too busy for, in milliseconds. */
 const busyPauseMs = 100;
 
 /**
- * Makes one of many requests to the diagnostics of a node. A node limits the time that it spends on diagnostics, and
- * refuses further requests without carrying them out, so these are repeated until `deadline` aborts.
+ * Sends one request of a long series to a node's diagnostics. A node limits the time that it spends
+ * on diagnostics and refuses further requests without running them, so a refused request is
+ * repeated until `deadline` aborts.
  */
 export async function paced<Result>(
   deadline: AbortSignal,

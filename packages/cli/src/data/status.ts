@@ -13,7 +13,10 @@ import { type Column, formatCount, notice, Printer } from "../output/printer.ts"
 import { repeat } from "../output/repeat.ts";
 import { readDataNodes } from "./data-nodes.ts";
 
-/** A data node. One that does not answer has only what the others know about it. */
+/**
+ * A row for a data node. If the node does not answer, the row has only what other nodes know about
+ * it.
+ */
 type DataNodeRow = Partial<DataNodeReport> &
   CatchingUp & {
     readonly peer: string;

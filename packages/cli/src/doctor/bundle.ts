@@ -24,7 +24,10 @@ import { version } from "../version.ts";
 /** Options of `debug bundle`. */
 export type BundleOptions = InspectFlags & { readonly out?: string | undefined };
 
-/** Most events that are read from each node, and how long to wait for the next one, ms. */
+/**
+ * The maximum number of events to read from each node, and how many milliseconds to wait for the
+ * next event.
+ */
 const eventsMax = 5_000;
 const eventsQuietMs = 300;
 
@@ -116,7 +119,7 @@ async function eventsOf(inspection: DiagnosticsClient, signal: AbortSignal) {
 async function secretsOf(environment: Environment, options: BundleOptions): Promise<string[]> {
   const { secret: text, secretFile: file, secretEnv: env } = options;
   const found = [
-    // standard input can be read only once, and its content is not in the options
+    // Standard input can be read only once, and its content is not among the options.
     file === "-" ? undefined : await readSecret(environment, { text, file, env }),
     options.readKeyFile === "-" ? undefined : await readKeyOf(environment, options),
   ];

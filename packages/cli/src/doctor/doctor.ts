@@ -48,7 +48,10 @@ const columns: readonly Column<Finding>[] = [
   { title: "WHAT TO DO", of: ({ remedy }) => remedy ?? "" },
 ];
 
-/** The verdict on the network, which all other tools show too. */
+/**
+ * Returns the health verdict on the network, which is the same as in `status`, `top` and the
+ * inspector.
+ */
 async function lookAround(environment: Environment, options: DoctorOptions): Promise<Finding[]> {
   if (options.network === undefined) {
     return [

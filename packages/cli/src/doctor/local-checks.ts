@@ -18,7 +18,10 @@ import { type Finding, failed, passed, warning } from "./finding.ts";
 
 /** Free disk space below this is reported. */
 const freeBytesMin = 256 * 1024 * 1024;
-/** Lower limits on open files are reported: each connection, log and snapshot takes one. */
+/**
+ * A lower limit on open files is reported, because each connection, log and snapshot needs a file
+ * descriptor.
+ */
 const openFilesMin = 1_024;
 /** Libraries that must be installed once: two copies do not recognise each other's objects. */
 const singletons = ["@libp2p/interface", "@mosaik/transport", "@mosaik/primitives"];
@@ -82,7 +85,7 @@ export function copiesCheck(folder: string): Finding {
       "update the package that depends on the older one, then run dedupe",
     );
   }
-  return passed("packages", "no library is installed in two versions");
+  return passed("packages", "no library is installed in more than one version");
 }
 
 /** Checks that an address is free to listen on: `host:port`, or `/ip4/host/tcp/port`. */
@@ -147,7 +150,7 @@ function writeThrough(file: string): void {
   }
 }
 
-/** Most folders that are searched: more than ordinary installations have. */
+/** The maximum number of folders to search. Ordinary installations have fewer. */
 const foldersMax = 5_000;
 
 /** The distinct versions of a package that are installed below a folder, sorted. */

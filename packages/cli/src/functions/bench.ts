@@ -21,7 +21,7 @@ export type BenchFlags = Omit<CallFlags, "all"> & {
   readonly duration?: number | undefined;
 };
 
-/** Most durations of calls that are recorded. */
+/** The maximum number of latency samples. */
 const durationsMax = 1_000_000;
 
 /** Calls a function again and again for a while, and prints the rate, durations and errors. */
@@ -37,7 +37,7 @@ export async function benchFunction(
     const { node, signal } = session;
     const definition = await findDefinition(environment, name, options, session);
     if (definition.input !== undefined) {
-      const message = `the input of '${name}' is streamed: only calls with one input can be measured`;
+      const message = `the input of '${name}' is streamed: only calls with a single input can be benchmarked`;
       throw new CliError("USAGE", message, { hint: "mosaik functions call" });
     }
     const input = await inputOf(environment, definition, given);

@@ -99,7 +99,7 @@ const answerColumns: readonly Column<AnswerRow>[] = [
   { title: "ANSWER", of: ({ output, error }) => error ?? jsonOf(output) },
 ];
 
-/** Defines a function as the nodes do that serve it, without its schemas. */
+/** Builds the same function definition that the serving nodes use, without its schemas. */
 export async function findDefinition(
   environment: Environment,
   name: string,
@@ -162,22 +162,25 @@ function parseJson(input: string): unknown {
   }
 }
 
-/** True for the answer of a function that streams it. */
+/** True if a function's result is a stream. */
 export function isIterable(value: unknown): value is AsyncIterable<unknown> {
   return typeof value === "object" && value !== null && Symbol.asyncIterator in value;
 }
 
-/** Throws the error of a call in terms of its input, since the schemas are not known here. */
+/**
+ * Rethrows the error of a call in terms of its input, because the command line does not know the
+ * schemas.
+ */
 export function explained(error: unknown): never {
   const { declared, refusals } = isMosaikError(error) ? error.data : {};
   if (Object.values(refusals ?? {}).includes("incompatible")) {
     const hint = "compare it with the schema in the definition of the function";
-    throw new CliError("USAGE", "the input does not match the function", {
+    throw new CliError("USAGE", "the input does not match the function's schema", {
       hint,
       cause: error,
     });
   }
   if (declared === undefined) throw error;
-  const message = `the function answered with an error: ${jsonOf(declared)}`;
+  const message = `the function returned an error: ${jsonOf(declared)}`;
   throw new CliError("HANDLER_FAILED", message, { hint: "correct the input", cause: error });
 }

@@ -14,7 +14,10 @@ interface ConfigureFlags extends ActFlags, InspectFlags {
   readonly minVoters?: number | undefined;
 }
 
-/** Changes settings of a group at all of its members. Prints all settings; without options only that. */
+/**
+ * Changes a group's settings on all its members, and prints the settings. Without options, it only
+ * prints them.
+ */
 export async function configureGroup(
   environment: Environment,
   nameOrId: string,

@@ -21,13 +21,16 @@ import {
   readGroupViews,
 } from "./views.ts";
 
-/** Upper limit for saving the same state again because more was written to it. */
+/** How many times a state is saved again if it keeps being written to. */
 const savesMax = 5;
-/** Members notice other instances within some heartbeats: how often, and how many times, to ask, ms. */
+/**
+ * Members notice other instances within a few heartbeats. These are the interval in milliseconds
+ * and the number of attempts to ask them.
+ */
 const meetEveryMs = 500;
 const meetTriesMax = 40;
 
-/** The state of an instance in a file. */
+/** The state of an instance that was saved to a file. */
 interface SavedState {
   readonly file: string;
   readonly instance: string;
@@ -45,8 +48,8 @@ interface MovedMember {
 }
 
 /**
- * Ends the split brain of a group: saves the state of every instance but one to a file, then has the
- * members of these join the one that stays.
+ * Resolves a split brain. Saves the state of every other instance to a file, then tells their
+ * members to join the instance that is kept.
  */
 export async function keepInstance(
   environment: Environment,
@@ -62,7 +65,7 @@ export async function keepInstance(
     const kept = instanceOf(instances, instance);
     const others = instances.filter((one) => one !== kept);
     if (others.length === 0) {
-      const message = `all members of ${group.name} that can be inspected are in ${kept.id}`;
+      const message = `all members of ${group.name} that can be inspected belong to ${kept.id}`;
       throw new CliError("NOT_FOUND", message, { hint: "mosaik doctor" });
     }
     const open: Open = (peer) => inspectToWrite(environment, options, session, peer);
@@ -72,7 +75,7 @@ export async function keepInstance(
     await confirm(
       environment,
       options,
-      `have ${count} members of ${group.name} replace their state by that of ${kept.id}?`,
+      `replace the state of ${count} members of ${group.name} with the state of ${kept.id}?`,
     );
     const saved: SavedState[] = [];
     const moved: MovedMember[] = [];
@@ -85,7 +88,7 @@ export async function keepInstance(
     printer.one({ group: group.id, instance: kept.id, saved, moved }, () => [
       ...saved.map((one) => [{ text: `${formatBytes(one.bytes)} saved to ${one.file}` }]),
       ...moved.map(({ peer, archive }) => [
-        { text: `${peerLabel(peer)} joins the instance that stays` },
+        { text: `${peerLabel(peer)} is joining the instance that was kept` },
         { text: archive === undefined ? "" : "; its old log is archived" },
       ]),
     ]);
@@ -94,14 +97,14 @@ export async function keepInstance(
 
 type Open = (peer: PeerId) => Promise<DiagnosticsClient>;
 
-/** An instance that is to end. */
+/** An instance that will be given up. */
 interface Ending {
   readonly group: GroupView;
   readonly other: GroupInstance;
   readonly open: Open;
 }
 
-/** The instance of an id, or of the first digits of one. */
+/** Finds an instance by its id or id prefix. */
 function instanceOf(instances: readonly GroupInstance[], digits: string): GroupInstance {
   const found = instances.filter(({ id }) => id.startsWith(digits.replace(/…$/, "")));
   const [first, second] = found;
@@ -117,8 +120,8 @@ function instanceOf(instances: readonly GroupInstance[], digits: string): GroupI
 }
 
 /**
- * Makes sure that every member of an instance that runs can be told to leave it: one that stays would
- * keep the split brain alive.
+ * Checks that every running member of an instance can be told to leave it. A single member that
+ * stayed would keep the split brain alive.
  */
 async function checkAccess(
   environment: Environment,
@@ -140,7 +143,7 @@ async function checkAccess(
   }
 }
 
-/** Saves the state of an instance, and has its members join another one. */
+/** Saves the state of an instance, and tells its members to join another instance. */
 async function endInstance(
   session: NodeSession<CliNode>,
   ending: Ending,
@@ -186,7 +189,10 @@ async function endInstance(
   return { saved: { file, instance, ...saved }, moved };
 }
 
-/** Asks a member to join another instance, until it has met a member of that. */
+/**
+ * Asks a member to join another instance, and retries until it has connected to a member of that
+ * instance.
+ */
 async function askToJoin(
   session: NodeSession<CliNode>,
   client: DiagnosticsClient,
@@ -200,7 +206,7 @@ async function askToJoin(
     if (answer.outcome !== "unmet") return answer;
     await pause(meetEveryMs, session.signal);
   }
-  const message = `${peerLabel(client.peer)} has not met a member of instance ${instance}`;
+  const message = `${peerLabel(client.peer)} has not connected to a member of instance ${instance}`;
   throw new CliError("TIMEOUT", message, {
     hint: `mosaik peers why ${peerLabel(client.peer)}`,
   });

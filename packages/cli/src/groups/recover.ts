@@ -24,8 +24,8 @@ import { saveFile } from "./snapshot.ts";
 import { findGroup, type GroupView, instancesOf, readGroupViews } from "./views.ts";
 
 /**
- * Continues a group after a permanent loss of most of its voters, with the member that has most of
- * the log.
+ * Recovers a group from the member with the longest log, after a majority of its voters was
+ * permanently lost.
  */
 export async function recoverGroup(
   environment: Environment,
@@ -37,7 +37,8 @@ export async function recoverGroup(
     const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
     const { peer, view } = longestLogOf(group);
     const voters = Object.entries(view.members).filter(([, { voting }]) => voting);
-    // A node that has lost its data is still connected, but under a new member id, and the former one never votes again.
+    // A node that has lost its data is still connected, but under a new member id. Its old member
+    // never votes again.
     const isEmptied = (id: string, node: string): boolean =>
       [...group.views].some(([reporter, { me }]) => reporter === node && me !== id);
     const lost = voters
@@ -50,8 +51,8 @@ export async function recoverGroup(
     }
     const names = lost.map((one) => peerLabel(one.peer)).join(", ");
     const question =
-      `are the disks of ${names} lost for good? ${group.name} continues with the log of ` +
-      `${peerLabel(peer)} up to position ${view.lastIndex}; commands that only they have are lost`;
+      `are the disks of ${names} permanently lost? ${group.name} will continue with the log of ` +
+      `${peerLabel(peer)} up to position ${view.lastIndex}; commands that were only on those disks will be lost`;
     await confirm(environment, options, question);
     await using client = await inspectToWrite(environment, options, session, peer);
     const request = { group: group.id };
@@ -61,7 +62,7 @@ export async function recoverGroup(
     const facts = { group: group.id, peer, instance, position, lost: lost.map((one) => one.peer) };
     printer.one(facts, () => [
       [{ text: `${peerLabel(peer)} continues ${group.name} from position ${position}` }],
-      [{ text: "start new members, so that it survives the next loss" }],
+      [{ text: "start new members, so that the group can survive another failure" }],
     ]);
   });
 }
@@ -91,11 +92,14 @@ export interface Restored {
   readonly instance: string;
   /** The file with the former state; absent if the group had none. */
   readonly saved?: { readonly file: string; readonly bytes: number };
-  /** Running members and observers that had not followed when `--timeout` was over. */
+  /**
+   * The running members and observers that did not have the restored state when `--timeout`
+   * expired.
+   */
   readonly behind: readonly PeerId[];
 }
 
-/** Interval between two looks at the members that have to follow a restore, ms. */
+/** How often to check whether the members have the restored state, in milliseconds. */
 const followEveryMs = 250;
 
 /** Replaces the state of a group by the state in a snapshot file. */
@@ -136,8 +140,9 @@ export async function verifyFile(environment: Environment, file: string): Promis
 }
 
 /**
- * Asks for confirmation, saves the present state of a group, restores a file, and waits for the other
- * members to follow. After any error but `UNKNOWN_OUTCOME` the group is unchanged, and no file is left.
+ * Asks for confirmation, saves a group's current state, restores a file, and waits for the other
+ * members to catch up. After any error except `UNKNOWN_OUTCOME`, the group is unchanged and no file
+ * is left behind.
  */
 export async function restoreSnapshot(
   environment: Environment,
@@ -149,7 +154,7 @@ export async function restoreSnapshot(
   if (head.machine !== group.machine) {
     throw new CliError(
       "USAGE",
-      `${path} has a state of '${head.machine}', not '${group.machine}'`,
+      `${path} is a snapshot of '${head.machine}', not '${group.machine}'`,
       {
         hint: "mosaik groups ls",
       },
@@ -163,8 +168,8 @@ export async function restoreSnapshot(
   const { peer } = client;
   const isBlank = group.views.get(peer)?.instance === "";
   const file = options.save ? resolve(environment.cwd, options.save) : freeName(`${path}.before`);
-  const saving = isBlank ? "" : `, and save the present state to ${file}`;
-  await confirm(environment, options, `replace the state of ${group.name} by ${path}${saving}?`);
+  const saving = isBlank ? "" : `, and save the current state to ${file}`;
+  await confirm(environment, options, `replace the state of ${group.name} with ${path}${saving}?`);
 
   const id = group.id as GroupId;
   const { signal } = session;
@@ -178,14 +183,14 @@ export async function restoreSnapshot(
       if (saved) await rm(file, { force: true });
       throw cause;
     }
-    const former = saved ? `; the former state is in ${file}` : "";
+    const former = saved ? `; the previous state was saved to ${file}` : "";
     const message = `the state of ${group.name} may have been replaced: ${cause.message}${former}`;
     throw new CliError("UNKNOWN_OUTCOME", message, { cause, hint: "run this command again" });
   }
 
   const behind = await awaitFollowers(environment, options, session, group, { peer, instance });
   for (const other of behind) {
-    const text = `${peerLabel(other)} does not have the restored state yet, and follows once it reaches ${peerLabel(peer)}`;
+    const text = `${peerLabel(other)} does not have the restored state yet, and will get it once it reaches ${peerLabel(peer)}`;
     notice(environment, options, text);
   }
   return { peer, instance, ...(saved && { saved }), behind };
@@ -217,7 +222,10 @@ async function openKeeper(
   throw refusal ?? new CliError("NOT_FOUND", message);
 }
 
-/** The name, with a number if such a file exists: an earlier restore must not block this one. */
+/**
+ * Adds a number to the name if the file exists, so that an earlier restore does not block this
+ * restore.
+ */
 function freeName(name: string): string {
   let free = name;
   for (let number = 2; existsSync(free); number++) free = `${name}.${number}`;

@@ -27,7 +27,10 @@ interface GroupRow {
   readonly leaderName: string | undefined;
   readonly term: number;
   readonly commit: number;
-  /** Voters that may be lost before writes stop; below 0, they have stopped. */
+  /**
+   * How many more voters can fail before writes stop. It is negative if writes have already
+   * stopped.
+   */
   readonly mayLose: number;
   readonly canCommit: boolean;
 }
@@ -86,7 +89,7 @@ interface MemberRow extends CatchingUp {
   readonly role: string;
   readonly voting: boolean;
   readonly bonded: boolean;
-  /** Positions that the member is behind the leader, as reported by the leader. */
+  /** How many log entries the member is behind, as reported by the leader. */
   readonly trails?: number;
   /** Reported only by the member itself. */
   readonly term?: number;
@@ -188,7 +191,7 @@ function figure(value: number | undefined): string {
   return value === undefined ? "" : String(value);
 }
 
-/** Most entries that a node returns per request. */
+/** The maximum number of entries that a node returns per request. */
 const pageMax = 64;
 
 /** Prints entries of a group's log that are not yet replaced by a snapshot. */

@@ -40,7 +40,11 @@ export async function writeSnapshot(
       facts,
       () => [
         [{ text: `${file}: ${formatBytes(size)}, ${what}` }],
-        [{ text: "mosaik groups restore puts it back; readSnapshot() of @mosaik/groups reads it" }],
+        [
+          {
+            text: "restore it with mosaik groups restore, or read it with readSnapshot() from @mosaik/groups",
+          },
+        ],
       ],
       file,
     );
@@ -48,9 +52,9 @@ export async function writeSnapshot(
 }
 
 /**
- * Writes the current state of a group to a new file, and returns its header, its size in bytes, and the
- * member that it came from. If one member fails, as when it finds its files damaged, it tries the others. No
- * file is left after an error.
+ * Writes a group's current state to a new file, and returns its header, its size in bytes and the
+ * member that it came from. If a member fails, for example because its files are damaged, the other
+ * members are tried. No file is left after an error.
  */
 export async function saveSnapshot(
   environment: Environment,
@@ -114,7 +118,7 @@ export async function saveFile<Result>(
   replaces = false,
 ): Promise<{ readonly result: Result; readonly size: number }> {
   const part = `${file}.part`;
-  if (!replaces && existsSync(file)) throw unwritable(file, "the file exists already");
+  if (!replaces && existsSync(file)) throw unwritable(file, "the file already exists");
   const out = await open(part, "w", 0o600).catch((cause: NodeJS.ErrnoException) => {
     throw unwritable(file, cause.code ?? cause.message, cause);
   });

@@ -3,10 +3,10 @@ import type { Environment } from "../environment.ts";
 import { Interrupted } from "../errors.ts";
 import { type InitChoices, type PackageTool, type Template, tutorialNames } from "./templates.ts";
 
-/** The choices that the command line already has. */
+/** The choices that were given on the command line. */
 type Known = { readonly [Name in keyof InitChoices]: InitChoices[Name] | undefined };
 
-/** Asks for the choices that the command line does not have. */
+/** Asks for the choices that were not given on the command line. */
 export async function askChoices(environment: Environment, known: Known): Promise<InitChoices> {
   const streams = {
     input: environment.stdin as NodeJS.ReadStream, // a terminal, as checked before
@@ -18,7 +18,7 @@ export async function askChoices(environment: Environment, known: Known): Promis
     answered(
       await text({
         ...streams,
-        message: "Which folder should it be created in?",
+        message: "In which folder should the project be created?",
         placeholder: "hello-mosaik",
         defaultValue: "hello-mosaik",
       }),
@@ -38,7 +38,7 @@ export async function askChoices(environment: Environment, known: Known): Promis
           ...tutorialNames.map((value) => ({
             value,
             label: value,
-            hint: "a tutorial of the site",
+            hint: "a tutorial from the documentation",
           })),
         ],
       }),

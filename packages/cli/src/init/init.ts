@@ -46,7 +46,7 @@ async function choose(
   const { template, pm } = options;
   const isThere = environment.stdin.isTTY === true && environment.stdout.isTTY === true;
   if ((dir !== undefined && template !== undefined) || !isThere) {
-    if (dir === undefined) throw new CliError("USAGE", "the folder is missing: mosaik init DIR");
+    if (dir === undefined) throw new CliError("USAGE", "no folder was given: run mosaik init DIR");
     return { dir, template: template ?? "stream", pm: pm ?? "npm" };
   }
   const { askChoices: ask } = await import("./ask.ts");

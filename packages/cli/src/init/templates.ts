@@ -2,7 +2,10 @@ import { version } from "../version.ts";
 import backend from "./backend.json" with { type: "json" };
 import tutorials from "./tutorials.json" with { type: "json" };
 
-/** The names of the templates: larger ones of several files, and the tutorials of the site. */
+/**
+ * The names of the templates: the projects of several files, and the tutorials from the
+ * documentation.
+ */
 export type Template =
   | "stream"
   | "group"

@@ -14,9 +14,10 @@ const silentMaxMs = 3_000;
 const checkEveryMs = 500;
 
 /**
- * Reports the catalog of a node, its changes, and whether the node reaches any other, until `signal` aborts. A peer
- * that says goodbye is reported as gone at once. An unreachable peer is reported only while this node hears others,
- * because a node that is cut off finds everybody unreachable.
+ * Reports a node's catalog, its changes, and whether the node can reach any other node, until
+ * `signal` aborts. A peer that leaves gracefully is reported as gone at once. An unreachable peer
+ * is reported only while this node hears from other peers, because a node that is cut off finds
+ * everybody unreachable.
  */
 export async function followCatalog(
   node: CliNode,

@@ -32,8 +32,9 @@ const anything = v.unknown();
 type OpenRequest = Exclude<InspectorRequest, { kind: "stop" }>;
 
 /**
- * Serves one page until its socket closes: tells it the catalog of `node`, and runs its requests on the diagnostics of
- * other nodes. They see the identity and the tickets of `node`, and decide by those what they allow.
+ * Serves one page until its socket closes. It sends the page the catalog of `node`, and forwards
+ * the page's requests to the diagnostics of other nodes. Those nodes decide what to allow by the
+ * identity and tickets of `node`.
  *
  * @param key - The read key of the nodes, if there is one.
  */
@@ -105,7 +106,7 @@ export function forward(socket: WebSocket, node: CliNode, key: string | undefine
     if (!decoded.ok) return socket.close(1_008, "malformed request");
     const request = decoded.value;
     if (request.kind === "stop") requests.get(request.id)?.abort();
-    else if (requests.has(request.id)) socket.close(1_008, "the id of the request is in use");
+    else if (requests.has(request.id)) socket.close(1_008, "the request id is already in use");
     else answer(request, bytes.byteLength).catch(() => socket.terminate());
   });
 

@@ -30,7 +30,7 @@ export async function inspect(environment: Environment, options: InspectorOption
   await withNode(environment, { ...options, tag }, async ({ node, signal }) => {
     await using server = await serveInspector(node, { folder: () => folder, port, key });
     const url = server.oneTimeUrl();
-    if (printer.format === "table") printer.value(`open this URL (valid once): ${url}`);
+    if (printer.format === "table") printer.value(`open this URL (it works once): ${url}`);
     else printer.item({ event: "serving", url }, () => []);
     if (options.open && environment.stdout.isTTY === true) {
       open(environment, options, server.oneTimeUrl());

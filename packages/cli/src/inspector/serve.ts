@@ -12,11 +12,17 @@ import { InspectorRequestMessage } from "./wire.ts";
 
 /** Options of {@link serveInspector}. */
 export interface ServeInspectorOptions {
-  /** Returns the absolute path of the folder with the built page. It is called for every request of a file. */
+  /**
+   * Returns the absolute path of the folder with the built page. It is called each time a file is
+   * requested.
+   */
   readonly folder: () => string | Promise<string>;
   /** The port on 127.0.0.1. Default: a free port. */
   readonly port?: number | undefined;
-  /** The read key of the nodes. Default: the key in the node's invite, or else that of this user on this machine. */
+  /**
+   * The read key of the nodes. Default: the key in the node's invite, or else the key that this
+   * user's programs share on this machine.
+   */
   readonly key?: string | undefined;
 }
 
@@ -24,13 +30,22 @@ const optionNames: OptionNames<ServeInspectorOptions> = { folder: true, port: tr
 
 /** The running server of the inspector. */
 export interface InspectorServer extends AsyncDisposable {
-  /** The secret URL of the page. Whoever has it on this machine can do all that the node may do through diagnostics. */
+  /**
+   * The secret URL of the page. Anyone on this machine who has it can use the diagnostics with the
+   * node's permissions.
+   */
   readonly url: string;
-  /** Returns a URL that redirects to {@link url} once. Unlike that URL, it may appear in a list of processes. */
+  /**
+   * Returns a URL that redirects to {@link url} and works only once, so it is safe to pass as a
+   * process argument.
+   */
   oneTimeUrl(): string;
 }
 
-/** Pages at once. Each is one diagnostics client of every node, and a node accepts eight from one peer. */
+/**
+ * The maximum number of open pages. Each page is a diagnostics client of every node, and a node
+ * accepts eight clients per peer.
+ */
 export const pagesMax = 6;
 
 const types: Readonly<Record<string, string>> = {

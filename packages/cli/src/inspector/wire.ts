@@ -28,8 +28,9 @@ const schema = v.variant("kind", [
 ]);
 
 /**
- * A request of the page. All kinds except `stop` mirror a method of the diagnostics client. They are answered with any
- * number of values and then `end` or `failed`. An inspection stays open until its `open` request is stopped.
+ * A request from the page. Every kind except `stop` mirrors a method of the diagnostics client, and
+ * is answered with any number of values followed by `end` or `failed`. An inspection stays open
+ * until its `open` request is stopped.
  */
 export type InspectorRequest = v.InferOutput<typeof schema>;
 

@@ -9,7 +9,7 @@ import { configFolder } from "../config/sources.ts";
 import type { Environment } from "../environment.ts";
 import { readSecretKey } from "../keys.ts";
 
-/** The options of a node that say who it is, and whom it admits. */
+/** The options that set a node's identity and which peers it admits. */
 type Admission = Pick<
   ComposeNodeOptions,
   "secretKey" | "tickets" | "admit" | "authorities" | "revocations"
@@ -45,8 +45,9 @@ export async function admissionOf(
 }
 
 /**
- * Warns if a node that others can dial has a ticket for joining, but asks for none. The network then very likely asks
- * for tickets, and `--admit` was forgotten. It is no error, because tickets are handed out before they are required.
+ * Warns if a node that others can dial has a join ticket but does not require one. The network then
+ * very likely requires tickets, and `--admit` was forgotten. This is not an error, because tickets
+ * are handed out before they become required.
  */
 export async function warnIfAdmittingAll(
   environment: Environment,
@@ -69,7 +70,7 @@ export async function warnIfAdmittingAll(
   }
 }
 
-/** The files that say who a node of a command is. */
+/** The files with the key and tickets of a command's node. */
 export interface CredentialFiles {
   readonly keyFile?: string | undefined;
   readonly ticketFile?: string | undefined;
@@ -107,7 +108,10 @@ async function credentialsOf(
   return { secretKey, tickets: [...tickets, ticket] };
 }
 
-/** Differs if the content of one of the files does, so that a kept node never serves a command with other rights. */
+/**
+ * Returns a digest of the files' contents, so that a kept node is never reused by a command with
+ * different permissions.
+ */
 export function credentialsDigest(environment: Environment, files: CredentialFiles): string {
   const texts = [files.keyFile, files.ticketFile, files.authorityKey].map(
     (file) => file && readText(environment, file),
@@ -149,7 +153,10 @@ export function rememberRevocations(
   return node.revocations.subscribe(save);
 }
 
-/** The authorities are part of the name, because a node drops the revocations of keys that it does not obey. */
+/**
+ * The authorities are part of the name, because a node drops revocations from keys that it does not
+ * trust.
+ */
 function revocationsFolder(
   environment: Environment,
   { network, authorities = [] }: Network,

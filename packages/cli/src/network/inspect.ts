@@ -8,7 +8,7 @@ import { CliError } from "../errors.ts";
 import { peerLabel } from "../output/peer-label.ts";
 import type { CliNode, NodeSession } from "./join.ts";
 
-/** Most concurrent inspections. */
+/** The maximum number of concurrent inspections. */
 const inspectionsMax = 8;
 
 /** The read key of the nodes, if one was given. */
@@ -21,8 +21,8 @@ export function readKeyOf(
 }
 
 /**
- * The other nodes of the network that can be inspected. Other commands, and pages that only look, are left out unless
- * they listen: they cannot be dialled, and come and go.
+ * Returns the other nodes that can be inspected. Other commands and observing pages are left out
+ * unless they listen, because they cannot be dialled and they come and go.
  */
 export function inspectablePeers({ discovery }: CliNode): PeerId[] {
   return [...discovery.catalog.value.peers.values()].flatMap((entry) =>
@@ -71,7 +71,7 @@ async function inspectNode<Value>(
   }
 }
 
-/** Connects to a node to read its diagnostics: with the read key, where one is configured. */
+/** Connects to a node to read its diagnostics, with the read key if one is configured. */
 export async function inspectToRead(
   environment: Environment,
   options: InspectFlags,
@@ -83,10 +83,10 @@ export async function inspectToRead(
 }
 
 /**
- * Connects to a node to run actions there.
+ * Connects to a node to run actions on it.
  *
- * @throws `NOT_ALLOWED` if this command is not an operator of the node. So a command that acts on several nodes can
- * find that out before it has changed any.
+ * @throws `NOT_ALLOWED` if this command is not an operator of the node. A command that acts on
+ * several nodes can therefore find that out before it has changed any of them.
  */
 export async function inspectToWrite(
   environment: Environment,
@@ -101,7 +101,7 @@ export async function inspectToWrite(
     const message = 'acting on a node needs the grant "operate:node"';
     throw new CliError("NOT_ALLOWED", message, { detail: "diagnostics-grant" });
   }
-  throw new CliError("NOT_ALLOWED", `the node ${peerLabel(peer)} does not obey this authority`, {
-    hint: "start it with the id of that key as --authority, or in `authorities`",
+  throw new CliError("NOT_ALLOWED", `the node ${peerLabel(peer)} does not trust this authority`, {
+    hint: "start the node with the peer id of that key in --authority or `authorities`",
   });
 }

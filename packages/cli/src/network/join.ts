@@ -33,8 +33,8 @@ export type BaseInit = Omit<ComposeNodeOptions<object>, "services"> & {
 };
 
 /**
- * Commands name a purpose instead of addresses. The transport takes addresses for the user's explicit wish, and
- * would open a node without a secret to other machines.
+ * Commands name a purpose instead of addresses. The transport would treat addresses as the user's
+ * explicit choice, and would expose a node without a secret to other machines.
  */
 type Listening = "nowhere" | "for-peers" | "for-peers-and-pages" | "for-this-machine";
 
@@ -105,7 +105,7 @@ export async function baseInit(
 const localTcp = "/ip4/127.0.0.1/tcp/0";
 const localWebSockets = `${localTcp}/ws`;
 
-/** The transport of a command that was not told where to listen. */
+/** Creates the transport of a command that was started without `--listen`. */
 function transportFor(listening: Listening, options: Libp2pTransportOptions): TransportFactory {
   const on = (...listen: readonly string[]) => libp2pTransport({ ...options, listen });
   switch (listening) {
@@ -172,7 +172,7 @@ async function whenJoined(node: CliNode, seeds: number, deadline: AbortSignal): 
   const { discovery } = node;
   await discovery.sync(first, { signal: deadline });
   if (discovery.info(first)?.partial !== true) return;
-  // It has only told of some that have the full catalog.
+  // The seed has only told this node about other nodes that have the full catalog.
   const full = [...discovery.catalog.value.peers.values()].filter(({ partial }) => !partial);
   const syncs = full.map(({ peer }) => discovery.sync(peer, { signal: deadline }));
   if (syncs.length > 0) await Promise.any(syncs).catch(() => syncs[0]);
@@ -184,7 +184,9 @@ async function whenFound(node: CliNode, deadline: AbortSignal, nothing: CliError
   await whenConnected(node, search.signal);
 }
 
-/** Nodes on the LAN answer within a fraction of a second; the second query comes after one. */
+/**
+ * Nodes on the LAN answer within a fraction of a second. The second query is sent after one second.
+ */
 const searchMs = 2_500;
 
 async function whenConnected(node: CliNode, signal: AbortSignal): Promise<void> {
@@ -263,7 +265,7 @@ export async function withCustomNode<Node extends CliNode>(
   const isSearching = init.seeds.length === 0 && options.mdns === undefined;
   const nothing = new CliError(
     "INVALID_CONFIG",
-    `no node of the network '${init.network}' was found nearby, and no seed was given`,
+    `no node of the network '${init.network}' was found on the local network, and no seed was given`,
     {
       hint: "check the name of the network, or add --seed ADDRESS or the invite that a node prints",
     },

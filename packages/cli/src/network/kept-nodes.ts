@@ -16,10 +16,14 @@ interface KeptNode<Node> {
 export class KeptNodes<Node extends Keepable = Keepable> {
   readonly #nodes = new Map<string, KeptNode<Node>>();
 
-  /** The node for these options, which several commands may use. Its `close` ends only the use of it. */
+  /**
+   * Returns the node for these options, which several commands may share. Its `close` only releases
+   * it.
+   */
   async get<Started extends Node>(key: string, start: () => Promise<Started>): Promise<Started> {
     let kept = this.#nodes.get(key);
-    // in use, it may still be joining; otherwise its network has been restarted
+    // A node that is in use may still be joining. An unused node without connections means that its
+    // network has restarted.
     if (kept === undefined || (kept.users === 0 && !kept.node?.connections.value.size)) {
       void kept?.node?.close();
       kept = { starting: start(), users: 0 };

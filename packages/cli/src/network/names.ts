@@ -13,8 +13,8 @@ export type DisappearedPeer = Infer<typeof DisappearedSection.value>[string] & {
 };
 
 /**
- * Asks a neighbour for the peers that disappeared in the last hour and did not return, the last one last,
- * and learns their names. None if it does not let us look.
+ * Asks a neighbour for the peers that disappeared in the last hour and have not returned, oldest
+ * first, and learns their names. Returns no peers if the neighbour refuses the inspection.
  */
 export async function readDisappeared(
   environment: Environment,
@@ -36,7 +36,7 @@ export async function readDisappeared(
 }
 
 /**
- * Finds a peer by its name, its id or the start of it, also one that disappeared in the last hour.
+ * Finds a peer by its name, id or id prefix, including peers that disappeared in the last hour.
  *
  * @throws `NOT_FOUND` or `USAGE`.
  */
@@ -55,7 +55,7 @@ export async function findPeer(
   const found = present.length > 0 ? present : lost;
   const [first, second] = found;
   if (first === undefined) {
-    const message = `no peer is called '${text}' or has an id that starts with it`;
+    const message = `no peer has the name or id prefix '${text}'`;
     throw new CliError("NOT_FOUND", message, { hint: "mosaik peers ls" });
   }
   if (second === undefined) return first;

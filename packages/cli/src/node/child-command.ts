@@ -22,7 +22,10 @@ const graceMs = 5_000;
 /** Time between two checks whether the subprocesses of a command have exited, ms. */
 const pollMs = 20;
 
-/** True where a `detached` child leads a process group, through which a signal reaches its subprocesses too. */
+/**
+ * True on platforms where a `detached` child leads a process group, so that a signal also reaches
+ * its subprocesses.
+ */
 export const hasProcessGroups: boolean = process.platform !== "win32";
 
 /**
@@ -72,7 +75,10 @@ export function supervise(child: ChildProcess): ChildCommand {
   };
 }
 
-/** Signals a command and its subprocesses, and returns false if none is left. The signal 0 only asks. */
+/**
+ * Signals a command and its subprocesses, and returns false if none is left. Signal 0 only checks
+ * whether they exist.
+ */
 function signalAll(child: ChildProcess, signal: NodeJS.Signals | 0): boolean {
   if (child.pid === undefined) return false;
   if (!hasProcessGroups) return child.kill(signal);

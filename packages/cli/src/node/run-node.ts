@@ -161,7 +161,7 @@ function announce(printer: Printer, node: CliNode, service: Service): void {
     ...(limits === undefined ? [] : [[{ text: `limits   ${limited.join(", ")}` }]]),
   ];
   printer.lines(lines);
-  // never cut, since it is for copying
+  // The invite is never truncated, because people copy it.
   printer.value(`invite   ${invite ?? "none: this node does not listen"}`);
 }
 

@@ -22,7 +22,7 @@ export async function confirm(
   const terminal = createInterface({ input: environment.stdin, output: environment.stderr });
   const interrupt = new AbortController();
   const signal = AbortSignal.any([environment.signal, interrupt.signal]);
-  // while it asks, it receives Ctrl-C as a key
+  // While the prompt is open, Ctrl-C arrives as a key instead of a signal.
   terminal.once("SIGINT", () => interrupt.abort(new Interrupted("SIGINT", 130)));
   try {
     const answer = await terminal.question(`${sanitizeText(question)} [y/N] `, { signal });

@@ -4,7 +4,7 @@ import { shortenId } from "./printer.ts";
 /** The names of the peers that this process has met, by id. Ids are unique in all networks. */
 const names = new Map<string, string>();
 
-/** Remembers the names of peers for {@link peerLabel}: those from their tags `name=…`. */
+/** Remembers the names from peers' `name=…` tags for {@link peerLabel}. */
 export function learnNames(
   peers: Iterable<{ readonly peer: string; readonly tags: Iterable<string> }>,
 ): void {
@@ -19,7 +19,7 @@ export function peerLabel(peer: string): string {
   return names.get(peer) ?? shortenId(peer);
 }
 
-/** True if a text is the name of a peer, its id or the start of it. */
+/** True if a text is a peer's name, id or id prefix. */
 export function isCalled(
   { peer, tags }: { readonly peer: string; readonly tags: ReadonlySet<string> },
   text: string,
@@ -27,7 +27,7 @@ export function isCalled(
   return peer.startsWith(text) || tags.has(`name=${text}`);
 }
 
-/** The text for a writer, of whose id only the first digits are known. */
+/** Returns the label of a writer, for which only an id prefix is known. */
 export function writerLabel(digits: string): string {
   const [peer = digits] = [...names.keys()].filter((id) => id.startsWith(digits));
   return peerLabel(peer);

@@ -132,7 +132,7 @@ export class Printer {
     else this.lines(layOut(rows, columns, this.columns));
   }
 
-  /** One thing. */
+  /** Prints a single object. */
   one(facts: Facts, lines: () => readonly Line[], value?: string): void {
     if (this.format === "value" && value !== undefined) this.value(value);
     else if (this.format === "table" || this.format === "value") this.lines(lines());

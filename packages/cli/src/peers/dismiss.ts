@@ -21,7 +21,7 @@ export async function dismissPeer(
     const { peers } = session.node.discovery.catalog.value;
     const name = peerLabel(peer);
     if (peers.has(peer)) {
-      const message = `${name} is in the network: only a peer that disappeared can be dismissed`;
+      const message = `${name} is still in the network: only a peer that disappeared can be dismissed`;
       throw new CliError("USAGE", message);
     }
     await confirm(environment, options, `is ${name} gone for good?`);
@@ -29,7 +29,9 @@ export async function dismissPeer(
       await using client = await inspectToWrite(environment, options, session, other);
       const { dismissed } = await client.act(DismissAction, { peer }, { signal: session.deadline });
       if (!dismissed) continue; // it joined later
-      return printer.one({ peer, name }, () => [[{ text: `${name} is not a problem any more` }]]);
+      return printer.one({ peer, name }, () => [
+        [{ text: `${name} is no longer reported as a problem` }],
+      ]);
     }
     throw new CliError("NOT_FOUND", `no node remembers ${name}`);
   });

@@ -21,16 +21,16 @@ interface PeerRow {
   /** Number of streams it produces and groups it is a member of. */
   readonly produces: number;
   readonly groups: number;
-  /** Time of signing of its catalog entry, by its own clock, ms since 1970. */
+  /** When its catalog entry was signed, in milliseconds since 1970 on its own clock. */
   readonly signedAt: number;
   readonly rttMs?: number;
   /** Estimated by network coordinates, while there is no connection. */
   readonly estimatedRttMs?: number;
   readonly path?: "direct" | "relay";
   readonly uptimeMs?: number;
-  /** The time at which it disappeared without a goodbye, ms since 1970. */
+  /** When it disappeared without leaving gracefully, in milliseconds since 1970. */
   readonly missingSince?: number;
-  /** Version of its transport package: nodes of two releases in a row work together. */
+  /** The version of its transport package. Consecutive releases are compatible. */
   readonly version?: string | undefined;
 }
 

@@ -17,7 +17,7 @@ export interface QueueEdit {
   readonly ids: readonly string[];
 }
 
-/** The most jobs that one action changes. */
+/** The maximum number of jobs that one action changes. */
 const batchJobs = 256;
 
 const modes = { pause: "paused", drain: "draining", resume: "running" } as const;
@@ -57,8 +57,8 @@ export async function changeQueue(
     if (change === "remove")
       await confirm(environment, options, `remove ${countOf(ids.length)} from '${queue}'?`);
     let count = 0;
-    // Dead letters are taken oldest first, and their number is fixed in advance. So one that fails again at once is not
-    // retried twice.
+    // Dead letters are retried oldest first, and their number is fixed in advance, so a job that
+    // fails again at once is not retried twice.
     const wanted = ids.length > 0 ? ids.length : counts.failed;
     for (let at = 0; at < wanted; at += batchJobs) {
       count += await act(
@@ -99,7 +99,7 @@ export async function addJobToQueue(
     );
     const text = isNew
       ? `added the job '${id}'`
-      : `the job '${id}' exists already, and was not changed`;
+      : `the job '${id}' already exists, and was not changed`;
     printer.one({ queue, id, isNew }, () => [[{ text }]]);
   });
 }

@@ -58,7 +58,7 @@ function jobLines(job: JobReport, keptSignals: number): Line[] {
     key,
     parent: parent && nameOf(parent),
     attempt: String(attempt),
-    signals: keptSignals > 0 && `${keptSignals} received, but not waited for`,
+    signals: keptSignals > 0 && `${keptSignals} received but not yet awaited`,
     value,
     [state === "completed" ? "result" : "progress"]: output,
     error: firstLineOf(error),
@@ -68,7 +68,7 @@ function jobLines(job: JobReport, keptSignals: number): Line[] {
   );
 }
 
-/** What a step waits for, and what has come of it. */
+/** Describes what a step is waiting for, or how it ended. */
 function outcomeOf({ name, child, signal, untilMs, result, shown, error }: TimelineRow): string {
   return [
     child && nameOf(child),

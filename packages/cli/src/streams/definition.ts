@@ -54,7 +54,7 @@ export async function definitionOf(
   const reported = isSaid ? undefined : await reportedStream(environment, name, options, session);
   const codec = chosen === undefined ? codecOf(reported?.codec) : codecs[chosen];
   const version = streamVersion ?? reported?.version ?? 1;
-  // the types of its items are only known to the program that defines the stream
+  // Only the program that defines the stream knows the type of its items.
   return defineStream<unknown>(name, { codec: codec as Codec<unknown>, version });
 }
 

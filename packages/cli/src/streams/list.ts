@@ -155,7 +155,7 @@ interface SubscriptionRow {
   /** The consumer group that shares the stream, and the items that this member has not acknowledged. */
   readonly group?: string;
   readonly unacknowledged?: number;
-  /** The consumer's choice of items, and how many of them its filter left out. */
+  /** The consumer's filter, and how many items it has left out. */
   readonly filter?: string;
   readonly lag?: string;
   readonly filtered?: number;
@@ -252,7 +252,7 @@ function of(stream: string): (one: { readonly stream: string }) => boolean {
   return (one) => one.stream === stream;
 }
 
-/** Titles of the columns that are shown only if a subscription has something there. */
+/** The titles of columns that are hidden while they are empty. */
 const optionalTitles: ReadonlySet<string> = new Set([
   "GROUP",
   "UNACKNOWLEDGED",

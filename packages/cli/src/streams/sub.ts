@@ -68,7 +68,7 @@ export async function subscribe(
   });
 }
 
-/** Time in which another producer may accept after the first refusals, ms. */
+/** How long to wait for another producer to accept after the first refusals, in milliseconds. */
 const otherProducersMs = 500;
 
 /**

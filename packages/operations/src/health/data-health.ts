@@ -4,12 +4,14 @@ import type { ObservedGroup } from "./group-health.ts";
 import type { Look, ObservedNode } from "./network-state.ts";
 import { countOf, type FoundProblem, found, listOf } from "./problem.ts";
 
-/** The time in which a data node that is starting or restarting appears in the catalog, in milliseconds. */
+/**
+ * How long a starting or restarting data node may take to appear in the catalog, in milliseconds.
+ */
 const startMs = 5_000;
 
 /**
- * The problems of the shared data that its group does not show. A missing quorum and a split brain are problems of the
- * group `mosaik/keyspace`.
+ * Finds problems with the shared data. A lost quorum and a split brain are not among them, because
+ * they are reported as problems of the group `mosaik/keyspace`.
  */
 export function dataProblems(look: Look, groups: readonly ObservedGroup[]): FoundProblem[] {
   return [
@@ -86,15 +88,15 @@ function lost(look: Look): FoundProblem[] {
       severity: "error",
       subject: network,
       title: "The data nodes have lost the shared data",
-      evidence: `they hold a new key space, not the one that ${namesOf(look, clients)} used`,
+      evidence: `they hold a new key space instead of the key space that ${namesOf(look, clients)} used`,
       remedy:
-        "bring the former data nodes back, or run mosaik data restore FILE; to continue without the data, restart these clients",
+        "bring the previous data nodes back, or run mosaik data restore FILE; to continue without the data, restart these clients",
     }),
   ];
 }
 
 function full({ nodes, nameOf }: Look): FoundProblem[] {
-  // All data nodes have the same quota, but one that is catching up has an old size.
+  // All data nodes have the same quota, but a node that is catching up reports an outdated size.
   const [latest] = nodes
     .flatMap(({ dataNode }) => dataNode ?? [])
     .sort((a, b) => b.version - a.version);
@@ -109,7 +111,7 @@ function full({ nodes, nameOf }: Look): FoundProblem[] {
       title: isFull ? "The key space is full" : "The key space is nearly full",
       evidence:
         `it uses ${formatBytes(usedBytes)} of ${formatBytes(limitBytes)}, the quota of ${nameOf(setBy)}` +
-        (isFull ? "; writes that grow the data are refused" : "") +
+        (isFull ? "; writes that add data are refused" : "") +
         (areJobsHeld ? ", and no job starts, because results have used up the reserve" : ""),
       remedy:
         "delete data (mosaik collections ls shows the sizes), or restart the data nodes one by one with a higher --quota or quotaBytes",
@@ -137,7 +139,10 @@ function unserved(look: Look, groups: readonly ObservedGroup[]): FoundProblem[] 
   ];
 }
 
-/** Dead letters and jobs that are stuck. All data nodes report the same, so the leader speaks for them if it can. */
+/**
+ * Finds dead letters and stuck jobs. All data nodes report the same queues, so the leader's report
+ * is used if there is one.
+ */
 function ofQueues(look: Look): FoundProblem[] {
   const reports = look.nodes.flatMap(({ dataNode }) => dataNode ?? []);
   const report = reports.find(({ role }) => role === "leader") ?? reports[0];
@@ -150,15 +155,16 @@ function ofQueues(look: Look): FoundProblem[] {
     if (deadLetters > 0) {
       warn("dead letters", {
         title: `The queue ${name} has dead letters`,
-        evidence: `${countOf(deadLetters, "job")} failed for good`,
+        evidence: `${countOf(deadLetters, "job")} failed permanently`,
         remedy: `read the errors with \`mosaik queue jobs ${name}\`, then retry or remove the jobs`,
       });
     }
     if (stuck > 0) {
       warn("stuck handlers", {
         title: `The queue ${name} has stuck handlers`,
-        evidence: `${countOf(stuck, "handler")} did not return after being aborted, and each keeps a slot of its worker`,
-        remedy: "restart those workers, and let the handler pass run.signal to what it waits for",
+        evidence: `${countOf(stuck, "handler")} did not return after being aborted, and each still occupies a worker slot`,
+        remedy:
+          "restart those workers, and make the handler pass run.signal to everything it awaits",
       });
     }
     if (unserved > 0) {

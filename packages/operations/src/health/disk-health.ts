@@ -4,7 +4,10 @@ import { countOf, type FoundProblem, found, listOf } from "./problem.ts";
 /** A damaged log is reported for this long after its member has set it aside, ms. */
 const damageMs = 120_000;
 
-/** Disks that fail or damage files, beside those of which groups report an alarm. */
+/**
+ * Finds disks that have failed or damaged files. Disk alarms that group members raise are handled
+ * with the groups.
+ */
 export function diskProblems(look: Look): FoundProblem[] {
   return look.nodes.flatMap((node) => [
     ...failedHistories(look, node),
@@ -23,7 +26,7 @@ function failedHistories({ nameOf }: Look, { peer, histories = {} }: ObservedNod
       subject: { kind: "node", id: peer },
       title: `${nameOf(peer)} no longer keeps the history of ${names}`,
       evidence: "its disk failed or is full, so new items are not stored",
-      remedy: "free space or replace the disk, then restart the node",
+      remedy: "free up space or replace the disk, then restart the node",
     }),
   ];
 }

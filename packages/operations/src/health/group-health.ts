@@ -5,34 +5,40 @@ import { countOf, type FoundProblem, found, listOf } from "./problem.ts";
 
 /** The health of a group, as its members report it. */
 export interface GroupHealth {
+  /** The group's id. */
   readonly id: string;
   /** The name of its state machine. The group of the shared data is `mosaik/keyspace`. */
   readonly name: string;
-  /** The peer id of the leader. */
+  /** The peer id of the leader, or `undefined` if there is none. */
   readonly leader: string | undefined;
+  /** The leader's name, or the start of its id if it has no name. */
   readonly leaderName: string | undefined;
-  /** Number of voters, and of those that are connected. */
+  /** The number of voters. */
   readonly voters: number;
+  /** The number of voters that are connected. */
   readonly present: number;
-  /** Number of voters that may be lost before writes stop. Below 0, they have stopped. */
+  /**
+   * How many more voters can fail before writes stop. It is negative if writes have already
+   * stopped.
+   */
   readonly mayLose: number;
   /** False if writes have stopped. */
   readonly canCommit: boolean;
-  /** Rate of committed positions; `undefined` without an earlier report. */
+  /** Log entries committed per second. It is `undefined` until there are two reports to compare. */
   readonly commitsPerSecond: number | undefined;
 }
 
 /** A group with the reports that its health is derived from. */
 export interface ObservedGroup extends GroupHealth {
-  /** By peer. */
+  /** The members' reports, by peer id. */
   readonly reports: ReadonlyMap<string, GroupMembership>;
   readonly best: GroupMembership;
-  /** Peers of voters that are not connected, and of all members that disappeared. */
+  /** The peer ids of disconnected voters and of all members that disappeared. */
   readonly missing: readonly string[];
   readonly gone: readonly string[];
 }
 
-/** Formats the losses that a group survives: `survives 1 more loss`. */
+/** Formats a group's fault tolerance, such as `survives 1 more loss`. */
 export function formatMargin({
   canCommit,
   mayLose,
@@ -49,7 +55,7 @@ const catchUpPhases: Readonly<Record<CatchUpProgress["phase"], string>> = {
   log: "applying the log",
 };
 
-/** The finished share of the present phase of a member that is catching up, from 0 to 1. */
+/** Returns how much of the current catch-up phase a member has completed, from 0 to 1. */
 export function catchUpShare({ done, total }: CatchUpProgress): number {
   return total === 0 ? 0 : Math.min(1, done / total);
 }
@@ -60,7 +66,10 @@ export function formatCatchUp(progress: CatchUpProgress): string {
   return progress.total === 0 ? text : `${text}, ${Math.floor(100 * catchUpShare(progress))}%`;
 }
 
-/** The result of comparing the state hashes of members. `differ`: the state of one is corrupt. */
+/**
+ * Compares the state hashes of a group's members. The result `differ` means that a member's state
+ * is corrupt.
+ */
 export function compareStates(
   reports: Iterable<Pick<GroupMembership, "checkpoint" | "instance">>,
 ): "agree" | "differ" | "not compared" {
@@ -90,7 +99,10 @@ export function findGroups(look: Look): ObservedGroup[] {
   return all.sort((a, b) => (a.name + a.id < b.name + b.id ? -1 : 1));
 }
 
-/** Observers are connected to few members, and a member that is cut off knows only the past. */
+/**
+ * Ranks how trustworthy a report is. Observers are connected to few members, and a member that is
+ * cut off has outdated information.
+ */
 function rank({ preference, online, role }: GroupMembership): number {
   return (preference === "observer" ? 0 : 4) + (online ? 2 : 0) + (role === "leader" ? 1 : 0);
 }
@@ -127,7 +139,7 @@ function hasAnswered({ access, groups }: ObservedNode): boolean {
   return access === "refused" || access === "silent" || groups !== undefined;
 }
 
-/** The highest rate that a member reports: each applies the same log. */
+/** Returns the highest rate that any member reports, since all members apply the same log. */
 function commitRate({ nodes }: Look, id: string): number | undefined {
   const rates = nodes.flatMap(({ groups, groupsBefore }) => {
     const [now, then] = [groups?.[id], groupsBefore?.value[id]];
@@ -138,21 +150,27 @@ function commitRate({ nodes }: Look, id: string): number | undefined {
   return rates.length === 0 ? undefined : Math.max(...rates);
 }
 
-/** Positions that a member may be behind the leader, and the time to catch up, ms. */
+/**
+ * How many log entries a member may be behind the leader, and how long it has to catch up, in
+ * milliseconds.
+ */
 const lagMax = 1_000;
 const catchUpMs = 10_000;
 
 /** An election takes less than this, ms. */
 const electionMs = 2_000;
 
-/** Time in which the first members find each other, ms. */
+/** How long the first members may take to find each other, in milliseconds. */
 const bootstrapMs = 10_000;
 
-/** Changes of the leader within a minute. More are reported. */
+/** More leader changes than this within a minute are reported. */
 const leaderChangesMax = 3;
 const minuteMs = 60_000;
 
-/** The problems of groups. Groups with the same members and the same problem are one. */
+/**
+ * Finds the problems of groups. If groups have the same members and the same problem, it is
+ * reported once.
+ */
 export function groupProblems(look: Look, groups: readonly ObservedGroup[]): FoundProblem[] {
   const stopped = groups.filter(({ canCommit }) => !canCommit);
   const lost = stopped.filter(({ mayLose, voters }) => voters > 0 && mayLose < 0);
@@ -181,7 +199,7 @@ export function groupProblems(look: Look, groups: readonly ObservedGroup[]): Fou
 
 type Groups = readonly [ObservedGroup, ...ObservedGroup[]];
 
-/** Splits groups into those with the same peers. */
+/** Puts groups that have the same peers together. */
 function alike(
   groups: readonly ObservedGroup[],
   peersOf: (group: ObservedGroup) => readonly string[],
@@ -206,7 +224,7 @@ function isKeyspace({ name }: ObservedGroup): boolean {
 
 const namesOf = (groups: Groups): string => listOf(groups.map(({ name }) => name));
 
-/** The common part of all problems of groups. */
+/** Returns the fields that all group problems share. */
 function about(kind: string, { id }: ObservedGroup, severity: "error" | "warning") {
   return { id: `${kind} ${id}`, severity, subject: { kind: "group", id } } as const;
 }
@@ -217,13 +235,16 @@ function diverged(group: ObservedGroup): FoundProblem[] {
     found({
       ...about("states", group, "error"),
       title: `${group.name} has diverged`,
-      evidence: "members have different states at the same position",
+      evidence: "members have different states at the same log position",
       remedy: "make the state machine deterministic; check the disks of the members",
     }),
   ];
 }
 
-/** Durable instances of one group. Those in memory merge by themselves. */
+/**
+ * Finds a split brain: several durable instances of one group. In-memory instances merge by
+ * themselves.
+ */
 function split(look: Look, group: ObservedGroup): FoundProblem[] {
   const instances = new Map<string, { readonly peers: string[]; commit: number }>();
   const met = new Set<string>();
@@ -242,7 +263,7 @@ function split(look: Look, group: ObservedGroup): FoundProblem[] {
     .map(([id, one]) => {
       return `${id} (${countOf(one.commit, "position")}, at ${listOf(one.peers)})`;
     });
-  const others = hidden.map((id) => `${id} (at nodes that do not allow inspection)`);
+  const others = hidden.map((id) => `${id} (on nodes that do not allow inspection)`);
   return [
     found({
       ...about("split", group, "error"),
@@ -252,12 +273,12 @@ function split(look: Look, group: ObservedGroup): FoundProblem[] {
         `other never receives: ${[...described, ...others].join(" and ")}`,
       remedy:
         `choose the instance to keep: mosaik groups keep ${group.id.slice(0, 8)} INSTANCE --save ` +
-        "FILE; then give all members the same `founders`, more than half of all that may take part",
+        "FILE; then give all members the same `founders`, which must be more than half of all nodes that may take part",
     }),
   ];
 }
 
-/** Members that stopped by an error, each with all its groups. */
+/** Finds members that halted after an error. Each node is reported once, with all its groups. */
 function halted(look: Look, groups: readonly ObservedGroup[]): FoundProblem[] {
   const peers = new Map<
     string,
@@ -292,9 +313,9 @@ function halted(look: Look, groups: readonly ObservedGroup[]): FoundProblem[] {
 
 function remedyFor(haltedBy: string | undefined): string {
   if (haltedBy === "full-disk") {
-    return "free space on its disk; it continues by itself";
+    return "free up space on its disk; the node then resumes by itself";
   }
-  if (haltedBy === "storage") return "check its disk; it continues once the disk works again";
+  if (haltedBy === "storage") return "check its disk; the node resumes once the disk works again";
   return "fix the cause, then restart the node";
 }
 
@@ -329,10 +350,10 @@ function alarms(look: Look, groups: readonly ObservedGroup[]): FoundProblem[] {
       evidence: reason,
       remedy:
         kind === "low-space"
-          ? "free space before it is full: then the member stops"
+          ? "free up disk space: the member stops when its disk is full"
           : isDisk
-            ? "use a faster disk, or one of its own: writes may wait for it"
-            : "look into the log of the node",
+            ? "use a faster or dedicated disk, because writes may be waiting for it"
+            : "check the node's log",
     });
   });
 }
@@ -370,7 +391,7 @@ function notStarted(look: Look, groups: Groups): FoundProblem {
   });
 }
 
-/** Voters are present, and did not elect a leader. */
+/** The problem of groups that have enough voters but have not elected a leader. */
 function withoutLeader(groups: Groups): FoundProblem {
   const [first] = groups;
   return found({
@@ -382,7 +403,10 @@ function withoutLeader(groups: Groups): FoundProblem {
   });
 }
 
-/** Too few voters are present; some may have come back without their data. */
+/**
+ * The problem of groups that have too few voters. Some voters may have come back without their
+ * data.
+ */
 function withoutQuorum(look: Look, groups: Groups): FoundProblem {
   const [first] = groups;
   const { id, voters, present, mayLose, missing, gone, reports } = first;
@@ -390,7 +414,7 @@ function withoutQuorum(look: Look, groups: Groups): FoundProblem {
   const names = listOf(missing.map(look.nameOf));
   const wanted = missing.length === 1 ? "it" : `${-mayLose} of them`;
   const reset = missing.filter((peer) => reports.has(peer) && !gone.includes(peer));
-  const without = `; ${listOf(reset.map(look.nameOf))} runs again, but without its data`;
+  const without = `; ${listOf(reset.map(look.nameOf))} is running again, but without its data`;
   const recover = groups.some(isKeyspace)
     ? "mosaik data recover"
     : `mosaik groups recover ${id.slice(0, 8)}`;
@@ -400,7 +424,7 @@ function withoutQuorum(look: Look, groups: Groups): FoundProblem {
     evidence:
       `${present} of ${voters} voters are present; missing: ${names}` +
       (reset.length > 0 ? without : ""),
-    remedy: `start ${wanted} again with its data; if it is lost for good: ${recover}`,
+    remedy: `start ${wanted} again with its data; if its data is permanently lost: ${recover}`,
     since: times.length === 0 ? undefined : Math.max(...times),
     causedBy: [...new Set([...missing, ...gone])],
   });
@@ -430,11 +454,11 @@ function unstable(look: Look, groups: Groups): FoundProblem {
   });
 }
 
-/** Members without which a group cannot use the features of the latest release yet. */
+/** Finds outdated members that keep a group from using the features of the latest release. */
 function heldBack(look: Look, group: ObservedGroup): FoundProblem[] {
   const { version, me, members } = group.best;
   const latest = members[me]?.version;
-  // Level 0 means that the group has had no leader yet, which is not a matter of releases.
+  // Level 0 means that the group has not had a leader yet, which has nothing to do with releases.
   if (version === 0 || latest === undefined || version >= latest) return [];
   const waits = Object.values(members).filter((member) => (member.version ?? 0) < latest);
   if (waits.length === 0) return []; // it is about to agree
@@ -444,7 +468,7 @@ function heldBack(look: Look, group: ObservedGroup): FoundProblem[] {
       ...about("upgrade", group, "warning"),
       title: `${group.name} uses no feature of the latest release yet`,
       evidence: `${listOf(names)} ${waits.length === 1 ? "has" : "have"} not been upgraded`,
-      remedy: "upgrade these members; start those that are away",
+      remedy: "upgrade these members, and start any that are down",
       graceMs: catchUpMs,
     }),
   ];

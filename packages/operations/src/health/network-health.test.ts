@@ -94,7 +94,8 @@ test("a node that disappeared without a goodbye is one problem, with what it mea
   expect(problems).toMatchObject([
     {
       title: "aggregator-3 disappeared",
-      evidence: "no goodbye: it crashed, froze or was cut off; ledger: the next loss stops writes",
+      evidence:
+        "it did not leave gracefully: it crashed, froze or was cut off; ledger: the next loss stops writes",
       remedy: "start aggregator-3 again, or check its connection",
       since: now - 40_000,
     },
@@ -118,6 +119,21 @@ test("a node without a name is replaced by one with the same tags that started s
     }) as unknown as ObservedNode;
   expect(titles(look([seed, worker(now - 90_000)]))).toEqual(["old… disappeared"]);
   expect(titles(look([seed, worker(now - 30_000)]))).toEqual([]);
+});
+
+test("a sibling that started shortly before a crash does not replace the crashed node", () => {
+  // The clock of the seed is five seconds ahead of the reader's.
+  const there = now + 5_000;
+  const old = { tags: ["worker"], offers: {}, aliveAt: there - 42_000, at: there - 40_000 };
+  const running = (now: number, startedAt: number) =>
+    ({ now, startedAt, packages: {} }) as unknown as ObservedNode["node"];
+  const seed = node("seed", { disappeared: { old }, readAt: now, node: running(there, 0) });
+  const reported = (startedAt: number): boolean => {
+    const worker = node("new", { tags: ["worker"], readAt: now, node: running(now, startedAt) });
+    return titles(look([seed, worker])).includes("old… disappeared");
+  };
+  expect(reported(now - 45_000)).toBe(true);
+  expect(reported(now - 41_000)).toBe(false);
 });
 
 test("commands and inspectors come and go without a problem", () => {
@@ -185,7 +201,7 @@ test("different states, two instances and halted members are errors", () => {
     {
       title: "aggregator-3 halted in ledger",
       evidence: "the disk is full; ledger: the next loss stops writes",
-      remedy: "free space on its disk; it continues by itself",
+      remedy: "free up space on its disk; the node then resumes by itself",
     },
   ]);
 });
@@ -199,7 +215,7 @@ test("the remedy for a halt or an alarm does not depend on the words of its reas
   );
   const alarm = { peer: "aggregator-3", kind: "slow-disk", reason: "/workspace is slow", count: 1 };
   expect(remedies({ alarms: [alarm] })).toContain(
-    "use a faster disk, or one of its own: writes may wait for it",
+    "use a faster or dedicated disk, because writes may be waiting for it",
   );
 });
 
@@ -213,7 +229,7 @@ test("a stream that lost its last producers is an error, and one that waits for 
   expect(problems).toMatchObject([
     {
       severity: "error",
-      evidence: "1 consumer waits; sensor-1 disappeared without a goodbye",
+      evidence: "1 consumer waits; sensor-1 disappeared unexpectedly",
       remedy: "start sensor-1 again",
       since: now - 5_000,
     },
@@ -232,7 +248,7 @@ test("a slow consumer of several producers is one problem, with its rates", () =
     {
       severity: "warning",
       title: "reader-1 cannot keep up with readings",
-      evidence: "reads 2/s of 42/s, loses 40/s; 64 of at most 64 items wait",
+      evidence: "reads 2/s of 42/s, loses 40/s; 64 of at most 64 items are queued",
     },
   ]);
 });
@@ -245,7 +261,7 @@ test("a consumer for which its producer waits is slow, also if the bytes of its 
     return look([producer("sensor-1", "readings", load, lag), reader]).problems;
   };
   expect(problemsAt(4_081, "disconnect")).toMatchObject([
-    { evidence: "4081 of at most 8161 items wait, 0 were dropped" },
+    { evidence: "4081 of at most 8161 items are queued, 0 were dropped" },
   ]);
   expect([problemsAt(4_080, "disconnect"), problemsAt(4_081, "wait")]).toEqual([[], []]);
   expect(problemsAt(8_161, "wait")).toHaveLength(1);

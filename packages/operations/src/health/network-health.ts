@@ -12,38 +12,55 @@ import { lostReader, nodeFaults, nodesAway } from "./node-health.ts";
 import { countOf, type FoundProblem, type Problem } from "./problem.ts";
 import { streamProblems } from "./stream-health.ts";
 
-/** The health of a network. */
+/**
+ * The verdict on a network: its overall state, its problems, and how many failures its groups
+ * tolerate.
+ */
 export interface NetworkHealth {
-  /** `failing` with an error, `degraded` with a warning, `healthy` without any problem. */
+  /**
+   * `failing` if any problem is an error, `degraded` if there are only warnings, and otherwise
+   * `healthy`.
+   */
   readonly state: "healthy" | "degraded" | "failing";
-  /** The network in one line: `9 nodes, 2 groups healthy, no problems; survives 1 more loss`. */
+  /** A one-line summary, such as `9 nodes, 2 groups healthy, no problems; survives 1 more loss`. */
   readonly summary: string;
-  /** Errors come first. */
+  /** The current problems, with errors before warnings. */
   readonly problems: readonly Problem[];
-  /** Problems that ended in the last hour, the newest first. At most 32. */
+  /** Up to 32 problems that ended in the last hour, newest first. */
   readonly past: readonly Problem[];
+  /** The groups that the nodes report, sorted by name. */
   readonly groups: readonly GroupHealth[];
-  /** Nodes that disappeared in the last hour, and neither returned nor were dismissed. */
+  /**
+   * Nodes that disappeared in the last hour and have not returned, been replaced or been dismissed.
+   */
   readonly missing: readonly DisappearedNode[];
   /** The roles of the nodes, sorted by name. */
   readonly roles: readonly RoleHealth[];
-  /** True if there may be a problem that has not lasted long enough to be sure. */
+  /** True if something looks like a problem but has not lasted long enough to be reported. */
   readonly inDoubt: boolean;
-  /** What the next assessment needs to remember. It is of no use to others. */
+  /** Internal state for the next call of `assessNetwork`. */
   readonly history: ProblemHistory;
 }
 
 /** The nodes of one role. */
 export interface RoleHealth {
+  /** The nodes' first tag that is not of the form `key=value`. */
   readonly role: string;
+  /** The number of nodes that are present. */
   readonly now: number;
-  /** Their number with those that disappeared in the last hour. A leave message lowers it. */
+  /**
+   * The number of nodes including those that disappeared in the last hour. Nodes that left
+   * gracefully do not count.
+   */
   readonly usual: number;
 }
 
-/** The problems that a reader has seen, including those that do not count yet. */
+/**
+ * The problems that have been seen, including those that have not lasted long enough to be
+ * reported.
+ */
 interface ProblemHistory {
-  /** The time of the first look; 0 before it. */
+  /** The time of the first assessment, or 0 before it. */
   readonly from: number;
   readonly seen: readonly SeenProblem[];
   /** The newest first. */
@@ -55,11 +72,14 @@ interface SeenProblem extends FoundProblem {
   readonly lastAt: number;
 }
 
-/** A problem is reported for this long after its end, ms: otherwise a glance misses it. */
+/** A problem stays listed for this many milliseconds after it ends, so that it is not missed. */
 const heldMs = 10_000;
-/** The start of a problem is unknown if it was there so soon after the first look, ms. */
+/**
+ * If a problem appears within this many milliseconds of the first assessment, its start time is
+ * unknown.
+ */
 const settlingMs = 5_000;
-/** Past problems that are remembered, and for how long, ms. */
+/** How many past problems are remembered, and for how many milliseconds. */
 const pastMax = 32;
 const pastMs = 3_600_000;
 
@@ -95,7 +115,10 @@ export function assessNetwork(network: NetworkState, before?: NetworkHealth): Ne
   };
 }
 
-/** Each step leaves out the nodes that the steps before it blame: one cause is one problem. */
+/**
+ * Each step skips the nodes that earlier steps have blamed, so that one cause is reported as one
+ * problem.
+ */
 function findProblems(look: Look, groups: ReturnType<typeof findGroups>): FoundProblem[] {
   const lost = lostReader(look);
   if (lost !== undefined) return [lost];
@@ -171,7 +194,8 @@ function summaryOf(look: Look, groups: readonly GroupHealth[], problems: number)
     countOf(nodes.length, "node"),
     ...(groups.length > 0 ? [`${healthy}${countOf(groups.length, "group")} healthy`] : []),
     ...(active > 0 ? [`${countOf(active, "stream")} active`] : []),
-    // Someone has chosen this, so it is said but is not a problem, which would raise an alert for ever.
+    // Keeping data in memory is a deliberate choice. As a problem, it would raise an alert that
+    // never ends.
     ...(isDataInMemory(look) ? ["shared data in memory only"] : []),
     problems === 0 ? "no problems" : countOf(problems, "problem"),
   ];

@@ -2,27 +2,27 @@ import { formatMargin, type ObservedGroup } from "./group-health.ts";
 import type { DisappearedNode, Look, ObservedNode } from "./network-state.ts";
 import { countOf, durationOf, type FoundProblem, found, listOf } from "./problem.ts";
 
-/** Clocks may differ by this much, ms: beyond it, catalog entries are refused. */
+/** Catalog entries are refused if two clocks differ by more than this, in milliseconds. */
 const driftMs = 10_000;
 
-/** Time for a connection to be replaced, and for a node to answer, ms. */
+/** How long it may take to replace a connection, and for a node to answer, in milliseconds. */
 const reconnectMs = 1_000;
 const answerMs = 5_000;
-/** Time in which others notice that a silent node is gone, ms. */
+/** How long other nodes may take to notice that a silent node is gone, in milliseconds. */
 const noticeMs = 15_000;
 
-/** Nodes that disappear within this time have one cause, ms. */
+/** Nodes that disappear within this many milliseconds are assumed to share a cause. */
 const togetherMs = 10_000;
 
-/** Departures of one node within a minute from which on it is reported. */
+/** A node is reported as flapping if it disappears this many times within a minute. */
 const departuresMin = 3;
 const minuteMs = 60_000;
 
 type Peers = ReadonlySet<string>;
 
 /**
- * The problem of a reader that reaches none of the nodes that it knows of. It cannot tell whether they are down or it is
- * cut off itself, so it blames none of them, even if there is only one.
+ * Reports that the reader cannot reach any node that it knows. It cannot tell whether the nodes are
+ * down or it is cut off itself, so it blames none of them, even if there is only one.
  */
 export function lostReader({ nodes, gone }: Look): FoundProblem | undefined {
   const lost = nodes.filter(({ access }) => access === "silent").length + gone.length;
@@ -34,7 +34,7 @@ export function lostReader({ nodes, gone }: Look): FoundProblem | undefined {
     graceMs: reconnectMs,
     title: "No node can be reached from here",
     evidence: `no answer from ${countOf(lost, "node")}: either this machine is cut off, or every node is down`,
-    remedy: "check the network of this machine, then whether the nodes run",
+    remedy: "check the network of this machine, then check that the nodes are running",
     since: gone.length === 0 ? undefined : Math.min(...gone.map(({ at }) => at)),
   });
 }
@@ -50,7 +50,7 @@ export function nodeFaults(look: Look): FoundProblem[] {
   ];
 }
 
-/** Nodes that are away or cannot be reached, except those that are to blame for another problem. */
+/** Finds nodes that are missing or unreachable, except those already blamed for another problem. */
 export function nodesAway(
   look: Look,
   groups: readonly ObservedGroup[],
@@ -72,7 +72,9 @@ export function nodesAway(
   ];
 }
 
-/** Splits nodes, the first that disappeared first, by the time at which they did. */
+/**
+ * Groups nodes that disappeared at about the same time. The input is in the order of disappearance.
+ */
 function together(gone: readonly DisappearedNode[]): (readonly DisappearedNode[])[] {
   const parts: DisappearedNode[][] = [];
   for (const one of gone) {
@@ -98,8 +100,8 @@ function disappeared(
   );
   const isOne = others.length === 0;
   const cause = isOne
-    ? "no goodbye: it crashed, froze or was cut off"
-    : `${peers.length} nodes at about the same time, without a goodbye: their machine or network failed`;
+    ? "it did not leave gracefully: it crashed, froze or was cut off"
+    : `${peers.length} nodes disappeared at about the same time, so their machine or network probably failed`;
   return found({
     id: `node ${first}`,
     severity: "warning",
@@ -114,7 +116,7 @@ function disappeared(
   });
 }
 
-/** The nodes that answer neither the reader nor, as far as they say, any other node. */
+/** Finds nodes that do not answer the reader and that no other node reports a connection to. */
 function silentNodes({ nodes }: Look, known: Peers): readonly ObservedNode[] {
   const silent = nodes.filter(({ peer, access }) => access === "silent" && !known.has(peer));
   if (silent.length === 0) return [];
@@ -144,7 +146,9 @@ function unanswering({ nameOf }: Look, silent: readonly ObservedNode[]): FoundPr
   ];
 }
 
-/** A voter that its group misses, although the catalog has it or has forgotten it. */
+/**
+ * The problem of a voter that is missing from its group, whether or not it is still in the catalog.
+ */
 function absentVoter(look: Look, groups: readonly ObservedGroup[], peer: string): FoundProblem {
   const its = groups.filter(({ missing }) => missing.includes(peer));
   const margins = its.map((group) => {
@@ -163,7 +167,7 @@ function absentVoter(look: Look, groups: readonly ObservedGroup[], peer: string)
   });
 }
 
-/** Nodes that cannot be inspected, without those that are known to be missing. */
+/** Finds nodes that cannot be inspected, except those that are known to be missing. */
 function dark({ nodes, nameOf }: Look, known: Peers): FoundProblem[] {
   return (["refused", "silent"] as const).flatMap((kind) => {
     const failed = nodes.filter(({ peer, access }) => access === kind && !known.has(peer));
@@ -179,8 +183,8 @@ function dark({ nodes, nameOf }: Look, known: Peers): FoundProblem[] {
         title: `${failed.length} of ${countOf(nodes.length, "node")} cannot be inspected`,
         evidence: `${listOf(failed.map(({ peer }) => nameOf(peer)))}: ${failure}`,
         remedy: isRefused
-          ? "use the read key of the nodes; their problems are unknown until then"
-          : "others are connected to them: this machine is overloaded, or its network is bad",
+          ? "pass the nodes' read key; until then, their problems cannot be detected"
+          : "other nodes are connected to them, so this machine is overloaded or has a bad connection",
         causedBy: failed.map(({ peer }) => peer),
         graceMs: isRefused ? answerMs : noticeMs,
       }),
@@ -188,7 +192,7 @@ function dark({ nodes, nameOf }: Look, known: Peers): FoundProblem[] {
   });
 }
 
-/** Nodes that run, and that others cannot dial. */
+/** Finds running nodes that other nodes cannot dial. */
 function unreachable(look: Look, known: Peers): FoundProblem[] {
   const running = look.nodes.filter(({ peer, access }) => access === "open" && !known.has(peer));
   const failures = failedDials(look, new Map(running.map((node) => [node.peer, node])));
@@ -217,7 +221,7 @@ interface FailedDial {
   readonly tried: { readonly address: string; readonly reason: string };
 }
 
-/** The last dials to nodes that failed, by the dialed node, where no connection exists since. */
+/** Returns the latest failed dials that no connection has followed, by the dialled node. */
 function failedDials(
   { nodes }: Look,
   targets: ReadonlyMap<string, ObservedNode>,
@@ -239,7 +243,10 @@ function failedDials(
   return failures;
 }
 
-/** Nodes that run with the key of another one. Each of the two may answer, so either reports it. */
+/**
+ * Finds two nodes that run with the same key. The reader may reach either of them, so both report
+ * it.
+ */
 function duplicates({ nodes, nameOf }: Look): FoundProblem[] {
   return nodes.flatMap(({ peer, node, catalog }) => {
     if (catalog?.duplicate === undefined) return [];
@@ -251,7 +258,7 @@ function duplicates({ nodes, nameOf }: Look): FoundProblem[] {
         severity: "error",
         subject: { kind: "node", id: peer },
         title: `Two nodes run with the key of ${nameOf(peer)}`,
-        evidence: `${places}: groups can lose data`,
+        evidence: `${places}: this can cause data loss in groups`,
         remedy: "stop the copy, delete its key, and start it with an empty folder",
         causedBy: [peer],
       }),
@@ -260,8 +267,8 @@ function duplicates({ nodes, nameOf }: Look): FoundProblem[] {
 }
 
 /**
- * Compares clocks with that of the reader: as the nodes say themselves, or as others measure them. A
- * node with a wrong clock may be in no catalog.
+ * Compares each node's clock with the reader's. A node with a wrong clock may not be in any
+ * catalog, so the measurements of its neighbours are used as well as its own report.
  */
 function clocks({ nodes, nameOf }: Look): FoundProblem[] {
   const ahead = new Map<string, number>();
@@ -306,7 +313,10 @@ function differenceOf(aheadMs: number): string {
   return `${durationOf(Math.abs(aheadMs))} ${aheadMs > 0 ? "ahead of" : "behind"}`;
 }
 
-/** Nodes that were away several times in the last minute, with the same key or each time a new one. */
+/**
+ * Finds nodes that disappeared several times in the last minute, whether they kept their key or
+ * not.
+ */
 function flapping(look: Look): FoundProblem[] {
   const { at, nodes, gone, events, nameOf } = look;
   const departures = new Map<string, Map<string, number>>();
@@ -320,7 +330,7 @@ function flapping(look: Look): FoundProblem[] {
   return [...nodes, ...gone].flatMap(({ peer, tags }) => {
     const name = tags.find((tag) => tag.startsWith("name=")) ?? peer;
     const renewed = look.departures.get(name)?.filter((time) => time > at - minuteMs) ?? [];
-    // the median: single nodes may hear of an old entry again and again
+    // Use the median, because a single node may hear of an old entry again and again.
     const seen = [...(departures.get(peer)?.values() ?? [])].sort((a, b) => a - b);
     const most = Math.max(renewed.length, seen[Math.floor((seen.length - 1) / 2)] ?? 0);
     if (most < departuresMin) return [];
@@ -331,7 +341,7 @@ function flapping(look: Look): FoundProblem[] {
         subject: { kind: "node", id: peer },
         title: `${nameOf(peer)} keeps leaving and rejoining`,
         evidence: `disappeared ${most} times in the last minute`,
-        remedy: "look into its log: the process restarts, or its connection is bad",
+        remedy: "check its log: the process keeps restarting, or its connection is unstable",
         causedBy: [peer],
       }),
     ];
@@ -353,7 +363,7 @@ function versions({ nodes }: Look): FoundProblem[] {
       subject: { kind: "node", id: fewest[0]?.peer ?? "" },
       title: `Nodes run ${versions.size} different versions`,
       evidence: [...versions].map(([version, at]) => `${version} on ${at.length}`).join(", "),
-      remedy: "upgrade all to the latest one: only two releases in a row work together",
+      remedy: "upgrade all nodes to the latest version: only consecutive releases are compatible",
     }),
   ];
 }
@@ -372,7 +382,7 @@ function forged({ nodes, nameOf }: Look): FoundProblem[] {
       subject: { kind: "node", id: first.peer },
       title: "A node sends forged catalog entries",
       evidence: `${listOf(receivers.map(({ peer }) => nameOf(peer)))} refused them`,
-      remedy: "find the node that is broken or hostile in the logs of these nodes",
+      remedy: "check the logs of these nodes to find the faulty or hostile sender",
     }),
   ];
 }

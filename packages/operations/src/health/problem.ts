@@ -1,39 +1,55 @@
-/** A problem of a network. Its texts may contain names that peers chose. */
+/**
+ * Something that is wrong in a network, with its evidence and remedy. The texts may contain names
+ * chosen by peers, so escape them before you display them.
+ */
 export interface Problem {
-  /** Equal at each look for as long as it lasts. */
+  /** Identifies the problem. It stays the same for as long as the problem lasts. */
   readonly id: string;
-  /** `error`: something does not work. `warning`: it works, with losses or without reserve. */
+  /**
+   * `error` if something does not work. `warning` if it works, but with losses or without
+   * redundancy.
+   */
   readonly severity: "error" | "warning";
-  /** The problem in one clause, without figures that change at each look: `sensor-2 disappeared`. */
+  /** A short title that stays the same while the problem lasts, such as `sensor-2 disappeared`. */
   readonly title: string;
+  /** What was observed, with figures that may change while the problem lasts. */
   readonly evidence: string;
-  /** The action that would solve it. */
+  /** What to do about it. */
   readonly remedy: string;
-  /** Its start by the clock of the reader, wall-clock milliseconds; `undefined` if it is unknown. */
+  /**
+   * When it began, in milliseconds since 1970 on the reader's clock, or `undefined` if that is
+   * unknown.
+   */
   readonly since: number | undefined;
-  /** Its end. It is still reported for ten seconds. */
+  /**
+   * When it ended, or `undefined` while it lasts. A problem stays listed for ten seconds after it
+   * ends.
+   */
   readonly endedAt: number | undefined;
-  /** The object that it concerns; without an id, the whole network. */
+  /** The node, group or stream that is affected. An empty id means the whole network. */
   readonly subject: { readonly kind: "node" | "group" | "stream"; readonly id: string };
-  /** Peers that cause it. They are not reported again. */
+  /** The peers that cause the problem. They are not reported a second time for its symptoms. */
   readonly causedBy: readonly string[];
 }
 
-/** A problem at one look. It counts once it has lasted for `graceMs`. */
+/** A problem found by one assessment. It is reported once it has lasted for `graceMs`. */
 export interface FoundProblem extends Problem {
   readonly graceMs: number;
 }
 
 type Required = "id" | "severity" | "title" | "evidence" | "remedy" | "subject";
 
-/** A problem with defaults: its start is unknown, it counts at once, and no node is to blame. */
+/**
+ * Fills in the defaults of a problem: its start is unknown, it is reported at once, and no node is
+ * to blame.
+ */
 export function found(
   init: Pick<FoundProblem, Required> & Partial<Omit<FoundProblem, Required>>,
 ): FoundProblem {
   return { since: undefined, endedAt: undefined, causedBy: [], graceMs: 0, ...init };
 }
 
-/** Most names in a list. */
+/** The maximum number of names in a list. */
 const namesMax = 4;
 
 /** Formats names as `a, b and c`, and many as `a, b, c, d and 5 more`. */

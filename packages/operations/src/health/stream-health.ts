@@ -2,9 +2,12 @@ import { explainNoSubscription } from "../connectivity.ts";
 import { type Look, type ObservedNode, queueCapacity } from "./network-state.ts";
 import { countOf, type FoundProblem, found, listOf } from "./problem.ts";
 
-/** Share of a send queue from which on its consumer is too slow. */
+/** A consumer is too slow if its send queue is at least this full. */
 const fullShare = 0.8;
-/** The same with the policy `disconnect`, whose producers begin to wait when a queue is half full. */
+/**
+ * The same limit for the `disconnect` policy, whose producers start waiting when a queue is half
+ * full.
+ */
 const waitingShare = 0.5;
 
 /** Time that new consumers and producers need to find each other, ms. */
@@ -50,7 +53,7 @@ function withoutProducer(look: Look, { id, name, consumers }: ConsumedStream): F
     subject: { kind: "stream", id },
     severity: isKnown ? "error" : "warning", // it may be for commands that come rarely
     title: `${name} has no producer`,
-    evidence: isKnown ? `${wait}; ${names} disappeared without a goodbye` : wait,
+    evidence: isKnown ? `${wait}; ${names} disappeared unexpectedly` : wait,
     remedy: isKnown ? `start ${names} again` : "start a node that produces it",
     since: isKnown ? Math.max(...last.map(({ at }) => at)) : undefined,
     causedBy: last.map(({ peer }) => peer),
@@ -58,7 +61,10 @@ function withoutProducer(look: Look, { id, name, consumers }: ConsumedStream): F
   });
 }
 
-/** Consumers and producers whose definitions of a stream do not fit: no item passes between them. */
+/**
+ * Finds consumers and producers with incompatible definitions of a stream. No items pass between
+ * them.
+ */
 function incompatible(
   look: Look,
   { id, name, consumers }: ConsumedStream,
@@ -90,7 +96,10 @@ function incompatible(
   });
 }
 
-/** Consumers that no producer sends anything to. That some refuse others is a decision, not a fault. */
+/**
+ * Finds consumers that every producer refuses. A refusal by only some producers is taken to be
+ * intended.
+ */
 function refusedByAll(
   look: Look,
   { id, name, consumers }: ConsumedStream,
@@ -185,13 +194,13 @@ const plus = (sum: number | undefined, more: number | undefined): number | undef
 function tooSlow(look: Look, consumer: string, streams: readonly ConsumerSum[]): FoundProblem {
   const name = look.nameOf(consumer);
   const names = listOf(streams.map((one) => one.name).sort());
-  // A slow consumer lets producers go on after many items, not after each: a pause alone says little.
+  // A slow consumer grants credit in batches, so a pause alone does not mean that it has stopped.
   const isSilent = look.nodes.some(({ peer, access }) => peer === consumer && access === "silent");
   const hasStopped = isSilent && streams.every(({ read, waiting }) => read === 0 && waiting > 0);
   const parts = streams.map((one) => {
     const { waiting, room, dropped, read, lost } = one;
     const about = streams.length === 1 ? "" : `${one.name}: `;
-    const queue = `${waiting} of at most ${room} items wait`;
+    const queue = `${waiting} of at most ${room} items are queued`;
     if (read === undefined || lost === undefined)
       return `${about}${queue}, ${dropped} were dropped`;
     const total = Math.round(read + lost);
@@ -207,7 +216,7 @@ function tooSlow(look: Look, consumer: string, streams: readonly ConsumerSum[]):
       : `${name} cannot keep up with ${names}`,
     evidence: parts.join("; "),
     remedy: hasStopped
-      ? "it froze, was cut off, or waits for something: look into its log, or restart it"
-      : "the consumer is slow, not the producers: add another one, or let it skip items",
+      ? "it is frozen, cut off or blocked: check its log, or restart it"
+      : "the consumer is slow, not the producers: add another consumer, or let it skip items",
   });
 }

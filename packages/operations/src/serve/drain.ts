@@ -44,23 +44,24 @@ export interface DrainOptions {
 }
 
 /**
- * Shuts your HTTP server down gracefully when the node closes, and before the node stops working, so that the last
- * requests can still use it. The server tells keep-alive clients to disconnect, stops listening after `delayMs`, and
- * finishes its requests. After half of the `timeoutMs` of `node.close()`, the remaining requests are cut off.
- * Connections without a request are closed; call this before the server accepts any, so that it knows them all.
+ * Shuts your HTTP server down gracefully when the node closes. This happens before the node stops
+ * working, so the last requests can still use it. The server tells keep-alive clients to
+ * disconnect, stops listening after `delayMs`, and finishes its requests. Requests that are still
+ * running after half of the `timeoutMs` of `node.close()` are cut off.
  *
- * Close WebSockets and endless responses, such as server-sent events, yourself when `node.closing` aborts.
+ * Call this before the server accepts connections, so that it can close those that never send a
+ * request. Close WebSockets and endless responses, such as server-sent events, yourself when
+ * `node.closing` aborts.
  *
- * @param server - a server of `node:http` or `node:https`, as `app.listen()` of Express returns it.
- * @returns Dispose of it to leave the server alone.
+ * @param server - A `node:http` or `node:https` server, such as the result of `app.listen()` in
+ * Express.
+ * @returns A disposable that cancels the draining.
  * @throws `CLOSED` if the node has begun to close.
  * @example
  * ```ts
  * import { createServer } from "node:http";
- * import { createNode } from "mosaik";
  * import { drainOnClose, healthHandler } from "mosaik/operations";
  *
- * await using node = await createNode({ network: "shop", closeOnSignals: true });
  * const server = createServer(healthHandler(node)).listen(0, "127.0.0.1");
  * drainOnClose(node, server);
  * ```

@@ -26,13 +26,13 @@ export interface HttpHandler {
 /** Options of `healthHandler` and `metricsHandler`. */
 export interface HandlerOptions {
   /**
-   * What stands before the paths, such as `/api`. Leave it out with `app.use(path, handler)` of Express, which removes
-   * that path itself. Default: nothing.
+   * A prefix for the paths, such as `/api`. Leave it out with Express's `app.use(path, handler)`,
+   * which strips the prefix itself. Default: no prefix.
    */
   readonly basePath?: string | undefined;
 }
 
-/** Makes a handler of some endpoints. */
+/** Turns endpoints into a request handler. */
 export function handlerOf(all: Endpoints, { basePath = "" }: HandlerOptions = {}): HttpHandler {
   const isPath = typeof basePath === "string" && /^(\/[^/?#]+)*\/?$/.test(basePath);
   checkType("basePath", 'a path such as "/api"', basePath, isPath);

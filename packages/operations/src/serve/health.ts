@@ -28,28 +28,26 @@ const optionNames: OptionNames<ServeHealthOptions> = { listen: true };
 
 /**
  * Serves liveness and readiness probes over HTTP, for Kubernetes, a load balancer or a deployment
- * script. Each answer has status 200 or 503, and the reason in one line.
+ * script. Each response has status 200 or 503 and gives the reason in one line.
  *
- * - `GET /healthz` answers 200 as long as the process runs.
- * - `GET /readyz` answers 200 if the node has joined its network, is not closing, and all its groups
- *   are settled, including that of the shared data on a data node, which means that another member may be stopped now. A rolling
- *   restart that waits for this after each node never takes a majority away.
+ * - `GET /healthz` answers 200 as long as the process is running.
+ * - `GET /readyz` answers 200 if the node has joined its network, is not closing, and all its
+ *   groups are settled. On a data node, that includes the group that holds the shared data. A group
+ *   is settled when another member can safely be stopped, so a rolling restart that waits for
+ *   `/readyz` never loses the quorum.
  *
- * There is no authentication, since the answers reveal nothing else. Requests from web pages are
- * refused. Closing the node does not close the server, so that probes see the graceful shutdown.
+ * There is no authentication, and requests from web pages are refused. Closing the node does not
+ * close the server, so that probes can see the graceful shutdown.
  *
- * @throws `INVALID_CONFIG` if `listen` is not `host:port`, and with
- * `LISTEN_FAILED` if the port is in use.
+ * @throws `INVALID_CONFIG` if `listen` is not `host:port`, and `LISTEN_FAILED` if the port is in
+ * use.
  * @example
  * ```ts
- * import { createNode } from "mosaik";
  * import { serveHealth } from "mosaik/operations";
  *
- * await using node = await createNode({ network: "shop" });
  * await using probes = await serveHealth(node, { listen: "127.0.0.1:0" });
- *
- * const answer = await fetch(`${probes.url}/readyz`);
- * console.log(answer.status); // 200
+ * const response = await fetch(`${probes.url}/readyz`);
+ * console.log(response.status); // 200 once the node is ready
  * ```
  */
 export async function serveHealth(
@@ -62,18 +60,16 @@ export async function serveHealth(
 }
 
 /**
- * The probes of {@link serveHealth}, `/healthz` and `/readyz`, for your own server. Who may ask is up to that server.
+ * Returns a handler that answers the `/healthz` and `/readyz` probes of {@link serveHealth} in your
+ * own server. It does not authenticate requests.
  *
  * @example
  * ```ts
- * import { createNode } from "mosaik";
  * import { healthHandler } from "mosaik/operations";
  *
- * await using node = await createNode({ network: "shop", data: "memory" });
  * const health = healthHandler(node); // in Express: app.use(health)
- *
- * const answer = await health.fetch(new Request("http://localhost/healthz"));
- * console.log(answer.status); // 200
+ * const response = await health.fetch(new Request("http://localhost/healthz"));
+ * console.log(response.status); // 200
  * ```
  */
 export function healthHandler(node: ProbedNode, options?: HandlerOptions): HttpHandler {
@@ -87,7 +83,7 @@ function probesOf(node: ProbedNode): Endpoints {
 }
 
 function readiness({ closing, discovery, groups, dataNode }: ProbedNode): HttpResponse {
-  // This comes first: a node that has left all its groups has none that is not settled.
+  // Check this first: a closing node has left its groups, so none of them would count as unsettled.
   if (closing.aborted) return text(503, "the node is closing");
   if (!discovery.joined.value) return text(503, "no seed has been reached");
   if (dataNode?.settled === false) return text(503, "the data node is not settled");

@@ -6,7 +6,7 @@ export interface HttpServer extends AsyncDisposable {
   readonly url: string;
   /** The port that it listens on. Use this after asking for port 0. */
   readonly port: number;
-  /** Stops listening and closes all connections at once. Calling it again does no harm. */
+  /** Stops listening and closes all connections at once. It is safe to call this more than once. */
   close(): Promise<void>;
 }
 
@@ -19,7 +19,10 @@ export interface HttpRequest {
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
 }
 
-/** An answer of {@link serveHttp}. It is plain text and is never cached, unless `headers` say otherwise. */
+/**
+ * A response of {@link serveHttp}. It is plain text and is never cached, unless `headers` say
+ * otherwise.
+ */
 export interface HttpResponse {
   readonly status: number;
   readonly headers?: Readonly<Record<string, string>>;
@@ -27,13 +30,13 @@ export interface HttpResponse {
 }
 
 /**
- * Starts the small HTTP server on which `serveHealth` and `serveMetrics` are built. It is for tools;
- * applications have a web framework. If `answer` throws, or returns a response that cannot be
- * sent, that request gets status 500 and the server keeps running.
+ * Starts the small HTTP server on which `serveHealth` and `serveMetrics` are built. It is meant for
+ * tools; applications should use a web framework. If `answer` throws, or returns a response that
+ * cannot be sent, that request gets status 500 and the server keeps running.
  *
  * @param listen - `host:port`, or `:port` for this machine only. Port 0 picks a free port.
- * @throws `INVALID_CONFIG` if `listen` is not such an address, and with
- * `LISTEN_FAILED` if the port is in use or the runtime has no HTTP server.
+ * @throws `INVALID_CONFIG` if `listen` is not such an address, and `LISTEN_FAILED` if the port is
+ * in use or the runtime has no HTTP server.
  */
 export async function serveHttp(
   listen: string,
@@ -78,10 +81,11 @@ interface ListeningServer {
 }
 
 /**
- * Lets a server of `node:http` listen, and returns its origin and its port. It is for tools.
+ * Makes a `node:http` server listen, and returns its origin and port. It is meant for tools.
  *
  * @param listen - `host:port`, or `:port` for this machine only. Port 0 picks a free port.
- * @throws `INVALID_CONFIG` if `listen` is not such an address, and `LISTEN_FAILED` if it cannot be used.
+ * @throws `INVALID_CONFIG` if `listen` is not such an address, and `LISTEN_FAILED` if the address
+ * cannot be used.
  */
 export async function listenOn(
   server: ListeningServer,

@@ -31,20 +31,18 @@ export interface ServeMetricsOptions {
 const metricsOptionNames: OptionNames<ServeMetricsOptions> = { listen: true };
 
 /**
- * Serves the metrics of one node at `GET /metrics`, in the Prometheus text format. Once the node is
+ * Serves one node's metrics at `GET /metrics`, in the Prometheus text format. Once the node is
  * closing, scrapes get status 503. Requests from web pages are refused.
  *
- * **There is no authentication, and the labels name your streams, functions and collections.
- * Listen only where the scraper alone can connect.**
+ * **There is no authentication, and the labels name your streams, functions and collections. Listen
+ * on an address that only the scraper can reach.**
  *
- * @throws `INVALID_CONFIG` if `listen` is not `host:port`, and with
- * `LISTEN_FAILED` if the port is in use.
+ * @throws `INVALID_CONFIG` if `listen` is not `host:port`, and `LISTEN_FAILED` if the port is in
+ * use.
  * @example
  * ```ts
- * import { createNode } from "mosaik";
  * import { serveMetrics } from "mosaik/operations";
  *
- * await using node = await createNode({ network: "shop" });
  * await using metrics = await serveMetrics(node, { listen: "127.0.0.1:0" });
  * console.log(`Let Prometheus scrape ${metrics.url}/metrics`);
  * ```
@@ -67,20 +65,18 @@ const readersKey = Symbol.for("mosaik.metrics-readers");
 type Readers = WeakMap<MeasuredNode, ReturnType<typeof openMetrics>>;
 
 /**
- * The endpoint of {@link serveMetrics}, `/metrics`, for your own server.
+ * Returns a handler that answers `/metrics` in your own server, as {@link serveMetrics} does.
  *
- * **The labels name your streams, functions and collections. Keep the public away from this path.**
+ * **The labels name your streams, functions and collections, so do not expose this path to the
+ * public.**
  *
  * @example
  * ```ts
- * import { createNode } from "mosaik";
  * import { metricsHandler } from "mosaik/operations";
  *
- * await using node = await createNode({ network: "shop" });
  * const metrics = metricsHandler(node, { basePath: "/internal" }); // in Express: app.use(metrics)
- *
- * const answer = await metrics.fetch(new Request("http://localhost/internal/metrics"));
- * console.log(answer.status); // 200
+ * const response = await metrics.fetch(new Request("http://localhost/internal/metrics"));
+ * console.log(response.status); // 200
  * ```
  */
 export function metricsHandler(node: MeasuredNode, options?: HandlerOptions): HttpHandler {
@@ -150,21 +146,20 @@ export interface ServeVerdictOptions {
 const verdictOptionNames: OptionNames<ServeVerdictOptions> = { listen: true, key: true };
 
 /**
- * Watches the whole network and serves its problems at `GET /metrics`, for alerts in Prometheus.
- * One such server per network is enough; `mosaik status --metrics` runs the same.
+ * Watches the whole network and serves its problems at `GET /metrics`, for Prometheus alerts. One
+ * such server per network is enough. `mosaik status --metrics` runs the same server.
  *
- * `mosaik_problem` has a sample for each problem, with the labels `severity`, `title` and `remedy`.
- * `mosaik_problems` counts them by severity. The first scrape may wait a few seconds, until every
- * node has answered. **There is no authentication: listen only where the scraper alone can connect.**
+ * `mosaik_problem` has one sample per problem, with the labels `severity`, `title` and `remedy`.
+ * `mosaik_problems` counts the problems by severity. The first scrape may take a few seconds, until
+ * every node has answered. **There is no authentication, so listen on an address that only the
+ * scraper can reach.**
  *
- * @throws `INVALID_CONFIG` if `listen` is not `host:port`, and with
- * `LISTEN_FAILED` if the port is in use.
+ * @throws `INVALID_CONFIG` if `listen` is not `host:port`, and `LISTEN_FAILED` if the port is in
+ * use.
  * @example
  * ```ts
- * import { createNode } from "mosaik";
  * import { serveVerdict } from "mosaik/operations";
  *
- * await using node = await createNode({ network: "shop" });
  * await using verdict = await serveVerdict(node, { listen: "127.0.0.1:0" });
  * console.log(`Let Prometheus scrape ${verdict.url}/metrics`);
  * ```

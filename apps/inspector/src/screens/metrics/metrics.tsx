@@ -30,7 +30,8 @@ export function Metrics() {
     return (
       <ScreenFrame title="Metrics">
         <Empty title="No metrics">
-          No inspected node provides metrics. Nodes created with <code>createNode</code> do.
+          None of the inspected nodes provides metrics. Nodes that are started with{" "}
+          <code>createNode</code> provide them.
         </Empty>
       </ScreenFrame>
     );
@@ -83,7 +84,7 @@ export function Metrics() {
         </p>
         {isCounter && lines.some(({ samples }) => isUnrated(samples)) && (
           <p class="hint" role="status">
-            Rates need two reports of a node: waiting for the second.
+            Waiting for a second report from a node, which is needed to compute rates.
           </p>
         )}
         <Chart

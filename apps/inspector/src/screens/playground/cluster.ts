@@ -105,7 +105,7 @@ export class PlaygroundCluster {
     const slot = this.#slot(name);
     if (slot.state === "killed") {
       slot.state = "running";
-      this.#note(`${name} is started again`);
+      this.#note(`${name} was restarted`);
       return this.#run(slot);
     }
     this.#release(slot);
@@ -115,7 +115,7 @@ export class PlaygroundCluster {
     slot.group = undefined;
     if (node === undefined) return;
     this.#memory.kill(node.peer);
-    this.#note(`${name} is killed`);
+    this.#note(`${name} was killed`);
     slot.closed = node.close();
     await slot.closed;
     this.#look();
