@@ -153,7 +153,7 @@ const faults: Readonly<Record<string, Fault>> = {
     },
     isKnown: ({ machines }) => [...machines.values()].some(({ hasWaited }) => hasWaited),
     title: /^The disk of aggregator-\d needs attention$/,
-    remedy: /^use a faster disk/,
+    remedy: /^use a faster or dedicated disk/,
     mend: (plant) => {
       for (const machine of plant.machines.values()) machine.diskIs = "fine";
     },
@@ -163,7 +163,7 @@ const faults: Readonly<Record<string, Fault>> = {
       plant.get(plant.voter("follower")).diskIs = "full";
     },
     title: /^aggregator-\d halted in ledger$/,
-    remedy: /^free space on its disk/,
+    remedy: /^free up space on its disk/,
     mend: (plant) => {
       for (const machine of plant.machines.values()) machine.diskIs = "fine";
     },
@@ -199,7 +199,7 @@ const faults: Readonly<Record<string, Fault>> = {
       await plant.sleep(24_000);
     },
     title: "sensor-1 keeps leaving and rejoining",
-    remedy: /^look into its log/,
+    remedy: /^check its log/,
   },
   "different definitions of a stream": {
     strike: async (plant) => {

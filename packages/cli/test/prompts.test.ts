@@ -13,7 +13,7 @@ describe("init", () => {
   test("asks for missing choices and writes the project", async () => {
     const cwd = folder();
     const screen = openTerminal(["init"], { cwd });
-    await screen.shows(/Which folder should it be created in\?/);
+    await screen.shows(/In which folder should the project be created\?/);
     screen.process.write(`counting${enter}`);
     await screen.shows(/Which example\?/);
     await screen.shows(/[●>] stream \(publish and subscribe\)/);
@@ -31,7 +31,7 @@ describe("init", () => {
   test("writes nothing when interrupted, and exits with 130", async () => {
     const cwd = folder();
     const screen = openTerminal(["init", "--template", "group"], { cwd });
-    await screen.shows(/Which folder should it be created in\?/);
+    await screen.shows(/In which folder should the project be created\?/);
     screen.process.write(controlC);
     expect(await screen.ended).toBe(130);
     expect(readdirSync(cwd)).toEqual([]);

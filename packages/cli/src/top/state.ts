@@ -79,10 +79,15 @@ export interface TopRows {
 /** Computes the rows from two successive samples. */
 export function rowsOf(before: Sample | undefined, now: Sample): TopRows {
   const then = before ?? now;
+  // The verdict also covers the dashboard's own node, whose report is not in the sample. That node
+  // may be the only member of a group that has answered.
+  const reported = now.health.groups.filter(({ id }) =>
+    now.reports.some(({ groups }) => groups?.[id] !== undefined),
+  );
   return {
     peers: now.reports.map((report) => peerRow(then, now, report)),
     streams: streamRows(streamFacts(then), streamFacts(now)),
-    groups: toGroupViews(now.reports, now.health).map(groupRow),
+    groups: toGroupViews(now.reports, { ...now.health, groups: reported }).map(groupRow),
     health: now.health,
     silent: now.reports.filter(({ node }) => node === undefined).length,
   };

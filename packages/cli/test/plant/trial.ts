@@ -78,7 +78,7 @@ const deeds: readonly (readonly [RegExp, (plant: Plant, named: string) => unknow
   [/→ start (.+?) again/, restart],
   [/missing: (.+?) → start \d of them again/, restart],
   [/check (?:its|the|their) (?:connection|machine)/, (plant) => plant.memory.heal()],
-  [/(\S+) halted in .+ → free space on its disk/, free],
+  [/(\S+) halted in .+ → free up space on its disk/, free],
   [/the consumer is slow, not the producers/, quicken],
   [/(\S+) cannot read \S+ from .+ → define the stream with the same/, restart],
 ];
