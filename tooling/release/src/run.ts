@@ -4,7 +4,13 @@ import { root } from "./workspace.ts";
 
 const outputBytesMax = 64 * 2 ** 20;
 
-/** A command that ended with another code than 0. Its message holds all that it printed. */
+/** The version of pnpm that the repository is pinned to. */
+export const pnpmPackage = "pnpm@12.21.0";
+
+/** Changes to the environment of a command. `undefined` removes a variable. */
+export type Env = Readonly<Record<string, string | undefined>>;
+
+/** A command exited with a code other than 0. The message contains all of its output. */
 export class CommandError extends Error {
   override readonly name = "CommandError";
 }
@@ -13,14 +19,14 @@ export class CommandError extends Error {
  * Runs a command to its end, with the repository's own tools first on the path, and returns what it
  * printed.
  *
- * @throws CommandError where it fails.
+ * @throws CommandError if it fails.
  */
 export function run(
   command: string,
   args: readonly string[],
   options: {
     readonly cwd?: string;
-    readonly env?: Readonly<Record<string, string>>;
+    readonly env?: Env;
     readonly timeoutMs?: number;
   } = {},
 ): Promise<string> {
@@ -50,5 +56,5 @@ export function pnpm(
   args: readonly string[],
   options?: { readonly cwd?: string },
 ): Promise<string> {
-  return run("npx", ["-y", "pnpm@12.21.0", ...args], options);
+  return run("npx", ["-y", pnpmPackage, ...args], options);
 }

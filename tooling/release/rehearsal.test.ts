@@ -1,0 +1,279 @@
+// A rehearsed release: `pnpm release:rehearse`. It versions a copy of the repository, publishes it through changesets
+// to a registry on loopback, and then installs and uses the packages from empty folders, as a new user would.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { copyFile, mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { basename, join } from "node:path";
+import { createInterface } from "node:readline";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { bytesOf, installedPackages } from "./src/installed.ts";
+import { publishCopy } from "./src/publish.ts";
+import { type Registry, startRegistry } from "./src/registry.ts";
+import { run } from "./src/run.ts";
+import { publishedPackages, root } from "./src/workspace.ts";
+
+// These limits only end a step that hangs.
+const publishMs = 1_500_000;
+const installMs = 300_000;
+const checkMs = 120_000;
+
+const packages = await publishedPackages();
+let folder = "";
+let registry: Registry;
+let versions: ReadonlyMap<string, string>;
+
+beforeAll(async () => {
+  folder = await mkdtemp(join(tmpdir(), "mosaik-rehearsal-"));
+  registry = await startRegistry(join(folder, "registry"));
+  versions = await publishCopy(join(folder, "repository"), registry);
+}, publishMs);
+
+afterAll(async () => {
+  await registry?.close();
+  await rm(folder, { recursive: true, force: true });
+}, installMs);
+
+/** Runs a command line in a folder, as a user who knows only the local registry. */
+function asUser(line: string, cwd: string): Promise<string> {
+  const [command = "", ...args] = line.split(" ");
+  return run(command, args, { cwd, env: registry.env });
+}
+
+/** Creates an empty folder, and runs command lines in it. */
+async function project(name: string, ...lines: readonly string[]): Promise<string> {
+  const home = join(folder, name);
+  await mkdir(home);
+  for (const line of lines) await asUser(line, home);
+  return home;
+}
+
+describe("the release", () => {
+  it.each([...packages.keys()])("has published %s with a changelog", async (name) => {
+    const published = await (await fetch(`${registry.url}${name}`)).json();
+    expect(published).toMatchObject({ "dist-tags": { latest: versions.get(name) } });
+    const own = basename(packages.get(name)?.folder ?? "");
+    const changelog = await readFile(
+      join(folder, "repository/packages", own, "CHANGELOG.md"),
+      "utf8",
+    );
+    expect(changelog).toContain(`## ${versions.get(name)}\n`);
+  });
+
+  it.each(["npm", "pnpm"])(
+    "is rehearsed where %s cannot reach the public registry",
+    async (manager) => {
+      const view = `${manager} view zod --registry=https://registry.npmjs.org/`;
+      await expect(asUser(view, folder)).rejects.toThrow(/ECONNREFUSED|refused/i);
+    },
+  );
+});
+
+/** The README's program, whose first line names its file and what to install. */
+const readme = await readFile(join(root, "README.md"), "utf8");
+const [, program = "", programFile = "", readmePackages = ""] =
+  /```ts\n(\/\/ (\S+) — npm install (mosaik[^\n]*)\n.*?)```/s.exec(readme) ?? [];
+
+/** Starts the README's program and its worker, as in two terminals. Returns the first three mails that were sent. */
+async function followReadme(home: string, mdnsPort: string): Promise<string[]> {
+  await writeFile(join(home, programFile), program);
+  const env = { ...registry.env, HOME: home, MOSAIK_MDNS: mdnsPort };
+  const start = (...args: readonly string[]) =>
+    spawn(process.execPath, [programFile, ...args], {
+      cwd: home,
+      env,
+      stdio: ["ignore", "pipe", "inherit"],
+      timeout: checkMs,
+    });
+  const [dataNode, worker] = [start(), start("worker")];
+  const exits = [once(dataNode, "exit"), once(worker, "exit")];
+  dataNode.stdout.resume();
+  const sent: string[] = [];
+  for await (const line of createInterface({ input: worker.stdout })) {
+    if (sent.push(line) === 3) break;
+  }
+  dataNode.kill("SIGKILL");
+  worker.kill("SIGKILL");
+  await Promise.all(exits);
+  return sent;
+}
+
+// The folder of npm is completely empty, which makes it CommonJS. `pnpm init` creates an ES module project.
+describe.each([
+  { manager: "npm", lines: [`npm install ${readmePackages}`], mdnsPort: "45354" },
+  {
+    manager: "pnpm",
+    lines: ["pnpm init --init-type=module", `pnpm add ${readmePackages}`],
+    mdnsPort: "45355",
+  },
+])("the README's packages, installed by $manager", ({ manager, lines, mdnsPort }) => {
+  let home = "";
+
+  beforeAll(async () => {
+    home = await project(`readme-${manager}`, ...lines);
+  }, installMs);
+
+  it("run the README's program", async () => {
+    expect(await followReadme(home, mdnsPort)).toEqual(
+      [1, 2, 3].map((n) => `sent to user${n}@example.com`),
+    );
+  });
+
+  it("can be loaded with require()", async () => {
+    const code = `
+      const get = () => console.log("Node 26 prints a warning where localStorage is read");
+      Object.defineProperty(globalThis, "localStorage", { get });
+      for (const name of ["mosaik", "mosaik/advanced"]) console.log(typeof require(name));`;
+    const printed = await run(process.execPath, ["--eval", code], { cwd: home });
+    expect(printed).toBe("object\nobject\n");
+  });
+
+  it("bring no library twice when the command is added, according to `mosaik doctor`", {
+    timeout: installMs,
+  }, async () => {
+    await asUser(`${manager} add @mosaik/cli`, home);
+    const doctor = ["doctor", "--json", "--timeout", "1s"];
+    const printed = await run(join(home, "node_modules/.bin/mosaik"), doctor, { cwd: home });
+    expect(JSON.parse(printed).findings).toContainEqual({
+      check: "packages",
+      level: "ok",
+      text: "no library is installed in more than one version",
+    });
+  });
+});
+
+describe("mosaik alone, installed by pnpm, which hides the packages below it", () => {
+  let home = "";
+
+  beforeAll(async () => {
+    home = await project("alone", "pnpm init --init-type=module", "pnpm add mosaik zod");
+  }, installMs);
+
+  it("lets an application export its definitions with `declaration: true`", {
+    timeout: checkMs,
+  }, async () => {
+    await copyFile(
+      join(root, "tooling/release/src/exported-definitions.ts"),
+      join(home, "api.mts"),
+    );
+    const compiler = join(root, "node_modules/typescript7/bin/tsc");
+    const flags = "--declaration --emitDeclarationOnly --module nodenext --strict --skipLibCheck";
+    await run(process.execPath, [compiler, ...flags.split(" "), "--target", "esnext", "api.mts"], {
+      cwd: home,
+    });
+    const declared = await readFile(join(home, "api.d.mts"), "utf8");
+    const packagesNamed = [...declared.matchAll(/import\("([^"/]+)/g)].map(([, name]) => name);
+    expect([...new Set(packagesNamed)]).toEqual(["mosaik"]);
+  });
+});
+
+describe("a selective install of @mosaik/streams and @mosaik/store", () => {
+  let home = "";
+
+  beforeAll(async () => {
+    home = await project("selective", "npm install @mosaik/streams @mosaik/store");
+    await asUser("npm pkg set type=module", home);
+  }, installMs);
+
+  it("puts no Raft and no WebRTC on disk", async () => {
+    const names = await installedPackages(join(home, "node_modules"));
+    expect(names).toEqual(expect.arrayContaining(["@mosaik/streams", "@mosaik/store"]));
+    expect(names.filter((name) => /raft|groups|webrtc|react-native/i.test(name))).toEqual([]);
+  });
+
+  it("runs a program of two nodes", { timeout: checkMs }, async () => {
+    const program = join(root, "tooling/release/src/two-nodes.ts");
+    await copyFile(program, join(home, basename(program)));
+    const printed = await run(process.execPath, [basename(program)], {
+      cwd: home,
+      timeoutMs: checkMs,
+    });
+    expect(printed.trim()).toBe("received 20 21 22");
+  });
+});
+
+describe("the mosaik command, installed into an empty folder", () => {
+  let home = "";
+  let command = "";
+
+  beforeAll(async () => {
+    home = await project("command", "npm install mosaik @mosaik/cli");
+    command = join(home, "node_modules/.bin/mosaik");
+  }, installMs);
+
+  it("says on a version of Node that is too old which one it needs", async () => {
+    const old = 'Object.defineProperty(process.versions, "node", { value: "20.20.2" })';
+    const args = [
+      "--import",
+      `data:text/javascript,${encodeURIComponent(old)}`,
+      command,
+      "version",
+    ];
+    await expect(run(process.execPath, args, { cwd: home })).rejects.toThrow(
+      /\nmosaik needs Node 22\.18 or newer; this is 20\.20\n/,
+    );
+  });
+
+  it("is at most 50 packages and 27 MB, all of mosaik included", async () => {
+    const modules = join(home, "node_modules");
+    expect((await installedPackages(modules)).length).toBeLessThanOrEqual(50);
+    expect(await bytesOf(modules)).toBeLessThan(27e6);
+  });
+
+  const mosaik = (...args: readonly string[]): Promise<string> =>
+    run(command, args, { cwd: home, timeoutMs: checkMs });
+
+  it("says which version it is, and what there is", { timeout: checkMs }, async () => {
+    expect(JSON.parse(await mosaik("version", "--json"))).toMatchObject({
+      mosaik: versions.get("@mosaik/cli"),
+    });
+    expect(await mosaik("--help")).toMatch(/^ {2}doctor /m);
+  });
+
+  it("also runs through npx, without an install", { timeout: installMs }, async () => {
+    const printed = await asUser("npx -y @mosaik/cli version --json", await project("npx"));
+    expect(JSON.parse(printed)).toMatchObject({ mosaik: versions.get("@mosaik/cli") });
+  });
+
+  it("loads nothing of a node to print its help, so that it starts fast", async () => {
+    const lister = join(home, "list-modules.cjs");
+    await writeFile(
+      lister,
+      `const urls = [];
+      require("node:module").registerHooks({
+        load: (url, context, next) => (urls.push(url), next(url, context)),
+      });
+      process.on("exit", () => require("node:fs").writeSync(1, "\\n" + JSON.stringify(urls)));`,
+    );
+    const printed = await run(process.execPath, ["--require", lister, command, "--help"]);
+    const urls: string[] = JSON.parse(printed.slice(printed.lastIndexOf("\n")));
+    const packagesLoaded = urls.map((url) => /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(url)?.[1]);
+    expect(new Set(packagesLoaded)).toContain("@mosaik/primitives");
+    expect(packagesLoaded.filter((name) => /libp2p|transport/.test(name ?? ""))).toEqual([]);
+    expect(urls.length).toBeLessThanOrEqual(100);
+  });
+
+  it("runs a node, which another one of it finds and looks into", {
+    timeout: checkMs,
+  }, async () => {
+    const network = ["--network", "released"];
+    const node = spawn(
+      command,
+      ["node", ...network, "--listen", "127.0.0.1:0", "--tag", "station"],
+      {
+        cwd: home,
+        stdio: ["ignore", "pipe", "inherit"],
+      },
+    );
+    const ended = once(node, "exit");
+    try {
+      const [line = ""] = await once(createInterface({ input: node.stdout }), "line");
+      const { invite, peer }: { invite: string; peer: string } = JSON.parse(line);
+      const listed = JSON.parse(await mosaik("peers", "ls", "--json", "--network", invite));
+      expect(listed).toMatchObject({ v: 1, peers: [{ peer, tags: ["station"] }] });
+    } finally {
+      node.kill("SIGTERM");
+    }
+    expect(await ended).toEqual([0, null]);
+  });
+});
