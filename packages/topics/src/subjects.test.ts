@@ -39,7 +39,7 @@ it("finds exactly the patterns that match, while patterns come and go", () => {
     if (random.next() < 0.4) map.set(pattern, { pattern });
     else map.delete(pattern);
     const subject = textOf("abc").join(".");
-    const found = map.match(subject, []).map((each) => each.pattern);
+    const found = map.match(subject).map((each) => each.pattern);
     expect(found.sort()).toEqual([...map.keys()].filter((each) => matches(each, subject)).sort());
   }
 });

@@ -111,12 +111,13 @@ export class PatternMap<Value extends object> {
     prune(this.#wildcards, pattern.split("."), 0);
   }
 
-  /** Appends the values of all patterns that match a valid subject to `into`, and returns it. */
-  match(subject: string, into: Value[]): Value[] {
+  /** The values of all patterns that match a valid subject. */
+  match(subject: string): Value[] {
     const literal = this.#all.get(subject);
-    if (literal !== undefined) into.push(literal);
-    collect(this.#wildcards, subject, 0, into);
-    return into;
+    // A literal allocates one slot, whereas the first `push` to an empty array allocates seventeen.
+    const found = literal === undefined ? [] : [literal];
+    if (this.#wildcards.children !== undefined) collect(this.#wildcards, subject, 0, found);
+    return found;
   }
 }
 

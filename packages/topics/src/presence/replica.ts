@@ -193,7 +193,7 @@ export class PresenceReplica implements SubscriberListener {
   }
 
   #isWanted(subject: string): boolean {
-    return this.#readers.match(subject, []).length > 0;
+    return this.#readers.match(subject).length > 0;
   }
 
   #apply(owner: Owner, { kind, entry }: Announcement): void {
@@ -204,7 +204,7 @@ export class PresenceReplica implements SubscriberListener {
     if (after !== undefined) owner.entries.set(after);
     else if (before !== undefined) owner.entries.delete(before);
     else return;
-    for (const readers of this.#readers.match(entry.subject, [])) {
+    for (const readers of this.#readers.match(entry.subject)) {
       for (const reader of readers) reader.change(entryId(owner.peer, entry), before, after);
     }
   }

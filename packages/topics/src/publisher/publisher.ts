@@ -203,7 +203,7 @@ export class Publisher {
   #send(subject: string, bytes: Uint8Array): Promise<void> | undefined {
     const number = ++this.#published;
     let wait: Promise<void> | undefined;
-    for (const { pattern, links } of this.#interests.match(subject, [])) {
+    for (const { pattern, links } of this.#interests.match(subject)) {
       for (const link of links) {
         if (link.lastMessage !== number) {
           link.lastMessage = number;

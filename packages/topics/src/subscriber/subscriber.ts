@@ -146,7 +146,7 @@ export class Subscriber {
 
   /** Dispatches a message that this node has published. The bytes are copied if any pattern matches. */
   dispatchOwn(subject: string, bytes: Uint8Array): void {
-    const interests = this.#interests.match(subject, []);
+    const interests = this.#interests.match(subject);
     if (interests.length === 0) return;
     const message = new Incoming(this.environment.context.peer, subject, new Uint8Array(bytes));
     // If a handler publishes, the subscriptions after it must still get the earlier message first.
@@ -156,7 +156,7 @@ export class Subscriber {
 
   /** Dispatches a message of another node. */
   dispatch(publisher: PeerId, subject: string, bytes: Uint8Array): void {
-    const interests = this.#interests.match(subject, []);
+    const interests = this.#interests.match(subject);
     if (interests.length === 0) return;
     this.listener?.message(publisher, subject, bytes);
     this.#dispatch(new Incoming(publisher, subject, bytes), interests);
@@ -232,7 +232,7 @@ export class Subscriber {
     try {
       deliver(message, interests);
       // The loop also visits the messages that are added while it runs.
-      for (const nested of this.#nested) deliver(nested, this.#interests.match(nested.subject, []));
+      for (const nested of this.#nested) deliver(nested, this.#interests.match(nested.subject));
     } finally {
       if (this.#nested.length > 0) this.#nested.length = 0;
       this.#isDispatching = false;
