@@ -59,7 +59,13 @@ export async function meetRegistrars(
       const next = unfinished();
       if (next.length === 0) break;
       for (const peer of next) if (!asked.has(peer)) asked.set(peer, ask(peer));
-      await Promise.race(next.map((peer) => asked.get(peer)));
+      // A peer that joins meanwhile is asked at once. Otherwise a paused registrar could hold up this loop, while the
+      // newcomer, which would answer but has not been asked, keeps extending the wait.
+      const hasNewRegistrar = (): boolean => unfinished().some((peer) => !asked.has(peer));
+      await Promise.race([
+        ...next.map((peer) => asked.get(peer)),
+        condition(discovery.catalog, hasNewRegistrar, { signal }),
+      ]);
     }
     await condition(discovery.catalog, () => !discovery.isAsking(kind, topic), { signal });
   } catch (error) {

@@ -10,6 +10,10 @@ it.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(
   },
 );
 
+it("a paused registrar does not hold up the first subscribe while other nodes join", async () => {
+  expect((await simulate(1271)).violations).toEqual([]);
+});
+
 it("100 kills and deploys leave no ghost", async () => {
   const { violations, counts } = await simulate(100);
   expect(violations).toEqual([]);
