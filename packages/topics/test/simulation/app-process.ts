@@ -305,7 +305,8 @@ export class AppProcess {
 
   #noteLoss(facts: SubscriptionFacts, loss: Loss): void {
     this.#trace(`subscription ${facts.number} is told of ${JSON.stringify(loss)}`);
-    if (loss.count === undefined) facts.unknownLosses.push(this.#stage.journal.now());
+    if (loss.count === undefined)
+      facts.unknownLosses.push({ ...this.#stage.journal.now(), publisher: loss.publisher });
     else facts.missed += loss.count;
   }
 

@@ -44,7 +44,7 @@ export interface SubscriptionFacts {
   /** The number of messages that it was told it has missed. */
   missed: number;
   /** When it was told of losses whose size is unknown. */
-  readonly unknownLosses: Moment[];
+  readonly unknownLosses: (Moment & { readonly publisher: PeerId })[];
   /** The sum of `missed` over its messages. */
   gaps: number;
   /** The subscription itself, once it has resolved. */

@@ -107,11 +107,26 @@ function checkLosses(journal: Journal, subscription: SubscriptionFacts): string 
     if (unknownLosses.some(({ step }) => step > message.called.step)) return false;
     // A publisher that ends before it has reached a subscriber for the first time can tell it nothing.
     if (!firstHeard.has(message.run) && message.run.ended !== undefined) return false;
+    if (hasEndedOutOfReach(journal, subscription, message.run)) return false;
     return message.connected.has(run) || firstHeard.has(message.run);
   });
   if (untold.length <= missed) return undefined;
   const [first] = untold;
   return `lost ${untold.length} messages, first ${first?.serial} of run ${first?.run.number}, but was told of ${missed}`;
+}
+
+/**
+ * True if the last that a subscription heard of a run, which has ended since, was that it is out of reach. That notice
+ * also stands for what the run published afterwards, because nobody is left to tell of it.
+ */
+function hasEndedOutOfReach(
+  journal: Journal,
+  { received, unknownLosses }: SubscriptionFacts,
+  run: RunFacts,
+): boolean {
+  const last = received.findLast(({ serial }) => journal.publications[serial]?.run === run);
+  if (run.ended === undefined || last === undefined) return false;
+  return unknownLosses.some(({ step, publisher }) => publisher === run.peer && step > last.at.step);
 }
 
 /** No reader, however slow or hostile, and no fault of a third process may delay a message between healthy processes. */
