@@ -1,3 +1,10 @@
+/**
+ * The replicated key space that holds a network's shared data, with transactions, TTLs, locks, leader
+ * election and schedules. Applications use it through `createNode` from `mosaik`. Import this
+ * package to compose a node from chosen services.
+ *
+ * @module
+ */
 export type { Executor, KeyspaceClient, WaitOptions, Written } from "./client/client.ts";
 export type { Lease } from "./client/leases.ts";
 export type { ChangeListener, SubscribeOptions } from "./client/subscriptions.ts";

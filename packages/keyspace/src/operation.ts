@@ -127,6 +127,7 @@ interface OperationBase<Input> {
 /** An operation that changes nothing. One data node runs it, and it does not pass through the log. */
 export interface ReadOperation<Input, Output> extends OperationBase<Input> {
   readonly access: "read";
+  /** Computes the output from the table. It must be deterministic. */
   run(table: ReadonlyTable, input: Input, context: ReadContext, collection: CollectionRef): Output;
 }
 
@@ -134,6 +135,10 @@ export interface ReadOperation<Input, Output> extends OperationBase<Input> {
 export interface WriteOperation<Input, Output> extends OperationBase<Input> {
   readonly access: "write";
   readonly allowance: Allowance;
+  /**
+   * Changes the table and returns the output. It must be deterministic. If it throws, the whole
+   * write is undone.
+   */
   run(table: Table, input: Input, context: WriteContext, collection: CollectionRef): Output;
 }
 

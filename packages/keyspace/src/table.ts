@@ -31,6 +31,7 @@ export interface Range {
 
 /** The entries of one collection, sorted by key. Expired entries are never visible. */
 export interface ReadonlyTable {
+  /** The entry with this key, or `undefined` if there is none or it has expired. */
   get(key: Key): Entry | undefined;
   /** Iterates over a range. The table must not be changed until the iteration has ended. */
   scan(range: Range): Iterable<readonly [Key, Entry]>;

@@ -43,6 +43,10 @@ export interface WaitOptions {
 
 /** Carries out calls: a client does so on the data nodes, and a transaction on its own view of them. */
 export interface Executor {
+  /**
+   * Carries out one call and resolves with its output. Rejects with a `MosaikError` if the call is
+   * refused or fails.
+   */
   run<Output>(call: Call<Output>, options?: WaitOptions): Promise<Output>;
 }
 

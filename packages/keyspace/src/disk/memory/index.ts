@@ -1,3 +1,8 @@
+/**
+ * The disk engine of the key space on a simulated disk, for tests that crash data nodes.
+ *
+ * @module
+ */
 import type { DiskLimits } from "../../config.ts";
 import { DiskEngine } from "../disk-engine.ts";
 import type { DataEngine } from "../disk-machine.ts";

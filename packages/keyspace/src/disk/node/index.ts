@@ -1,3 +1,8 @@
+/**
+ * The storage engine that keeps the key space in SQLite. A data node with a `dir` uses it.
+ *
+ * @module
+ */
 import { join } from "node:path";
 import { diskLimits } from "../../config.ts";
 import type { DataEngine } from "../disk-machine.ts";

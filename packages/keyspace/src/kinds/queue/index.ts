@@ -1,4 +1,9 @@
-// What `@mosaik/jobs` needs of the queue kind. It is exported as `@mosaik/keyspace/queue`.
+/**
+ * The operations and records of job queues, as data nodes run them. `@mosaik/jobs` builds its typed
+ * API on them.
+ *
+ * @module
+ */
 export { type Ending, isCompensating } from "./compensation.ts";
 export { type ChildFailure, decodeChild } from "./family-layout.ts";
 export { type ChildStart, startChild } from "./family-operations.ts";
