@@ -32,14 +32,15 @@ export const earlyRequestsMax = 16;
 export const blockBytesMax = 65_536;
 
 /**
- * Time for which a block accepts items. Too small: a slow stream costs a block per item. Too large:
- * `sinceMs` and `ageMs` become less exact.
+ * How long a block accepts items. If this is too short, a slow stream needs a block per item. If it
+ * is too long, `sinceMs` and `ageMs` become less accurate.
  */
 export const blockOpenMs = 1_000;
 
 /**
- * Time for which new items wait for more before they are written and synced, unless their producer waits for a
- * confirmation. Too small: a steady stream costs a sync per item. Too large: a crash loses more.
+ * How long new items wait for more items before they are written and synced, unless their producer
+ * waits for a confirmation. If this is too short, a steady stream needs a sync per item. If it is
+ * too long, a crash loses more.
  */
 export const syncDelayMs = 100;
 
@@ -86,21 +87,23 @@ export const fetchesMax = 64;
 // Replay: reading history, then the live stream.
 
 /**
- * Time in which a history must provide missing items before the reader reports a gap. Too small: a node
- * that restarts is not waited for. Too large: a reader stops for as long at each gap that no node can
- * fill.
+ * How long a reader waits for a history to provide missing items before it reports a gap. If this
+ * is too short, the reader does not wait for a node that restarts. If it is too long, the reader
+ * stalls at each gap that no node can fill.
  */
 export const gapTimeoutMsDefault = 2_000;
 
 /**
- * Time that a reader waits for a keeper that is away or silent, if it lacks items that the keeper may have.
- * Too small: a keeper that restarts is not waited for. Too large: a reader that may use no keeper stops for as long.
+ * How long a reader waits for an absent or silent keeper that may have missing items. If this is
+ * too short, the reader does not wait for a keeper that restarts. If it is too long, a reader that
+ * is not allowed to use any keeper stalls.
  */
 export const keeperReturnMsDefault = 30_000;
 
 /**
- * A reader waits as long for a history that is in the catalog and does not answer, but only while it holds back fewer
- * bytes of live items than this: the producer may still be sending, and must not be slowed down.
+ * A reader waits equally long for a history that is in the catalog and does not answer, but only
+ * while it holds back fewer bytes of live items than this. The producer may still be sending, and
+ * must not be slowed down.
  */
 export const keeperWaitBytesMax = 2 * 1024 * 1024;
 
@@ -108,25 +111,28 @@ export const keeperWaitBytesMax = 2 * 1024 * 1024;
 export const retainGapTimeoutMs = 500;
 
 /**
- * How long it waits for another node that retains the stream and does not answer, instead, while it holds
- * few enough live items that no producer waits. It does not copy later what it passed now, so on a busy
- * machine it would lack it for good. After 5 seconds without a word a peer counts as gone.
+ * A retaining node waits this long instead for another history that does not answer, as long as it
+ * holds back so few live items that no producer waits. It never goes back for items that it has
+ * skipped, so a short timeout on a busy machine would leave a permanent hole. After 5 seconds of
+ * silence, a peer counts as gone.
  */
 export const retainPatience = { ms: 5_000, heldBytes: retainWindowBytes / 2 } as const;
 
 /**
- * Time for which a durable consumer group waits at missing items for a keeper that answers but has not come that far.
- * It normally takes a second. Too small: the group gets a gap for items that the keeper stores a moment later. Too large:
- * a keeper that cannot reach the producer and does not copy from others stops the group for as long at each gap.
+ * How long a durable consumer group waits at missing items for a keeper that answers but is still
+ * catching up, which normally takes a second. If this is too short, the group gets a gap for items
+ * that the keeper stores a moment later. If it is too long, a keeper that can neither reach the
+ * producer nor copy from others stalls the group at each gap.
  */
 export const keeperCatchUpMs = 30_000;
 
-/** Time after its start in which a reader does not conclude that no node retains the stream. */
+/** For this long after its start, a reader does not conclude that nobody retains the stream. */
 export const discoveryGraceMs = 1_000;
 
 /**
- * Intervals at which a reader asks what histories contain while it misses items: the first, doubling up
- * to the last. `atEnd`: the last one if it has read everything and the producer is not connected.
+ * How often a reader that lacks items asks the histories what they contain. The interval doubles
+ * from `first` up to `last`, or up to `atEnd` if the reader has read everything and the producer is
+ * not connected.
  */
 export const pollMs = { first: 25, last: 500, atEnd: 5_000 } as const;
 
@@ -149,8 +155,9 @@ export const fetchWindowBytes = 4 * 1024 * 1024;
 export const fetchStallMs = 5_000;
 
 /**
- * Slowest rate of a history that owes items, in bytes per millisecond. Too small: slow nodes delay their
- * readers. Too large: readers on slow links change between histories.
+ * The slowest acceptable rate of a history that owes items, in bytes per millisecond. If it is too
+ * low, slow nodes delay their readers. If it is too high, readers on slow links keep switching
+ * between histories.
  */
 export const fetchBytesPerMsMin = 16;
 
@@ -175,14 +182,14 @@ export const viewWindowBytes = 4 * 1024 * 1024;
 export const viewChunkBytes = 64 * 1024;
 
 /**
- * Time that a new fold waits for a node that already serves the view. Too small: it folds the whole
- * history although a snapshot was available.
+ * How long a new fold waits for a node that already serves the view. If this is too short, it folds
+ * the whole history although a snapshot was available.
  */
 export const snapshotWaitMs = 2_000;
 
 /**
- * Time in which a node must answer a view that looks for missing items: it has one already, and can wait for
- * slow nodes.
+ * How long a view that looks for missing items waits for a node's answer. The view already has a
+ * state, so it can afford to wait for slow nodes.
  */
 export const repairGapTimeoutMs = 30_000;
 
@@ -193,21 +200,23 @@ export const staleServerMs = 10_000;
 export const serverStallMs = 10_000;
 
 /**
- * Slowest rate at which a state must arrive, in bytes per millisecond, in addition to
- * {@link serverStallMs}. Too small: slow servers are trusted for longer. Too large: readers on slow links
- * need several attempts, see {@link serverTimeoutFactorMax}.
+ * The slowest acceptable rate at which a state arrives, in bytes per millisecond, on top of
+ * {@link serverStallMs}. If it is too low, slow servers are trusted for longer. If it is too high,
+ * readers on slow links need several attempts: see {@link serverTimeoutFactorMax}.
  */
 export const viewBytesPerMsMin = 256;
 
-/** Largest factor for the time that a server has: it doubles each time a server was too slow. */
+/**
+ * The largest factor by which a server's timeout grows. It doubles each time a server was too slow.
+ */
 export const serverTimeoutFactorMax = 64;
 
 /** The delays between the attempts of a reader to connect to a server of a view. */
 export const serverBackoff = { firstMs: 100, longestMs: 5_000 } as const;
 
 /**
- * Time between a change of a fold and its checkpoint; after a crash, this much is folded again. Too small:
- * a large state is written continuously.
+ * The time between a change to a fold and its checkpoint. After a crash, this much is folded again.
+ * If it is too short, a large state is written continuously.
  */
 export const checkpointDelayMs = 10_000;
 
@@ -220,13 +229,19 @@ export const groupLimits = {
   saveIntervalMs: 1_000,
   /** Groups of one stream whose positions are stored. Further groups are refused. */
   positionsMax: 1_024,
-  /** How many of those one peer may have started, so that it cannot take the room of all others. */
+  /**
+   * How many of those groups one peer may have started, so that it cannot crowd out the other
+   * peers.
+   */
   positionsPerPeerMax: 128,
   /** Time without members after which the position of a group may make room for another one. */
   unusedMs: 7 * 86_400_000,
   /** Other keepers of one stream that are remembered. */
   keepersMax: 64,
-  /** Time for which a group that is opened waits for the positions of other keepers. Too small: items are repeated. */
+  /**
+   * How long a group that is being opened waits for the positions of other keepers. If this is too
+   * short, items are repeated.
+   */
   answerWaitMs: 2_000,
   /** Default of `tuning.absentKeeperMs`. */
   absentKeeperMs: keeperMemoryMs,

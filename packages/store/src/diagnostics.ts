@@ -23,7 +23,7 @@ const retained = v.object({
 /** A history as {@link RetainedStreamsSection} reports it. */
 export type RetainedStream = v.InferOutput<typeof retained>;
 
-/** The streams whose history a node retains, by stream id. */
+/** The diagnostics section that lists a node's histories by stream id. */
 export const RetainedStreamsSection = defineSection("history", {
   version: 1,
   value: v.record(text, retained),
@@ -47,7 +47,10 @@ const view = v.object({
 /** A view as {@link ViewsSection} reports it. */
 export type ReportedView = v.InferOutput<typeof view>;
 
-/** The views that a node folds or reads, by kind and id: `folded/ID` or `read/ID`. */
+/**
+ * The diagnostics section that lists the views that a node folds or reads. Its keys are `folded/ID`
+ * and `read/ID`.
+ */
 export const ViewsSection = defineSection("views", {
   version: 1,
   value: v.record(text, view),

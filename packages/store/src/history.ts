@@ -36,19 +36,21 @@ import { version } from "./version.ts";
 
 /** Options of {@link history}. */
 export interface HistoryOptions {
-  /** Storage of histories that are given none. Default: memory only. */
+  /** The storage for histories that have no `storage` option of their own. Default: memory. */
   readonly storage?: BlockStorage;
 }
 
 /**
- * Creates the history service for the `services` of a node: retains the history of streams, serves it to other
- * nodes, and reads it.
+ * Creates the history service, for a node that you assemble with `composeNode`. The service needs
+ * `discovery` and `streams`. A node from `createNode` already has it as `node.history`.
  *
+ * @throws `TypeError` if an option is unknown.
  * @example
  * ```ts
- * import { history } from "@mosaik/store";
+ * import { blockFiles } from "@mosaik/store/node";
  *
- * console.log(history().dependencies); // [ 'discovery', 'streams' ]
+ * // Pass these to composeNode() together with discovery and streams.
+ * const services = { history: history({ storage: blockFiles("./history") }) };
  * ```
  */
 export function history(
@@ -64,12 +66,15 @@ export function history(
 }
 
 /**
- * The initial state of a producer for a new consumer, usually a snapshot of what its items add up to. Called
- * once per consumer.
+ * Returns a producer's initial state for a new consumer, usually a snapshot of what its items add
+ * up to. It is called once for each consumer.
  */
 export type InitialState<Item> = (consumer: PeerId) => Iterable<Item>;
 
-/** The history service of a node. */
+/**
+ * Retains the items of streams, replays them, and runs durable consumer groups. Available as
+ * `node.history`.
+ */
 export class History implements Service {
   readonly #environment: HistoryEnvironment;
   readonly #storage: BlockStorage | undefined;
@@ -97,13 +102,24 @@ export class History implements Service {
   }
 
   /**
-   * Starts to retain the history of a stream and to serve it to other nodes. Copies what other nodes retain,
-   * within the limits. Other nodes use the history only if this node holds the right to retain the stream, see
+   * Keeps the items of a stream on this node, and serves them to readers on any node. The history
+   * first copies what other nodes already retain, within its limits. It is on disk if the node has
+   * a `dir`, and in memory otherwise.
+   *
+   * Other nodes use the history only if this node has the right to retain the stream: see
    * `allow.retain` of `defineStream()`.
    *
-   * @throws `ALREADY_EXISTS` if this node already retains the stream,
-   * `CLOSED`, `STORAGE_LOCKED` or `STORAGE_FAILED`; `RangeError` if an option is out of
-   * range.
+   * @returns The history, once its storage is open. It may still be copying earlier items.
+   * @throws `ALREADY_EXISTS` if this node already retains the stream.
+   * @throws `STORAGE_LOCKED` if the storage is already in use, or `STORAGE_FAILED` if it cannot be
+   * read.
+   * @throws `CLOSED` if the node is closed.
+   * @throws `TypeError` or `RangeError` if an option is invalid.
+   * @example
+   * ```ts
+   * // Keep the sales of the last 24 hours, but no more than 100,000 of them.
+   * await node.history.retain(Sales, { items: 100_000, ageMs: 86_400_000 });
+   * ```
    */
   async retain(stream: StreamIdentity, options: RetainOptions = {}): Promise<RetainedHistory> {
     this.#checkOpen();
@@ -159,10 +175,21 @@ export class History implements Service {
   }
 
   /**
-   * Reads a stream from a position in its history, and then live. Every item arrives once, or as part of a
-   * reported gap.
+   * Replays a stream from its history, and then continues with the live items. Every item arrives
+   * once, or is reported in a gap. The items of each producer arrive in order.
    *
-   * @throws `CLOSED`; `RangeError` if an option is out of range.
+   * @throws `CLOSED` if the node is closed.
+   * @throws `TypeError` or `RangeError` if an option is invalid.
+   * @example
+   * ```ts
+   * await node.history.retain(Sales);
+   * await node.streams.produce(Sales).send({ city: "Bonn", amount: 30 });
+   *
+   * for await (const sale of node.history.consume(Sales, { start: "first" })) {
+   *   console.log(sale.amount); // 30
+   *   break;
+   * }
+   * ```
    */
   consume<Item>(
     definition: StreamDefinition<Item, never>,
@@ -178,24 +205,25 @@ export class History implements Service {
   }
 
   /**
-   * Joins a durable consumer group. It works like `streams.work()`, but a node that retains the stream gives out the
-   * items and stores the group's position. So the group handles every retained item at least once, whichever producers,
-   * keepers and members restart. A new group starts at the first retained item. While no keeper runs, it waits.
+   * Joins a durable consumer group. This works like `streams.work()`, but a keeper, which is a node
+   * that retains the stream, hands out the items and stores the group's position. The group
+   * therefore handles every retained item at least once, even if producers, keepers and members
+   * restart. A new group starts at the first retained item. While no keeper is running, the group
+   * waits.
    *
-   * The option `peers` chooses among the keepers, and must be the same for all members.
+   * **Items that the history drops before the group has read them are lost**, and `onGap` reports
+   * them. The option `peers` chooses among the keepers, and must be the same for all members.
    *
-   * @throws `CLOSED`; `TypeError` or `RangeError` if an option is invalid.
+   * @throws `CLOSED` if the node is closed.
+   * @throws `TypeError` or `RangeError` if an option is invalid.
    * @example
    * ```ts
-   * import type { History } from "@mosaik/store";
-   * import { defineStream } from "@mosaik/streams";
+   * await node.history.retain(Sales); // on this node or any other
    *
-   * const Orders = defineStream<{ customer: string }>("orders", {
-   *   partitionBy: (order) => order.customer,
+   * node.history.work(Sales, async (sale) => console.log("booking", sale.amount), {
+   *   group: "accounting",
+   *   concurrency: 8,
    * });
-   * // Some node has called history.retain(Orders).
-   * const startShipping = (history: History, ship: (customer: string) => Promise<void>) =>
-   *   history.work(Orders, (order) => ship(order.customer), { group: "shipping", concurrency: 8 });
    * ```
    */
   work<Item>(
@@ -211,13 +239,25 @@ export class History implements Service {
   }
 
   /**
-   * Provides an initial state for consumers that start with `start: "initial-state"`, until the result is
-   * disposed of. The state replaces all items that the producer has sent at the time of the call to
-   * `initialState`, so it must match this moment. Its items may be read later. Only peers that may consume from the
-   * producer get it.
+   * Gives a snapshot to each consumer that starts with `start: "initial-state"`. Only peers that
+   * may consume from the producer get the snapshot.
    *
-   * @throws `ALREADY_EXISTS` if this node already provides one for the stream,
-   * or `CLOSED`.
+   * The snapshot replaces all items that the producer has sent before `initialState` is called, so
+   * it must reflect exactly that moment. Its items may be iterated later, so return a copy of any
+   * data that changes.
+   *
+   * @returns A handle that you dispose of to stop providing the snapshot.
+   * @throws `ALREADY_EXISTS` if this node already provides an initial state for the stream.
+   * @throws `CLOSED` if the node is closed.
+   * @example
+   * ```ts
+   * const totals = new Map([["Bonn", 30]]);
+   * const producer = node.streams.produce(Sales);
+   *
+   * node.history.provideInitialState(producer, () =>
+   *   [...totals].map(([city, amount]) => ({ city, amount })),
+   * );
+   * ```
    */
   provideInitialState<Item, Input = Item>(
     producer: Producer<Item, Input>,
@@ -241,7 +281,10 @@ export class History implements Service {
     return served;
   }
 
-  /** Closes all workers, consumers and retained histories. Idempotent. */
+  /**
+   * Closes all workers, replays and histories. `node.close()` calls this method for you. It is safe
+   * to call more than once.
+   */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
@@ -258,7 +301,10 @@ export class History implements Service {
     this.#server.close();
   }
 
-  /** Only warns, because a history is of use to its own node too, and the ticket may still be on its way. */
+  /**
+   * This only warns, because a history is still useful to its own node, and the node's ticket may
+   * still be on its way.
+   */
   async #warnWithoutRight(stream: StreamIdentity): Promise<void> {
     const { context, discovery } = this.#environment;
     const log = context.log.child(stream.name);

@@ -1,3 +1,12 @@
+/**
+ * Stream histories and materialized views.
+ *
+ * {@link History}, which is `node.history`, retains the items of a stream in memory or on disk,
+ * replays them, and runs durable consumer groups. {@link Views}, which is `node.views`, reduces a
+ * stream to one value per key, as described with {@link defineView}.
+ *
+ * @module
+ */
 export {
   historyMetrics,
   type ReportedView,

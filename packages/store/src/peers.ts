@@ -1,16 +1,19 @@
 import { checkPolicy, type PeerPredicate, safePredicate } from "@mosaik/discovery";
 import type { Logger, OptionNames } from "@mosaik/primitives";
 
-/** A predicate for each of the two roles in which a reader of history or of a view uses other peers. */
+/**
+ * Chooses the peers that a history, a replay or a view gets its data from, separately for each
+ * role.
+ */
 export interface PeersByRole {
   /**
-   * The producers whose items are used. With a predicate, only producers that are in the catalog can match.
-   * Default: all, including those that have left the network.
+   * The producers whose items are used. If you set this, only producers that are in the catalog can
+   * match. Default: all producers, including those that have left the network.
    */
   readonly produce?: PeerPredicate;
   /**
-   * The nodes whose history, or state of a view, is trusted. Such a node can alter the items of any producer.
-   * Default: all.
+   * The nodes whose histories and view states are trusted. Such a node can alter the items of any
+   * producer. Default: all nodes that have the right to serve them.
    */
   readonly serve?: PeerPredicate;
 }

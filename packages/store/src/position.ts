@@ -1,25 +1,29 @@
 import type { PeerId } from "@mosaik/primitives";
 import { producerRunsMax } from "./config.ts";
 
-/** The position of an item among those of one producer. */
+/** The position of an item among the items of one producer. */
 export interface Offset {
-  /** Id of the producer's run. Later runs have greater ids. */
+  /**
+   * The id of the producer's run. Each start of a producer begins a new run, and later runs have
+   * greater ids.
+   */
   readonly incarnation: string;
-  /** Number of the item in this run, from 0. */
+  /** The number of the item in this run, counted from 0. */
   readonly sequence: number;
 }
 
 /** A position in a stream: the offset of the next item of each producer. */
 export type Position = ReadonlyMap<PeerId, Offset>;
 
-/** How far a reader has come in one run: it has had all items before this one, or was told of a gap. */
+/** A reader's progress in one run. It has received every earlier item, or a gap for it. */
 export interface RunOffset extends Offset {
   readonly producer: PeerId;
 }
 
 /**
- * A position that also says where the earlier runs were left. A replay that starts from it reports further items of
- * those runs as late, and also runs that the position does not know.
+ * A position that also records where the reader left each earlier run. A replay that starts from it
+ * reports further items from those runs as `late`, and does the same for runs that the position
+ * does not know.
  */
 export class PositionWithRuns extends Map<PeerId, Offset> {
   /** The oldest run first. */
@@ -31,7 +35,9 @@ export class PositionWithRuns extends Map<PeerId, Offset> {
   }
 }
 
-/** The oldest run that a list of offsets still knows of, because only the latest runs are remembered. */
+/**
+ * Returns the oldest run that a list of offsets still covers. Only the latest runs are remembered.
+ */
 export function firstRunOf(offsets: readonly RunOffset[]): string {
   return offsets.length < producerRunsMax ? "" : (offsets[0]?.incarnation ?? "");
 }
@@ -43,8 +49,14 @@ export function compareOffsets(left: Offset, right: Offset): number {
 }
 
 /**
- * True if a position is at or after another one for every producer in that one. Every position reaches
- * the start of a run, because the run has no items before it.
+ * Returns true if `position` is at or after `wanted` for every producer in `wanted`. An offset with
+ * sequence 0 is always reached, because no item of its run comes before it.
+ *
+ * @example
+ * ```ts
+ * const producer = node.streams.produce(Sales);
+ * const isUpToDate = reaches(replay.position, new Map([[node.peer, producer.position]]));
+ * ```
  */
 export function reaches(position: Position, wanted: Position): boolean {
   for (const [producer, offset] of wanted) {

@@ -1,4 +1,10 @@
-// For services that build on streams: encoded items, flow control, and reading from an own inbox.
+/**
+ * Building blocks for services that store or forward the items of a stream, such as the history in
+ * `@mosaik/store`. They cover encoded items, flow control, rights, and reading from a custom inbox.
+ * Applications do not need this entry point.
+ *
+ * @module
+ */
 export { itemBytesMax, keeperMemoryMs, namedKeepersMax, versionsMax } from "./config.ts";
 export { emptyInbox } from "./consumer/empty-inbox.ts";
 export { InboxReader, type ReadableInbox } from "./consumer/inbox.ts";

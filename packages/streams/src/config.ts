@@ -4,33 +4,35 @@ import type { ServiceContext } from "@mosaik/transport";
 import type { ConsumerCounts } from "./consumer/consumer-counts.ts";
 import type { QueueLimits } from "./producer/outgoing-queue.ts";
 
-/** Options of the streams service. */
+/** Options of {@link streams}. */
 export interface StreamsOptions {
+  /** Advanced settings. With `createNode`, pass them as `tuning.streams`. */
   readonly tuning?: StreamsTuning | undefined;
 }
 
-/** Settings of the streams service for experts. All have defaults. */
+/** Advanced settings of the streams service. All of them have defaults. */
 export interface StreamsTuning {
   /**
-   * Longest time that closing a producer waits for its consumers to receive what is queued. Default:
-   * 2,000 ms. Too small: the last items of a busy producer are lost. Too large: one stuck consumer
-   * delays the exit of the program.
+   * How long a closing producer waits for its consumers to receive what is queued, in milliseconds.
+   * If this is too short, a busy producer loses its last items. If it is too long, one stuck
+   * consumer delays the exit of the program. Default: 2,000.
    */
   readonly closeDeadlineMs?: number;
   /**
-   * Bytes that the producers of this node queue for consumers, all together. When many wait, the longest queues reach
-   * their limit earlier than `lag.bytesMax` says. Default: 256 MiB.
+   * The maximum number of bytes that all producers of this node together queue for their consumers.
+   * Near this limit, the longest queues count as full before they reach `lag.bytesMax`. Default:
+   * 256 MiB.
    */
   readonly queuedBytesMax?: number;
 }
 
-/** Backoff of a consumer's attempts to subscribe to one producer, milliseconds. */
+/** The backoff between a consumer's attempts to subscribe to one producer, in milliseconds. */
 export interface RetryTimings {
-  /** Wait after the first failure. Too small: a struggling producer gets no rest. */
+  /** The delay after the first failure. If it is too short, a struggling producer gets no rest. */
   readonly firstMs: number;
-  /** Factor by which each wait is longer than the one before. */
+  /** The factor by which the delay grows after each failure. */
   readonly factor: number;
-  /** Longest wait. Too large: a producer that recovered stays unused. */
+  /** The longest delay. If it is too long, a producer that has recovered stays unused. */
   readonly longestMs: number;
   /** The largest fraction that is taken off a wait at random, so that consumers do not all retry at once. */
   readonly jitter: number;
@@ -38,7 +40,7 @@ export interface RetryTimings {
   readonly afterLossMs: number;
   /** Age at which a subscription counts as stable, which resets the backoff. */
   readonly settledMs: number;
-  /** Wait after a refusal that only a change at one of the two ends can lift. */
+  /** The delay after a refusal that will stand until the producer or the consumer changes. */
   readonly refusedMs: number;
 }
 
@@ -53,7 +55,10 @@ export interface StreamsEnvironment {
   readonly queueMemory: QueueLimits;
   /** How many consumers the node has for each stream. */
   readonly consumerCounts: ConsumerCounts;
-  /** When all producers send what they collected. */
+  /**
+   * Schedules the point in a turn of the event loop at which all producers send what they have
+   * collected.
+   */
   readonly turnEnd: { add(call: () => void): void };
 }
 
@@ -68,67 +73,81 @@ export const retryTimings: RetryTimings = {
   refusedMs: 60_000,
 };
 
-/** Default of {@link StreamsOptions.closeDeadlineMs}. */
+/** The default of {@link StreamsTuning.closeDeadlineMs}. */
 export const closeDeadlineMsDefault = 2_000;
 
 /** Timeout of an attempt to subscribe, from the dial to the producer's answer. */
 export const subscribeTimeoutMs = 10_000;
 
 /**
- * How long a new producer waits for the other known consumers after the first has subscribed, in milliseconds. Too
- * small: consumers that need a new connection get a gap in place of the first items. Too large: a consumer that never
- * comes delays the first item for that long.
+ * How long a new producer waits for the other known consumers after the first has subscribed, in
+ * milliseconds. If this is too short, consumers that need a new connection get a gap instead of the
+ * first items. If it is too long, a consumer that never subscribes delays the first item.
  */
 export const firstConsumersMs = 1_000;
 
-/** Largest item, bytes as encoded. All nodes must agree on it: it limits the frames of the protocol. */
+/**
+ * The maximum encoded size of an item, in bytes. All nodes must agree on it, because it limits the
+ * protocol's frames.
+ */
 export const itemBytesMax = 4 * 1024 * 1024;
 
 /** The tree by which a producer feeds many consumers. */
 export const treeLimits = {
   /**
-   * Consumers that the producer feeds itself, and each of them. Smaller: items pass through more consumers. Larger:
-   * each of them sends more.
+   * The number of consumers that the producer and each forwarding consumer send to. A smaller
+   * number adds hops, and a larger number makes each node send more.
    */
   degree: 8,
-  /** Interval at which consumers get parents, and are told how far the producer is, ms. */
+  /** How often consumers are assigned parents and told the producer's position, in milliseconds. */
   reviewMs: 1_000,
-  /** First and longest time that a consumer is fed by the producer after a parent failed, ms. */
+  /**
+   * How long the producer feeds a consumer directly after its parent has failed, in milliseconds.
+   */
   backoff: { firstMs: 2_000, longestMs: 60_000 },
-  /** Time for which a consumer that passed nothing on gets no children, ms. */
+  /** How long a consumer that failed to forward items gets no children, in milliseconds. */
   unfitMs: 60_000,
-  /** Reviews in which no consumer may pass items on before the producer warns. A rule has answered by then. */
+  /**
+   * The number of reviews without any eligible forwarder before the producer warns. By then, an
+   * asynchronous rule has answered.
+   */
   reviewsBeforeWarning: 12,
 } as const;
 
 /**
- * Items and bytes that wait at a consumer for one that takes items from it. With more, the producer feeds that one
- * itself, by its own lag policy.
+ * The limits of the queue that a forwarding consumer keeps for a child. Beyond them, the producer
+ * feeds the child directly and applies its own lag policy.
  */
 export const relayQueue = { itemsMax: 32_768, bytesMax: 4 * 1024 * 1024 } as const;
 
 /**
- * Size of the buffers in which a producer collects items for all consumers: with room for one of 64 KiB, the usual
- * size of the chunks of a file. A larger item gets a buffer of its own, which costs more than to fill it.
+ * The size of the buffers in which a producer collects items for all consumers. It leaves room for
+ * an item of 64 KiB, the usual size of a file's chunks. A larger item gets its own buffer, which
+ * costs more to allocate than to fill.
  */
 export const batchBytes = 65 * 1024;
 
 /**
- * Size of the buffers of a producer that sends little, which it keeps: a thousand such producers take 8 MB. They get the
- * others from {@link lightTurnBytes} on.
+ * The size of the buffer that a producer with little traffic holds on to, so that a thousand such
+ * producers take 8 MB. A producer switches to full-size buffers at {@link lightTurnBytes}.
  */
 export const smallBatchBytes = 8 * 1024;
-/** Bytes in a turn of the event loop below which a producer sends little. */
+/**
+ * A producer that sends fewer bytes than this in a turn of the event loop counts as having little
+ * traffic.
+ */
 export const lightTurnBytes = 16 * 1024;
 
-/** Default of `queuedBytesMax`: 32 queues as long as one may be. */
+/** The default of `queuedBytesMax`, which is enough for 32 full queues. */
 export const queuedBytesMaxDefault = 256 * 1024 * 1024;
 
 /** Measurement of the memory of all queues. */
 export const queueMemory = {
-  /** Bytes that a queue may always use: a consumer that reads must get on. */
+  /** The bytes that a queue may always use, so that a consumer that reads keeps making progress. */
   queueBytesMin: 64 * 1024,
-  /** New bytes after which the queues are measured: so many may be too much. */
+  /**
+   * The queues are measured after this many new bytes, so they can exceed the limit by this much.
+   */
   measureBytes: 8 * 1024 * 1024,
   /** Longest time between two measurements while more than half of the memory is used. */
   measureIntervalMs: 100,
@@ -154,28 +173,36 @@ export const lagDefaults = {
 } as const;
 
 /**
- * Default of `lag.bytesMax` for consumers with `latestBy`. Their queue does not grow with their delay but with the
- * number of keys, so it must hold a whole table: here 65,536 keys of 1 KiB.
+ * The default of `lag.bytesMax` for consumers with `latestBy`. Their queue grows with the number of
+ * keys and not with their delay, so it must hold a whole table: here, 65,536 keys of 1 KiB.
  */
 export const latestBytesMaxDefault = 64 * 1024 * 1024;
 
-/** Largest object that counts as a key of `latestBy`, in bytes as encoded. Keys take memory beside their items. */
+/**
+ * The maximum encoded size of an object that is used as a `latestBy` key, in bytes. Keys take
+ * memory in addition to their items.
+ */
 export const keyBytesMax = 256;
 
 /** Longest interval that a consumer may choose with `lag.sample`, in milliseconds. */
 export const sampleIntervalMaxMs = 3_600_000;
 
 /**
- * Time after which a consumer that returns no credit is not waited for, if the producer has another one to send to
- * or is online without it. Too small: a hiccup fills its queue. Too large: the others are delayed that long.
+ * How long the producer waits for a consumer that returns no credit, if it has another consumer to
+ * send to or is online without it. If this is too short, a hiccup fills the consumer's queue. If it
+ * is too long, the other consumers are delayed.
  */
 export const stallMs = 1_000;
-/** Time after which any other producer warns of such a consumer. It goes on waiting. */
+/**
+ * How long any other producer waits for such a consumer before it logs a warning. It then keeps
+ * waiting.
+ */
 export const stallWarningMs = 10_000;
 
 /**
- * Times that a consumer without credit is offered new items before it is paused. Too small: consumers that read are
- * paused for a moment, which costs more than some items.
+ * How many times a consumer without credit is offered new items before it is paused. If this is too
+ * small, consumers that are reading get paused briefly, which costs more than offering them a few
+ * items.
  */
 export const flushesBeforePause = 32;
 
@@ -186,8 +213,9 @@ export const pendingSendsMax = 65_536;
 export const waitingSendBytesMax = 64 * 1024 * 1024;
 
 /**
- * Time for which a `send()` with `confirm` waits for enough keepers before it fails without sending. Too small: sends
- * fail while a node starts. Too large: a deployment without a keeper seems to hang.
+ * How long a `send()` with `confirm` waits for enough keepers before it fails without sending. If
+ * this is too short, sends fail while a node starts. If it is too long, a deployment without a
+ * keeper seems to hang.
  */
 export const keeperWaitMs = 10_000;
 
@@ -195,18 +223,24 @@ export const keeperWaitMs = 10_000;
 export const confirmTimeoutMs = 30_000;
 
 /**
- * Time that a producer keeps the items of a consumer group without members. Too small: a group whose last
- * member restarts loses items. Too large: groups that were given up use memory, each up to the lag limits.
+ * How long a producer keeps the items of a consumer group without members. If this is too short, a
+ * group loses items when its last member restarts. If it is too long, abandoned groups use memory,
+ * each up to the lag limits.
  */
 export const idleGroupMs = 600_000;
 
-/** Consumer groups of a stream without members that a keeper holds in memory. The others continue from their positions. */
+/**
+ * The maximum number of a stream's groups without members that a keeper holds in memory. The others
+ * resume from their stored positions.
+ */
 export const idleKeptGroupsMax = 16;
 
 /** Consumer groups of a stream that a producer or a keeper coordinates at a time. Each has a queue of its own. */
 export const groupsMax = 128;
 
-/** How many of those one peer may have started, so that it cannot take the room of all others. */
+/**
+ * How many of those groups one peer may have started, so that it cannot crowd out the other peers.
+ */
 export const groupsPerPeerMax = 32;
 
 /** Members of one peer that a keeper accepts for a stream: enough for one in each group that the keeper can have. */
@@ -236,8 +270,9 @@ export const workDefaults = {
 } as const;
 
 /**
- * How long items wait at a member whose handlers are all busy before it gives them back, in milliseconds. Too small:
- * items travel twice after every hiccup. Too large: a stuck member delays other keys for that long.
+ * How long a member whose handlers are all busy holds waiting items before it gives them back, in
+ * milliseconds. If this is too short, items travel twice after every hiccup. If it is too long, a
+ * stuck member delays other keys.
  */
 export const prefetchWaitMs = 1_000;
 
@@ -254,8 +289,8 @@ export const workWarningIntervalMs = 10_000;
 export const consumersMaxDefault = 1_024;
 
 /**
- * Default of `maxConsumersPerPeer`. Too small: a node with many consumers of one stream is refused. Too large: one peer
- * multiplies the work of a producer.
+ * The default of `maxConsumersPerPeer`. If it is too small, a node with many consumers of one
+ * stream is refused. If it is too large, a single peer can multiply a producer's work.
  */
 export const consumersPerPeerMaxDefault = 32;
 
@@ -274,12 +309,16 @@ export const windowBytesMin = 1_024;
 /** Largest `windowBytes`. */
 export const windowBytesMax = 1024 * 1024 * 1024;
 
-/** Part of the window that an item uses in addition to its bytes: frame header and bookkeeping. */
+/**
+ * The part of the window that an item uses in addition to its own bytes, for its frame header and
+ * bookkeeping.
+ */
 export const itemOverheadBytes = 32;
 
 /**
- * Runs that a producer begins because consumers know a later one than its own. Each makes all consumers
- * subscribe again, so that a hostile one could keep them from the items.
+ * Limits how often a producer starts a new run because a consumer knows a later run than the
+ * current one. Each new run makes all consumers resubscribe, so a hostile consumer could otherwise
+ * keep them from getting items.
  */
 export const newRunsLimit = { perSecond: 0.1, burst: 4 } as const;
 
@@ -310,11 +349,11 @@ export const pendingLinksMax = 2_048;
 /** Default of the largest batch that `batches()` yields, items. */
 export const batchItemsDefault = 1_024;
 
-/** Limits of the samples of items that a node shows in diagnostics. */
+/** The limits of the item samples that a node shows in diagnostics. */
 export const sampleLimits = {
   /** Newest items that are kept. */
   itemsMax: 32,
-  /** Items that are added per second: people cannot read more. */
+  /** The items sampled per second. People cannot read more. */
   itemsPerSecond: 20,
   /** Characters of an item's text. */
   textMax: 2_048,
@@ -324,12 +363,12 @@ export const sampleLimits = {
   lapseMs: 10_000,
 } as const;
 
-/** Earlier versions of a stream that a consumer can name. */
+/** The maximum number of earlier versions that a stream's definition can list. */
 export const versionsMax = 64;
 
 /**
- * Filters that a producer evaluates on after their consumers were lost, and for how long: so a consumer that comes back
- * learns how many of the items that it wants it has missed.
+ * How many filters a producer keeps evaluating after their consumers have disconnected, and for how
+ * long. This lets a consumer that reconnects learn how many matching items it missed.
  */
 export const lostFilters = { countMax: 16, keepMs: 60_000 } as const;
 
@@ -347,29 +386,39 @@ export const filterLimits = {
 } as const;
 
 /**
- * Time whose bytes a producer with a limit may send at once. Too small: a timer for every few items. Too large: a
- * limit of one second is not kept over shorter times.
+ * A producer with a bandwidth limit may send this many milliseconds' worth of bytes at once. If
+ * this is too small, it needs a timer for every few items. If it is too large, the rate is uneven
+ * within a second.
  */
 export const egressBurstMs = 50;
-/** Bytes that one consumer gets before the next one does, if a limit is shared: few items, or a part of a batch. */
+/**
+ * The bytes that one consumer gets before it is the next consumer's turn, if they share a limit.
+ * This is a few items, or part of a batch.
+ */
 export const egressChunkBytes = 16 * 1024;
 
-/** Limits of a producer with low priority, whose data other streams of the connection should not wait for. */
+/**
+ * The limits of a low-priority producer, whose data should not delay other streams on the same
+ * connection.
+ */
 export const lowPriority = {
   /**
-   * Smallest window, bytes: what is on its way to a consumer at least. Too small: the consumer returns credit every
-   * few items. Too large: others wait for it on slow connections.
+   * The smallest window, in bytes. If it is too small, the consumer returns credit every few items.
+   * If it is too large, other streams wait behind it on slow connections.
    */
   windowBytes: 64 * 1024,
   /**
-   * Time between two measurements of the way to a consumer, which need the smallest window: so many times as long as
-   * one takes, and at most so long. Too long: one from a busy moment lets a queue grow until the next.
+   * The time between two measurements of the round trip to a consumer, as a multiple of one
+   * measurement's duration and as an upper limit. Each measurement shrinks the window to its
+   * minimum. If the interval is too long, a measurement from a busy moment lets a queue grow until
+   * the next measurement.
    */
   measureIntervalFactor: 32,
   measureIntervalMaxMs: 10_000,
   /**
-   * Bytes in one turn of the event loop, so that other streams have their turn soon. With four times as many, these
-   * waited two to three times as long, and bulk data took a third less processor time.
+   * The bytes sent in one turn of the event loop, so that other streams get their turn soon. With
+   * four times as many, other streams waited two to three times as long, and bulk data took a third
+   * less CPU time.
    */
   turnBytesMax: 64 * 1024,
 } as const;

@@ -19,13 +19,13 @@ import {
   waitOptions,
 } from "@mosaik/primitives";
 
-/** A required number of subscriptions, optionally only of certain peers. */
+/** A required number of subscriptions, such as `{ atLeast: 2, tags: ["archive"] }`. */
 export interface SubscriptionCount {
-  /** Smallest number of subscriptions. Default: 1. */
+  /** The minimum number of subscriptions. Default: 1. */
   readonly atLeast?: number;
   /** Counts only peers that have all of these tags. */
   readonly tags?: readonly string[];
-  /** Counts only peers that match this filter. */
+  /** Counts only peers for which this function returns true. */
   readonly peers?: PeerPredicate;
 }
 
@@ -36,33 +36,53 @@ export function checkCountOptions(owner: string, count: SubscriptionCount | unde
   checkOptions(owner, count, countOptions);
 }
 
-/** The state of one subscription, as one of its two ends sees it. */
+/** The state of one subscription, as its producer or its consumer sees it. */
 export interface SubscriptionInfo {
+  /** The id of the stream. */
   readonly stream: StreamId;
   /** The peer at the other end. */
   readonly peer: PeerId;
-  /** Items sent (producer) or received (consumer), without those in gaps. */
+  /**
+   * The number of items that the producer has sent or the consumer has received. Items in gaps are
+   * not counted.
+   */
   readonly items: number;
-  /** Bytes of these items as encoded, without framing. */
+  /** The encoded size of these items in bytes, without framing. */
   readonly bytes: number;
-  /** Items dropped by the lag policy. */
+  /** The number of items that the lag policy has dropped. */
   readonly dropped: number;
-  /** Items that the consumer's filter left out. */
+  /** The number of items that did not match the consumer's filter. */
   readonly filtered: number;
-  /** Age of the subscription, milliseconds. */
+  /** The age of the subscription, in milliseconds. */
   readonly uptimeMs: number;
 }
 
-/** Conditions on the subscriptions of a producer or a consumer. They can be awaited repeatedly. */
+/**
+ * Conditions on the subscriptions of a producer, a consumer or a worker. You can await a condition
+ * repeatedly, read its `met`, or take its `inverse()`. Awaiting it rejects with the reason of
+ * `signal` if that aborts.
+ */
 export interface StreamConditions {
-  /** Met while the producer or consumer is online, see `onlineWhen`. */
+  /**
+   * Met while the `onlineWhen` condition of the producer or consumer holds.
+   *
+   * @example
+   * ```ts
+   * await producer.when.online({ signal: AbortSignal.timeout(5_000) });
+   * ```
+   */
   online(options?: { readonly signal?: AbortSignal }): Condition;
-  /** Met while it is not online. */
+  /** Met while the producer or consumer is not online. */
   offline(options?: { readonly signal?: AbortSignal }): Condition;
   /**
-   * Met while there are at least that many matching subscriptions.
+   * Met while there are at least `atLeast` matching subscriptions.
    *
    * @throws `RangeError` if `atLeast` is not an integer of at least 0.
+   * @example
+   * ```ts
+   * await producer.when.subscribed({ atLeast: 1 });
+   * await producer.send(order);
+   * ```
    */
   subscribed(options?: SubscriptionCount & { readonly signal?: AbortSignal }): Condition;
   /** Met while there is no subscription. */
@@ -116,7 +136,7 @@ export class ConnectedPeers {
     return isMet(this.#onlineWhen, peers);
   }
 
-  /** Replaces the peers: one per subscription, with what is known of it now. */
+  /** Replaces the list of peers, which has the current entry for each subscription. */
   set(peers: readonly PeerInfo[]): void {
     if (peers.length === 0 && this.#peers.value.length === 0) return;
     this.#online.set(!this.#closed && isMet(this.#onlineWhen, peers));

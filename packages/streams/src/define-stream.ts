@@ -25,72 +25,95 @@ import { frame, frameHeaderBytes, frameKinds, frameLength } from "@mosaik/transp
 import { itemBytesMax, versionsMax } from "./config.ts";
 
 /**
- * The rights on a stream, which its history, initial state, views, consumer groups and trees inherit. The node that has
- * the items checks who gets them, and the node that gets them checks who sends them.
+ * The rules that say which peers may use a stream. They also apply to its history, initial states,
+ * views, consumer groups and trees. The sender of an item checks who may receive it, and the
+ * receiver checks who may send it.
  */
 export interface StreamPolicy {
-  /** The peers whose items and initial states are accepted. Default: all. */
+  /** The peers that may send items and initial states. Default: all peers. */
   readonly produce?: PeerRule;
-  /** The peers that may read the stream, its history, its initial states and its views. Default: all. */
+  /**
+   * The peers that may read the stream, its history, its initial states and its views. Default: all
+   * peers.
+   */
   readonly consume?: PeerRule;
   /**
-   * The consumers that may also be members of consumer groups. With this rule, producers always wait for groups.
-   * Default: all consumers.
+   * The consumers that may join consumer groups. If this rule is set, producers always wait for
+   * their groups. Default: all consumers.
    */
   readonly work?: PeerRule;
   /**
-   * The keepers: peers whose history is accepted, and whose confirmations count. They can alter the items that they
-   * serve. Those that this rule names get all items even if `consume` refuses them, but then without filters, a lag
-   * policy or a consumer group. In a network with `admit`, they also need the grant `retain:stream:NAME`. Default: the
-   * peers that may produce.
+   * The peers that may be keepers: readers accept their histories, and producers count their
+   * confirmations. A keeper can alter the items that it serves. In a network with `admit`, a keeper
+   * also needs the grant `retain:stream:NAME`. Default: the peers that may produce.
+   *
+   * A peer that matches an explicit `retain` rule gets all items even if `consume` refuses it. It
+   * then cannot use filters, a lag policy or consumer groups.
    */
   readonly retain?: PeerRule;
   /**
-   * The consumers that may pass items on to others, with `fanout: "tree"`. They can alter these items. Default: the
-   * peers that may produce.
+   * The consumers that may forward items to other consumers with `fanout: "tree"`. They can alter
+   * the items that they forward. Default: the peers that may produce.
    */
   readonly relay?: PeerRule;
 }
 
 /** The part of a stream's definition that a producer and a consumer must agree on. */
 export interface StreamIdentity {
+  /** The name of the stream. */
   readonly name: string;
-  /** Hash of the name. */
+  /** The hash of the name. */
   readonly id: StreamId;
-  /** Version of the schema. Peers with different versions do not exchange items. */
+  /**
+   * The version of the schema. Peers with different versions exchange items only if the newer
+   * definition lists the older version in {@link StreamOptions.previous}.
+   */
   readonly version: number;
-  /** Encoding of the items. Peers whose codecs have different ids do not exchange items. */
+  /** The encoding of the items. Peers whose codecs have different ids do not exchange items. */
   readonly codec: Pick<Codec, "id">;
-  /** True if diagnostics must not show the content of items, only that they pass. */
+  /** True if diagnostics must not show the content of items. */
   readonly sensitive?: boolean;
-  /** Rules for the peers that may produce and consume the stream. Default: all nodes of the network. */
+  /**
+   * The rules that say which peers may use the stream. Default: all nodes in the network may use
+   * it.
+   */
   readonly allow?: StreamPolicy;
-  /** Key of an item, see {@link defineStream}. */
+  /** Returns the key of an item. See {@link StreamOptions.partitionBy}. */
   partitionBy?(item: never): string | number;
 }
 
 /**
- * Functions that bridge an earlier version of a stream. One of the two is enough: `read` at consumers of the new
- * release, or `write` at its producers. Neither should throw: consumers get a gap in place of the item. Both work
- * on what producers send, before the transforms of a schema.
+ * The functions that convert items from and to an earlier version of a stream. New consumers need
+ * `read` to understand old producers, and new producers need `write` to serve old consumers.
+ *
+ * Both functions work on the values that producers send, before the schema's transforms. If a
+ * function throws, consumers get a gap instead of the item.
  */
 export interface PreviousVersion<Item> {
-  /** Converts an item of the earlier version, for consumers. The schema validates the result. */
+  /**
+   * Converts an item from the earlier version to the current version. The schema validates the
+   * result.
+   */
   readonly read?: (item: never) => Item;
-  /** Converts an item to the earlier version, for producers with consumers that only read that one. */
+  /** Converts an item to the earlier version, for consumers that can read only that version. */
   write?(item: Item): unknown;
 }
 
 /**
- * A typed stream: its name and the schema and codec of its items. Producers send an `Input` and consumers get
- * an `Item`; the two differ if the schema has defaults or transforms.
+ * A typed stream, created by {@link defineStream}. Producers send an `Input` and consumers receive
+ * an `Item`. The two types differ if the schema has defaults or transforms.
  */
 export interface StreamDefinition<Item, Input = Item> extends StreamIdentity {
+  /** The codec that encodes and decodes the items. */
   readonly codec: Codec<Item>;
-  /** Schema that validates items on both sides. If undefined, items are what the codec returns. */
+  /**
+   * The schema that both producers and consumers validate items with. Without a schema, consumers
+   * get whatever the codec decodes.
+   */
   readonly schema: Schema<Item> | undefined;
-  /** Earlier versions that can be exchanged too, by their numbers. */
+  /** The conversions for earlier versions, by version number. */
   readonly previous: ReadonlyMap<number, PreviousVersion<unknown>>;
+  /** Returns the key of an item. See {@link StreamOptions.partitionBy}. */
   partitionBy?(item: Item): string | number;
   /** Exists only for the compiler, to carry the type that producers send. */
   "~send"?(item: Input): void;
@@ -98,25 +121,50 @@ export interface StreamDefinition<Item, Input = Item> extends StreamIdentity {
 
 /** Options of {@link defineStream}. */
 export interface StreamOptions<Item, Input = Item> {
-  /** Schema of any Standard Schema library. Validates items on both sides; a transform is applied once. */
+  /**
+   * A schema from any Standard Schema library, such as Zod or Valibot. Both producers and consumers
+   * validate each item, and a transform is applied once. Default: items are not validated.
+   */
   readonly schema?: SchemaOption<Item, Input>;
-  /** Encoding of the items. Default: superjson. */
+  /**
+   * The encoding of the items. Default: `superjsonCodec`, which supports dates, maps, sets and
+   * bigints.
+   */
   readonly codec?: Codec<Item> | Codec<NoInfer<Input>>;
-  /** Version of the schema. Increase it with every change that old peers cannot read. Default: 1. */
+  /**
+   * The version of the schema, from 0 to 65,535. Increase it whenever you make a change that older
+   * peers cannot read. Default: 1.
+   */
   readonly version?: number;
   /**
-   * Earlier versions that this definition reads or writes too, by their numbers, so that peers of both
-   * releases exchange items. Each must be below `version`; at most 64.
+   * Conversions for up to 64 earlier versions, by version number, so that old and new releases can
+   * exchange items. Each number must be less than `version`.
+   *
+   * @example
+   * ```ts
+   * const Users = defineStream("users", {
+   *   version: 2,
+   *   schema: z.object({ email: z.string() }),
+   *   previous: {
+   *     1: {
+   *       read: (user: { mail: string }) => ({ email: user.mail }),
+   *       write: (user) => ({ mail: user.email }),
+   *     },
+   *   },
+   * });
+   * ```
    */
   readonly previous?: Readonly<Record<number, PreviousVersion<NoInfer<Input>>>>;
   /**
-   * Key of an item. A consumer group handles items with the same key one at a time and in order, though not always
-   * on the same member. Producers and keepers call it. Default: none, and items are handled in any order.
+   * Returns the key of an item. A consumer group handles a producer's items with the same key one
+   * at a time and in order, though not always on the same member. The function runs on producers
+   * and keepers. Default: items have no key and are handled in any order.
    */
   readonly partitionBy?: (item: Item) => string | number;
   /**
-   * Rules for the peers that may produce, consume and retain the stream, such as `jwtTickets()`. Those of `produce({ allow })`
-   * and `consume({ peers })` apply as well. Default: all nodes of the network.
+   * The rules that say which peers may produce, consume and retain the stream. A rule is a function
+   * of the peer, such as the result of `jwtTickets()`. The options `allow` of `produce()` and
+   * `peers` of `consume()` apply in addition. Default: all nodes in the network may use the stream.
    */
   readonly allow?: StreamPolicy;
   /** Hides the content of items from diagnostics. Default: false. */
@@ -142,19 +190,21 @@ const streamOptions: OptionNames<StreamOptions<never>> = {
 };
 
 /**
- * Defines a stream. It starts nothing: producers and consumers import the same definition.
+ * Defines a stream. A definition starts nothing and is safe to share: put it in a module that both
+ * producers and consumers import.
  *
- * @throws `RangeError` if the name is empty or longer than 128 characters, or if a version is not an
- * integer from 0 to 65535.
+ * @param name - The name that identifies the stream in the network, 1 to 128 characters.
+ * @throws `TypeError` if an option is unknown or has the wrong type.
+ * @throws `RangeError` if the name is empty or too long, or if a version is not an integer from 0
+ * to 65,535.
  * @example
  * ```ts
- * import { defineStream } from "@mosaik/streams";
- * import { z } from "zod";
- *
- * const Reading = defineStream("sensor.reading", {
- *   schema: z.object({ id: z.string(), celsius: z.number(), at: z.date() }),
+ * const Readings = defineStream("sensor.readings", {
+ *   schema: z.object({ sensor: z.string(), celsius: z.number(), at: z.date() }),
  * });
- * console.log(Reading.codec.id); // superjson/1
+ *
+ * const readings = node.streams.consume(Readings);
+ * await node.streams.produce(Readings).send({ sensor: "roof", celsius: 21.5, at: new Date() });
  * ```
  */
 export function defineStream<Item = unknown, Input = Item>(
@@ -218,9 +268,10 @@ function invalidItem(stream: string, item: unknown, cause: unknown): MosaikError
 }
 
 /**
- * Encodes an item of a stream after validating it.
+ * Validates and encodes an item of a stream.
  *
- * @throws `INVALID_VALUE` or `TOO_LARGE`.
+ * @throws `INVALID_VALUE` if the schema or the codec rejects the item.
+ * @throws `TOO_LARGE` if the encoded item exceeds 4 MiB.
  */
 export function encodeItem<Item, Input>(
   definition: StreamDefinition<Item, Input>,
@@ -230,8 +281,8 @@ export function encodeItem<Item, Input>(
 }
 
 /**
- * Encodes an item of a stream that {@link validateItem} returned. With `borrowed`, the caller must copy the bytes at
- * once, see `encodeBorrowed`.
+ * Encodes an item that {@link validateItem} returned. With `borrowed`, the caller must copy the
+ * bytes immediately: see `encodeBorrowed`.
  *
  * @throws `INVALID_VALUE` or `TOO_LARGE`.
  */
@@ -254,9 +305,12 @@ export function encodeValidItem<Item>(
 }
 
 /**
- * Decodes an item of a stream and validates it. `version`: that of the item, if it is an earlier one.
+ * Decodes and validates an item of a stream.
  *
- * @throws MosaikError of the codec, or with `INVALID_VALUE`; errors of the function that reads the version.
+ * @param version - The version in which the item was encoded. Default: the version of the
+ * definition.
+ * @throws The codec's error if the bytes cannot be decoded, `INVALID_VALUE` if the schema rejects
+ * the item, or whatever the `read` function of that version throws.
  */
 export function decodeItem<Item>(
   definition: StreamDefinition<Item, never>,
@@ -271,24 +325,31 @@ export function decodeItem<Item>(
   return schema === undefined ? (item as Item) : parse(schema, item);
 }
 
-/** Encoded items in earlier versions, for the consumers that a producer has. */
+/** Converts encoded items to earlier versions, and computes their partition keys. */
 export interface Translation {
   /** The versions that the producer writes in addition to its own. */
   readonly versions: readonly number[];
-  /** An encoded item in an earlier version. */
+  /**
+   * Converts an encoded item to an earlier version. If that fails, it returns bytes that consumers
+   * report as a gap.
+   */
   translate(item: Uint8Array, version: number): Uint8Array;
-  /** Hash of an item's key. 0 if the stream is not partitioned, or if `partitionBy` throws. */
+  /**
+   * Returns the hash of an item's key, or 0 if the stream is not partitioned or `partitionBy`
+   * throws.
+   */
   keyOf(item: unknown): number;
-  /** The same for an encoded item of a version. */
+  /** Returns the hash of the key of an encoded item in the given version. */
   keyOfEncoded(item: Uint8Array, version: number): number;
 }
 
-/** Bytes that codecs of structured items refuse: the consumer gets a gap of one. */
+/** Bytes that codecs for structured items cannot decode, so the consumer gets a gap of one item. */
 const unreadable = Uint8Array.of(0xc1);
 
 /**
- * The translation of a stream's items to its earlier versions. `log`: returns the log for the first item that cannot be
- * converted.
+ * Creates the {@link Translation} of a stream.
+ *
+ * @param log - Returns the logger that reports the first item that cannot be converted.
  */
 export function translationOf<Item>(
   definition: StreamDefinition<Item, never>,
@@ -338,7 +399,8 @@ export function translationOf<Item>(
       try {
         return keyOf(decodeItem(definition, item, version));
       } catch {
-        // The schema of this node may be older than the producer's, while the key is where it always was.
+        // This node's schema may be older than the producer's and reject the item. The key is
+        // usually still in the same field.
         const decoded = codec.decode(item);
         return decoded.ok ? keyOf(decoded.value) : 0;
       }
@@ -346,7 +408,7 @@ export function translationOf<Item>(
   };
 }
 
-/** The encoded items in frames. */
+/** Splits frames into their encoded items. */
 export function splitFrames(frames: Uint8Array): Uint8Array[] {
   const items: Uint8Array[] = [];
   for (let at = 0; at < frames.byteLength; ) {
@@ -358,7 +420,7 @@ export function splitFrames(frames: Uint8Array): Uint8Array[] {
   return items;
 }
 
-/** Framed items of a producer or a history, in an earlier version. */
+/** Converts framed items from a producer or a history to an earlier version. */
 export function translateFrames(
   { translate }: Pick<Translation, "translate">,
   frames: Uint8Array,
@@ -370,12 +432,15 @@ export function translateFrames(
   return concatBytes(...translated);
 }
 
-/** True for a whole definition, which can convert items: not only the identity of a stream. */
+/**
+ * Returns true if `stream` is a full definition, which can convert items, and not just a
+ * {@link StreamIdentity}.
+ */
 export function isDefinition(stream: StreamIdentity): stream is StreamDefinition<unknown> {
   return "previous" in stream;
 }
 
-/** The earlier versions of a stream that a consumer with its definition reads. */
+/** Returns the earlier versions that a consumer with this definition can read. */
 export function versionsRead({ previous }: Pick<StreamDefinition<unknown>, "previous">): number[] {
   return [...previous].flatMap(([version, { read }]) => (read === undefined ? [] : version));
 }

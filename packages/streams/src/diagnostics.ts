@@ -13,7 +13,7 @@ const figures = {
   filtered: count,
   uptimeMs: v.number(),
 };
-/** A consumer's choice of items. */
+/** The filter and the lag policy that a consumer chose. */
 const choices = {
   filter: v.optional(text),
   lag: v.optional(text),
@@ -35,7 +35,7 @@ const produced = v.object({
   incarnation: text,
   sequence: count,
   lag: v.object({ policy: text, itemsMax: count, bytesMax: count }),
-  /** Limits of what it sends to all consumers and to each, and its priority among streams. */
+  /** The bandwidth limits, in total and for each consumer, and the priority. */
   egress: v.optional(
     v.object({
       bytesPerSecond: v.optional(count),
@@ -43,12 +43,15 @@ const produced = v.object({
       priority: v.optional(text),
     }),
   ),
-  /** Consumers by peer. `waiting…`: content of the send queue. */
+  /** The consumers by peer. The `waiting…` fields describe each consumer's send queue. */
   consumers: v.record(
     text,
     v.object({ ...figures, ...choices, waitingItems: count, waitingBytes: count }),
   ),
-  /** Items that were dropped for slow consumers and for groups, former ones included: all, and in the last hour. */
+  /**
+   * The items dropped for slow consumers and groups, including those that have left: in total, and
+   * in the last hour.
+   */
   lost: v.object({ total: count, lastHour: count }),
   /** The most recently refused consumers by peer, and the reasons. */
   refused: v.record(text, v.object({ at: v.number(), reason: text })),
@@ -90,7 +93,10 @@ export type ProducedStream = v.InferOutput<typeof produced>;
 /** A consumer as {@link StreamsSection} reports it. */
 export type ConsumedStream = v.InferOutput<typeof consumed>;
 
-/** The producers of a node by stream id, and its consumers by a number that is unique on the node. */
+/**
+ * The diagnostics section that lists a node's producers by stream id, and its consumers by a number
+ * that is unique on the node.
+ */
 export const StreamsSection = defineSection("streams", {
   version: 1,
   value: v.object({ produced: v.record(text, produced), consumed: v.record(text, consumed) }),
@@ -99,14 +105,17 @@ export const StreamsSection = defineSection("streams", {
 const bytes = v.custom<Uint8Array>((it) => it instanceof Uint8Array);
 
 const sampled = v.object({
-  /** Time at which the node handled it, wall-clock milliseconds. */
+  /** When the node handled the item, in Unix milliseconds. */
   at: v.number(),
-  /** The peer that sent it. Missing if the node itself did. */
+  /** The peer that sent the item. Missing if this node sent it. */
   producer: v.optional(text),
   sequence: count,
-  /** Encoded size. */
+  /** The encoded size, in bytes. */
   bytes: count,
-  /** Content as JSON, cut. Missing if the stream is sensitive or the node cannot decode it. */
+  /**
+   * The content as JSON, truncated. Missing if the stream is sensitive or the node cannot decode
+   * the item.
+   */
   text: v.optional(v.string()),
   /** First encoded bytes. Missing if the stream is sensitive. */
   head: v.optional(bytes),
@@ -116,8 +125,9 @@ const sampled = v.object({
 export type SampledItem = v.InferOutput<typeof sampled>;
 
 /**
- * Samples of the newest items of a stream that the node produces or consumes, numbered in order.
- * Sampling starts with the first read and stops ten seconds after the last.
+ * The diagnostics section with samples of the newest items of a stream that the node produces or
+ * consumes. The samples are numbered in order. Sampling starts when the section is first read, and
+ * stops ten seconds after the last read.
  */
 export const StreamSampleSection = defineSection("streams.sample", {
   version: 1,
@@ -132,8 +142,8 @@ export const StreamSampleSection = defineSection("streams.sample", {
 });
 
 /**
- * Action that sends an item of a stream which the node produces. The item is given as JSON, or encoded
- * with the stream's codec, and must match the stream's schema.
+ * The diagnostics action that sends an item to a stream that the node produces. The item is either
+ * JSON or encoded with the stream's codec, and must match the stream's schema.
  */
 export const PublishAction = defineAction("streams.publish", {
   version: 1,
@@ -144,7 +154,7 @@ export const PublishAction = defineAction("streams.publish", {
   output: v.object({ outcome: v.picklist(["sent", "full", "offline", "closed"]) }),
 });
 
-/** Metrics of the streams service. */
+/** The metrics of the streams service. */
 export const streamsMetrics = {
   itemsProduced: defineMetric("mosaik_stream_items_produced_total", {
     kind: "counter",

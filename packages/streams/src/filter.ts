@@ -1,29 +1,39 @@
-// Filters in a part of MongoDB's query language. `test/mongodb/` has MongoDB's own answers, which are the specification.
+// Filters in a subset of MongoDB's query language. `test/mongodb/` has MongoDB's own answers, which
+// are the specification.
 import { superjsonCodec } from "@mosaik/primitives";
 import { filterLimits } from "./config.ts";
 import { parsePath, readField } from "./field-path.ts";
 
-/** A value that filters compare with fields of items. */
+/** A value that a filter can compare a field with. */
 export type FilterValue = string | number | bigint | boolean | Date | null;
 
-/** Comparisons of one field of an item. All of them must hold. */
+/**
+ * The conditions on one field of an item, such as `{ $gte: 10, $lt: 20 }`. All of them must hold.
+ */
 export interface FieldFilter<Value = FilterValue> {
+  /** Matches if the field equals this value. */
   readonly $eq?: Value;
+  /** Matches if the field does not equal this value. */
   readonly $ne?: Value;
+  /** Matches if the field is greater than this value. */
   readonly $gt?: Value;
+  /** Matches if the field is greater than or equal to this value. */
   readonly $gte?: Value;
+  /** Matches if the field is less than this value. */
   readonly $lt?: Value;
+  /** Matches if the field is less than or equal to this value. */
   readonly $lte?: Value;
-  /** Equal to one of these values. */
+  /** Matches if the field equals one of these values. */
   readonly $in?: readonly Value[];
-  /** Equal to none of these values. */
+  /** Matches if the field equals none of these values. */
   readonly $nin?: readonly Value[];
-  /** True: the item has the field. False: it does not have it. */
+  /** `true` matches if the item has the field, and `false` matches if it does not. */
   readonly $exists?: boolean;
+  /** Matches if these conditions do not hold. */
   readonly $not?: FieldFilter<Value>;
 }
 
-/** The type of the values in a field: of its elements, if it is an array. */
+/** The type of a field's value, or the type of its elements if the field is an array. */
 type ValueOf<Field> = Extract<
   Field extends readonly (infer Element)[] ? Element : Field,
   FilterValue
@@ -37,11 +47,24 @@ type FieldsOf<Item> = unknown extends Item
     : never;
 
 /**
- * A filter for the items of a stream, in a part of MongoDB's query language: `{ symbol: "EURUSD", price: {
- * $gt: 1.1 } }`. All conditions must hold. A dot leads to a nested field: `"venue.name"`. A condition on
- * an array holds if it does for one of its elements. Numbers and bigints compare by value; values of other
- * different types are never equal, greater or less. `null` also matches a missing field, and so do `$ne`, `$nin` and
- * `$not` of any other value. At most 256 fields, operators and values in 8 levels.
+ * A filter for the items of a stream, in a subset of MongoDB's query language. An item must meet
+ * all conditions.
+ *
+ * - Dots reach into nested objects, as in `"venue.name"`.
+ * - A condition on an array matches if any element matches.
+ * - Numbers and bigints compare by value. Otherwise, values of different types are never equal,
+ *   greater or less.
+ * - `null` also matches a missing field. So do `$ne`, `$nin` and `$not` with any other value.
+ *
+ * A filter can have up to 256 fields, operators and values, up to 8 levels of nesting, and up to 8
+ * KiB.
+ *
+ * @example
+ * ```ts
+ * const selected = node.streams.consume(Orders, {
+ *   filter: { $or: [{ customer: { $in: ["ann", "bob"] } }, { id: { $gte: 1_000 } }] },
+ * });
+ * ```
  */
 export type StreamFilter<Item = unknown> =
   | (FieldsOf<Item> & { readonly [path: `${string}.${string}`]: FilterValue | FieldFilter })
@@ -75,8 +98,9 @@ export function encodeFilter(filter: unknown): Uint8Array {
 }
 
 /**
- * Reads a filter that a consumer sent. `parts`: the number of its fields, operators and values. Undefined if this
- * release cannot evaluate it: the consumer does then.
+ * Reads a filter that a consumer sent. `parts` is the number of its fields, operators and values.
+ * Returns `undefined` if this release cannot evaluate the filter, in which case the consumer
+ * applies it.
  */
 export function readFilter(
   bytes: Uint8Array,
@@ -92,7 +116,7 @@ export function readFilter(
   }
 }
 
-/** A filter as text for people, cut to the length that diagnostics accept. */
+/** Formats a filter for diagnostics, cut to the length that they accept. */
 export function formatFilter(bytes: Uint8Array): string {
   const decoded = superjsonCodec.decode(bytes);
   if (!decoded.ok) return "(unreadable)";

@@ -1,3 +1,13 @@
+/**
+ * Typed streams between nodes, with backpressure, filters and consumer groups. Items go directly
+ * from producers to consumers, without a broker.
+ *
+ * Describe a stream with {@link defineStream}, and use it through {@link Streams}, which is
+ * `node.streams`. A {@link Producer} sends items, and every {@link Consumer} gets them in order and
+ * at most once. The members of a consumer group share the items instead: see {@link Streams.work}.
+ *
+ * @module
+ */
 export type { StreamsOptions, StreamsTuning } from "./config.ts";
 export type {
   StreamConditions,

@@ -1,9 +1,11 @@
 import { decodeId, encodeId, type PeerId } from "@mosaik/primitives";
 import { keeperMemoryMs, namedKeepersMax } from "./config.ts";
 
-/** A keeper as a message names it, with the time since the sender last heard from it. */
+/** A keeper as it appears in a message. */
 export interface NamedKeeper {
+  /** The keeper's encoded peer id. */
   readonly peer: Uint8Array;
+  /** The time since the sender last heard from the keeper, in milliseconds. */
   readonly awayMs: number;
 }
 
@@ -16,7 +18,10 @@ export interface NamedKeeper {
 export class KnownKeepers {
   readonly #seenAt = new Map<PeerId, number>();
 
-  /** The keepers that are not forgotten, each with the time at which it was last heard from. */
+  /**
+   * Returns the keepers that are still remembered, each with the time at which it was last heard
+   * from.
+   */
   at(now: number): ReadonlyMap<PeerId, number> {
     for (const [peer, seenAt] of this.#seenAt) {
       if (now - seenAt >= keeperMemoryMs) this.#seenAt.delete(peer);
@@ -31,8 +36,9 @@ export class KnownKeepers {
   }
 
   /**
-   * Adds the keepers that another node has named. A known keeper keeps its time: if it answers others but never this
-   * node, this node must not wait for it again and again.
+   * Adds the keepers that another node has named, if `counts` accepts them. A keeper that is
+   * already known keeps its time. Otherwise this node would wait forever for a keeper that answers
+   * only other nodes.
    */
   learn(named: readonly NamedKeeper[], now: number, counts: (peer: PeerId) => boolean): void {
     for (const { peer: bytes, awayMs } of named) {
@@ -41,11 +47,12 @@ export class KnownKeepers {
     }
   }
 
+  /** Removes a keeper, so that it is no longer waited for or named to readers. */
   forget(peer: PeerId): void {
     this.#seenAt.delete(peer);
   }
 
-  /** The keepers for a message. */
+  /** Returns the keepers in the form that messages carry. */
   named(now: number): NamedKeeper[] {
     return [...this.at(now)].map(([peer, seenAt]) => ({
       peer: encodeId(peer),

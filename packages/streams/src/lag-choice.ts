@@ -4,15 +4,17 @@ import { parsePath } from "./field-path.ts";
 import type { Subscribe } from "./wire.ts";
 
 /**
- * A consumer's choice of what happens while it is slower than a producer:
+ * What happens while a consumer is slower than a producer. Skipped items are reported as gaps.
  *
- * - `latest`: it gets the newest item whenever it has read the one before.
- * - `{ latestBy: "symbol" }`: the same for each value of that field, which may be a path such as `"venue.name"`.
- *   Items without the field share one key. If the newest items of all keys exceed the producer's `lag` limits, it
- *   drops the oldest; both ends warn, and the gap has a `reason`.
- * - `{ sample: { everyMs: 100 } }`: as `latest`, but at most one item in that time.
- * - `drop-oldest`, `disconnect`, `wait`: as for a producer, see `LagOptions`. `wait` delays the producer's
- *   other consumers, so that the producer must allow it.
+ * - `"latest"`: The consumer gets the newest item each time it has read an item.
+ * - `{ latestBy: "symbol" }`: The consumer gets the newest item for each value of that field, which
+ *   may be a path such as `"venue.name"`. Items without the field share one key. If the newest
+ *   items of all keys exceed the producer's `lag` limits, the producer drops the oldest. This is
+ *   **data loss**: both ends log a warning, and the gap has a `reason`.
+ * - `{ sample: { everyMs: 100 } }`: Like `"latest"`, but the consumer gets at most one item per
+ *   interval. The interval is 1 to 3,600,000 milliseconds.
+ * - `"drop-oldest"`, `"disconnect"`, `"wait"`: See {@link LagOptions.policy}. `"wait"` delays the
+ *   producer's other consumers, so the producer must allow it with {@link LagOptions.allowWait}.
  */
 export type LagChoice<Item = unknown> =
   | "latest"
@@ -56,12 +58,14 @@ export function encodeLagChoice(choice: LagChoice): EncodedLagChoice {
   throw new RangeError(`unknown lag policy ${JSON.stringify(choice)}: expected ${allowed}`);
 }
 
-/** True if a consumer gets only the newest items, and asks for the next ones when it has read them. */
+/**
+ * True if the consumer gets only the newest items, and asks for more only after it has read them.
+ */
 export function isConflating(choice: EncodedLagChoice | undefined): boolean {
   return choice?.policy === "latest";
 }
 
-/** A choice as text for people. */
+/** Formats a choice for diagnostics. */
 export function formatLagChoice({ policy, key, everyMs }: EncodedLagChoice): string {
   if (key !== undefined) return `latest by ${key}`;
   return everyMs === undefined ? policy : `latest every ${everyMs} ms`;

@@ -1,4 +1,4 @@
-// The rights on a stream, and on everything that derives from it. The gate of the node decides who holds them.
+// The rights on a stream and on everything derived from it. The node's gate decides who holds them.
 import type { PeerInfo, PeerRule } from "@mosaik/discovery";
 import type { Logger } from "@mosaik/primitives";
 import type { Gate, Right } from "@mosaik/transport";
@@ -10,12 +10,17 @@ export type PeerRight = Right<PeerInfo>;
 /** Tells whether one peer holds a right. */
 export type Holds = (right: PeerRight) => boolean;
 
-/** The rights on a stream, with the defaults that `StreamPolicy` describes. */
+/** The rights on a stream, with the defaults that {@link StreamPolicy} describes. */
 export class StreamRights {
+  /** The right to send items and initial states. */
   readonly produce: PeerRight;
+  /** The right to read the stream. */
   readonly consume: PeerRight;
+  /** The right to join consumer groups. */
   readonly work: PeerRight;
+  /** The right to serve the history and to confirm items. */
   readonly retain: PeerRight;
+  /** The right to forward items in a tree. */
   readonly relay: PeerRight;
   /** The rule in the options of a producer or a history, which applies to everyone who gets items from it. */
   readonly local: PeerRight;
@@ -25,19 +30,26 @@ export class StreamRights {
     this.produce = { rule: allow.produce, log };
     this.consume = { rule: allow.consume, log };
     this.work = { rule: allow.work, log };
-    // Items are not signed, so whoever passes them on can forge them. That takes as much trust as producing them.
+    // Items are not signed, so whoever forwards them can forge them. That takes as much trust as
+    // producing them.
     this.retain = { grant: `retain:stream:${name}`, rule: allow.retain ?? allow.produce, log };
     this.relay = { rule: allow.relay ?? allow.produce, log };
     this.local = { rule: local, log };
     this.#hasRetainRule = allow.retain !== undefined;
   }
 
-  /** True if a peer may consume the stream here, with filters and a lag policy of its own. */
+  /**
+   * Returns true if a peer may consume the stream from this node, with its own filter and lag
+   * policy.
+   */
   mayConsume(holds: Holds): boolean {
     return holds(this.consume) && holds(this.local);
   }
 
-  /** True if a peer may get all items as they are encoded. A keeper may, if a `retain` rule names it. */
+  /**
+   * Returns true if a peer may copy all encoded items. Consumers may, and so may keepers that match
+   * an explicit `retain` rule.
+   */
   mayCopy(holds: Holds): boolean {
     return (
       (holds(this.consume) || (this.#hasRetainRule && holds(this.retain))) && holds(this.local)
@@ -46,8 +58,9 @@ export class StreamRights {
 }
 
 /**
- * Reaches a verdict on a peer that asks for something new. Returns a promise instead if the verdict rests on a refusal
- * that a rule may still take back: ask again when it resolves.
+ * Decides on a peer's new request by calling `verdict`. If the decision depends on a rule that has
+ * not answered yet, it returns a promise instead. Call the function again when that promise
+ * resolves.
  */
 export function judge<Verdict>(
   gate: Gate,
@@ -63,7 +76,10 @@ export function judge<Verdict>(
   return pending ?? reached;
 }
 
-/** True if some peers may lack a right. Otherwise nothing that rests on it needs to be reviewed. */
+/**
+ * Returns true if some peers may lack a right. Otherwise, decisions that depend on the right never
+ * need a review.
+ */
 export function isRestricted(gate: Gate, { grant, rule }: PeerRight): boolean {
   return rule !== undefined || (grant !== undefined && gate.checksGrants);
 }
@@ -78,7 +94,10 @@ export class TrustedServers {
   readonly #warning: string;
   #hasWarned = false;
 
-  /** `warning`: what is logged for the first peer that is refused. */
+  /**
+   * Creates the set of peers that hold `right`. `warning` is logged for the first peer that is
+   * refused.
+   */
   constructor(gate: Gate, right: PeerRight, log: Logger, warning: string) {
     this.isRestricted = isRestricted(gate, right);
     this.#gate = gate;
@@ -87,7 +106,7 @@ export class TrustedServers {
     this.#warning = gate.checksGrants ? `${warning}, and the grant "${right.grant}"` : warning;
   }
 
-  /** The keepers that hold the right to retain a stream. */
+  /** Returns the keepers that hold the right to retain a stream. */
   static ofHistory(gate: Gate, stream: StreamIdentity, log: Logger): TrustedServers {
     const warning =
       "a node retains this stream without the right to, so its history is not used: it needs to match allow.retain of the stream, which defaults to allow.produce";

@@ -61,15 +61,14 @@ import {
 const tuningOptions: OptionNames<StreamsTuning> = { closeDeadlineMs: true, queuedBytesMax: true };
 
 /**
- * Creates the streams service for the `services` of a node: typed publish/subscribe between nodes that
- * find each other.
+ * Creates the streams service, for a node that you assemble with `composeNode`. The service needs
+ * `discovery`. A node from `createNode` already has it as `node.streams`.
  *
- * @throws `RangeError` if an option is not a number of at least 0.
+ * @throws `TypeError` if an option is unknown, or `RangeError` if it is not a number of at least 0.
  * @example
  * ```ts
- * import { streams } from "@mosaik/streams";
- *
- * console.log(streams().dependencies); // [ 'discovery' ]
+ * // Pass these to composeNode() together with discovery.
+ * const services = { streams: streams({ tuning: { closeDeadlineMs: 10_000 } }) };
  * ```
  */
 export function streams(
@@ -103,13 +102,13 @@ export function streams(
   };
 }
 
-/** A producer with the part that diagnostics, consumers and the end of the service address. */
+/** A producer and its fan-out, which handles subscriptions, diagnostics and closing. */
 interface Produced {
   readonly producer: Producer<unknown>;
   readonly fanOut: FanOut;
 }
 
-/** The streams service of a node. */
+/** Produces and consumes streams. Available as `node.streams`. */
 export class Streams implements Service {
   readonly #environment: StreamsEnvironment;
   readonly #producers = new Map<StreamId, Produced>();
@@ -123,7 +122,7 @@ export class Streams implements Service {
   readonly #closingProducers = new Set<Promise<void>>();
   readonly #server: Disposable;
   readonly #catalogListener: Disposable;
-  /** One review for all catalog changes in a turn of the event loop. */
+  /** Combines all catalog changes in one turn of the event loop into a single review. */
   readonly #nextReview: OncePerTurn;
   /** The peers of the catalog at the last review. */
   #reviewedPeers: Catalog["peers"] | undefined;
@@ -145,11 +144,23 @@ export class Streams implements Service {
   }
 
   /**
-   * Starts to produce a stream.
+   * Creates this node's producer of a stream. Consumers on any node find the producer and subscribe
+   * by themselves. A node can have only one producer of a stream at a time, so create it once and
+   * share it.
    *
-   * @throws `ALREADY_EXISTS` if this node already produces the stream (`data.producer`
-   * is that producer), or `CLOSED` if the service is closed. `RangeError` if an option is out of
-   * range.
+   * @throws `ALREADY_EXISTS` if this node already produces the stream. `error.data.producer` is the
+   * existing producer.
+   * @throws `CLOSED` if the node is closed.
+   * @throws `TypeError` if an option is unknown or two options conflict, or `RangeError` if an
+   * option is out of range.
+   * @example
+   * ```ts
+   * node.streams.consume(Orders); // usually in another process
+   *
+   * // With the lag policy "wait", a slow consumer slows the producer down instead of losing items.
+   * const orders = node.streams.produce(Orders, { lag: { policy: "wait" } });
+   * await orders.send({ id: 1, customer: "ann" });
+   * ```
    */
   produce<Item, Input = Item>(
     definition: StreamDefinition<Item, Input>,
@@ -161,7 +172,8 @@ export class Streams implements Service {
     const { id, name } = definition;
     const existing = this.#producers.get(id);
     if (existing !== undefined && this.#environment.context.lifecycle.hasHotReloads) {
-      // Modules that were not reloaded still send to this producer, so it stays, and takes the new schema.
+      // Modules that were not reloaded still use this producer, so keep it and give it the new
+      // schema.
       const producer = existing.producer as Producer<Item, Input>; // it gets this definition now
       return Object.assign(producer, { definition });
     }
@@ -183,12 +195,26 @@ export class Streams implements Service {
   }
 
   /**
-   * Starts to consume a stream: subscribes to all matching producers, now and when they appear, and
-   * again after a subscription is lost. Each consumer receives its own copy of all items. That includes
-   * the items that this node produces itself, unless `own` is false.
+   * Creates a consumer of a stream. The consumer subscribes to all matching producers, including
+   * those that start later, and resubscribes after a failure. It also receives this node's own
+   * items, unless `own` is false.
    *
-   * @throws `CLOSED` if the service is closed. `RangeError` if an option is out
-   * of range, such as a filter with an unknown operator.
+   * Every consumer gets its own copy of each item, at most once. To share the items among workers,
+   * use {@link work}. To read items that were sent earlier, use `history.consume()`.
+   *
+   * @throws `CLOSED` if the node is closed.
+   * @throws `TypeError` if an option is unknown, or `RangeError` if an option is out of range or
+   * the filter is invalid.
+   * @example
+   * ```ts
+   * const annsOrders = node.streams.consume(Orders, { filter: { customer: "ann" } });
+   *
+   * await node.streams.produce(Orders).send({ id: 1, customer: "ann" });
+   * for await (const order of annsOrders) {
+   *   console.log(order.id); // 1
+   *   break;
+   * }
+   * ```
    */
   consume<Item>(
     definition: StreamDefinition<Item, never>,
@@ -228,28 +254,25 @@ export class Streams implements Service {
   }
 
   /**
-   * Joins a consumer group, whose members share the items of a stream. An item is acknowledged when the handler
-   * returns. If the handler throws or the member dies, the item is redelivered, so it is handled at least once. With
-   * `partitionBy`, a producer's items with the same key are handled one at a time and in order.
+   * Joins a consumer group, whose members share the items of a stream. An item is acknowledged when
+   * the handler returns. If the handler throws or the member dies, the item is redelivered, so it
+   * is handled at least once. With `partitionBy`, a producer's items with the same key are handled
+   * one at a time and in order.
    *
-   * Each producer holds the group's items in its memory. **Those that are unfinished when it stops are lost.** For a
-   * group that outlives its producers, retain the stream and use `history.work()`.
+   * Each producer holds the group's items in its memory. **Items that are unfinished when their
+   * producer stops are lost.** For a group that outlives its producers, retain the stream and use
+   * `history.work()`.
    *
-   * @throws `CLOSED` if the service is closed. `TypeError` or `RangeError` if an option is invalid.
+   * @throws `CLOSED` if the node is closed.
+   * @throws `TypeError` or `RangeError` if an option is invalid.
    * @example
    * ```ts
-   * import { defineStream, type Streams } from "@mosaik/streams";
-   *
-   * const Orders = defineStream<{ customer: string }>("orders", {
-   *   partitionBy: (order) => order.customer,
+   * const worker = node.streams.work(Orders, (order) => ship(order), {
+   *   group: "shipping",
+   *   concurrency: 8,
+   *   retry: { attempts: 3 },
+   *   onDeadLetter: (order, error) => console.error("cannot ship", order, error),
    * });
-   * const startShipping = (streams: Streams, ship: (customer: string) => Promise<void>) =>
-   *   streams.work(Orders, (order) => ship(order.customer), {
-   *     group: "shipping",
-   *     concurrency: 8,
-   *     retry: { attempts: 3 },
-   *     onDeadLetter: (order, error) => console.error("cannot ship", order, error),
-   *   });
    * ```
    */
   work<Item>(
@@ -261,8 +284,12 @@ export class Streams implements Service {
   }
 
   /**
-   * Like {@link work}, but joins the group at a keeper of the stream. For services that retain streams; applications
-   * call `history.work()`. `onClosed` is called when the worker has closed.
+   * Works like {@link work}, but joins the group at a keeper of the stream. This method is for
+   * services that retain streams. Applications call `history.work()` instead.
+   *
+   * @param onClosed - Called when the worker has closed.
+   * @throws `CLOSED` if the node is closed.
+   * @throws `TypeError` or `RangeError` if an option is invalid.
    */
   workAtKeeper<Item>(
     definition: StreamDefinition<Item, never>,
@@ -312,11 +339,11 @@ export class Streams implements Service {
   }
 
   /**
-   * Starts to consume the encoded items of a stream, optionally including this node's own: for services
-   * that store items or pass them on.
+   * Consumes a stream without decoding its items. This method is for services that store or forward
+   * items. Applications call {@link consume} instead.
    *
-   * @throws `CLOSED` if the service is closed. `RangeError` if an option is out
-   * of range.
+   * @throws `CLOSED` if the node is closed.
+   * @throws `TypeError` or `RangeError` if an option is invalid.
    */
   consumeRaw(definition: StreamIdentity, options: RawConsumeOptions): RawConsumer {
     return this.#addConsumer(definition, options);
@@ -343,10 +370,11 @@ export class Streams implements Service {
   }
 
   /**
-   * Coordinates the consumer groups that {@link workAtKeeper} joins, until the result is closed. For services that
-   * retain streams, which supply the items and store the positions.
+   * Coordinates the consumer groups that {@link workAtKeeper} joins, until you close the result.
+   * This method is for services that retain streams. The service supplies the items and stores the
+   * positions of the groups.
    *
-   * @throws `CLOSED` if the service is closed.
+   * @throws `CLOSED` if the node is closed.
    */
   coordinateGroups(definition: StreamIdentity, options: KeptGroupsOptions): KeptGroups {
     this.#checkOpen();
@@ -358,14 +386,21 @@ export class Streams implements Service {
     return groups;
   }
 
-  /** This node's producer of a stream, if it has one. For services that retain streams. */
+  /**
+   * Returns the position and the subscriptions of this node's producer of a stream, or `undefined`
+   * if the node does not produce the stream. This method is for services that retain streams.
+   */
   producerOf(
     stream: StreamIdentity,
   ): Pick<Producer<unknown>, "position" | "consumers"> | undefined {
     return this.#producers.get(stream.id)?.producer;
   }
 
-  /** Closes all workers, consumers and producers. Handlers finish first, and producers send what is queued. Idempotent. */
+  /**
+   * Closes all workers, consumers and producers. Running handlers finish first, and producers then
+   * send what is queued. `node.close()` calls this method for you. It is safe to call more than
+   * once.
+   */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
@@ -403,7 +438,7 @@ export class Streams implements Service {
     return produced.fanOut.subscribe(link, message, info);
   }
 
-  /** Lets a consumer of this node pass items on to another one. */
+  /** Lets a consumer on this node forward items to another consumer in the tree. */
   #passOn(link: StreamLink, message: FollowRequest): LinkListener<StreamMessage> | undefined {
     const stream = decodeId<StreamId>(message.stream);
     for (const consumer of this.#consumers.keys()) {
@@ -415,9 +450,11 @@ export class Streams implements Service {
   }
 
   /**
-   * The catalog entry of a consumer, updated with the entry in its message. `outdated`: this node has taken the consumer
-   * for dead since that entry. It will announce a newer one in a moment, so it must try again soon, and not only after
-   * the minute that follows `not-allowed`.
+   * Returns the catalog entry of a consumer, updated with the entry in its message.
+   *
+   * Returns `outdated` if this node has declared the consumer dead since that entry was made. The
+   * consumer will announce a newer entry in a moment, so it should retry soon. A `not-allowed`
+   * would make it wait for a minute.
    */
   #consumerInfo(link: StreamLink, message: Subscribe): PeerInfo | "outdated" | undefined {
     const { discovery, context } = this.#environment;

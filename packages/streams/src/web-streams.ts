@@ -18,7 +18,9 @@ export function readableOf<Item>(iterator: AsyncIterator<Item>): ReadableStream<
   );
 }
 
-/** A `WritableStream` that passes items on to a function, one after the other. `close`: called at its end. */
+/**
+ * A `WritableStream` that passes items to `write` one at a time, and calls `close` when it ends.
+ */
 export function writableOf<Item>(
   write: (item: Item, options: { readonly signal: AbortSignal }) => Promise<void>,
   close: () => Promise<void>,

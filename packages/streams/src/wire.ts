@@ -314,23 +314,31 @@ export const StreamProtocol = defineProtocol("streams", {
 /** A link of the streams protocol. */
 export type StreamLink = Link<StreamMessage, (typeof StreamProtocol)["reasons"]>;
 
-/** Reason why a producer refused or ended a subscription. */
+/**
+ * The reason why a producer refused or ended a subscription.
+ *
+ * - `"not-found"`: The peer does not produce the stream, or no longer does.
+ * - `"not-allowed"`: The producer's rules reject this node.
+ * - `"no-capacity"`: The producer has reached `maxConsumers`, or this node has reached its share of
+ *   consumers, filters or groups.
+ * - `"too-slow"`: The consumer fell further behind than the lag policy allows.
+ * - `"incompatible"`: The codecs or the versions differ.
+ */
 export type StreamReason =
-  /** The peer does not produce the stream, or no longer does. */
   | "not-found"
-  /** The producer's `allow` rule rejects this node. */
   | "not-allowed"
-  /** The producer has reached `maxConsumers`, or this node has reached its share of consumers, filters or groups. */
   | "no-capacity"
-  /** This node fell further behind than the producer's lag policy allows. */
   | "too-slow"
-  /** Codec or version differ. */
   | "incompatible";
 
-/** Reason why a consumer has no subscription with a producer of the catalog. */
+/**
+ * The reason why a consumer is not subscribed to a known producer. It is a {@link StreamReason} or
+ * one of these:
+ *
+ * - `"unreachable"`: The connection could not be established, or was lost.
+ * - `"not-wanted"`: The consumer's own `peers` rule rejects the producer.
+ */
 export type RefusalReason =
   | StreamReason
-  /** The connection could not be established, or was lost. */
   | "unreachable"
-  /** The consumer's own `peers` rule rejects the producer. */
   | "not-wanted";

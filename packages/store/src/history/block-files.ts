@@ -6,16 +6,18 @@ import type { BlockStorage } from "./block-storage.ts";
 import { openSegmentLog } from "./segment-log.ts";
 
 /**
- * Storage for the history of streams in files: one folder per stream, with append-only segments and
- * checksums over every byte. New items are synced within a tenth of a second, and dropped ones are
- * overwritten or deleted within a second. Only one process
- * at a time can open the history of a stream.
+ * Stores histories in files, with one folder per stream under `directory`. The files are
+ * append-only segments with checksums over every byte. New items are synced within about 100 ms,
+ * and dropped items are overwritten or deleted within about a second.
+ *
+ * Only one process at a time can open the history of a stream. In any other process,
+ * `history.retain()` rejects with `STORAGE_LOCKED`.
  *
  * @example
  * ```ts
  * import { blockFiles } from "@mosaik/store/node";
  *
- * console.log(blockFiles("./history").durable); // true
+ * await node.history.retain(Sales, { storage: blockFiles(dir) });
  * ```
  */
 export function blockFiles(directory: string): BlockStorage {

@@ -23,23 +23,27 @@ import type {
 
 /** Options of {@link indexedDbBlocks}. */
 export interface IndexedDbBlocksOptions {
-  /** Distinguishes several storages of one origin. Default: `mosaik`. */
+  /**
+   * The prefix of the database names, which keeps several storages of one origin apart. Default:
+   * `"mosaik"`.
+   */
   readonly name?: string;
 }
 
 /**
- * Storage for the history of streams in IndexedDB, for nodes in browsers: one database per stream, and one
- * durable transaction per write, with a checksum over every byte. Only one tab or worker of the origin at a
- * time can open the history of a stream. **The browser and its user may delete the data at any time.**
+ * Stores histories in IndexedDB, for nodes in browsers. Each stream has its own database, and each
+ * write is a durable transaction with a checksum over every byte. Only one tab or worker of the
+ * origin at a time can open the history of a stream. **The browser or its user may delete the data
+ * at any time.**
  *
- * @throws TypeError if IndexedDB or Web Locks are missing: outside of browsers, and on pages that are not
- * served over https or from localhost.
+ * @throws `TypeError` if IndexedDB or Web Locks are missing, as they are outside browsers and on
+ * pages that are not served over HTTPS or from localhost.
  * @example
  * ```ts
  * // not run: needs a browser
  * import { indexedDbBlocks } from "@mosaik/store/browser";
  *
- * console.log(indexedDbBlocks().durable); // true
+ * await node.history.retain(Sales, { storage: indexedDbBlocks() });
  * ```
  */
 export function indexedDbBlocks(options: IndexedDbBlocksOptions = {}): BlockStorage {

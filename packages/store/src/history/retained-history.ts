@@ -46,38 +46,42 @@ import type { HistoryServer, Serving } from "./history-server.ts";
 import type { HistoryLimits, RetainedRun } from "./retained-blocks.ts";
 import { StoredHistory } from "./stored-history.ts";
 
-/** Options of `history.retain()`. */
+/** Options of {@link History.retain}. When a history reaches a limit, it drops its oldest items. */
 export interface RetainOptions {
   /**
-   * The peers whose items are retained. `"own"`: only the items of this node. A single predicate must match both the
-   * producers and the nodes from which missing items are copied; `{ produce, serve }` chooses them separately.
-   * Default: all, including this node.
+   * The peers whose items are retained. `"own"` retains only this node's items. A single function
+   * must accept both the producers and the nodes that missing items are copied from. Use
+   * `{ produce, serve }` to choose them separately. Default: all peers, including this node.
    */
   readonly peers?: "own" | PeerPredicate | PeersByRole;
-  /** Largest number of items. Default: 1,000,000. */
+  /** The maximum number of items. Default: 1,000,000. */
   readonly items?: number;
   /**
-   * Largest size in bytes, counting 4 bytes per item in addition to its content. A single item above it is not
-   * retained and never confirmed. Default: 64 MiB.
+   * The maximum size in bytes, which counts the encoded items plus 4 bytes per item. A single item
+   * that exceeds this limit is neither retained nor confirmed. Default: 64 MiB.
    */
   readonly bytes?: number;
   /**
-   * Largest age of an item since a node first retained it, in milliseconds; exact to two seconds. Expired
-   * items are deleted from the storage too. Default: no limit.
+   * The maximum age of an item, in milliseconds since a node first retained it. An item is dropped
+   * at most two seconds after it expires, and is also deleted from the storage. Default: no limit.
    */
   readonly ageMs?: number;
   /**
-   * Storage, for example `blockFiles("./history")`, or `memory` for none. Default: that of the node, which
-   * is on disk if `createNode` of `mosaik` was given a `dir`, and in memory otherwise.
+   * Where to keep the history, such as `blockFiles("./history")` or `"memory"`. Default: on disk if
+   * the node was created with a `dir`, and in memory otherwise.
    */
   readonly storage?: BlockStorage | "memory";
-  /** Decides which peers may read the history, in addition to `allow.consume` of the definition. Default: all. */
+  /**
+   * Decides which peers may read the history, in addition to `allow.consume` of the definition.
+   * Default: all peers.
+   */
   readonly allow?: PeerRule;
-  /** Settings for experts. */
+  /** Advanced settings. */
   readonly tuning?: {
     /**
-     * How long consumer groups wait for another keeper that is away, wherever it may have items that this keeper lacks,
-     * in milliseconds. **After that, items that only the absent keeper has are lost for the groups.** Default: 10 minutes.
+     * How long consumer groups wait for an absent keeper that may have items that this keeper
+     * lacks, in milliseconds. **After that, items that only the absent keeper has are lost for the
+     * groups.** Default: 10 minutes.
      */
     readonly absentKeeperMs?: number;
   };
@@ -93,37 +97,50 @@ export const retainOptions: OptionNames<RetainOptions> = {
   tuning: true,
 };
 
-/** State and size of a {@link RetainedHistory}. */
+/** The state and size of a {@link RetainedHistory}. */
 export interface HistoryStatus {
+  /**
+   * `"failed"` means that the storage has failed, so the history no longer retains items. The cause
+   * is in `error`.
+   */
   readonly state: "retaining" | "failed" | "closed";
+  /** The number of retained items. */
   readonly items: number;
+  /** The size of the retained items in bytes, including 4 bytes per item. */
   readonly bytes: number;
   /**
-   * Number of the items that are synced to the storage, and so survive a crash of the process and a power failure.
-   * **The others are lost in a crash.** New items are synced within a tenth of a second plus the time that the disk
-   * needs. Always 0 if `durability` is `memory`.
+   * The number of items that are synced to the storage, and so survive a crash or a power failure.
+   * **The other items are lost in a crash.** A new item is synced within 100 ms plus the time that
+   * the disk needs. Always 0 if `durability` is `"memory"`.
    */
   readonly durableItems: number;
-  /** `memory`: all items are lost when the process ends. `fsync`: those that `durableItems` counts survive. */
+  /**
+   * With `"memory"`, all items are lost when the process ends. With `"fsync"`, the items that
+   * `durableItems` counts survive.
+   */
   readonly durability: "memory" | "fsync";
-  /** Number of blocks that were found damaged on disk. They are never sent to readers. */
+  /** The number of blocks that were found damaged on disk. They are never sent to readers. */
   readonly damagedBlocks: number;
   /**
    * The other nodes that are known to keep the stream on a disk, whether or not they are running. Consumer groups and
    * replays wait only for keepers that are known.
    */
   readonly otherKeepers: readonly PeerId[];
-  /** The durable consumer groups whose items this node gives out, or has given out in the last ten minutes. */
+  /**
+   * The durable consumer groups that this node hands out items to, or has done so in the last ten
+   * minutes.
+   */
   readonly groups: readonly string[];
   /** The error if the state is `failed`. */
   readonly error: unknown;
 }
 
 /**
- * The history of a stream on one node. It is announced in the catalog and serves readers on other nodes.
- * Created by `history.retain()`.
+ * The history of a stream on one node, created by {@link History.retain}. It is announced in the
+ * catalog and serves readers on other nodes.
  */
 export class RetainedHistory {
+  /** The stream whose items are retained. */
   readonly stream: StreamIdentity;
   readonly #environment: HistoryEnvironment;
   readonly #history: StoredHistory;
@@ -135,7 +152,10 @@ export class RetainedHistory {
   readonly #position = new WatchSource<Position>(new Map());
   readonly #onClose: () => void;
   readonly #isDurable: boolean;
-  /** The subscriptions to producers that wait for confirmations, and the end of the items that each was told of. */
+  /**
+   * The subscriptions to producers that wait for confirmations, each with the end of the range that
+   * was last confirmed.
+   */
   readonly #confirming = new Map<PeerId, { readonly source: RawSource; to: number }>();
   /** The ends of runs without `confirm`, until their producers start again. See {@link #unsubscribed}. */
   readonly #lastEnds = new Map<PeerId, RunOffset>();
@@ -238,15 +258,30 @@ export class RetainedHistory {
     this.#countDamaged();
   }
 
+  /**
+   * The state and size of the history. Read `status.value`, or subscribe to its changes.
+   *
+   * @example
+   * ```ts
+   * const sales = await node.history.retain(Sales);
+   * sales.status.subscribe(({ state, error }) => {
+   *   if (state === "failed") console.error("sales are no longer retained", error);
+   * });
+   * ```
+   */
   get status(): Watch<HistoryStatus> {
     return this.#status;
   }
 
-  /** The offset of the next item of each producer. */
+  /** The offset of the next item that the history expects from each producer. */
   get position(): Position {
     return new Map([...this.#history.blocks.ends, ...this.#reader.position]);
   }
 
+  /**
+   * Conditions that you can await. Awaiting a condition rejects with the reason of `signal` if that
+   * aborts.
+   */
   get when(): {
     /** Met when every item before a position is retained or known to be lost. */
     reaches(position: Position, options?: { readonly signal?: AbortSignal }): Condition;
@@ -260,26 +295,40 @@ export class RetainedHistory {
   }
 
   /**
-   * Waits until all items that this history has received so far are synced to its storage. Items that are still on
-   * their way from a producer are not waited for.
+   * Waits until all items that this history has received so far are synced to its storage. It does
+   * not wait for items that are still on their way from a producer: use `when.reaches()` for that.
    *
    * @throws `STORAGE_FAILED` if the storage has failed.
+   * @example
+   * ```ts
+   * const sales = await node.history.retain(Sales);
+   * const producer = node.streams.produce(Sales);
+   * await producer.send({ city: "Bonn", amount: 30 });
+   *
+   * await sales.when.reaches(new Map([[node.peer, producer.position]]));
+   * await sales.flush();
+   * ```
    */
   flush(): Promise<void> {
     return this.#history.flush();
   }
 
-  /** Stops retaining and serving the stream, and stores what it has received and what its own node has sent. Idempotent. */
+  /**
+   * Stops retaining and serving the stream. The history first stores the items that it has received
+   * and the items that its own node has sent. Stored items stay on disk. It is safe to call more
+   * than once.
+   */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
   }
 
+  /** Calls {@link close} at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  /** The report for diagnostics. */
+  /** Returns the state of the history for diagnostics. */
   describe(): RetainedStream {
     const { state, durability } = this.#status.value;
     const latest = new Map<PeerId, RetainedRun>();
@@ -433,7 +482,7 @@ function largestItemBytes({ bytes }: HistoryLimits): number {
   return Math.max(0, Math.min(Math.floor(bytes) - frameHeaderBytes, 2 ** 31 - 1));
 }
 
-/** Where an empty history starts to copy what other nodes retain. */
+/** Returns the position from which an empty history copies what other nodes retain. */
 function backfillStart({ items, ageMs }: Partial<HistoryLimits>, now: number): StartPosition {
   if (items !== undefined) return { kind: "last", items };
   if (ageMs !== undefined) return { kind: "since", sinceMs: now - ageMs };

@@ -24,19 +24,20 @@ import { ReplayReader } from "./replay-reader.ts";
 import type { StartPosition } from "./start-position.ts";
 
 /**
- * The start of a replay. Items after it that no node retains any more are reported as a gap.
+ * Where a replay starts. Items after the start that no node retains any more are reported as a gap.
  *
- * - `first`: the first item
- * - `latest`: the next item that is sent
- * - `initial-state`: the state that each producer provides, then the items sent after it
- * - `offset`: an item of each producer's latest run
- * - `sinceMs`: the items since a wall-clock time, exact to a second
- * - `last`: a number of the latest items of each producer
- * - `position`: where an earlier replay stopped
+ * - `"first"`: The first item.
+ * - `"latest"`: The next item that is sent.
+ * - `"initial-state"`: The snapshot that each producer provides, followed by the items sent after
+ *   it.
+ * - `{ offset }`: The item with this sequence number in each producer's latest run.
+ * - `{ sinceMs }`: The items since a Unix time in milliseconds, accurate to a second.
+ * - `{ last }`: This many of each producer's latest items.
+ * - `{ position }`: Where an earlier replay stopped. Pass its {@link HistoryConsumer.position}.
  *
- * With `sinceMs`, no newer item is left out, but a gap may start with older ones. A node knows the ages of
- * items that it dropped since it started, to an eighth of the gap. It does not know the ages of items that
- * were sent before.
+ * With `sinceMs`, no newer item is left out, but a gap may also cover older items. A node knows
+ * only roughly how old its dropped items were (to an eighth of the gap), and does not know the age
+ * of items that were sent before it started.
  */
 export type HistoryStart =
   | "first"
@@ -47,25 +48,28 @@ export type HistoryStart =
   | { readonly last: number }
   | { readonly position: Position };
 
-/** Options of `history.consume()`. */
+/** Options of {@link History.consume}. */
 export interface HistoryConsumeOptions {
   /** Where to start reading. Default: `"first"`. */
   readonly start?: HistoryStart;
   /**
-   * The peers to read from. A single predicate must match both the producers and the nodes that retain their items;
-   * `{ produce, serve }` chooses them separately. Default: all.
+   * The peers to read from. A single function must accept both the producers and the nodes that
+   * retain their items. Use `{ produce, serve }` to choose them separately. Default: all peers.
    */
   readonly peers?: PeerPredicate | PeersByRole;
   /** Whether to include the items that this node produces itself. Default: true. */
   readonly own?: boolean;
-  /** Settings for experts. */
+  /** Advanced settings. */
   readonly tuning?: {
     /**
-     * Time in milliseconds to wait for nodes that do not answer or do not have a missing item yet, before it
-     * is reported as a gap. Default: 2,000; but 30,000 for a keeper that is away or silent.
+     * How long to wait for nodes that do not answer or do not have a missing item yet, before the
+     * item is reported as a gap, in milliseconds. Default: 2,000, or 30,000 for a keeper that is
+     * away or silent.
      */
     readonly gapTimeoutMs?: number;
-    /** Bytes in flight from each producer and each history. Default: 4 MiB. */
+    /**
+     * The maximum number of bytes in flight from each producer and each history. Default: 4 MiB.
+     */
     readonly windowBytes?: number;
   };
 }
@@ -78,10 +82,16 @@ const consumeOptions: OptionNames<HistoryConsumeOptions> = {
 };
 
 /**
- * A reader of a stream and its history. Created by `history.consume()`. Iterate over it to read items; `break`
- * stops reading and `close()` ends the replay.
+ * A replay of a stream, created by {@link History.consume}. Iterate over it to read the retained
+ * items and then the live items. `break` ends only the loop. Call {@link close} to end the replay.
+ *
+ * @example
+ * ```ts
+ * for await (const sale of replay) console.log(sale.city, sale.amount);
+ * ```
  */
 export class HistoryConsumer<Item> implements AsyncIterable<Item> {
+  /** The stream that is replayed. */
   readonly definition: StreamDefinition<Item, never>;
   readonly #inbox: ReplayInbox<Item>;
   readonly #inboxReader: InboxReader<Item, HistoryDelivery<Item>>;
@@ -153,21 +163,39 @@ export class HistoryConsumer<Item> implements AsyncIterable<Item> {
     });
   }
 
-  /** The offset of each producer's next item. Pass it as `start.position` to continue from here later. */
+  /**
+   * The offset of the next unread item from each producer. Pass it as `start.position` to continue
+   * from here later.
+   *
+   * @example
+   * ```ts
+   * const { position } = replay;
+   * await replay.close();
+   *
+   * const resumed = node.history.consume(Sales, { start: { position } });
+   * ```
+   */
   get position(): Position {
     return this.#inbox.position(this.#reader.position);
   }
 
-  /** Number of items that are known to have been sent and were not taken yet. */
+  /** The number of items that are known to have been sent and that you have not read yet. */
   get lag(): number {
     return this.#reader.lag + this.#inbox.items;
   }
 
-  /** Totals. `replayed`: items from history. `gaps`: items that are known to be missing. */
+  /**
+   * The totals since the replay started. `items` counts all received items, `replayed` those that
+   * came from a history, and `gaps` the items that are known to be missing.
+   */
   get stats(): { readonly items: number; readonly replayed: number; readonly gaps: number } {
     return { items: this.#items, replayed: this.#replayed, gaps: this.#gaps };
   }
 
+  /**
+   * Conditions that you can await, such as `await replay.when.live()`. Awaiting a condition rejects
+   * with the reason of `signal` if that aborts.
+   */
   get when(): {
     /** Met while every producer is connected and all known items have arrived. */
     live(options?: { readonly signal?: AbortSignal }): Condition;
@@ -180,16 +208,30 @@ export class HistoryConsumer<Item> implements AsyncIterable<Item> {
     };
   }
 
-  /** Takes the next item if one is available. */
+  /**
+   * Returns the next item without waiting, or `undefined` if no item has arrived.
+   *
+   * @example
+   * ```ts
+   * const sale = replay.tryReceive();
+   * if (sale !== undefined) console.log(sale.amount);
+   * ```
+   */
   tryReceive(): Item | undefined {
     const item = this.#inbox.take();
     return item === emptyInbox ? undefined : item;
   }
 
   /**
-   * Waits for the next item. Resolves to `undefined` when the replay is closed and all items were taken.
+   * Waits for the next item.
    *
-   * @throws the reason of `signal` if it aborts.
+   * @returns The item, or `undefined` once the replay is closed and all of its items have been
+   * read.
+   * @throws The reason of `signal` if it aborts.
+   * @example
+   * ```ts
+   * const sale = await replay.receive({ signal: AbortSignal.timeout(5_000) });
+   * ```
    */
   receive(options?: { readonly signal?: AbortSignal }): Promise<Item | undefined> {
     // Not an async method, which would cost another promise for each item.
@@ -201,20 +243,42 @@ export class HistoryConsumer<Item> implements AsyncIterable<Item> {
     return this.#inboxReader.receive(options?.signal);
   }
 
+  /**
+   * Iterates over the items until the replay is closed. Gaps are skipped: use {@link deliveries} to
+   * see them.
+   */
   [Symbol.asyncIterator](): AsyncIterator<Item> {
     return this.#inboxReader.items();
   }
 
-  /** Iterates over items with their origin, initial states and gaps. */
+  /**
+   * Iterates over items with their origin, the items of initial states, and gaps.
+   *
+   * @example
+   * ```ts
+   * for await (const delivery of replay.deliveries()) {
+   *   if (delivery.kind === "gap") console.warn(delivery.reason, delivery.from, delivery.to);
+   *   else console.log(delivery.item);
+   * }
+   * ```
+   */
   deliveries(): AsyncIterable<HistoryDelivery<Item>> {
     return { [Symbol.asyncIterator]: () => this.#inboxReader.deliveries() };
   }
 
   /**
-   * Iterates over arrays of available items with at most `max` (default: 1,024) each. This is the fastest
-   * way to read.
+   * Iterates over arrays of the items that have arrived. It does not wait for an array to fill up.
+   * This is the fastest way to read.
    *
-   * @throws `RangeError` if `max` is out of range.
+   * @param options - `max` is the maximum number of items in an array. Default: 1,024.
+   * @throws `RangeError` if `max` is not an integer of at least 1.
+   * @example
+   * ```ts
+   * let total = 0;
+   * for await (const sales of replay.batches()) {
+   *   for (const sale of sales) total += sale.amount;
+   * }
+   * ```
    */
   batches(options: { readonly max?: number } = {}): AsyncIterable<readonly Item[]> {
     checkOptions("batches()", options, { max: true });
@@ -223,7 +287,7 @@ export class HistoryConsumer<Item> implements AsyncIterable<Item> {
     return { [Symbol.asyncIterator]: () => this.#inboxReader.batches(max) };
   }
 
-  /** Ends the replay. Idempotent. */
+  /** Ends the replay. It is safe to call more than once. */
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
@@ -233,6 +297,7 @@ export class HistoryConsumer<Item> implements AsyncIterable<Item> {
     this.#inboxReader.end();
   }
 
+  /** Calls {@link close} at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

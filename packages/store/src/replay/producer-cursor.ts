@@ -12,26 +12,33 @@ export interface LiveBatch<Source> extends Frames {
   readonly sequence: number;
 }
 
-/** The cause of missing items. */
+/**
+ * The reason why a replay misses items.
+ *
+ * - `"not-retained"`: Every known history has answered, and none has the items.
+ * - `"unreachable"`: A history that may have the items is away or did not answer in time. A later
+ *   replay may get them.
+ * - `"restart"`: The producer restarted, and nobody knows whether its previous run had more items.
+ * - `"late"`: Items from an earlier run turned up after items from a later run. A new replay may
+ *   get them.
+ * - `"unreadable"`: An item could not be decoded or does not match the schema.
+ */
 export type GapReason =
-  /** Every known history has answered, and none retains the items. */
   | "not-retained"
-  /** A history that may have the items is away or has not answered in time. A later reader may get them. */
   | "unreachable"
-  /** The producer restarted. It is unknown whether the previous run had more items. */
   | "restart"
-  /** The items of an earlier run became known after later ones. Another reader may get them. */
   | "late"
-  /** An item could not be decoded or does not match the schema. */
   | "unreadable";
 
-/** Missing items of one run of a producer. */
+/** A range of missing items in one run of a producer. */
 export interface Gap {
+  /** The id of the producer's run. */
   readonly incarnation: string;
-  /** Sequence of the first missing item. */
+  /** The sequence number of the first missing item. */
   readonly from: number;
-  /** Sequence after the last missing item; `undefined` if it is unknown. */
+  /** The sequence number after the last missing item, or `undefined` if it is unknown. */
   readonly to: number | undefined;
+  /** Why the items are missing. */
   readonly reason: GapReason;
 }
 
@@ -65,9 +72,12 @@ export interface ProducerCursorInit {
   readonly start: StartPosition;
   readonly gapTimeoutMs: number;
   readonly patience: Patience | undefined;
-  /** How long a missing item is waited for while a history has not come as far as it, in milliseconds. Default: 0. */
+  /**
+   * How long to wait for a missing item while a history has not reached it yet, in milliseconds.
+   * Default: 0.
+   */
   readonly catchUpMs?: number;
-  /** How long a keeper that is away or silent is waited for, in milliseconds. Default: 0. */
+  /** How long to wait for a keeper that is away or silent, in milliseconds. Default: 0. */
   readonly keeperReturnMs?: number;
   /** True to subscribe before reading history, and to hold live items in the meantime. */
   readonly subscribesFirst: boolean;

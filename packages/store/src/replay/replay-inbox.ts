@@ -5,27 +5,36 @@ import type { Frames } from "../frames.ts";
 import type { Offset, Position } from "../position.ts";
 import type { Gap } from "./producer-cursor.ts";
 
-/** An item, a part of an initial state, or a gap, as a reader of a stream and its history receives it. */
+/**
+ * What {@link HistoryConsumer.deliveries} yields: an item with its origin, an item of an initial
+ * state, or a gap.
+ */
 export type HistoryDelivery<Item> =
   | {
       readonly kind: "item";
+      /** The decoded and validated item. */
       readonly item: Item;
+      /** The node that sent the item. */
       readonly producer: PeerId;
+      /** The id of the producer's run. Later runs have greater ids. */
       readonly incarnation: string;
-      /** Number of the item in the producer's run, from 0. */
+      /** The number of the item in that run, counted from 0. */
       readonly sequence: number;
     }
-  /**
-   * An item of the producer's initial state. `isFirst`: the initial state starts, possibly again after an
-   * interruption; discard everything received from this producer before.
-   */
+  /** An item of a producer's initial state. */
   | {
       readonly kind: "initial-state";
+      /** The decoded and validated item. */
       readonly item: Item;
+      /** The node that provides the initial state. */
       readonly producer: PeerId;
+      /**
+       * True if the initial state starts with this item. It can start again after an interruption,
+       * so discard everything that you have received from this producer before.
+       */
       readonly isFirst: boolean;
     }
-  /** Items of the producer that the reader will not receive. */
+  /** Items from a producer that this replay will not receive. */
   | ({ readonly kind: "gap"; readonly producer: PeerId } & Gap);
 
 /** The origin of a batch of items. */

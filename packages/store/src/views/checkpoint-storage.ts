@@ -1,17 +1,24 @@
 import { concatBytes, type Digest, equalBytes } from "@mosaik/primitives";
 
-/** Storage for the checkpoints of views, for example `checkpointFiles()` or `indexedDbCheckpoints()`. */
+/**
+ * A storage for the checkpoints of views, such as `checkpointFiles()` or `indexedDbCheckpoints()`.
+ * Implement this interface to keep checkpoints elsewhere.
+ */
 export interface CheckpointStorage {
-  /** Opens the checkpoint of a view. It can be open only once at a time. */
+  /** Opens the checkpoint of the view with this id. Rejects if the checkpoint is already open. */
   open(view: Digest): Promise<StoredCheckpoint>;
 }
 
 /** The stored checkpoint of one view. Calls are not concurrent. */
 export interface StoredCheckpoint {
-  /** Reads the content; `undefined` if nothing was saved. Rejects if it is damaged. */
+  /**
+   * Reads the content, or resolves with `undefined` if nothing was saved. Rejects if the content is
+   * damaged.
+   */
   read(): Promise<Uint8Array | undefined>;
-  /** Replaces the content durably, completely or not at all. Takes one chunk at a time. */
+  /** Replaces the content atomically and durably. It takes one chunk from `chunks` at a time. */
   replace(chunks: Iterable<Uint8Array>): Promise<void>;
+  /** Closes the checkpoint and releases its lock, so that it can be opened again. */
   close(): Promise<void>;
 }
 

@@ -11,40 +11,53 @@ import {
 } from "@mosaik/primitives";
 import type { StreamDefinition } from "@mosaik/streams";
 
-/** The origin of an item that is folded. */
+/** The origin of the item that `key` or `reduce` is called with. */
 export interface FoldContext {
+  /** The node that sent the item. */
   readonly producer: PeerId;
+  /** The id of the producer's run. Later runs have greater ids. */
   readonly incarnation: string;
+  /** The number of the item in that run, counted from 0. */
   readonly sequence: number;
 }
 
-/** The rights on a view. A missing rule is inherited from the stream. */
+/**
+ * The rules that say which peers may use a view. A rule that you omit is inherited from the stream.
+ */
 export interface ViewPolicy {
   /**
-   * The peers that may read the view. A rule here replaces that of the stream, so a view can show more peers a summary
-   * of items that they may not see. Default: `allow.consume` of the stream.
+   * The peers that may read the view. This rule replaces the stream's rule, so a view can show a
+   * summary to peers that may not see the items. Default: `allow.consume` of the stream.
    */
   readonly read?: PeerRule | undefined;
   /**
-   * The peers whose state of the view is accepted. In a network with `admit`, they also need the grant
-   * `serve:view:NAME`. Default: `allow.produce` of the stream, because a server can make up any state.
+   * The peers that may serve the view. In a network with `admit`, they also need the grant
+   * `serve:view:NAME`. Default: `allow.produce` of the stream, because a server can make up any
+   * state.
    */
   readonly serve?: PeerRule | undefined;
 }
 
-/** A fold of a stream into entries by key. Created by {@link defineView}. */
+/** Describes how to reduce a stream to one value per key. Created by {@link defineView}. */
 export interface ViewDefinition<Item, Value> {
+  /** The name of the view. */
   readonly name: string;
+  /** The stream that the view is computed from. */
   readonly from: StreamDefinition<Item, never>;
   /**
-   * Hash of the view's name, version and codec and of the name of its stream. Only nodes with equal ids share states.
-   * It does not depend on the version of the stream.
+   * A hash of the view's name, version and codec, and of its stream's name. Nodes share states only
+   * if their ids are equal. The id does not depend on the version of the stream.
    */
   readonly id: Digest;
+  /** The version of the view's functions. */
   readonly version: number;
+  /** Returns the key of the entry that an item belongs to, or `undefined` to ignore the item. */
   readonly key: (item: Item, context: FoldContext) => string | undefined;
+  /** Returns the value of an entry before its first item. */
   readonly initial: (key: string) => Value;
+  /** Returns the value of an entry after an item, or `undefined` to remove the entry. */
   readonly reduce: (value: Value, item: Item, context: FoldContext) => Value | undefined;
+  /** The codec for values that are sent to other nodes or saved in checkpoints. */
   readonly codec: Codec<Value>;
   /** The rules of the view, including those that it inherits from its stream. */
   readonly allow: ViewPolicy;
@@ -52,25 +65,34 @@ export interface ViewDefinition<Item, Value> {
 
 /** Options of {@link defineView}. */
 export interface ViewOptions<Item, Value> {
+  /** The stream to compute the view from. */
   readonly from: StreamDefinition<Item, never>;
   /**
-   * The key of the entry to which an item belongs; `undefined` to ignore the item. Default: one entry for all
-   * items, with an empty key. A key that is too long or contains half of a surrogate pair counts as an error of this
-   * function: its item changes no entry.
+   * Returns the key of the entry that an item belongs to, or `undefined` to ignore the item. If the
+   * key exceeds 1,024 bytes of UTF-8 or contains half of a surrogate pair, that counts as an error
+   * in this function, and the item changes no entry. Default: all items go into one entry, whose
+   * key is the empty string.
    */
   readonly key?: (item: Item, context: FoldContext) => string | undefined;
-  /** The value of an entry before its first item. */
+  /** Returns the value of an entry before its first item. */
   readonly initial: (key: string) => Value;
-  /** The value of an entry after an item; `undefined` to remove the entry. */
+  /**
+   * Returns the value of an entry after an item, or `undefined` to remove the entry. The function
+   * must be deterministic, and must not change the old value.
+   */
   readonly reduce: (value: Value, item: Item, context: FoldContext) => Value | undefined;
   /**
-   * Increase it with every change of the keys or values that `key`, `initial` and `reduce` produce, so that nodes fold
-   * the stream again. A new version of the stream keeps the view's state: **if the values contain items, and so change
-   * with the stream, increase this version too.**
-   * Default: 1.
+   * The version of the view, from 0 to 65,535. Increase it whenever `key`, `initial` or `reduce`
+   * produce different keys or values, so that nodes fold the stream again. Default: 1.
+   *
+   * A new version of the stream keeps the view's state. **If the view's values contain items, and
+   * so change with the stream, increase this version too.**
    */
   readonly version?: number;
-  /** Codec for values that are sent to other nodes or saved. Default: superjson. */
+  /**
+   * The codec for values that are sent to other nodes or saved in checkpoints. Default:
+   * `superjsonCodec`.
+   */
   readonly codec?: Codec<Value>;
   /** Who may read the view, and who may serve it. Default: those who may consume and produce the stream. */
   readonly allow?: ViewPolicy;
@@ -87,29 +109,28 @@ const viewOptions: OptionNames<ViewOptions<never, never>> = {
 };
 
 /**
- * Defines a view: a fold of a stream into entries by key, which is the same on every node.
+ * Defines a materialized view, which reduces a stream to one value per key. A definition starts
+ * nothing: pass it to {@link Views.fold} or {@link Views.read}.
  *
- * Items of one producer are folded in order, items of different producers in the order of their arrival. So
- * all nodes get the same result only if `reduce` does not depend on the order of different producers' items,
- * as with counts, sums, maxima, or one key per producer. `reduce` must be deterministic, and must return a
+ * Each producer's items are folded in order, but items from different producers are folded in order
+ * of arrival. All nodes get the same result only if `reduce` does not depend on that order, as with
+ * counts, sums, maxima, or one key per producer. `reduce` must be deterministic, and must return a
  * new value instead of changing the old one.
  *
- * @throws `RangeError` if the name is empty or longer than 128 characters, or if the version is not an
- * integer from 0 to 65,535.
+ * @param name - The name that identifies the view in the network, 1 to 128 characters.
+ * @throws `TypeError` if an option is unknown.
+ * @throws `RangeError` if the name is empty or too long, or if the version is not an integer from 0
+ * to 65,535.
  * @example
  * ```ts
- * import { defineView } from "@mosaik/store";
- * import { defineStream } from "@mosaik/streams";
- * import { z } from "zod";
- *
- * const Reading = defineStream("reading", { schema: z.object({ id: z.string(), celsius: z.number() }) });
- * const Warmest = defineView("warmest", {
- *   from: Reading,
- *   key: ({ id }) => id,
- *   initial: () => Number.NEGATIVE_INFINITY,
- *   reduce: (warmest, { celsius }) => Math.max(warmest, celsius),
+ * const LargestSale = defineView("largest-sale", {
+ *   from: Sales,
+ *   key: (sale) => sale.city,
+ *   initial: () => 0,
+ *   reduce: (largest, sale) => Math.max(largest, sale.amount),
  * });
- * console.log(Warmest.version); // 1
+ *
+ * const largestSale = node.views.fold(LargestSale);
  * ```
  */
 export function defineView<Item, Value>(

@@ -27,30 +27,33 @@ export interface FoldEnvironment extends NodeEnvironment {
   readonly history: History;
 }
 
-/** Options of `views.fold()`. */
+/** Options of {@link Views.fold}. */
 export interface FoldOptions {
   /**
-   * Decides which peers may read the view from this node, or start their own fold with its state, in addition to
-   * `allow.read` of the definition. `false`: the view is not served at all. Default: all that the definition allows.
+   * Decides which peers may read the view from this node or start their own fold from its state, in
+   * addition to `allow.read` of the definition. With `false`, the view is not served at all.
+   * Default: all peers that the definition allows.
    */
   readonly allow?: PeerRule | false;
   /**
-   * The peers that the fold uses. A single predicate must match both the producers and the nodes whose history or
-   * state of the view is taken; `{ produce, serve }` chooses them separately. Default: all, including this node.
+   * The peers that the fold gets its data from. A single function must accept both the producers
+   * and the nodes that serve a history or a state of the view. Use `{ produce, serve }` to choose
+   * them separately. Default: all peers, including this node.
    */
   readonly peers?: PeerPredicate | PeersByRole;
   /**
-   * Storage for checkpoints, which are written some seconds after a change and when the view is closed. The
-   * next fold of the same definition continues from there. If the storage fails, this is logged, and the view
-   * works without. `memory` for none. Default: that of the node, which is on disk if `createNode` of `mosaik`
-   * was given a `dir`, and none otherwise.
+   * Where to keep the checkpoint, which is written ten seconds after a change and when the view
+   * closes. The next fold of the same definition continues from the checkpoint. If the storage
+   * fails, the error is logged and the view continues without checkpoints. `"memory"` turns
+   * checkpoints off. Default: on disk if the node was created with a `dir`, and off otherwise.
    */
   readonly storage?: CheckpointStorage | "memory";
-  /** Settings for experts. */
+  /** Advanced settings. */
   readonly tuning?: {
     /**
-     * How long a new fold waits for the state of a node that serves the view, in milliseconds, before it starts with
-     * the first retained item. With 0 it does not ask. Default: 2,000.
+     * How long a new fold waits for the state of a node that serves the view before it starts from
+     * the first retained item, in milliseconds. With 0, it does not ask other nodes. Default:
+     * 2,000.
      */
     readonly snapshotWaitMs?: number;
   };

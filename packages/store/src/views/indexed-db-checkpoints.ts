@@ -10,23 +10,26 @@ import {
 
 /** Options of {@link indexedDbCheckpoints}. */
 export interface IndexedDbCheckpointsOptions {
-  /** Distinguishes several storages of one origin. Default: `mosaik`. */
+  /**
+   * The prefix of the database names, which keeps several storages of one origin apart. Default:
+   * `"mosaik"`.
+   */
   readonly name?: string;
 }
 
 /**
- * Storage for the checkpoints of views in IndexedDB, for nodes in browsers: one database per view, with a
- * checksum over every byte. Only one tab or worker of the origin at a time can open the checkpoint of a view.
- * **The browser and its user may delete the data at any time.**
+ * Stores the checkpoints of views in IndexedDB, for nodes in browsers. Each view has its own
+ * database, with a checksum over every byte. Only one tab or worker of the origin at a time can
+ * open the checkpoint of a view. **The browser or its user may delete the data at any time.**
  *
- * @throws TypeError if IndexedDB or Web Locks are missing: outside of browsers, and on pages that are not
- * served over https or from localhost.
+ * @throws `TypeError` if IndexedDB or Web Locks are missing, as they are outside browsers and on
+ * pages that are not served over HTTPS or from localhost.
  * @example
  * ```ts
  * // not run: needs a browser
  * import { indexedDbCheckpoints } from "@mosaik/store/browser";
  *
- * const storage = indexedDbCheckpoints();
+ * const view = node.views.fold(Revenue, { storage: indexedDbCheckpoints() });
  * ```
  */
 export function indexedDbCheckpoints(options: IndexedDbCheckpointsOptions = {}): CheckpointStorage {

@@ -28,9 +28,12 @@ import type { ViewDefinition } from "./define-view.ts";
 import { View } from "./view.ts";
 import { decodeViewEntries, newEntries, type ViewState } from "./view-state.ts";
 
-/** Options of `views.read()`. */
+/** Options of {@link Views.read}. */
 export interface ViewReadOptions {
-  /** Chooses among the nodes that `allow.serve` of the view trusts. Default: all of them. */
+  /**
+   * Decides which nodes to read from, among those that match `allow.serve` of the definition.
+   * Default: all of them.
+   */
   readonly peers?: PeerPredicate;
 }
 

@@ -12,15 +12,18 @@ import { type Position, reaches } from "../position.ts";
 import type { ViewDefinition } from "./define-view.ts";
 import { hashEntries, newEntries, type ViewState } from "./view-state.ts";
 
-/** The latest changes of a view. Several changes of an entry count as one. */
+/**
+ * What {@link View.watch} yields: the changes since the previous iteration. Several changes to one
+ * entry are combined.
+ */
 export interface ViewChange<Value> {
-  /** The version of the view with these changes. */
+  /** The position in the stream that the view has reached with these changes. */
   readonly version: Position;
-  /** The changed entries with their current values; `undefined` for removed ones. */
+  /** The changed entries with their current values. A removed entry has the value `undefined`. */
   readonly changed: ReadonlyMap<string, Value | undefined>;
   /**
-   * True if other entries may have changed too, because the view took over another state or the watcher was
-   * too slow. Read all entries again.
+   * True if any entry may have changed, because the view took over another state or the watcher was
+   * too slow. Read all entries again in that case.
    */
   readonly isResync: boolean;
 }
@@ -37,7 +40,10 @@ type ViewIdentity<Value> = Pick<ViewDefinition<never, Value>, "id" | "name" | "c
   readonly from: { readonly name: string };
 };
 
-/** A materialized view: entries by key, which are on this node and can be read synchronously. */
+/**
+ * A materialized view, created by {@link Views.fold} or {@link Views.read}. Its entries are in this
+ * node's memory, so you read them synchronously.
+ */
 export abstract class View<Value> {
   readonly #definition: ViewIdentity<Value>;
   readonly #state: WatchSource<ViewState<Value>>;
@@ -53,12 +59,15 @@ export abstract class View<Value> {
     });
   }
 
-  /** The position in the stream up to which items are in the view. */
+  /** The position in the stream up to which the view includes items. */
   get version(): Position {
     return this.state.version;
   }
 
-  /** Number of items that are known to be missing, because no node had them when they were needed. */
+  /**
+   * The number of items that are known to be missing, because no node had them when the view needed
+   * them.
+   */
   get missed(): number {
     return this.state.missed;
   }
@@ -73,43 +82,88 @@ export abstract class View<Value> {
   }
 
   /**
-   * True if items are known to be missing, or entries are {@link omitted}. The view may then differ from others of the same version. A folded
-   * view replaces its state when another node serves a better one or has the missing items.
+   * True if items are known to be {@link missed}, or entries are {@link omitted}. The view may then
+   * differ from other views at the same version. A folded view repairs itself when another node
+   * serves a more complete state or has the missing items.
    */
   get partial(): boolean {
     return this.missed > 0 || this.omitted.size > 0;
   }
 
-  /** Number of entries. */
+  /** The number of entries. */
   get size(): number {
     return this.state.entries.size;
   }
 
-  /** The value of an entry. Default: the only one of a view without `key`. */
+  /**
+   * Returns the value of an entry, or `undefined` if there is no such entry.
+   *
+   * @param key - Omit it for a view that was defined without `key`, which has a single entry.
+   * @example
+   * ```ts
+   * console.log(revenue.get("Bonn")); // 30
+   * ```
+   */
   get(key = ""): Value | undefined {
     return this.state.entries.get(key);
   }
 
+  /**
+   * Returns true if the view has an entry with this key.
+   *
+   * @example
+   * ```ts
+   * if (!revenue.has("Paris")) console.log("no sales in Paris yet");
+   * ```
+   */
   has(key: string): boolean {
     return this.state.entries.has(key);
   }
 
-  /** The entries at the time of the call, sorted by key. */
+  /**
+   * Iterates over the `[key, value]` pairs, sorted by key. Changes made after the call do not
+   * affect the iteration.
+   *
+   * @param range - Limits the iteration to a range of keys. Default: all entries.
+   * @example
+   * ```ts
+   * for (const [city, total] of revenue.entries()) console.log(city, total);
+   * ```
+   */
   entries(range?: KeyRange<string>): IterableIterator<[string, Value]> {
     return this.state.entries.entries(range);
   }
 
-  /** A hash of all entries, which is equal for equal entries. Takes time proportional to their number. */
+  /**
+   * Returns a hash of all entries. Compare it between nodes to check that views at the same
+   * {@link version} agree. It takes time proportional to the number of entries.
+   */
   hash(): string {
     return hashEntries(this.state.entries, this.#definition.codec);
   }
 
+  /**
+   * Conditions that you can await. Awaiting a condition rejects with the reason of `signal` if that
+   * aborts.
+   *
+   * @example
+   * ```ts
+   * // Read your own write.
+   * const sales = node.streams.produce(Sales);
+   * await node.history.retain(Sales);
+   * const view = node.views.fold(Revenue, { tuning: { snapshotWaitMs: 0 } });
+   *
+   * await sales.send({ city: "Bonn", amount: 30 });
+   * await view.when.reaches(new Map([[node.peer, sales.position]]));
+   * console.log(view.get("Bonn")); // 30
+   * ```
+   */
   get when(): {
-    /** Met when there is a state: history was folded, or a server has sent its state. */
+    /** Met once the view has a state: it has folded the history, or a server has sent its state. */
     ready(options?: { readonly signal?: AbortSignal }): Condition;
-    /** Met while there is a state and it is not `partial`. */
+    /** Met while the view is ready and not `partial`. */
     complete(options?: { readonly signal?: AbortSignal }): Condition;
-    /** Met when the view contains every item before a position. */
+    /** Met once the view has processed every item before a position. */
     reaches(version: Position, options?: { readonly signal?: AbortSignal }): Condition;
   } {
     return {
@@ -129,8 +183,17 @@ export abstract class View<Value> {
   }
 
   /**
-   * Iterates over changes from now on, in order. Several changes are combined for a slow watcher. Ends when
-   * the view is closed or `signal` aborts.
+   * Iterates over the changes from now on, in order. Changes are combined if your loop is slow. The
+   * loop ends when the view is closed or `signal` aborts.
+   *
+   * @example
+   * ```ts
+   * async function showRevenue(signal: AbortSignal) {
+   *   for await (const { changed, isResync } of revenue.watch({ signal })) {
+   *     for (const [city, total] of isResync ? revenue.entries() : changed) console.log(city, total);
+   *   }
+   * }
+   * ```
    */
   watch(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<ViewChange<Value>> {
     checkOptions("watch()", options, waitOptions);
@@ -177,14 +240,18 @@ export abstract class View<Value> {
     }
   }
 
-  /** Closes the view. Idempotent. */
+  /**
+   * Stops updating the view and ends its watchers. A fold with a storage writes a last checkpoint.
+   * It is safe to call more than once.
+   */
   abstract close(): Promise<void>;
 
+  /** Calls {@link close} at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  /** The key and the value of this view in the diagnostics of the node. */
+  /** Returns the key and the value of this view in the node's diagnostics. */
   describe(): readonly [id: string, view: ReportedView] {
     const { kind, lag } = this;
     const { id, name, from } = this.#definition;
@@ -211,7 +278,7 @@ export abstract class View<Value> {
     return this.#state.value;
   }
 
-  /** Sets the next state. `changed`: the keys that differ, `all` if they are not known. */
+  /** Sets the next state. `changed` has the keys that differ, or is `all` if they are not known. */
   protected publish(state: ViewState<Value>, changed: ReadonlySet<string> | "all"): void {
     this.#state.set(state);
     for (const watcher of [...this.#watchers]) {

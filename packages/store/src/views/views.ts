@@ -20,19 +20,24 @@ import { ViewServer } from "./view-server.ts";
 
 /** Options of {@link views}. */
 export interface ViewsOptions {
-  /** Storage for the checkpoints of folds that are given none. Default: none. */
+  /**
+   * The checkpoint storage for folds that have no `storage` option of their own. Default: no
+   * checkpoints are written.
+   */
   readonly storage?: CheckpointStorage;
 }
 
 /**
- * Creates the views service for the `services` of a node: folds materialized views of streams, serves them to
- * other nodes, and reads those of others.
+ * Creates the views service, for a node that you assemble with `composeNode`. The service needs
+ * `discovery` and `history`. A node from `createNode` already has it as `node.views`.
  *
+ * @throws `TypeError` if an option is unknown.
  * @example
  * ```ts
- * import { views } from "@mosaik/store";
+ * import { checkpointFiles } from "@mosaik/store/node";
  *
- * console.log(views().dependencies); // [ 'discovery', 'history' ]
+ * // Pass these to composeNode() together with discovery, streams and history.
+ * const services = { views: views({ storage: checkpointFiles("./checkpoints") }) };
  * ```
  */
 export function views(
@@ -47,7 +52,7 @@ export function views(
   };
 }
 
-/** The views service of a node. */
+/** Computes materialized views, and reads the views of other nodes. Available as `node.views`. */
 export class Views implements Service {
   readonly #environment: FoldEnvironment;
   readonly #options: ViewsOptions;
@@ -66,10 +71,23 @@ export class Views implements Service {
   }
 
   /**
-   * Folds a view on this node. Starts with the state of another node that serves the view, or else with the
-   * first retained item.
+   * Computes a view on this node, keeps it up to date, and serves it to other nodes. The fold
+   * continues from its checkpoint if it has one. Otherwise it starts from the state of another node
+   * that serves the view, or from the first retained item.
    *
-   * @throws `ALREADY_EXISTS` if this node already folds the view, or `CLOSED`.
+   * @returns The view, which is empty until `when.ready()` is met.
+   * @throws `ALREADY_EXISTS` if this node already folds the view.
+   * @throws `CLOSED` if the node is closed.
+   * @throws `TypeError` or `RangeError` if an option is invalid.
+   * @example
+   * ```ts
+   * const view = node.views.fold(Revenue);
+   *
+   * async function revenueOf(city: string) {
+   *   await view.when.ready();
+   *   return view.get(city) ?? 0;
+   * }
+   * ```
    */
   fold<Item, Value>(
     definition: ViewDefinition<Item, Value>,
@@ -78,7 +96,7 @@ export class Views implements Service {
     this.#checkOpen();
     checkDefinition(definition, "defineView");
     const { id, name } = definition;
-    // A reloaded module may fold in another way, so the view starts again.
+    // A reloaded module may have changed the fold's functions, so the view starts again.
     if (this.#environment.context.lifecycle.hasHotReloads) void this.#folded.get(id)?.close();
     if (this.#folded.has(id)) {
       const message = `this node already folds the view "${name}"; use that one or close it first`;
@@ -100,10 +118,22 @@ export class Views implements Service {
   }
 
   /**
-   * Reads a view that other nodes fold and serve, without consuming its stream: receives all entries, then
-   * changed ones. Uses another server if one fails.
+   * Keeps a local copy of a view that other nodes fold, without consuming the stream. The copy
+   * receives all entries once, and then the changes. If its server fails, it switches to another
+   * server.
    *
-   * @throws `CLOSED`.
+   * @returns The view, which is empty until `when.ready()` is met.
+   * @throws `CLOSED` if the node is closed.
+   * @throws `TypeError` if an option is invalid.
+   * @example
+   * ```ts
+   * const view = node.views.read(Revenue); // another node calls views.fold(Revenue)
+   *
+   * async function revenueOf(city: string) {
+   *   await view.when.ready({ signal: AbortSignal.timeout(5_000) });
+   *   return view.get(city) ?? 0;
+   * }
+   * ```
    */
   read<Item, Value>(
     definition: ViewDefinition<Item, Value>,
@@ -121,7 +151,9 @@ export class Views implements Service {
     return view;
   }
 
-  /** Closes all views. Idempotent. */
+  /**
+   * Closes all views. `node.close()` calls this method for you. It is safe to call more than once.
+   */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;

@@ -4,7 +4,10 @@ import type { StreamId } from "@mosaik/primitives";
 export class ConsumerCounts {
   readonly #counts = new Map<StreamId, { all: number; own: number }>();
 
-  /** The number of consumers of a stream: `all` of them, and those that take the node's `own` items too. */
+  /**
+   * Returns the number of `all` consumers of a stream, and how many of them also receive the node's
+   * `own` items.
+   */
   of(stream: StreamId): { readonly all: number; readonly own: number } {
     return this.#counts.get(stream) ?? { all: 0, own: 0 };
   }

@@ -17,10 +17,16 @@ import type { Delivery, Inbox } from "./inbox.ts";
 import type { ConsumerTotals, RawConsumer } from "./raw-consumer.ts";
 
 /**
- * The receiving side of a stream. Created by `streams.consume()`. Iterating reads items; `break` ends
- * the iteration but not the subscriptions, `close()` ends both.
+ * The receiving side of a stream, created by {@link Streams.consume}. Iterate over the consumer to
+ * read its items. `break` ends only the loop. Call {@link close} to end the subscriptions too.
+ *
+ * @example
+ * ```ts
+ * for await (const order of consumer) await ship(order);
+ * ```
  */
 export class Consumer<Item> implements AsyncIterable<Item> {
+  /** The stream that this consumer reads. */
   readonly definition: StreamDefinition<Item, never>;
   readonly #inbox: Inbox<Item>;
   readonly #raw: RawConsumer;
@@ -38,42 +44,69 @@ export class Consumer<Item> implements AsyncIterable<Item> {
     this.#spans = spans;
   }
 
-  /** True while the `onlineWhen` condition is met. Default: always. */
+  /**
+   * True while the `onlineWhen` condition is met. By default, a consumer is online until it is
+   * closed.
+   */
   get online(): boolean {
     return this.#raw.online;
   }
 
-  /** The current subscriptions. */
+  /** The current subscriptions, one for each producer. */
   get producers(): readonly SubscriptionInfo[] {
     return this.#raw.producers;
   }
 
-  /** Totals over all subscriptions, former ones included. */
+  /**
+   * The totals of all subscriptions since the consumer was created, including subscriptions that
+   * have ended.
+   */
   get stats(): ConsumerTotals {
     return this.#raw.stats;
   }
 
-  /** Producers in the catalog without a subscription, and the reasons. */
+  /**
+   * The known producers that this consumer is not subscribed to, each with the reason. Look here
+   * first if a consumer gets no items.
+   *
+   * @example
+   * ```ts
+   * for (const [peer, reason] of consumer.refusals) console.warn("not subscribed to", peer, reason);
+   * ```
+   */
   get refusals(): ReadonlyMap<PeerId, RefusalReason> {
     return this.#raw.refusals;
   }
 
-  /** Conditions on the subscriptions: `await consumer.when.subscribed({ atLeast: 2 })`. */
+  /** Conditions that you can await, such as `await consumer.when.subscribed({ atLeast: 2 })`. */
   get when(): StreamConditions {
     return this.#raw.when;
   }
 
-  /** Takes the next item, if one has arrived. */
+  /**
+   * Returns the next item without waiting, or `undefined` if no item has arrived.
+   *
+   * @example
+   * ```ts
+   * const next = consumer.tryReceive();
+   * if (next !== undefined) await ship(next);
+   * ```
+   */
   tryReceive(): Item | undefined {
     const item = this.#inbox.take();
     return item === emptyInbox ? undefined : item;
   }
 
   /**
-   * Waits for the next item. Returns `undefined` once the consumer is closed and all items were taken.
-   * An abort loses no item.
+   * Waits for the next item. Aborting the wait does not lose an item.
    *
-   * @throws the reason of `signal` if it aborts.
+   * @returns The item, or `undefined` once the consumer is closed and all of its items have been
+   * read.
+   * @throws The reason of `signal` if it aborts.
+   * @example
+   * ```ts
+   * const next = await consumer.receive({ signal: AbortSignal.timeout(5_000) });
+   * ```
    */
   receive(options?: { readonly signal?: AbortSignal }): Promise<Item | undefined> {
     // Not an async method, which would cost another promise for each item.
@@ -85,28 +118,41 @@ export class Consumer<Item> implements AsyncIterable<Item> {
     return this.#inbox.reader.receive(options?.signal);
   }
 
+  /**
+   * Iterates over the items until the consumer is closed. Gaps are skipped: use {@link deliveries}
+   * to see them.
+   */
   [Symbol.asyncIterator](): AsyncIterator<Item> {
     return this.#inbox.reader.items();
   }
 
-  /** Iterates over items with their producer and sequence, and over gaps, in order of arrival. */
+  /**
+   * Iterates over items and gaps in order of arrival. Each item comes with its producer and its
+   * sequence number. A gap stands for items that this consumer missed.
+   *
+   * @example
+   * ```ts
+   * for await (const delivery of consumer.deliveries()) {
+   *   if (delivery.kind === "gap") console.warn("missed", delivery.count, "orders");
+   *   else await ship(delivery.item);
+   * }
+   * ```
+   */
   deliveries(): AsyncIterable<Delivery<Item>> {
     return { [Symbol.asyncIterator]: () => this.#inbox.reader.deliveries() };
   }
 
   /**
-   * Calls a function in the trace of an item from {@link deliveries}, and returns what the function returns. The body of
-   * a loop always keeps the context of the code around it, so it needs this call to continue the trace of an item. On a
-   * node without `telemetry` it only calls the function.
+   * Calls `handler` within the trace of an item from {@link deliveries}, and returns its result.
+   * The body of a loop keeps the trace context of the code around it, so a loop needs this method
+   * to continue each item's trace. On a node without `telemetry`, the method only calls the
+   * handler.
    *
+   * @throws `TypeError` if `delivery` is not an item or `handler` is not a function.
    * @example
    * ```ts
-   * import type { Consumer } from "@mosaik/streams";
-   *
-   * async function shipAll(orders: Consumer<string>, ship: (order: string) => Promise<void>) {
-   *   for await (const delivery of orders.deliveries()) {
-   *     if (delivery.kind === "item") await orders.process(delivery, ship);
-   *   }
+   * for await (const delivery of consumer.deliveries()) {
+   *   if (delivery.kind === "item") await consumer.process(delivery, ship);
    * }
    * ```
    */
@@ -125,10 +171,17 @@ export class Consumer<Item> implements AsyncIterable<Item> {
   }
 
   /**
-   * Iterates over arrays of the items that have arrived, up to `max` each. Default: 1,024. This is the
-   * fastest way to read.
+   * Iterates over arrays of the items that have arrived. It does not wait for an array to fill up.
+   * This is the fastest way to read.
    *
+   * @param options - `max` is the maximum number of items in an array. Default: 1,024.
    * @throws `RangeError` if `max` is not an integer of at least 1.
+   * @example
+   * ```ts
+   * for await (const orders of consumer.batches({ max: 100 })) {
+   *   await Promise.all(orders.map((order) => ship(order)));
+   * }
+   * ```
    */
   batches(options: { readonly max?: number } = {}): AsyncIterable<readonly Item[]> {
     checkOptions("batches()", options, { max: true });
@@ -138,18 +191,27 @@ export class Consumer<Item> implements AsyncIterable<Item> {
   }
 
   /**
-   * A `ReadableStream` of the items. It takes an item only when it is read. Canceling it ends the iteration, not
-   * the subscriptions. For a stream of Node: `Readable.fromWeb(consumer.readable())`.
+   * Returns a `ReadableStream` of the items, with backpressure. Canceling the stream does not close
+   * the consumer. For a Node.js stream, use `Readable.fromWeb(consumer.readable())`.
+   *
+   * @example
+   * ```ts
+   * await consumer.readable().pipeTo(new WritableStream({ write: (order) => ship(order) }));
+   * ```
    */
   readable(): ReadableStream<Item> {
     return readableOf(this[Symbol.asyncIterator]());
   }
 
-  /** Ends all subscriptions and iterations. Items that have arrived can still be taken. Idempotent. */
+  /**
+   * Ends all subscriptions. You can still read the items that have already arrived, and loops end
+   * after the last of them. It is safe to call more than once.
+   */
   async close(): Promise<void> {
     this.#raw.close();
   }
 
+  /** Calls {@link close} at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

@@ -10,12 +10,12 @@ import type { RawListener } from "./incoming-stream.ts";
 import type { RawSource } from "./raw-source.ts";
 
 /**
- * Cost of small items that are acknowledged together. Too large: the producer gets its credit in bursts, and bulk data
- * delays other streams.
+ * Small items are acknowledged together until they reach this cost. If it is too large, the
+ * producer gets its credit in bursts, and bulk data delays other streams.
  */
 const acknowledgedBytesMin = 16 * 1024;
 
-/** A consumer's selection of items, as far as its inbox takes part in it. */
+/** The part of a consumer's `filter` and `lag` options that its inbox must implement. */
 export interface InboxSelection {
   /** The filter, for producers that do not apply it. */
   readonly matches?: (item: unknown) => boolean;
@@ -23,32 +23,41 @@ export interface InboxSelection {
   readonly isConflating?: boolean;
 }
 
-/** An item with its origin, or a gap in the items of a producer. */
+/**
+ * What {@link Consumer.deliveries} yields: an item with its origin, or a gap that stands for missed
+ * items.
+ */
 export type Delivery<Item> =
   | {
       readonly kind: "item";
+      /** The decoded and validated item. */
       readonly item: Item;
+      /** The node that sent the item. */
       readonly producer: PeerId;
-      /** Position among the producer's items since it started to produce, from 0. */
+      /** The number of the item, counted from 0 since the producer started. */
       readonly sequence: number;
     }
-  /**
-   * Items of the producer that this consumer will not receive. `count` is exact, or undefined if the
-   * producer restarted: the number is unknown then. `reason`: the error of a single item that does not match
-   * the codec or schema of this node, or an `OVERLOADED` error if a consumer with `latestBy` lost the newest items
-   * of some keys.
-   */
+  /** Items from a producer that this consumer will not receive. */
   | {
       readonly kind: "gap";
+      /**
+       * The exact number of missed items, or `undefined` if it is unknown because the producer
+       * restarted.
+       */
       readonly count: number | undefined;
+      /** The node that sent the missed items. */
       readonly producer: PeerId;
+      /**
+       * The error if a single item does not match this node's codec or schema. It is an
+       * `OVERLOADED` error if a consumer with `latestBy` lost the newest items of some keys.
+       */
       readonly reason?: unknown;
     };
 
 /** Items of one batch that were not taken yet, or a gap. */
 interface Entry {
   readonly source: RawSource;
-  /** Undefined: a gap. */
+  /** `undefined` if the entry is a gap. */
   readonly frames: Uint8Array | undefined;
   /** True if the items have trace contexts. */
   readonly traces: boolean;

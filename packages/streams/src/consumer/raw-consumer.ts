@@ -58,34 +58,50 @@ import {
 } from "./incoming-stream.ts";
 import { type SubscribingConsumer, Subscription } from "./subscription.ts";
 
-/** Options of a consumer. */
+/** Options of {@link Streams.consume}. */
 export interface ConsumeOptions<Item = unknown> {
-  /** Decides which producers to subscribe to, among those that `allow.produce` of the definition allows. Default: all. */
+  /**
+   * Decides which producers to subscribe to, among those that match `allow.produce` of the
+   * definition. Default: all producers.
+   */
   readonly peers?: PeerRule;
   /**
-   * Whether to consume the items that this node produces itself. Default: true, so that a program behaves the same
-   * in one process as in two. With `false`, a node that both produces and consumes a stream hears only the others.
+   * Whether to receive the items that this node produces itself. Default: true, so that a program
+   * behaves the same in one process as in two.
    */
   readonly own?: boolean;
-  /** Condition for being online. Default: always, even without a producer. */
+  /**
+   * The producers that the consumer needs to be online. Default: the consumer is online even
+   * without a producer.
+   */
   readonly onlineWhen?: SubscriptionCount;
-  /** Filter for items. Producers evaluate it, and send only items that match. Default: all items. */
+  /**
+   * A MongoDB-style query, such as `{ price: { $gt: 1.1 } }`. Producers evaluate it and send only
+   * the matching items. Default: all items.
+   */
   readonly filter?: StreamFilter<Item>;
-  /** Policy while this consumer is slower than a producer. Default: that of the producer's `lag`. */
+  /**
+   * What happens while this consumer is slower than a producer. Default: the producer's
+   * `lag.policy`.
+   */
   readonly lag?: LagChoice<Item>;
   /**
-   * Subscribes to this many of the producers that match `peers`: to those that it prefers. Others replace them when
-   * they fail, or when they are a fifth worse. Default: all.
+   * Subscribes to only this many of the producers that match `peers`, ranked by `prefer`. A
+   * producer is replaced if it fails, or if another producer is 20% better. Default: all producers.
    */
   readonly best?: number;
-  /** Decides which producers are the `best` ones; `least-busy` are those with the fewest consumers. Default: `nearest`. */
+  /**
+   * Ranks the producers for `best`, which it requires. `"nearest"` prefers the shortest round-trip
+   * time, `"least-busy"` the fewest consumers, and a function the lowest score. Default:
+   * `"nearest"`.
+   */
   readonly prefer?: PeerPreference;
-  /** Settings for experts. */
+  /** Advanced settings. */
   readonly tuning?: {
     /**
-     * Largest amount of data that one producer may have in flight to this consumer or waiting in it, in
-     * bytes; this limits the consumer's memory. Each item counts 32 bytes more than its encoded size.
-     * From 1 KiB to 1 GiB. Default: 4 MiB.
+     * The maximum number of bytes from one producer that may be in flight or unread. This limits
+     * the consumer's memory. Each item counts as its encoded size plus 32 bytes. From 1 KiB to 1
+     * GiB. Default: 4 MiB.
      */
     readonly windowBytes?: number;
   };
@@ -102,34 +118,48 @@ export const consumeOptions: OptionNames<ConsumeOptions> = {
   tuning: true,
 };
 
-/** Options of a raw consumer. */
+/** Options of {@link Streams.consumeRaw}. */
 export interface RawConsumeOptions extends ConsumeOptions {
-  /** Receiver of the encoded items. It applies `filter` where `filters` of the source is false. */
+  /**
+   * Receives the encoded items. The listener must apply `filter` itself if `filters` of the source
+   * is false.
+   */
   readonly listener: RawListener;
-  /** True if the listener reads items with trace contexts, where the source has them. Default: false. */
+  /** True if the listener can read items with trace contexts. Default: false. */
   readonly traces?: boolean;
-  /** Includes items that this node produces itself. Default: false. */
+  /** Whether to receive the items that this node produces itself. Default: false. */
   readonly own?: boolean;
   /**
-   * Reports a gap if a producer that started after this consumer has sent items before the subscription. Default:
-   * false, for listeners that tell from the sequences what they lack.
+   * Reports a gap if a producer that started after this consumer has sent items before the
+   * subscription began. Default: false, which suits listeners that detect missing items from the
+   * sequence numbers.
    */
   readonly reportsMissedStart?: boolean;
-  /** Id of the latest run of a producer that is known from elsewhere, such as a history. Default: none. */
+  /**
+   * Returns the id of a producer's latest run if it is known from elsewhere, such as a history.
+   * Default: no run is known.
+   */
   readonly latestRun?: (producer: PeerId) => string | undefined;
   /**
-   * True if the consumer may take the items of a producer from other consumers, and pass them on. The source of items is
-   * then another one than that of the subscription. Default: false.
+   * True if the consumer may be part of a tree, in which it receives items from other consumers and
+   * forwards them. The source of the items then differs from the source of the subscription.
+   * Default: false.
    */
   readonly relays?: boolean;
   /**
-   * True if the listener syncs the items to a disk, and says so through `confirm` of their source. A producer that wants
-   * this starts each subscription with its unconfirmed items, so the listener may get items again. Default: false.
+   * True if the listener syncs the items to disk and reports that with `confirm` of their source. A
+   * producer that wants confirmations starts each subscription with its unconfirmed items, so the
+   * listener may get an item twice. Default: false.
    */
   readonly keeps?: boolean;
-  /** With `keeps`: the size of the largest item that the listener stores, in bytes. Default: any size. */
+  /**
+   * The size of the largest item that a listener with `keeps` stores, in bytes. Default: any size.
+   */
   readonly keptItemBytesMax?: number | undefined;
-  /** Earlier versions that the listener reads too. `version` of a source says which one it gets. Default: none. */
+  /**
+   * The earlier versions that the listener can also read. `version` of a source says which version
+   * it sends. Default: none.
+   */
   readonly alsoReads?: readonly number[];
 }
 
@@ -159,27 +189,32 @@ export interface GroupSubscription {
   readonly listener: MemberListener;
 }
 
-/** Totals of a consumer. */
+/** The totals of a {@link Consumer}. */
 export interface ConsumerTotals {
-  /** Items received, and their bytes as encoded. */
+  /** The number of items received. */
   readonly items: number;
+  /** The encoded size of the received items, in bytes. */
   readonly bytes: number;
-  /** Items known to be lost. */
+  /** The number of items that the consumer is known to have missed. */
   readonly gaps: number;
-  /** Items that the filter left out. */
+  /** The number of items that did not match the filter. */
   readonly filtered: number;
 }
 
 /**
- * A consumer of encoded items, for services that store items or pass them on without decoding them. It
- * stays subscribed to all matching producers of the catalog. It buffers nothing: the listener gets
- * everything immediately, and producers get credit back only when the listener acknowledges items.
+ * A consumer of encoded items, for services that store or forward items without decoding them. It
+ * stays subscribed to all matching producers in the catalog. It buffers nothing: the listener gets
+ * each item immediately, and producers get credit back only when the listener acknowledges items.
  */
 export class RawConsumer {
+  /** The stream that this consumer reads. */
   readonly definition: StreamIdentity;
   readonly #consumer: SubscribingConsumer;
   readonly #connected: ConnectedPeers;
-  /** What a producer or keeper needs: first the right to send the items, then the consent of `peers`. */
+  /**
+   * The checks that a producer or keeper must pass: first the right to send the items, then the
+   * `peers` option.
+   */
   readonly #needs: readonly PeerRight[];
   /** Set if this consumer subscribes to keepers. */
   readonly #keepers: TrustedServers | undefined;
@@ -193,7 +228,9 @@ export class RawConsumer {
   readonly #offer: Disposable | undefined;
   readonly #onClose: () => void;
   readonly #subscriptions = new Map<PeerId, Subscription>();
-  /** Producers with another definition of the stream, as the status of the node shows them. */
+  /**
+   * The problems in the node's status for producers whose definition of the stream is incompatible.
+   */
   readonly #problems = new Map<PeerId, Disposable>();
   #ownEntry: PeerEntry;
   /** Running attempts. */
@@ -299,7 +336,7 @@ export class RawConsumer {
     return this.#connected.online;
   }
 
-  /** Conditions on the subscriptions. */
+  /** Conditions on the subscriptions that you can await. */
   get when(): StreamConditions {
     return this.#connected.when;
   }
@@ -310,13 +347,13 @@ export class RawConsumer {
     return this.#established().map(({ peer, figures }) => ({ stream, peer, ...figures }));
   }
 
-  /** Totals over all subscriptions, former ones included. */
+  /** The totals of all subscriptions, including subscriptions that have ended. */
   get stats(): ConsumerTotals {
     const { items, bytes, gaps, filtered } = this.#consumer.stats;
     return { items, bytes, gaps, filtered };
   }
 
-  /** Producers in the catalog without a subscription, and the reasons. */
+  /** The known producers that this consumer is not subscribed to, each with the reason. */
   get refusals(): ReadonlyMap<PeerId, RefusalReason> {
     const refusals = new Map<PeerId, RefusalReason>();
     for (const [peer, { refusal }] of this.#subscriptions) {
@@ -330,7 +367,7 @@ export class RawConsumer {
     return this.#consumer.sampler;
   }
 
-  /** The state of the consumer for diagnostics. */
+  /** Returns the state of the consumer for diagnostics. */
   describe(): ConsumedStream {
     const { id: stream, name, codec, version, sensitive = false } = this.definition;
     const producers = this.#established().map(({ peer, figures }) => [peer, figures] as const);
@@ -352,8 +389,8 @@ export class RawConsumer {
   }
 
   /**
-   * Evaluates `peers` again for all producers. This happens by itself when the catalog changes, and twice a second;
-   * call it to apply at once what else has changed.
+   * Evaluates `peers` again for all producers. This happens automatically when the catalog changes,
+   * and twice a second. Call this method to apply any other change immediately.
    */
   review(): void {
     if (this.#isClosed) return;
@@ -387,13 +424,15 @@ export class RawConsumer {
     this.#updateConnected();
   }
 
-  /** Passes items of a producer on to another consumer, if that producer has announced it. */
+  /**
+   * Forwards a producer's items to another consumer, if the producer has announced that consumer.
+   */
   passOn(link: StreamLink, message: FollowRequest): LinkListener<StreamMessage> | undefined {
     const subscription = this.#subscriptions.get(decodeId<PeerId>(message.producer));
     return subscription?.stream?.passOn(link, message);
   }
 
-  /** Ends all subscriptions. Idempotent. */
+  /** Ends all subscriptions. It is safe to call more than once. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -481,7 +520,7 @@ export class RawConsumer {
     this.#slotFreed();
   }
 
-  /** Ends the problem with a producer, if there is one. */
+  /** Removes a producer's problem from the node's status, if there is one. */
   #settled(peer: PeerId): void {
     this.#problems.get(peer)?.[Symbol.dispose]();
     this.#problems.delete(peer);
@@ -492,7 +531,7 @@ export class RawConsumer {
     diagnostics.emit(name, { stream: this.definition.name, ...facts });
   }
 
-  /** The producers of which the best are chosen. */
+  /** Returns the producers that `best` chooses from. */
   #candidates(offering: readonly PeerEntry[]): ProducerCandidate[] {
     return offering.flatMap(({ peer }) => {
       const subscription = this.#subscriptions.get(peer);
@@ -503,8 +542,9 @@ export class RawConsumer {
   }
 
   /**
-   * Chooses by the names alone, so that all members of a group choose the same keeper without talking to each other.
-   * A member that cannot reach that keeper waits: at a second keeper it would repeat the work of the others.
+   * Chooses by name alone, so that all members of a group choose the same keeper without talking to
+   * each other. A member that cannot reach that keeper waits, because at a second keeper it would
+   * repeat the work of the others.
    */
   #chooseKeeper(group: string, offering: readonly PeerEntry[]): void {
     const score = (peer: PeerId): number => rendezvousScore(hashText(group), hashText(peer));

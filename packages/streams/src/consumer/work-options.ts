@@ -11,36 +11,55 @@ import type { ConsumeOptions } from "./raw-consumer.ts";
 
 /** One attempt to handle an item of a consumer group. */
 export interface ItemRun {
-  /** The producer of the item. Together with `incarnation` and `sequence` it identifies an item that is repeated. */
+  /**
+   * The producer of the item. Together with `incarnation` and `sequence`, it identifies the item
+   * across redeliveries.
+   */
   readonly producer: PeerId;
-  /** Id of the producer's run. Each start of a producer has a greater id. */
+  /** The id of the producer's run. It is greater each time the producer starts. */
   readonly incarnation: string;
-  /** Position of the item in that run, from 0. */
+  /** The number of the item in that run, counted from 0. */
   readonly sequence: number;
   /**
-   * 1 for the first attempt, and one more for each time that a handler has thrown on this item. Crashes are not
-   * counted, so an item can be a repeat although this is 1.
+   * 1 for the first attempt, plus one for each time that a handler has thrown on this item. Crashes
+   * are not counted, so an item may be a redelivery even if this is 1.
    */
   readonly attempt: number;
   /**
-   * Aborts if the outcome of the handler no longer counts, because the connection was lost or `close()` has stopped
-   * waiting. Another member may then be working on the item, and on later items of its key.
+   * Aborts when the handler's outcome no longer counts, because the connection was lost or
+   * `close()` has stopped waiting. Another member may then be working on the item, and on later
+   * items with the same key.
    */
   readonly signal: AbortSignal;
 }
 
-/** Handles an item of a consumer group. The item is acknowledged when it returns, and redelivered if it throws. */
+/**
+ * Handles an item of a consumer group. The item is acknowledged when the handler returns or its
+ * promise resolves. It is redelivered if the handler throws.
+ */
 export type ItemHandler<Item> = (item: Item, run: ItemRun) => unknown;
 
-/** Options of a member of a consumer group. */
+/** Options of {@link Streams.work} and `history.work()`. */
 export interface StreamWorkOptions<Item = unknown> extends Pick<ConsumeOptions, "peers" | "own"> {
-  /** Name of the consumer group, 1 to 128 characters. Workers with the same name share the items. */
+  /**
+   * The name of the consumer group, 1 to 128 characters. Workers with the same name share the
+   * items.
+   */
   readonly group: string;
-  /** How many items this member handles at a time, up to 65,536. Items with the same key take turns. Default: 1. */
+  /**
+   * How many items this member handles at a time, up to 65,536. Items with the same key are still
+   * handled one at a time. Default: 1.
+   */
   readonly concurrency?: number;
-  /** When an item is redelivered after its handler has thrown. The delay doubles each time, with random jitter. */
+  /**
+   * When to redeliver an item whose handler has thrown. The delay doubles after each attempt, with
+   * random jitter.
+   */
   readonly retry?: {
-    /** The number of attempts after which the item goes to `onDeadLetter`, which it requires. Default: 5. */
+    /**
+     * The number of attempts after which the item goes to `onDeadLetter`. This option requires
+     * `onDeadLetter`. Default: 5.
+     */
     readonly attempts?: number;
     /** The delay after the first failure, in milliseconds. Default: 100. */
     readonly firstMs?: number;
@@ -48,20 +67,24 @@ export interface StreamWorkOptions<Item = unknown> extends Pick<ConsumeOptions, 
     readonly longestMs?: number;
   };
   /**
-   * Gets an item whose last attempt has failed, with the error. The item is acknowledged when this returns, so store
-   * it first; if this throws, the item is tried again. Default: none, and a failing item is retried forever.
+   * Called with an item and its error after the last attempt has failed. The item is acknowledged
+   * when this function returns, so store the item first. If the function throws, the item is
+   * retried. Default: a failing item is retried forever.
    */
   readonly onDeadLetter?: (item: Item, error: unknown, run: ItemRun) => unknown;
   /**
-   * Called if the group will never get some items of a producer. `count` is `undefined` if the producer has restarted
-   * and nobody knows whether its last items are missing, as after a crash. Like an item, a gap is reported again if
-   * a member loses its connection before it has acknowledged the gap.
-   * Default: a warning in the log if `count` is known.
+   * Called if the group will never get some of a producer's items. `count` is `undefined` if the
+   * producer has restarted and nobody knows whether its last items are missing, for example after a
+   * crash. Like an item, a gap is reported again if the member disconnects before acknowledging it.
+   * Default: a warning is logged if `count` is known.
    */
   readonly onGap?: (gap: { readonly producer: PeerId; readonly count: number | undefined }) => void;
-  /** Settings for experts. */
+  /** Advanced settings. */
   readonly tuning?: {
-    /** The most bytes of items that this member has from one producer or keeper. Default: 4 MiB. */
+    /**
+     * The maximum number of bytes of items that this member holds from one producer or keeper.
+     * Default: 4 MiB.
+     */
     readonly windowBytes?: number;
     /** How long `close()` waits for running handlers, in milliseconds. Default: 30 seconds. */
     readonly closeTimeoutMs?: number;

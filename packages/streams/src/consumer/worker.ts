@@ -6,22 +6,26 @@ import type { RefusalReason } from "../wire.ts";
 import type { HandlerPool } from "./handler-pool.ts";
 import type { RawConsumer } from "./raw-consumer.ts";
 
-/** Totals of a {@link StreamWorker}. */
+/** The totals of a {@link StreamWorker}. */
 export interface WorkerTotals {
-  /** Items received, repeats included, and their bytes as encoded. */
+  /** The number of items received, including redeliveries. */
   readonly items: number;
+  /** The encoded size of the received items, in bytes. */
   readonly bytes: number;
-  /** Items that the group is known to have lost, as far as this member was the one to be told. */
+  /**
+   * The number of lost items that were reported to this member. Each gap is reported to only one
+   * member of the group.
+   */
   readonly gaps: number;
-  /** Items that this member has acknowledged, dead letters included. */
+  /** The number of items that this member has acknowledged, including dead letters. */
   readonly done: number;
   /** How often the handler has thrown. */
   readonly failed: number;
-  /** Items that `onDeadLetter` has taken. */
+  /** The number of items that `onDeadLetter` has accepted. */
   readonly deadLetters: number;
 }
 
-/** A member of a consumer group. Created by `streams.work()` and `history.work()`. */
+/** A member of a consumer group, created by {@link Streams.work} or `history.work()`. */
 export class StreamWorker {
   readonly #pool: Pick<HandlerPool<never>, "counts" | "leave">;
   readonly #raw: RawConsumer;
@@ -45,7 +49,7 @@ export class StreamWorker {
     }, name);
   }
 
-  /** The stream. */
+  /** The stream whose items this worker handles. */
   get definition(): StreamIdentity {
     return this.#raw.definition;
   }
@@ -55,32 +59,43 @@ export class StreamWorker {
     return this.#raw.producers;
   }
 
-  /** Totals since the worker started. */
+  /** The totals since the worker started. */
   get stats(): WorkerTotals {
     const { items, bytes, gaps } = this.#raw.stats;
     return { items, bytes, gaps, ...this.#pool.counts };
   }
 
-  /** The producers or keepers in the catalog without a subscription, and the reasons. */
+  /** The known producers or keepers that this worker is not subscribed to, each with the reason. */
   get refusals(): ReadonlyMap<PeerId, RefusalReason> {
     return this.#raw.refusals;
   }
 
-  /** Conditions on the subscriptions: `await worker.when.subscribed()`. */
+  /** Conditions that you can await, such as `await worker.when.subscribed()`. */
   get when(): StreamConditions {
     return this.#raw.when;
   }
 
   /**
-   * Leaves the group gracefully: begins no more items, waits for the running handlers, and acknowledges their items.
-   * After 30 seconds (`tuning.closeTimeoutMs`) it aborts their signals, and other members get the items. Idempotent.
-   * `node.close()` does the same, within its own deadline.
+   * Leaves the group gracefully. The worker starts no more items, waits for its running handlers,
+   * and acknowledges their items. After 30 seconds (`tuning.closeTimeoutMs`), it aborts the signals
+   * of the remaining handlers, and other members get their items.
+   *
+   * `node.close()` does the same within its own deadline. It is safe to call more than once.
+   *
+   * @example
+   * ```ts
+   * const worker = node.streams.work(Orders, (order) => ship(order), { group: "shipping" });
+   *
+   * // Stop shipping on this node. The other members take over.
+   * await worker.close();
+   * ```
    */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
   }
 
+  /** Calls {@link close} at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

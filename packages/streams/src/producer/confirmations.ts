@@ -16,13 +16,17 @@ export interface ConfirmOptions {
   /** How many different nodes must have synced the item. Default: 1. */
   readonly keepers?: number;
   /**
-   * Decides which nodes count as keepers; it is evaluated when one subscribes. A producer has to believe what a keeper
-   * says about its disk. Default: all that may consume the stream, including this node.
+   * Decides which nodes count as keepers, in addition to the stream's `retain` right. The function
+   * is called when a keeper subscribes. A producer has to trust what a keeper says about its disk.
+   * Default: every keeper that has the `retain` right and may subscribe, including this node.
    */
   readonly peers?: PeerPredicate;
 }
 
-/** The subscription of a keeper, and the items that it has synced: `from` up to `to` (exclusive), over all runs. */
+/**
+ * A keeper's subscription and the items that it has synced, from `from` up to but not including
+ * `to`, counted over all runs.
+ */
 export interface Keeper {
   readonly peer: PeerId;
   /** Size of the largest item that it stores. */

@@ -29,7 +29,14 @@ import type { Selection } from "./selection.ts";
 import { BatchWriter, SendBudget } from "./send-queue.ts";
 import { type Subscribed, Subscribers } from "./subscribers.ts";
 
-/** Result of `trySend`. Only `sent` means that the item was queued. */
+/**
+ * The result of {@link Producer.trySend}. Only `"sent"` means that the item was queued.
+ *
+ * - `"full"`: The producer is waiting for slow consumers, `send()` calls are pending, or this turn
+ *   of the event loop has already sent 32,768 items or 4 MiB.
+ * - `"offline"`: The producer is still waiting for the consumers that `onlineWhen` requires.
+ * - `"closed"`: The producer is closed.
+ */
 export type SendOutcome = "sent" | "full" | "offline" | "closed";
 
 const noStreams: ReadonlySet<OutgoingStream> = new Set();

@@ -6,15 +6,18 @@ const unlimited: Space = { itemsLeft: Infinity, bytesLeft: Infinity };
 export const oneBatch: Space = { itemsLeft: Infinity, bytesLeft: batchBytes };
 
 /**
- * Space that a producer may fill before it must wait. `waits`: false if it does not wait for `disconnect` at all.
+ * Returns the space that a producer may fill before it must wait. If `waits` is false, the producer
+ * never waits for consumers with the policy `disconnect`.
  *
- * - It never overfills the queue of a consumer with `wait`, or of one that waits for a limit of the producer itself.
- * - It fills the queue of a consumer with `disconnect` by half.
- * - It uses the other half only for another consumer: one batch at a time for one that is about to run out of items,
- *   and without that restraint for one that reads while this one is stuck.
+ * - The producer never overfills the queue of a consumer with `wait`, or of a consumer that is
+ *   delayed by the producer's own bandwidth limit.
+ * - It fills the queue of a consumer with `disconnect` halfway.
+ * - It uses the other half only for the sake of another consumer. If that consumer is about to run
+ *   out of items, the producer adds one batch at a time. If that consumer is reading while the slow
+ *   one is stuck, there is no such restraint.
  *
- * An empty queue alone does not show that a consumer is faster: each begins with one, also the slow one that has just
- * come back.
+ * An empty queue alone does not prove that a consumer is faster, because every consumer starts with
+ * an empty queue, including a slow consumer that has just reconnected.
  */
 export function spaceLeft(consumers: Iterable<LaggingConsumer>, waits: boolean): Space {
   let limit = unlimited;
@@ -39,7 +42,10 @@ export function spaceLeft(consumers: Iterable<LaggingConsumer>, waits: boolean):
   return ofAll;
 }
 
-/** True if a consumer with `disconnect` is so far behind that the producer waits for it, or else overruns it. */
+/**
+ * True if a consumer with `disconnect` is so far behind that the producer must either wait for it
+ * or leave it behind.
+ */
 export function holdsUp({ queue, isPaced }: LaggingConsumer): boolean {
   return queue.policy === "disconnect" && !isPaced && !hasSpace(firstHalf(queue));
 }
@@ -49,7 +55,7 @@ export function hasSpace({ itemsLeft, bytesLeft }: Space): boolean {
   return itemsLeft > 0 && bytesLeft > 0;
 }
 
-/** The space that both have. */
+/** Returns the smaller of two spaces, in items and in bytes. */
 export function least(one: Space, other: Space): Space {
   return {
     itemsLeft: Math.min(one.itemsLeft, other.itemsLeft),

@@ -14,79 +14,111 @@ import { type PaceLimits, SharedEgress } from "./egress.ts";
 import type { Lag } from "./outgoing-queue.ts";
 import type { Selection } from "./selection.ts";
 
-/** Limits of the bytes per second that a producer sends, framing included. Default: none. */
+/** The bandwidth limits of a producer. They count the encoded items plus 4 bytes per item. */
 export interface EgressOptions {
-  /** For all consumers together. Those with waiting items get equal shares. */
+  /**
+   * The limit for all consumers together, in bytes per second. Consumers with waiting items get
+   * equal shares. Default: no limit.
+   */
   readonly bytesPerSecond?: number;
-  /** For each consumer. */
+  /** The limit for each consumer, in bytes per second. Default: no limit. */
   readonly bytesPerSecondEach?: number;
 }
 
-/** Limit of how far a consumer may fall behind, and what happens when it reaches the limit. */
+/**
+ * The backpressure settings of a producer: how far a consumer may fall behind, and what happens
+ * then.
+ */
 export interface LagOptions {
   /**
-   * Action when the send queue of a consumer is full, unless the consumer chooses another one. Default:
-   * `disconnect`.
+   * What happens when a consumer's queue is full, unless the consumer chooses its own policy.
+   * Default: `"disconnect"`.
    *
-   * - `disconnect`: the producer waits from half of the limits on, unless another consumer would run out
-   *   of items. Then the slow one is disconnected with `too-slow` at its limits, and subscribes again later.
-   *   A producer that is online without it waits for a second at most.
-   * - `drop-oldest`: the oldest items in the queue are dropped. The consumer receives their exact number.
-   * - `wait`: the producer waits for the consumer, and so do all other consumers.
+   * - `"disconnect"`: The producer waits once the queue is half full, unless another consumer would
+   *   run out of items. In that case it continues, and disconnects the slow consumer with
+   *   `too-slow` when the queue is full. That consumer resubscribes later and gets a gap. A
+   *   producer that is online without the slow consumer waits for at most a second.
+   * - `"drop-oldest"`: The producer drops the oldest items in the queue. The consumer gets a gap
+   *   with their exact number.
+   * - `"wait"`: The producer waits for the slow consumer, which also delays all other consumers.
    */
   readonly policy?: "disconnect" | "drop-oldest" | "wait";
-  /** Items that the producer queues for one consumer. Default: 65,536. */
+  /** The maximum number of items that the producer queues for one consumer. Default: 65,536. */
   readonly itemsMax?: number;
-  /** Bytes that the producer queues for one consumer. Default: 8 MiB, and 64 MiB for a consumer with `latestBy`. */
+  /**
+   * The maximum number of bytes that the producer queues for one consumer. Default: 8 MiB, or 64
+   * MiB for a consumer with `latestBy`.
+   */
   readonly bytesMax?: number;
   /**
-   * Lets a slow consumer delay all others: consumers may choose `wait`, and the producer always waits for consumer
-   * groups. Default: only if `policy` is `wait`. Consumers that choose `wait` without permission are refused with
-   * `not-allowed`. **Without it, a group whose queue is full loses its oldest items while another consumer needs new
-   * items**, unless the stream's definition has an `allow.work` rule.
+   * Lets a slow consumer delay all the others: consumers may choose the policy `"wait"`, and the
+   * producer always waits for consumer groups. Default: true only if `policy` is `"wait"`.
+   *
+   * If this is false, a consumer that chooses `"wait"` is refused with `not-allowed`, and **a group
+   * whose queue is full loses its oldest items while another consumer needs new items**. Groups do
+   * not lose items in this way if the stream's definition has an `allow.work` rule.
    */
   readonly allowWait?: boolean;
 }
 
-/** Options of a producer. */
+/** Options of {@link Streams.produce}. */
 export interface ProduceOptions {
-  /** Decides which consumers may subscribe, in addition to `allow.consume` of the definition. Default: all. */
+  /**
+   * Decides which consumers may subscribe, in addition to `allow.consume` of the definition.
+   * Default: all consumers.
+   */
   readonly allow?: PeerRule;
-  /** Largest number of consumers. More are refused with `no-capacity`. Default: 1,024. */
+  /**
+   * The maximum number of consumers. Further consumers are refused with `no-capacity`. Default:
+   * 1,024.
+   */
   readonly maxConsumers?: number;
   /**
-   * Largest number of consumers of one other node, members of consumer groups included. It also limits the filters of
-   * that node: together they may have 16 fields, operators and values for each consumer that it may have, and at least
-   * 272. More are refused with `no-capacity`. Default: 32, and at most half of `maxConsumers`.
+   * The maximum number of consumers from any one other node, including members of consumer groups.
+   * Further consumers are refused with `no-capacity`. Default: 32, but at most half of
+   * `maxConsumers`.
+   *
+   * This option also limits the total size of that node's filters, to 16 fields, operators and
+   * values for each allowed consumer. The limit is never less than 272.
    */
   readonly maxConsumersPerPeer?: number;
   /**
-   * The consumers that the producer needs to be online; `send()` waits for them. Default: one consumer. A new producer
-   * also waits, for at most a second, for the other consumers that it knows of, so that they get its first items.
-   * With `{ atLeast: 0 }` it never waits, and consumers that were waiting get a gap for the items that they missed.
+   * The consumers that the producer needs to be online. `send()` waits for them. Default: one
+   * consumer.
+   *
+   * A new producer also waits up to a second for the other consumers that it knows of, so that they
+   * get its first items. With `{ atLeast: 0 }`, it never waits, and consumers that were already
+   * running get a gap for the items that they missed.
    */
   readonly onlineWhen?: SubscriptionCount;
   /**
-   * Makes `send()` resolve only when the item is synced to disk by a keeper, which is a node that retains the stream
-   * with `history.retain()` on a durable storage. `true` asks for one keeper, `{ keepers: 2 }` for two different nodes.
-   * The limits in `lag` also bound the items that are sent and not confirmed. Default: false, and `send()` resolves
-   * when the item is queued.
+   * Makes `send()` resolve only after a keeper has synced the item to disk. A keeper is a node that
+   * retains the stream on disk with `history.retain()`. `true` waits for one keeper, and
+   * `{ keepers: 2 }` for two different nodes. The limits in `lag` also apply to the unconfirmed
+   * items. Default: false, so `send()` resolves when the item is queued.
    */
   readonly confirm?: boolean | ConfirmOptions;
-  /** Limit of how far a consumer may fall behind. */
+  /**
+   * How far a consumer may fall behind, and what happens then. Default: a consumer is disconnected
+   * at 65,536 items or 8 MiB.
+   */
   readonly lag?: LagOptions;
-  /** Limits of the bytes per second that the producer sends. */
+  /** The bandwidth limits. Default: no limits. */
   readonly egress?: EgressOptions;
   /**
-   * `low`: for bulk data. The producer has only as many data on their way to each consumer as keep the connection
-   * busy, so that other streams of the same connection wait for little. Default: `normal`.
+   * Use `"low"` for bulk data that shares a connection with urgent traffic. The producer then keeps
+   * just enough data in flight to fill the connection, so other streams hardly wait behind it.
+   * Default: `"normal"`.
    */
   readonly priority?: "normal" | "low";
   /**
-   * `tree`: for hundreds of consumers. The producer sends the items to eight of them, and these pass them on, with the
-   * same order and without further gaps. It decides about each consumer as before. Consumers with a filter, a `lag` of
-   * their own or a group get their items from the producer itself. Not possible with the lag policy `wait` and with
-   * low priority. Default: `direct`, the producer sends to each consumer.
+   * How items reach the consumers. Default: `"direct"`, which sends a copy to each consumer.
+   *
+   * Use `"tree"` for hundreds of consumers. The producer then sends to eight consumers, which
+   * forward the items to the others, in the same order and without additional gaps. The producer
+   * still admits each consumer itself, and sends directly to consumers that have a filter, their
+   * own `lag` or a group. You cannot combine a tree with the lag policy `"wait"` or with
+   * `priority: "low"`.
    */
   readonly fanout?: "direct" | "tree";
 }
@@ -129,34 +161,37 @@ export function checkProduceOptions(options: ProduceOptions): void {
   checkRule("confirm.peers", options.confirm?.peers);
 }
 
-/** The options of a producer, checked, with their defaults. */
+/** The validated options of a producer, with the defaults filled in. */
 export interface ProducerSettings {
   readonly allow: PeerRule | undefined;
   readonly consumersMax: number;
   readonly consumersPerPeerMax: number;
-  /** The keepers that must confirm an item, if any must. */
+  /** The keepers that must confirm an item, or `undefined` if sends are not confirmed. */
   readonly confirm: ConfirmOptions | undefined;
   readonly lag: Lag;
   /** The limits for consumers that get only the newest items. */
   readonly latestLag: Lag;
   /** True if consumers may choose that the producer waits for them. */
   readonly allowsWait: boolean;
-  /** The limits for one consumer. All consumers of a producer share one of them. */
+  /**
+   * The bandwidth limits of a consumer: its own, and the limit that all consumers of the producer
+   * share.
+   */
   readonly pace: PaceLimits;
   /** The limits as they are shown to operators. */
   readonly egress: ProducedStream["egress"];
-  /** True if other streams of the connections come first. */
+  /** True if other streams on the same connection have priority. */
   readonly isLow: boolean;
-  /** True if consumers pass the items on. */
+  /** True if consumers forward the items to each other. */
   readonly isTree: boolean;
   /** True if the items have trace contexts, see `item-trace.ts`. */
   readonly traces: boolean;
 }
 
 /**
- * Checks the options of a producer.
+ * Validates the options of a producer.
  *
- * @throws `RangeError` if one is out of range, `TypeError` if two exclude each other.
+ * @throws `RangeError` if an option is out of range, or `TypeError` if two options conflict.
  */
 export function producerSettings(
   options: ProduceOptions,
@@ -227,7 +262,10 @@ function egressLimits(options: EgressOptions, clock: Clock): PaceLimits {
   return { bytesPerSecond: bytesPerSecondEach, shared };
 }
 
-/** The policy that a consumer chose, if this release knows it; otherwise the producer's own. */
+/**
+ * Returns the policy that a consumer chose if this release knows it, and otherwise the producer's
+ * policy.
+ */
 export function policyFor(
   choice: Subscribe["lag"],
   selection: Selection | undefined,
@@ -237,7 +275,8 @@ export function policyFor(
     case "latest":
       return selection === undefined ? policy : "latest";
     case "disconnect": {
-      // A producer waits while its own egress limit delays such a consumer. One with `drop-oldest` must never wait.
+      // With `disconnect`, the producer would wait while its own egress limit delays this consumer.
+      // But a producer with `drop-oldest` must never wait.
       const isLimited = pace.bytesPerSecond !== undefined || pace.shared !== undefined;
       return isLimited && policy === "drop-oldest" ? policy : "disconnect";
     }

@@ -24,26 +24,32 @@ import type { FanOut, SendOutcome } from "./fan-out.ts";
 
 const sent = Promise.resolve();
 
-/** Options of sending an item. */
+/** Options of {@link Producer.send}. */
 export interface SendOptions {
-  /** Ends waiting. */
+  /**
+   * Stops waiting when it aborts. The item is then not sent, unless it was already waiting for its
+   * confirmation.
+   */
   readonly signal?: AbortSignal;
 }
 
 const sendOptions: OptionNames<SendOptions> = { signal: true };
 
-/** An item that `send()` was called with, after validation, and as encoded. */
+/** A `send()` call that waits, with its original, validated and encoded item. */
 interface PendingSend<Item> {
   readonly item: unknown;
   readonly valid: Item;
   readonly bytes: Uint8Array;
   readonly signal: AbortSignal | undefined;
-  /** When it began to wait, by the monotonic clock. Only a producer with `confirm` needs it. */
+  /**
+   * When the call began to wait, by the monotonic clock. Only a producer with `confirm` needs this.
+   */
   readonly sinceMs: number;
 }
 
-/** The sending side of a stream. Created by `streams.produce()`. */
+/** The sending side of a stream, created by {@link Streams.produce}. */
 export class Producer<Item, Input = Item> {
+  /** The stream that this producer sends to. */
   readonly definition: StreamDefinition<Item, Input>;
   readonly #fanOut: FanOut;
   readonly #tracing: { readonly tracer: Tracer; readonly span: SpanDescription } | undefined;
@@ -65,14 +71,18 @@ export class Producer<Item, Input = Item> {
     fanOut.onOutcome = () => this.#settleSends();
   }
 
-  /** True while the `onlineWhen` condition is met. Default: there is a consumer. */
+  /**
+   * True while the `onlineWhen` condition is met. By default, a producer is online while it has a
+   * consumer.
+   */
   get online(): boolean {
     return this.#fanOut.connected.online;
   }
 
   /**
-   * Position of the next item: `incarnation` is the id of this run of the producer, which is greater
-   * each time the node starts to produce the stream; `sequence` counts the run's items from 0.
+   * The position of the next item. `incarnation` identifies this run of the producer, and is
+   * greater each time the node starts to produce the stream. `sequence` counts the items of the run
+   * from 0.
    */
   get position(): { readonly incarnation: string; readonly sequence: number } {
     return this.#fanOut.position;
@@ -83,30 +93,43 @@ export class Producer<Item, Input = Item> {
     return this.#fanOut.allow;
   }
 
-  /** The current subscriptions. */
+  /** The current subscriptions, one for each consumer. */
   get consumers(): readonly SubscriptionInfo[] {
     return this.#fanOut.consumers;
   }
 
-  /** Conditions on the subscriptions: `await producer.when.subscribed({ atLeast: 2 })`. */
+  /** Conditions that you can await, such as `await producer.when.subscribed({ atLeast: 2 })`. */
   get when(): StreamConditions {
     return this.#fanOut.connected.when;
   }
 
   /**
-   * Queues an item for all current consumers. Waits until the producer is online and the queues have
-   * room. Resolves when the item is queued, not when it arrives. Items keep their order and reach each
-   * consumer at most once. If the filters of all consumers leave an item out, it is not encoded.
+   * Sends an item to all current consumers. Waits until the producer is online and its queues have
+   * room, and resolves when the item is queued, not when it has arrived. Items keep their order and
+   * reach each consumer at most once. An item that no consumer's filter matches is not even
+   * encoded.
    *
-   * If the producer has the option `confirm`, it also waits for enough keepers, and resolves only when they have synced
-   * the item. Keep many calls pending for throughput: one sync confirms all that have arrived.
+   * If the producer has the option `confirm`, the call also waits for enough keepers, and resolves
+   * only when they have synced the item to disk. For throughput, keep many such calls pending: one
+   * sync confirms all items that have arrived.
    *
-   * @throws If the item was not sent: `CLOSED` (the item is in `data.item`), `INVALID_VALUE`, `TOO_LARGE`
-   * (with `confirm`, also if it exceeds the `bytes` of the keepers' histories),
-   * `OVERLOADED` if 65,536 sends or 64 MiB are waiting already, `UNAVAILABLE` if there
-   * were too few keepers for ten seconds, or the reason of `signal` if it aborts.
-   * @throws `UNKNOWN_OUTCOME` only with `confirm`, if the item was sent and **may or may not be stored**: keepers did not
-   * confirm it within 30 seconds, the storage of a needed keeper failed, the producer was closed, or `signal` aborted.
+   * The item was not sent if the call rejects with any error other than `UNKNOWN_OUTCOME`.
+   *
+   * @throws `INVALID_VALUE` if the schema or the codec rejects the item.
+   * @throws `TOO_LARGE` if the encoded item exceeds 4 MiB or, with `confirm`, the `bytes` limit of
+   * the keepers' histories.
+   * @throws `OVERLOADED` if 65,536 calls or 64 MiB of items are already waiting.
+   * @throws `CLOSED` if the producer is closed. The item is in `error.data.item`.
+   * @throws `UNAVAILABLE`, only with `confirm`, if too few keepers were subscribed for ten seconds.
+   * @throws `UNKNOWN_OUTCOME`, only with `confirm`, if the item was sent and **may or may not be
+   * stored**. This happens if no confirmation arrives within 30 seconds, the storage of a required
+   * keeper fails, the producer closes, or `signal` aborts after the item was sent.
+   * @throws The reason of `signal` if it aborts before the item is sent.
+   * @example
+   * ```ts
+   * // Give up if there is still no consumer, or no room, after five seconds.
+   * await producer.send({ id: 1, customer: "ann" }, { signal: AbortSignal.timeout(5_000) });
+   * ```
    */
   send(item: Input, options?: SendOptions): Promise<void> {
     const span = this.#startSpan();
@@ -114,7 +137,7 @@ export class Producer<Item, Input = Item> {
     return this.#sendInSpan(span, item, options);
   }
 
-  /** A method of its own, because its closure would make every call of `send()` allocate. */
+  /** This is a separate method because its closure would make every call of `send()` allocate. */
   #sendInSpan(span: Span, item: Input, options: SendOptions | undefined): Promise<void> {
     return inSpan(span, () => this.#send(item, options, span.context));
   }
@@ -142,11 +165,19 @@ export class Producer<Item, Input = Item> {
   }
 
   /**
-   * Queues an item if that is possible immediately, and returns the outcome. This is the fastest way to
-   * send: it creates no promise. `full` means that the producer waits for its consumers (see `lag`),
-   * that `send()` calls are pending, or that this turn of the event loop has sent 32,768 items or 4 MiB.
+   * Sends an item if that is possible without waiting. This is the fastest way to send, because it
+   * creates no promise.
    *
-   * @throws `INVALID_VALUE` or `TOO_LARGE`. `TypeError` if the producer has the option `confirm`.
+   * @returns `"sent"` if the item was queued. With any other {@link SendOutcome}, the item was not
+   * sent.
+   * @throws `INVALID_VALUE` if the schema or the codec rejects the item.
+   * @throws `TOO_LARGE` if the encoded item exceeds 4 MiB.
+   * @throws `TypeError` if the producer has the option `confirm`.
+   * @example
+   * ```ts
+   * // Wait only if there is backpressure.
+   * if (producer.trySend(order) !== "sent") await producer.send(order);
+   * ```
    */
   trySend(item: Input): SendOutcome {
     const { outcome, confirmations } = this.#fanOut;
@@ -168,19 +199,30 @@ export class Producer<Item, Input = Item> {
     inSpan(span, () => this.#append(valid, span.context));
   }
 
-  /** An item never begins a trace: a stream may have a million items in a second, and most belong to no request. */
+  /**
+   * An item never starts a trace: a stream may carry a million items per second, and most belong to
+   * no request.
+   */
   #startSpan(): Span | undefined {
     const tracing = this.#tracing;
     return tracing?.tracer.hasActiveSpan ? tracing.tracer.start(tracing.span) : undefined;
   }
 
   /**
-   * Waits until the consumer groups of `streams.work()` that have members have finished all items sent so far, and until
-   * these items were passed to the network. Consumers that disconnect meanwhile
-   * are not waited for. It says nothing about storage. With `confirm`, it also waits until the `send()` calls of those
-   * items have resolved or rejected.
+   * Waits until all items sent so far have been handed to the network, and until the consumer
+   * groups of `streams.work()` that have members have finished them. It does not wait for consumers
+   * that disconnect in the meantime.
    *
-   * @throws the reason of `signal` if it aborts.
+   * Flushing says nothing about storage. With `confirm`, however, it also waits until the `send()`
+   * calls of those items have resolved or rejected.
+   *
+   * @throws The reason of `signal` if it aborts.
+   * @example
+   * ```ts
+   * await producer.send(order);
+   * await producer.flush({ signal: AbortSignal.timeout(10_000) });
+   * await producer.close();
+   * ```
    */
   async flush(options: { readonly signal?: AbortSignal } = {}): Promise<void> {
     checkOptions("flush()", options, waitOptions);
@@ -188,8 +230,16 @@ export class Producer<Item, Input = Item> {
   }
 
   /**
-   * A `WritableStream` that sends items with {@link send}. Its end waits until they were passed to the network; the
-   * producer stays open. For a stream of Node: `Writable.fromWeb(producer.writable())`.
+   * Returns a `WritableStream` that sends each item with {@link send}. Closing the stream calls
+   * {@link flush} and leaves the producer open. For a Node.js stream, use
+   * `Writable.fromWeb(producer.writable())`.
+   *
+   * @example
+   * ```ts
+   * const writer = producer.writable().getWriter();
+   * await writer.write({ id: 1, customer: "ann" });
+   * await writer.close();
+   * ```
    */
   writable(): WritableStream<Input> {
     return writableOf(
@@ -199,19 +249,21 @@ export class Producer<Item, Input = Item> {
   }
 
   /**
-   * Stops producing: sends what is queued and waits until the consumers have received it, for at most
-   * two seconds (`closeDeadlineMs`). What is left then is lost, with a warning; to wait until
-   * nothing is queued, call {@link flush} first. Idempotent.
+   * Stops producing. Sends what is queued, and waits up to two seconds
+   * ({@link StreamsTuning.closeDeadlineMs}) for the consumers to receive it. **Items that are still
+   * queued after that are lost**, and the producer logs a warning. To avoid this, call
+   * {@link flush} first. It is safe to call more than once.
    */
   close(): Promise<void> {
     return this.#fanOut.close("done");
   }
 
+  /** Calls {@link close} at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  /** Lets a send wait until it is its turn and there is room. */
+  /** Queues a `send()` call until it is next in line and there is room. */
   #sendLater(
     item: unknown,
     valid: Item,
@@ -227,7 +279,7 @@ export class Producer<Item, Input = Item> {
       throw fullError(item, `sends of ${weight} bytes`);
     if (confirmations !== undefined) this.#watchKeepers(confirmations);
     const sinceMs = confirmations?.clock.monotonic() ?? 0;
-    // The promise adopts that of the confirmation, if it is resolved with one.
+    // If the call is resolved with the promise of its confirmation, it adopts that promise.
     return this.#sends.add(
       { item, valid, bytes, signal, sinceMs },
       signal,
@@ -235,7 +287,7 @@ export class Producer<Item, Input = Item> {
     ) as Promise<void>;
   }
 
-  /** Rejects the waiting sends for which there have been too few keepers for too long. */
+  /** Rejects the waiting sends that have lacked enough keepers for too long. */
   #watchKeepers(confirmations: Confirmations): void {
     this.#keepersTimer ??= confirmations.clock.after(keeperWaitMs / 10, () => {
       this.#keepersTimer = undefined;
