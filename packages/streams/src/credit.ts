@@ -2,24 +2,26 @@ import { frameHeaderBytes } from "@mosaik/transport/advanced";
 import { itemOverheadBytes, windowBytesMin } from "./config.ts";
 
 /**
- * Cost of an item in credit-based flow control (after Kung and Chapman, 1993): its encoded bytes and
- * 32 more.
+ * Returns the cost of an item in credit-based flow control (after Kung and Chapman, 1993), which is
+ * its encoded size plus 32 bytes.
  *
- * A consumer grants each producer a window: the cost of all items that may be in flight to the
- * consumer or wait in it. Both ends count the same cost. The consumer returns credit when the
- * application takes items, in batches of a quarter of the window.
+ * A consumer grants each producer a window, which is the total cost of the items that may be in
+ * flight or unread. Both ends count the same cost. The consumer returns credit as the application
+ * reads items, a quarter of the window at a time.
  *
  * Invariants:
- * 1. The outstanding cost never exceeds the window by more than one item, and that item was sent while
- *    less than a quarter of the window was outstanding. So an item larger than the window passes, and
- *    credit that is not returned yet blocks nothing.
+ * 1. The outstanding cost never exceeds the window by more than one item, and that item was sent
+ * while
+ *    less than a quarter of the window was outstanding. So an item larger than the window can pass,
+ * and
+ *    credit that has not been returned yet blocks nothing.
  * 2. A consumer cannot return more credit than is outstanding.
  */
 export function itemCost(bytes: number): number {
   return bytes + itemOverheadBytes;
 }
 
-/** Total cost of a batch of framed items. See {@link itemCost}. */
+/** Returns the total flow-control cost of a batch of framed items. See {@link itemCost}. */
 export function framesCost(frames: Uint8Array, items: number): number {
   return payloadBytes(frames, items) + items * itemOverheadBytes;
 }
@@ -30,9 +32,9 @@ export function payloadBytes(frames: Uint8Array, items: number): number {
 }
 
 /**
- * Window for a new subscription while items of earlier ones still hold a part of it. `undefined` if
- * they hold more than half: an application that does not read must not fill its memory by subscribing
- * again and again.
+ * Returns the window for a new subscription while unread items from earlier subscriptions still use
+ * part of it. Returns `undefined` if they use more than half, so that an application that does not
+ * read cannot fill its memory by resubscribing.
  */
 export function remainingWindow(window: number, held: number): number | undefined {
   return held * 2 > window ? undefined : Math.max(windowBytesMin, window - held);
@@ -43,7 +45,7 @@ function creditBatch(window: number): number {
   return window >> 2;
 }
 
-/** The producer's side of a window. */
+/** The producer's side of a flow-control window. See {@link itemCost}. */
 export class SendCredit {
   #window: number;
   #outstanding = 0;
@@ -52,12 +54,15 @@ export class SendCredit {
     this.#window = window;
   }
 
-  /** Cost of the items that were sent and for which no credit was returned. */
+  /** The cost of the sent items whose credit has not been returned yet. */
   get outstanding(): number {
     return this.#outstanding;
   }
 
-  /** Changes the window, which must be one for which the consumer returns credit often enough. */
+  /**
+   * Changes the window. The consumer must return credit often enough for the new size: see
+   * {@link ReceiveCredit.narrow}.
+   */
   resize(window: number): void {
     this.#window = window;
   }
@@ -73,8 +78,9 @@ export class SendCredit {
   }
 
   /**
-   * True if the consumer is about to run out of items, though items of that cost wait for it. A quarter of the
-   * window may be read without being returned; an eighth more lasts until new items arrive.
+   * True if the consumer is about to run out of items, even counting waiting items with this cost.
+   * The consumer may have read a quarter of the window without returning its credit, and another
+   * eighth lasts until new items arrive.
    */
   isStarving(cost: number): boolean {
     return this.#outstanding + cost < creditBatch(this.#window) * 1.5;
@@ -85,7 +91,7 @@ export class SendCredit {
     this.#outstanding += cost;
   }
 
-  /** Adds credit that the consumer returned. False if it returned more than is outstanding. */
+  /** Adds credit that the consumer returned. Returns false if that is more than is outstanding. */
   restore(cost: number): boolean {
     if (cost > this.#outstanding) return false;
     this.#outstanding -= cost;
@@ -93,7 +99,7 @@ export class SendCredit {
   }
 }
 
-/** The consumer's side of a window. */
+/** The consumer's side of a flow-control window. See {@link itemCost}. */
 export class ReceiveCredit {
   #creditBatch: number;
   readonly #heldMax: number;
@@ -101,8 +107,11 @@ export class ReceiveCredit {
   #taken = 0;
 
   /**
-   * `itemBytesMax`: size of the largest item that a producer may send. `isImmediate`: credit is returned
-   * whenever items are taken.
+   * Creates a window of the given cost.
+   *
+   * @param itemBytesMax - The size of the largest item that a producer may send.
+   * @param isImmediate - Returns credit whenever items are read, instead of a quarter of the window
+   * at a time.
    */
   constructor(window: number, itemBytesMax: number, isImmediate = false) {
     this.#creditBatch = isImmediate ? 1 : creditBatch(window);
@@ -119,7 +128,7 @@ export class ReceiveCredit {
     this.#creditBatch = Math.min(this.#creditBatch, creditBatch(window));
   }
 
-  /** Counts received items. False if the producer cannot have had credit for them. */
+  /** Counts received items. Returns false if the producer cannot have had credit for them. */
   receive(cost: number): boolean {
     this.#held += cost;
     return this.#held <= this.#heldMax;

@@ -1,8 +1,9 @@
 import { invariant, type PeerId } from "@mosaik/primitives";
 
 /**
- * A limited number of places that all peers share, such as open links. A peer gets another place only while it has
- * fewer than are still free. So one peer takes at most half of them, and a peer without any gets the last one.
+ * A limited number of slots that all peers share, such as open links. A peer gets another slot only
+ * while it holds fewer slots than are still free. A single peer therefore takes at most half of
+ * them, and a peer without a slot can get the last one.
  */
 export class SharedPlaces {
   readonly #byPeer = new Map<PeerId, number>();
@@ -12,7 +13,7 @@ export class SharedPlaces {
     this.#free = places;
   }
 
-  /** Takes a place for a peer. Returns false if the peer has its share already. */
+  /** Takes a slot for a peer. Returns false if the peer already has its share. */
   take(peer: PeerId): boolean {
     const taken = this.#byPeer.get(peer) ?? 0;
     if (taken >= this.#free) return false;
@@ -21,7 +22,7 @@ export class SharedPlaces {
     return true;
   }
 
-  /** Frees a place that {@link take} has given to a peer. */
+  /** Frees a slot that {@link take} has given to a peer. */
   release(peer: PeerId): void {
     const taken = this.#byPeer.get(peer) ?? 0;
     invariant(taken > 0, "a peer releases only places that it has taken");

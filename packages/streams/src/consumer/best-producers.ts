@@ -11,12 +11,14 @@ export interface ProducerCandidate {
 }
 
 /**
- * The best producers of a stream for a consumer. Those whose score is unknown are measured first, by opening a link.
- * An estimated round-trip time counts until it is measured.
+ * Chooses the best producers of a stream for a consumer. A producer whose score is unknown is
+ * measured first, by opening a link. An estimated round-trip time is used until the real time is
+ * known.
  *
  * Invariants:
- * 1. A chosen producer is replaced only if it fails or is gone, or by one that is clearly better.
- * 2. A subscription that is replaced continues until the new one is established.
+ * 1. A chosen producer is replaced only if it fails or is gone, or if another producer is clearly
+ * better.
+ * 2. A subscription that is being replaced continues until the new subscription is established.
  */
 export class BestProducers {
   readonly #count: number;
@@ -24,7 +26,7 @@ export class BestProducers {
   /** True if producers must tell their load. */
   readonly needsLoads: boolean;
   readonly #rttMs = new Map<PeerId, number>();
-  /** Consumers that each producer has once this one is among them. */
+  /** The number of consumers that each producer would have, including this consumer. */
   readonly #loads = new Map<PeerId, number>();
   #candidates: readonly ProducerCandidate[] = [];
   #chosen: ReadonlySet<PeerId> = new Set();
@@ -47,7 +49,10 @@ export class BestProducers {
     this.#rank();
   }
 
-  /** Records how many consumers a producer has. `isSubscribed`: this one is among them. */
+  /**
+   * Records how many consumers a producer has. `isSubscribed` says whether that number includes
+   * this consumer.
+   */
   setLoad(producer: PeerId, consumers: number, isSubscribed: boolean): void {
     this.#loads.set(producer, isSubscribed ? consumers : consumers + 1);
     this.#rank();

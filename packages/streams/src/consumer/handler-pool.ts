@@ -27,7 +27,10 @@ import type { MemberListener } from "./incoming-stream.ts";
 import type { RawSource } from "./raw-source.ts";
 import type { ItemHandler, ItemRun, StreamWorkOptions, WorkSettings } from "./work-options.ts";
 
-/** Items of one key that a member handles one after the other: those `at` up to `end` (exclusive) of an assignment. */
+/**
+ * Items with the same key that a member handles in order. They are the assignment's items from `at`
+ * up to but not including `end`.
+ */
 interface Parcel {
   readonly settlements: Settlements;
   readonly assignment: Assignment;
@@ -45,8 +48,8 @@ interface Parcel {
 type Outcome = "done" | "failed";
 
 /**
- * Runs the handler of a consumer group's member on the items that coordinators assign to it. The order of each key
- * needs no care here beyond working through a parcel in order, see `work-queue.ts`.
+ * Runs the handler of a group member on the items that coordinators assign to it. To keep each key
+ * in order, it only has to work through each parcel in order: see `work-queue.ts`.
  *
  * Invariant: an item is acknowledged only after the handler or `onDeadLetter` has returned for it.
  */
@@ -62,7 +65,7 @@ export class HandlerPool<Item> implements MemberListener {
   readonly #span: SpanDescription;
   readonly #sources = new Map<RawSource, Settlements>();
   readonly #running = new Set<Parcel>();
-  /** The parcels that were not begun are those from {@link #head} on. */
+  /** The parcels from {@link #head} on have not been started. */
   #waiting: Parcel[] = [];
   #head = 0;
   /** Handlers do not run inside the callback of a link, which they could close or write to. */
@@ -94,7 +97,10 @@ export class HandlerPool<Item> implements MemberListener {
     });
   }
 
-  /** Gives back the items that were not begun, and waits for the running handlers, at most `withinMs`. */
+  /**
+   * Gives back the items that have not been started, and waits up to `withinMs` for the running
+   * handlers.
+   */
   async leave(withinMs = this.#settings.closeTimeoutMs): Promise<void> {
     const idle = Promise.withResolvers<void>();
     this.#onIdle = idle.resolve;
@@ -111,7 +117,7 @@ export class HandlerPool<Item> implements MemberListener {
   }
 
   onSubscribed(source: RawSource): void {
-    // The subscriptions of a member are always such sources.
+    // A member's subscriptions are always group sources.
     const settlements = new Settlements(source as GroupSource, this.#context.clock);
     this.#sources.set(source, settlements);
     settlements.setBusy(this.#isBusy);
@@ -158,7 +164,8 @@ export class HandlerPool<Item> implements MemberListener {
     const settlements = this.#sources.get(source);
     if (settlements === undefined) return;
     this.#sources.delete(source);
-    // Other members get these items now, and then later ones of their keys, so nothing more of them may begin here.
+    // Other members now get these items, and then later items with the same keys, so none of them
+    // may start here.
     settlements.isOver = true;
     this.#waiting = this.#takeWaiting().filter((parcel) => parcel.settlements !== settlements);
     for (const parcel of [...this.#running]) {
@@ -166,7 +173,7 @@ export class HandlerPool<Item> implements MemberListener {
     }
   }
 
-  /** Begins waiting parcels while handlers are free. */
+  /** Starts waiting parcels while handlers are free. */
   #start(): void {
     if (this.#onIdle !== undefined) {
       this.#giveBackWaiting();
@@ -345,7 +352,7 @@ class Run implements ItemRun {
   readonly incarnation: string;
   readonly sequence: number;
   readonly attempt: number;
-  /** Created on demand, because it costs more than all the rest of an item. */
+  /** Created on demand, because it costs more than everything else that is done for an item. */
   #controller: AbortController | undefined;
 
   constructor(origin: Parcel["origin"], sequence: number, attempt: number) {

@@ -71,14 +71,15 @@ interface Entry {
 }
 
 /**
- * Buffer of the items that a consumer received and its application has not taken. Items stay encoded
- * until they are taken. So the windows limit the memory, and unread items are never decoded.
+ * Buffers the items that a consumer has received and its application has not read. Items stay
+ * encoded until they are read, so the windows limit the memory and unread items are never decoded.
  *
  * Invariants:
- * 1. Items are taken in the order of arrival, each once, whichever method takes them.
- * 2. Every taken item is acknowledged to its source: immediately, or when the application asks for more and
- *    there is nothing.
- * 3. An item that cannot be decoded is a gap of one. The next item follows.
+ * 1. Items are taken once and in order of arrival, whichever method takes them.
+ * 2. Every taken item is acknowledged to its source, either immediately or when the application
+ * asks for
+ *    more and the inbox is empty.
+ * 3. An item that cannot be decoded becomes a gap of one, and the next item follows.
  */
 export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<Item>> {
   /** Reader that waits for items. */
@@ -163,7 +164,7 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
     return batch;
   }
 
-  /** True if nothing has to be done for an item but to decode it. */
+  /** True if the entry's items only need to be decoded. */
   #isPlain({ source, traces }: Entry): boolean {
     const isFiltered = this.#matches === undefined || source.filters;
     return isFiltered && !traces && !this.#isConflating;
@@ -233,7 +234,8 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
     const { source } = entry;
     let item: Item | LeftOut;
     try {
-      // A plain view: half the cost of the `subarray` of a Node Buffer, and no Buffer for users.
+      // A plain view costs half as much as the `subarray` of a Node Buffer, and does not expose a
+      // Buffer to users.
       const bytes = new Uint8Array(frames.buffer, frames.byteOffset + start, length);
       const encoded = entry.traces ? itemOfTraced(bytes) : bytes;
       item = decodeItem(this.#definition, encoded, source.version);
@@ -326,8 +328,8 @@ export class InboxReader<Item, Delivery> {
   }
 
   /**
-   * Serves pending reads after something was added to the inbox: not at once but with all that arrives with it, as each
-   * read costs more than an item.
+   * Serves pending reads after something was added to the inbox. It first lets everything else that
+   * arrives in the same step be added, because a read costs more than an item.
    */
   wake(): void {
     if (this.#reads.size > 0) this.#waking.schedule();
@@ -348,7 +350,11 @@ export class InboxReader<Item, Delivery> {
     for (const { call, resolve } of this.#reads) resolve(call.whenEnded);
   }
 
-  /** Waits for the next item. `undefined` after the end. */
+  /**
+   * Waits for the next item. Resolves with `undefined` after {@link end}, once the inbox is empty.
+   *
+   * @throws The reason of `signal` if it aborts.
+   */
   receive(signal: AbortSignal | undefined): Promise<Item | undefined> {
     if (signal?.aborted) return Promise.reject(signal.reason);
     this.#waking.flush();

@@ -35,20 +35,28 @@ import { ItemRuns, type RunListener } from "./item-positions.ts";
 import type { RawSource } from "./raw-source.ts";
 import { TreeMember, type TreeSubscription } from "./tree-member.ts";
 
-/** Receiver of the encoded items of a consumer. Its methods are called synchronously; they must not throw. */
+/**
+ * Receives the encoded items of a {@link RawConsumer}. Its methods are called synchronously and
+ * must not throw.
+ */
 export interface RawListener {
-  /** Called when a subscription is established. `sequence`: sequence of the producer's next item. */
+  /**
+   * Called when a subscription is established, with the sequence number of the producer's next
+   * item.
+   */
   onSubscribed(source: RawSource, sequence: number): void;
-  /** Called with items that arrived: framed, back to back. `sequence`: sequence of the first item. */
+  /**
+   * Called with a batch of framed items, their number, and the sequence number of the first item.
+   */
   onBatch(source: RawSource, frames: Uint8Array, items: number, sequence: number): void;
   /**
-   * Called when items are lost. `items` is undefined if the producer restarted: the number is unknown.
-   * `reason`: see the gap of a `Delivery`.
+   * Called when items are lost. `items` is `undefined` if their number is unknown because the
+   * producer restarted. `reason` is the same as in the gap of a `Delivery`.
    */
   onGap(source: RawSource, items: number | undefined, reason?: unknown): void;
   /** Called when a subscription has ended. */
   onUnsubscribed(source: RawSource): void;
-  /** Called when the consumer was closed: nothing follows. */
+  /** Called when the consumer has been closed. No further calls follow. */
   onClose?(): void;
 }
 
@@ -116,7 +124,7 @@ export class SequenceTracker {
     return this.#position;
   }
 
-  /** True if nothing of the latest run is missing, although it is over. */
+  /** True if the latest run has ended and none of its items is missing. */
   get isRunFinished(): boolean {
     return this.#isRunFinished;
   }
@@ -126,9 +134,9 @@ export class SequenceTracker {
   }
 
   /**
-   * Continues at the start of a new subscription. Returns how many items were missed since the last
-   * one; `unknown` if the producer restarted in between; `impossible` if the producer claims a position
-   * behind items that it already sent.
+   * Continues at the start of a new subscription, and returns how many items were missed since the
+   * previous subscription. Returns `unknown` if the producer restarted in between, and `impossible`
+   * if the producer claims a position before items that it has already sent.
    */
   resume(incarnation: string, sequence: number): number | "unknown" | "impossible" {
     const before = this.#incarnation;
@@ -193,7 +201,10 @@ export interface ConsumerContext {
 export interface IncomingStreamEvents {
   /** Since when the consumer has been waiting for this producer, in milliseconds of the monotonic clock. */
   readonly waitingSinceMs: number;
-  /** Called when the producer has told how many consumers it has. `isSubscribed`: this one is among them. */
+  /**
+   * Called when the producer has reported how many consumers it has. `isSubscribed` says whether
+   * that number includes this consumer.
+   */
   onLoad(consumers: number, isSubscribed: boolean): void;
   /** Called when the link is open and its round-trip time known. Returns false to give up. */
   onOpen(): boolean;
@@ -536,13 +547,14 @@ export class IncomingStream
     // The group lacks only what the new run has sent before it knew of the group.
     if (isRunFinished && missed === "unknown") return ageMs === undefined ? 0 : sequence;
     if (isFirst && ageMs !== undefined) {
-      // Durations are compared, because the clocks of two machines may differ. The answer took some time to get here,
-      // so in doubt the consumer counts as the older of the two, and reports the gap.
+      // Compare durations, because the clocks of two machines may differ. The answer took some time
+      // to get here, so if in doubt, the consumer counts as older than the producer and reports the
+      // gap.
       const waitedMs =
         this.#consumer.environment.context.clock.monotonic() - this.#events.waitingSinceMs;
       return waitedMs >= ageMs ? sequence : 0;
     }
-    // What a member of a group did not get since its last subscription went to the other members.
+    // Whatever a group member missed since its last subscription went to the other members.
     return this.#assignments === undefined || missed === "unknown" ? missed : 0;
   }
 
@@ -553,7 +565,10 @@ export class IncomingStream
     this.#consumer.listener.onGap(this, items, reason);
   }
 
-  /** Gaps are normal for a consumer with `latestBy`, so one that is a loss needs a reason and a warning. */
+  /**
+   * Gaps are normal for a consumer with `latestBy`, so a gap that means data loss needs a reason
+   * and a warning.
+   */
   #expectLostKeys(keys: number): void {
     const message =
       "data loss: the producer dropped the newest items of some keys, because its queue was full or it closed: read faster, or increase lag.itemsMax or lag.bytesMax of the producer";

@@ -1,6 +1,6 @@
 import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
 
-/** Receiver of items of which a producer left some out. */
+/** Receives items from a producer that leaves some items out. */
 export interface RunListener {
   /** Called with the numbers of items that are missing here: left out by the filter, and dropped. */
   omitted(filtered: number, dropped: number): void;

@@ -12,14 +12,15 @@ export type SubscriptionState =
   | { readonly state: "waiting"; readonly until: number; readonly reason: RefusalReason };
 
 /**
- * Retry policy of a consumer's subscription to one producer.
+ * Decides when a consumer retries its subscription to one producer.
  *
  * Invariants:
  * 1. There is at most one attempt or subscription at a time.
- * 2. Waits grow from attempt to attempt up to a limit. Only a subscription that lasted resets them.
- * 3. A refusal that only a change at one of the two ends can lift (`not-allowed`, `not-wanted`,
- *    `incompatible`) is retried as soon as a change is seen. Since not every change can be seen, it is
- *    also retried rarely without one.
+ * 2. The delay grows from attempt to attempt, up to a limit. Only a stable subscription resets it.
+ * 3. A refusal that stands until the producer or the consumer changes (`not-allowed`, `not-wanted`,
+ *    `incompatible`) is retried as soon as a change is seen. Not every change is visible, so it is
+ * also
+ *    retried at long intervals.
  */
 export class SubscribeRetry {
   readonly #retry: RetryTimings;
@@ -88,7 +89,7 @@ export class SubscribeRetry {
   }
 }
 
-/** True for a refusal that only a change at one of the two ends can lift. */
+/** True for a refusal that stands until the producer or the consumer changes. */
 function isLasting(reason: RefusalReason): boolean {
   return reason === "not-allowed" || reason === "not-wanted" || reason === "incompatible";
 }

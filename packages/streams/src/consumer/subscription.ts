@@ -20,13 +20,18 @@ export interface SubscribingConsumer extends ConsumerContext {
   isUndecided(producer: PeerInfo): boolean;
   /** When the consumer started, in milliseconds of the monotonic clock. Infinite if it reports no missed start. */
   readonly startedAtMs: number;
-  /** True if a producer that matches is among the best, or if there is no such choice. */
+  /**
+   * True if a matching producer is among the `best`, or if the consumer does not use that option.
+   */
   isChosen(producer: PeerInfo, isSubscribed: boolean): boolean;
   /** Called when a producer has told how many consumers it has. */
   onLoad(producer: PeerId, consumers: number, isSubscribed: boolean): void;
   /** Called when a producer that was not chosen after a failure can be tried again. */
   onRetryDue(): void;
-  /** Reserves a slot for an attempt. If none is free, all producers are reviewed when one is. */
+  /**
+   * Reserves a slot for an attempt. If no slot is free, all producers are reviewed as soon as a
+   * slot is freed.
+   */
   acquireSlot(): boolean;
   /** Called when an attempt succeeded. */
   onSubscribed(subscription: Subscription, stream: IncomingStream, sequence: number): void;
@@ -69,7 +74,7 @@ export class Subscription implements IncomingStreamEvents {
     return this.#waitingSinceMs;
   }
 
-  /** True if only the position in the producer's items is left to remember. */
+  /** True if the subscription is kept only to remember the position in the producer's items. */
   get isOver(): boolean {
     return !this.#isOffered && this.#stream === undefined;
   }
@@ -117,7 +122,8 @@ export class Subscription implements IncomingStreamEvents {
       if (!isWanted) this.#stream.close("not-wanted");
       return;
     }
-    // While the round-trip time is unknown, a peer that matches with the best possible one is tried.
+    // While the round-trip time is unknown, try any peer that would match with the best possible
+    // time.
     const isPossible =
       matchesPeers(info) || (info.rttMs === undefined && matchesPeers(withRoundTrip(entry, 0)));
     this.#isWanted = isPossible && this.#consumer.isChosen(info, false);

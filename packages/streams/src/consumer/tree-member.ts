@@ -30,16 +30,20 @@ export interface TreeSubscription extends RawSource {
 }
 
 /**
- * The part of a consumer in the tree by which a producer feeds many: it takes the items from another consumer, its
- * parent, and passes them on to a few more, its children. The link to the producer stays open. The producer decides
- * who takes part, and sends items itself whenever the consumer asks for it.
+ * A consumer's role in a fan-out tree. It receives items from another consumer, its parent, and
+ * forwards them to a few others, its children. Its link to the producer stays open. The producer
+ * decides who takes part, and sends items directly whenever the consumer asks it to.
  *
  * Invariants:
- * 1. Only the item at `position` is delivered, whichever link it comes from: each once, and in order.
- * 2. The producer stops sending only when the parent has reached `position`. If the parent fails, the producer
- *    continues there.
- * 3. Children get every item that is delivered here. After a gap their links end, since the producer may have the
- *    missing items.
+ * 1. Only the item at `position` is delivered, whichever link it comes from. So each item is
+ * delivered once,
+ *    and in order.
+ * 2. The producer stops sending only when the parent has reached `position`. If the parent fails,
+ * the producer
+ *    continues from there.
+ * 3. Children get every item that is delivered here. Their links are closed after a gap, because
+ * the producer may
+ *    still have the missing items.
  */
 export class TreeMember {
   readonly #environment: StreamsEnvironment;
@@ -49,7 +53,7 @@ export class TreeMember {
   #parent: ParentLink | undefined;
   /** True if the producer sends no items, since the parent does. */
   #isRelayed = false;
-  /** The position of the producer when it last told it. */
+  /** The last position that the producer announced. */
   #announced = 0;
   /** The consumers that may take items here, with their links. */
   readonly #children = new Map<PeerId, Set<OutgoingStream>>();
@@ -98,7 +102,10 @@ export class TreeMember {
     return this.#isRelayed ? 0 : Math.max(0, this.#directAt - this.#subscription.position);
   }
 
-  /** Delivers those of some items that were not delivered. Their first sequence must not be after `position`. */
+  /**
+   * Delivers the items of a batch that have not been delivered yet. The batch must not start after
+   * `position`.
+   */
   accept(source: RawSource, frames: Uint8Array, count: number, at: number): void {
     const known = Math.min(count, Math.max(0, this.#subscription.position - at));
     let offset = 0;
@@ -113,7 +120,7 @@ export class TreeMember {
     );
   }
 
-  /** Passes delivered items on. */
+  /** Forwards delivered items to the children. */
   passOn(frames: Uint8Array, items: number): void {
     for (const links of this.#children.values()) {
       for (const link of links) {

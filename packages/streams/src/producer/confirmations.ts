@@ -52,12 +52,15 @@ export interface ConfirmationsInit extends ConfirmOptions {
 }
 
 /**
- * The items of a producer that were sent and that too few keepers have synced. A keeper that subscribes starts with the
- * oldest of them instead of the next item, and skips those that it has already.
+ * Holds the items that a producer has sent and too few keepers have synced. A keeper that
+ * subscribes starts with the oldest of these items instead of the next new item, and skips the
+ * items that it already has.
  *
  * Invariants:
- * 1. A call resolves only if enough keepers that are subscribed now have reported a range that contains its item. What
- *    a former subscription reported does not count, because its disk may have been replaced or now belong to another.
+ * 1. A call resolves only if enough currently subscribed keepers have reported a range that
+ * contains its item. Reports
+ *    from an earlier subscription do not count, because its disk may have been replaced or moved to
+ * another keeper.
  * 2. Calls are settled in order, unless they are aborted.
  * 3. The batches are consecutive, and contain all distributed items from `#settled` on.
  */
@@ -106,7 +109,10 @@ export class Confirmations {
     return { sequence, batches: this.#batches.map(({ batch }) => batch) };
   }
 
-  /** Waits for the confirmation of the item with a sequence, which is being sent. Rejects with `UNKNOWN_OUTCOME`. */
+  /**
+   * Waits for the confirmation of the item that is being sent with this sequence number. Rejects
+   * with `UNKNOWN_OUTCOME`.
+   */
   add(sequence: number, item: unknown, signal: AbortSignal | undefined): Promise<void> {
     const confirmed = this.#calls.add({ sequence, item }, signal);
     if (signal === undefined) return confirmed;
@@ -122,7 +128,7 @@ export class Confirmations {
     if (this.#settled < this.#end) await this.#waits.add(this.#end, signal);
   }
 
-  /** Keeps a batch, whose first item has a sequence, until it is confirmed. */
+  /** Keeps a batch until it is confirmed. `sequence` is the number of its first item. */
   push(batch: EncodedBatch, sequence: number): void {
     invariant(sequence === this.#end, "every item of a confirming producer is in a batch");
     batch.buffer?.hold();
@@ -132,7 +138,10 @@ export class Confirmations {
     this.#watch();
   }
 
-  /** Adds the subscription of a keeper. It replaces an earlier one of the same node, whose end may not be known yet. */
+  /**
+   * Adds a keeper's subscription. It replaces an earlier subscription from the same node, which may
+   * not be known to have ended.
+   */
   join(peer: PeerId, itemBytesMax: number): Keeper {
     const keeper = { peer, itemBytesMax, from: 0, to: 0 };
     this.#keepers.set(peer, keeper);
@@ -167,7 +176,10 @@ export class Confirmations {
     this.#settle(this.#end, reason);
   }
 
-  /** The error for an item that has waited to be sent since a time, if keepers have been lacking for too long. */
+  /**
+   * Returns the error for an item that has been waiting since `sinceMs`, if there have been too few
+   * keepers for too long.
+   */
   refusalOf(item: unknown, sinceMs: number): MosaikError | undefined {
     const lackingMs = this.clock.monotonic() - Math.max(sinceMs, this.#lackingSinceMs ?? Infinity);
     if (lackingMs < keeperWaitMs) return undefined;
@@ -201,7 +213,10 @@ export class Confirmations {
     this.#settle(next, undefined);
   }
 
-  /** Settles the calls before a sequence: rejects them if there is a reason to, and resolves them otherwise. */
+  /**
+   * Settles the calls before the sequence number `end`. They are rejected if there is a `reason`,
+   * and resolved otherwise.
+   */
   #settle(end: number, reason: string | undefined): void {
     if (end <= this.#settled) return;
     this.#settled = end;

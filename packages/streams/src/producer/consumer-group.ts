@@ -30,13 +30,14 @@ export interface ConsumerGroupInit {
 }
 
 /**
- * One consumer group at its coordinator, which is a producer or a keeper. It gives each item to a member until one has
- * finished it.
+ * A consumer group at its coordinator, which is a producer or a keeper. It keeps assigning each
+ * item until a member has finished it.
  *
  * Invariants:
- * 1. An item leaves the queue only when a member says that it is done, or as part of a gap, which members are told of
- *    until one has acknowledged it.
- * 2. At most one member has items of a key.
+ * 1. An item leaves the queue only when a member acknowledges it, or as part of a gap. A gap is
+ * reported until a
+ *    member has acknowledged it.
+ * 2. At most one member has items with the same key.
  */
 export class ConsumerGroup implements MemberOwner {
   readonly name: string;
@@ -47,7 +48,10 @@ export class ConsumerGroup implements MemberOwner {
   readonly #init: ConsumerGroupInit;
   /** The timers that end the backoff of failed items. */
   readonly #backoffs = new Set<Timer>();
-  /** By producer, the lost items that no member was told of. `isOpenEnded`: an unknown number of others too. */
+  /**
+   * The lost items that have not been reported to a member, by producer. `isOpenEnded` means that
+   * an unknown number of further items is lost too.
+   */
   readonly #missed = new Map<PeerId, { count: number; isOpenEnded: boolean }>();
   /** What the status of the node shows: stuck members, and items that no member can read. */
   readonly #problems = new Map<MemberStream | "unreadable", Disposable>();
@@ -118,7 +122,8 @@ export class ConsumerGroup implements MemberOwner {
     const candidates = new Set(this.isStopped ? [] : this.members);
     const shareMax = Math.ceil(this.queue.waiting.items / Math.max(1, candidates.size));
     for (let member = leastBusy(candidates); member !== undefined; member = leastBusy(candidates)) {
-      // While even the least busy member has items left, none is idle: then more at a time take fewer writes.
+      // If even the least busy member still has items, no member is idle, and larger assignments
+      // save writes.
       if (member.fill(Math.max(1, shareMax, member.unacknowledged))) {
         member.servedAt = ++this.#serves;
       } else candidates.delete(member);
@@ -219,7 +224,10 @@ export class ConsumerGroup implements MemberOwner {
   }
 }
 
-/** The member with room that has the fewest items; of equal ones, the member that has waited longest. */
+/**
+ * Returns the member that has room and the fewest items. On a tie, the member that has waited
+ * longest wins.
+ */
 function leastBusy(members: ReadonlySet<MemberStream>): MemberStream | undefined {
   let best: MemberStream | undefined;
   for (const member of members) {

@@ -10,7 +10,10 @@ export interface ConsumerGroupsInit {
   readonly context: ServiceContext;
   /** Name of the stream. */
   readonly stream: string;
-  /** How many groups without members are kept, if forgetting one loses nothing. Default: all. */
+  /**
+   * How many groups without members are kept, for coordinators that can forget a group without
+   * losing items. Default: all.
+   */
   readonly idleMax?: number;
   /** Called when items of a group may have been finished, or may have left its queue. */
   onProgress(group: ConsumerGroup): void;
@@ -55,7 +58,10 @@ export class ConsumerGroups {
     return this.#groups.get(name);
   }
 
-  /** True if a group exists or a peer may start it. A group never has to make room for another one. */
+  /**
+   * True if the group exists or the peer may start it. An existing group is never evicted for a new
+   * group.
+   */
   hasRoomFor(name: string, peer: PeerId): boolean {
     if (this.#groups.has(name)) return true;
     const founded = [...this.#founders.values()].filter((founder) => founder === peer);

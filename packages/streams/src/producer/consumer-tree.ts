@@ -10,13 +10,18 @@ interface Place {
   readonly stream: OutgoingStream;
   readonly link: StreamLink;
   /**
-   * `direct`: the producer sends it the items. `asked`: so it does, while `parent` is asked to take this consumer.
-   * `moving`: so it does, until the consumer has reached `parent`. `relayed`: `parent` sends them.
+   * How the consumer gets its items:
+   *
+   * - `direct`: from the producer.
+   * - `asked`: from the producer, while `parent` is asked to accept the consumer.
+   * - `moving`: from the producer, until the consumer has connected to `parent` and the parent has
+   *   caught up.
+   * - `relayed`: from `parent`.
    */
   state: "direct" | "asked" | "moving" | "relayed";
   parent: Place | undefined;
   readonly children: Set<Place>;
-  /** Times until which it gets no parent, or no children, monotonic ms. */
+  /** The monotonic times until which the consumer gets no parent, and no children. */
   staysUntilMs: number;
   unfitUntilMs: number;
   failures: number;
@@ -38,14 +43,17 @@ export interface TreeProducer {
 }
 
 /**
- * The tree in which consumers pass the items of a producer on: the producer feeds a few, each of these a few more.
+ * The tree in which consumers forward a producer's items. The producer feeds a few consumers, and
+ * each of them feeds a few more.
  *
  * Invariants:
- * 1. A consumer gets the items from the producer unless it has said that its parent has reached it, and again as soon
+ * 1. A consumer gets its items from the producer until it reports that its parent has caught up,
+ * and again as soon
  *    as it asks for them.
- * 2. The links to all consumers stay open: the producer decides about each of them, and ends its subscription.
- * 3. No consumer is above itself.
- * 4. Only consumers that hold the right to pass items on have children.
+ * 2. The links to all consumers stay open, so the producer still admits each consumer and can end
+ * its subscription.
+ * 3. The tree has no cycles.
+ * 4. Only consumers with the `relay` right have children.
  */
 export class ConsumerTree {
   readonly #producer: TreeProducer;
@@ -74,7 +82,7 @@ export class ConsumerTree {
     return this.#places.size === 0;
   }
 
-  /** The consumers that the producer sends nothing. */
+  /** The consumers that get their items from a parent. */
   get relayed(): readonly OutgoingStream[] {
     return [...this.#places.values()].flatMap(({ stream, state }) =>
       state === "relayed" ? [stream] : [],
@@ -91,7 +99,10 @@ export class ConsumerTree {
     stream.onOther = (message) => this.#receive(place, message);
   }
 
-  /** Removes a consumer whose subscription has ended. Returns true if the producer sent it nothing. */
+  /**
+   * Removes a consumer whose subscription has ended. Returns true if it got its items from a
+   * parent.
+   */
   remove(stream: OutgoingStream): boolean {
     const place = this.#places.get(stream);
     if (place === undefined) return false;
@@ -112,7 +123,9 @@ export class ConsumerTree {
     }
   }
 
-  /** Keeps a batch for consumers that ask for it. `sequence`: that of its first item. */
+  /**
+   * Keeps a batch for consumers that lose their parent. `sequence` is the number of its first item.
+   */
   push(batch: EncodedBatch, sequence: number): void {
     const { position, waiting } = this.#recent;
     if (position + waiting.items !== sequence) this.#recent.clear(sequence);

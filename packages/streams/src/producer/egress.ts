@@ -15,13 +15,17 @@ function refillMs(budget: TokenBucket, nowMs: number): number {
 }
 
 /**
- * Limit of the bytes per second that a producer sends to all of its consumers. Consumers that have items waiting
- * get equal shares: the one that has received least is next (start-time fair queueing, Goyal et al., 1996).
+ * Limits the bytes per second that a producer sends to all of its consumers. Consumers with waiting
+ * items get equal shares, because the consumer that has received the least goes next (start-time
+ * fair queueing, Goyal et al., 1996).
  */
 export class SharedEgress {
   readonly #clock: Clock;
   readonly #budget: TokenBucket;
-  /** Bytes that were sent to each consumer. One that has caught up starts again with the others. */
+  /**
+   * The bytes sent to each consumer. A consumer that has caught up starts again level with the
+   * others.
+   */
   readonly #received = new Map<Pace, number>();
   readonly #waiting = new Set<Pace>();
   #latest = 0;

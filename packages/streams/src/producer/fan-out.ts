@@ -42,9 +42,9 @@ export type SendOutcome = "sent" | "full" | "offline" | "closed";
 const noStreams: ReadonlySet<OutgoingStream> = new Set();
 
 /**
- * Distribution of a producer's encoded items to all of its consumers. Items are framed once, in
- * batches that the consumers share. A batch ends when its buffer is full, and at the end of each turn
- * of the event loop.
+ * Distributes a producer's encoded items to all of its consumers. Items are framed once, in batches
+ * that the consumers share. A batch ends when its buffer is full, and at the end of each turn of
+ * the event loop.
  */
 export class FanOut {
   readonly definition: StreamIdentity;
@@ -82,11 +82,20 @@ export class FanOut {
   #flushes: PendingCalls<number> | undefined;
   /** Runs while the producer waits for its consumers. */
   #stall: Timer | undefined;
-  /** True if it has waited long enough, and goes on until they have caught up or are disconnected. */
+  /**
+   * True if the producer has waited long enough for its slow consumers. It then continues until
+   * they have caught up or are disconnected.
+   */
   #isStalled = false;
-  /** The slow consumers that it does not wait for. Only these are disconnected, when they are over their limits. */
+  /**
+   * The slow consumers that the producer no longer waits for. Only they are disconnected when they
+   * exceed their limits.
+   */
   #overrun: readonly OutgoingStream[] = [];
-  /** True if it would be online with the members of its groups alone, or with no consumer. */
+  /**
+   * True if the producer would be online with only the members of its groups, or with no consumer
+   * at all.
+   */
   #needsNoOthers = false;
   #producerStats: ProducerStats | undefined;
   #sequence = 0;
@@ -215,8 +224,8 @@ export class FanOut {
   }
 
   /**
-   * Evaluates the filters of the consumers for the next item. False if none of them wants it: {@link skip} follows.
-   * Otherwise {@link append} does.
+   * Evaluates the consumers' filters for the next item. If no consumer wants the item, it returns
+   * false and the caller must call {@link skip}. Otherwise the caller must call {@link append}.
    */
   isWanted(value: unknown): boolean {
     const selections = this.#subscribers?.selections;
@@ -433,7 +442,7 @@ export class FanOut {
     this.#resolveFlushes();
   }
 
-  /** Distributes the news that no consumer wants any of the last items. */
+  /** Tells the consumers about a batch in which no filter matched any item. */
   #distributeSelected(
     active: ReadonlySet<OutgoingStream>,
     selected: ReadonlyMap<Selection, EncodedBatch> | undefined,
@@ -496,8 +505,9 @@ export class FanOut {
   }
 
   /**
-   * Ends the wait for slow consumers after a while, if the producer can go on without them. Otherwise it only warns: it
-   * would wait all the same, and their queues would be lost.
+   * Stops waiting for slow consumers after a while, if the producer can continue without them.
+   * Otherwise it only warns, because the producer would still have to wait for a consumer, and
+   * their queues would be lost.
    */
   #watchStall(): Timer {
     const { clock } = this.#environment.context;

@@ -12,9 +12,9 @@ export class FirstConsumers {
   readonly #environment: StreamsEnvironment;
   readonly #stream: StreamId;
   readonly #onEnd: () => void;
-  /** For each node of which a consumer has arrived, how many have. */
+  /** The number of consumers that have arrived from each node. */
   readonly #arrived = new Map<PeerId, number>();
-  /** The nodes of which all consumers have arrived. */
+  /** The nodes whose consumers have all arrived. */
   readonly #complete = new Set<PeerId>();
   #timer: Timer | undefined;
   #subscriptions: readonly Disposable[] = [];
@@ -30,7 +30,8 @@ export class FirstConsumers {
    * consumer tells how many its node has: `consumersOfNode`.
    */
   arrive(peer: PeerId, consumersOfNode: number): void {
-    // Nodes that are refused can come in any number while no consumer starts the time limit.
+    // Any number of nodes can be refused before an accepted consumer starts the time limit, so
+    // bound this map.
     if (!this.#arrived.has(peer) && this.#arrived.size >= rememberedMax) return;
     const arrived = (this.#arrived.get(peer) ?? 0) + 1;
     this.#arrived.set(peer, arrived);

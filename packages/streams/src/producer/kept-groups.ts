@@ -24,18 +24,24 @@ import { ConsumerGroups } from "./consumer-groups.ts";
 import type { Subscribed } from "./subscribers.ts";
 import type { GroupItemOrigin } from "./work-queue.ts";
 
-/** A consumer group that a keeper coordinates, as the reader of the history sees it. */
+/**
+ * A consumer group that a keeper coordinates, as seen by the service that feeds it from the
+ * history.
+ */
 export interface KeptGroup {
   readonly name: string;
   /** The peer whose member has opened the group. */
   readonly openedBy: PeerId;
   /** True if the group has members, and room for more items. */
   readonly wantsItems: boolean;
-  /** Adds consecutive items, framed and back to back. `sequence`: that of the first item. */
+  /** Adds consecutive framed items. `sequence` is the number of the first item. */
   push(origin: GroupItemOrigin, sequence: number, frames: Uint8Array): void;
   /** Reports items that the group will not get. `count` is `undefined` if their number is unknown. */
   lose(producer: PeerId, count: number | undefined): void;
-  /** The oldest unfinished item of each producer that has one. `undefined` until a member has been told of all gaps. */
+  /**
+   * Returns the oldest unfinished item of each producer that has such an item. Returns `undefined`
+   * while a gap has not been acknowledged.
+   */
   unfinished(): Map<PeerId, { incarnation: string; sequence: number }> | undefined;
   /** Forgets the group and disconnects its members. When they subscribe again, it is opened again. */
   restart(): void;
@@ -51,7 +57,7 @@ export interface GroupFeed {
   close(): void;
 }
 
-/** Options of `streams.coordinateGroups()`. */
+/** Options of {@link Streams.coordinateGroups}. */
 export interface KeptGroupsOptions {
   /** Decides which peers may be members, in addition to `allow.consume` of the definition. */
   readonly allow: PeerRule | undefined;

@@ -31,7 +31,10 @@ export class LiveGroups extends ConsumerGroups {
   /** The origin of the items of each run, with the sequence at which the run began. */
   readonly #runStarts = new WeakMap<GroupItemOrigin, number>();
   #current: { readonly incarnation: Uint8Array; readonly origin: GroupItemOrigin } | undefined;
-  /** The groups with full queues that the producer has gone on without. They lose their oldest items. */
+  /**
+   * The groups with full queues that the producer no longer waits for. They lose their oldest
+   * items.
+   */
   readonly #overrun = new WeakSet<ConsumerGroup>();
   /** Runs while a producer that needs no consumer waits for a group. */
   #stall: Timer | undefined;
@@ -90,11 +93,13 @@ export class LiveGroups extends ConsumerGroups {
   }
 
   /**
-   * Limits the space that a producer may fill. It waits for groups with members, unless it drops items.
+   * Limits the space that a producer may fill. The producer waits for groups that have members,
+   * unless its policy drops items.
    *
-   * Any consumer can invent a group and read nothing. So unless groups may hold up the producer, it goes on without a
-   * full group as it does without a slow consumer: one batch at a time while another consumer or group is about to run
-   * out of items, and after a while if it is online without any consumer.
+   * Any consumer can create a group and then read nothing. So unless groups may hold up the
+   * producer, it treats a full group like a slow consumer. It continues one batch at a time while
+   * another consumer or group is about to run out of items, and continues after a while if it is
+   * online without any consumer.
    */
   limit(space: Space, consumers: Iterable<LaggingConsumer>, needsNoConsumer: boolean): Space {
     const { lag, mayHoldUp } = this.#init;
@@ -112,7 +117,7 @@ export class LiveGroups extends ConsumerGroups {
     }
     if (this.#isStalled)
       this.#isStalled = needsNoConsumer && !groups.every((group) => this.#isHalfEmpty(group));
-    // With a group that has room, the producer must go on for that group, and at its pace.
+    // If any group has room, the producer must continue for that group, at that group's pace.
     const isAlone = needsNoConsumer && full.length === groups.length;
     this.#watchStall(!mayHoldUp && isAlone && full.length > 0);
     if (full.length === 0) return left;

@@ -1,10 +1,15 @@
-/** Time that an item may wait at a member without a doubt that the member needs it, milliseconds. */
+/**
+ * If items wait at a member for less than this many milliseconds, the member clearly needs them.
+ */
 const aheadMs = 50;
 
 /** Largest number of items that may wait at a member; its window is a limit too. */
 const waitingMax = 1 << 20;
 
-/** Change of a member's speed that counts as an effect of the limit, and not of chance. */
+/**
+ * The factor by which a member's speed must change to count as an effect of the limit and not as
+ * noise.
+ */
 const effect = 1.25;
 
 /** Items that were sent at some point, until the member has settled them. */
@@ -16,13 +21,14 @@ interface Round {
 }
 
 /**
- * Limit of the items that a member of a consumer group has beyond its concurrency: the smallest one at which the member is as
- * fast as it can be. So fast members are never idle, and a slow one does not keep items that another could
- * process.
+ * The prefetch limit of a group member: how many items it holds beyond its concurrency. The aim is
+ * the smallest limit at which the member runs at full speed, so that a fast member is never idle
+ * and a slow member does not hoard items that others could process.
  *
- * While items wait for less than {@link aheadMs}, the limit grows. Longer waits can have two causes. If the
- * application is slow, a higher limit does not make the member faster, and it is taken back. If the network or
- * the machine is busy, it does, and the limit grows on.
+ * The limit grows while items wait for less than {@link aheadMs}. Longer waits can have two causes.
+ * If the application is slow, a higher limit does not make the member faster, so the increase is
+ * undone. If the network or the machine is busy, a higher limit does help, so the limit keeps
+ * growing.
  */
 export class MemberPace {
   #limit = 1;
@@ -54,7 +60,7 @@ export class MemberPace {
     this.#wasReached = false;
   }
 
-  /** True if the higher one of the last two limits makes the member faster. */
+  /** True if the higher of the last two limits made the member faster. */
   #helps(perMs: number): boolean {
     const { limit, perMs: before } = this.#before;
     return this.#limit > limit ? perMs > before * effect : perMs * effect < before;

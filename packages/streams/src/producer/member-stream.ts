@@ -34,13 +34,16 @@ export interface JoiningMember {
   /** How many handlers the member runs at a time. */
   readonly concurrency: number;
   readonly windowBytes: number;
-  /** The part of the window that is used, if other streams of the connection come first. */
+  /** The part of the window that a low-priority stream uses. */
   readonly bulk: BulkWindow | undefined;
   /** Limits of the bytes per second. */
   readonly limits: PaceLimits;
   /** The version in which the member gets the items of a version. */
   versionFor(version: number): number;
-  /** Converts the frame of an item to the form that the member reads. Returns `undefined` if it has that form. */
+  /**
+   * Converts the frame of an item to the form that the member reads. Returns `undefined` if no
+   * conversion is needed.
+   */
   convert(item: FramedItem): Uint8Array | undefined;
 }
 
@@ -62,7 +65,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
   /** A group gets all items. */
   readonly selection = undefined;
   readonly lag = undefined;
-  /** Number of the last time that the group gave this member items. */
+  /** A counter value that says how recently the group gave this member items. */
   servedAt = 0;
   readonly #member: JoiningMember;
   readonly #owner: MemberOwner;
@@ -136,7 +139,10 @@ export class MemberStream implements LinkListener<StreamMessage> {
     return this.#parcels < concurrency || this.#assigned.size < concurrency + this.#pace.limit;
   }
 
-  /** An item that the member has been working on since a time or longer, if there is one. */
+  /**
+   * Returns an item that the member has been working on since `ms` or earlier, if there is such an
+   * item.
+   */
   workingSince(ms: number): GroupItem | undefined {
     for (const { item, sinceMs } of this.#assigned.values()) {
       if (sinceMs <= ms && item === item.lane.first) return item;

@@ -17,28 +17,28 @@ interface WaitingItem {
 }
 
 /**
- * Queue of the newest items of each key, for one consumer. The consumer asks for more by returning all of its
- * credit; so it never has old items waiting.
+ * Queues the newest item of each key for one consumer. The consumer asks for more by returning all
+ * of its credit, so it never has stale items waiting.
  *
  * Invariants:
- * 1. There is at most one item for each key. They leave in the order in which they were produced.
- * 2. Every item is sent, waiting, dropped because a newer one replaced it, skipped by the filter, or trimmed.
- *    The consumer is told how many were trimmed, because only those are a loss.
+ * 1. There is at most one item for each key. Items leave in the order in which they were produced.
+ * 2. Every item is sent, waiting, replaced by a newer item, skipped by the filter, or trimmed.
+ *    The consumer is told how many were trimmed, because only trimmed items are data loss.
  * 3. The queue is within the lag limits, or holds a single item.
  */
 export class NewestQueue implements OutgoingQueue {
   readonly policy = "latest";
-  /** Always: a newer item is better than any that waits. */
+  /** Always true, because a newer item is better than any waiting item. */
   readonly isStarving = true;
   readonly #lag: Lag;
   readonly #credit: SendCredit;
   readonly #start: number;
   readonly #waiting = new Map<unknown, WaitingItem>();
   #waitingBytes = 0;
-  /** Items that were pushed, skipped ones included; and the skipped ones among them. */
+  /** The number of pushed items including the skipped items, and the number of skipped items. */
   #seen = 0;
   #seenSkipped = 0;
-  /** The same up to the last item that was sent. */
+  /** The same two numbers, up to the last item that was sent. */
   #told = 0;
   #toldSkipped = 0;
   /** Items that were trimmed since the consumer was last told. */

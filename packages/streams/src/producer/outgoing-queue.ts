@@ -7,7 +7,7 @@ import type { SharedBuffer } from "@mosaik/primitives";
 export interface EncodedBatch {
   readonly frames: Uint8Array;
   readonly items: number;
-  /** The buffer of the frames, where it is used again. */
+  /** The buffer that holds the frames, if it is reused. */
   readonly buffer?: SharedBuffer;
   /** The items that were left out, if the consumers do not want all. */
   readonly selected?: SelectedItems;
@@ -59,9 +59,9 @@ export interface MeasuredQueues {
   readonly queuedBytes: number;
 }
 
-/** The part of a producer in the memory for queues. */
+/** A producer's share of the node's queue memory. */
 export interface MemoryShare extends Disposable {
-  /** The limits of its queues, of which that in bytes gets lower when little memory is free. */
+  /** The limits of the producer's queues. The byte limit shrinks when little memory is free. */
   readonly lag: Lag;
 }
 
@@ -69,7 +69,7 @@ export interface MemoryShare extends Disposable {
 export interface QueueLimits {
   /** Adds the queues of a producer with their limits, until the result is disposed. */
   add(queues: MeasuredQueues, lag: Lag): MemoryShare;
-  /** Further limits for queues that were added, which get lower in the same way. */
+  /** Returns further limits for queues that were already added. They shrink in the same way. */
   limit(lag: Lag): Lag;
   /** Counts bytes that were queued, and measures all queues from time to time. */
   count(bytes: number): void;
@@ -124,7 +124,10 @@ export interface QueueSpace extends Space {
 /** The parts of a consumer that the lag policies look at. */
 export interface LaggingConsumer {
   readonly queue: QueueSpace;
-  /** True if its next item waits for a limit of the producer, not for the consumer. */
+  /**
+   * True if the consumer's next item is delayed by the producer's bandwidth limit and not by the
+   * consumer.
+   */
   readonly isPaced: boolean;
   /** True if it has ever returned credit. */
   readonly hasRead: boolean;

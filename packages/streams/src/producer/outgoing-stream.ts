@@ -44,11 +44,17 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
   readonly #bulk: BulkWindow | undefined;
   readonly #onProgress: () => void;
   readonly #onEnd: (stream: OutgoingStream, reason: CloseReason) => void;
-  /** True if items wait until the consumer returns credit: a thousand such consumers must cost little. */
+  /**
+   * True if items wait until the consumer returns credit. This flag keeps a thousand such consumers
+   * cheap.
+   */
   #needsCredit = false;
   /** True if only a limit of the producer delays the next item. */
   #isPaced = false;
-  /** Time from which on it counts as stuck: none while its queue is empty, infinite after credit while it is not. */
+  /**
+   * When the consumer starts to count as stuck. `undefined` while its queue is empty, and infinite
+   * if it has returned credit since the queue began to fill.
+   */
   #stuckAtMs: number | undefined;
   /** Dropped items that the consumer was told of. */
   #toldDropped = 0;
@@ -60,7 +66,7 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
     readonly selection: Selection | undefined;
     readonly lag: Subscribe["lag"];
     readonly isPlain: boolean;
-    /** The part of the consumer's window that is used, if other streams of the connection come first. */
+    /** The part of the consumer's window that a low-priority stream uses. */
     readonly bulk: BulkWindow | undefined;
     readonly limits: PaceLimits;
     readonly version: number;
@@ -143,7 +149,10 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
     this.#link.send({ kind: "end" });
   }
 
-  /** Sends runs and their items at once: selected items are few, and a write costs more than they do. */
+  /**
+   * Sends runs and their items in a single write, because selected items are few and a write costs
+   * more than they do.
+   */
   #sendRuns(runs: readonly number[], { frames, sent }: TakenFrames): void {
     for (let at = 1; at < runs.length; at += 3) this.#toldDropped += runs[at] ?? 0;
     const message = StreamProtocol.message.encode({ kind: "runs", runs: [...runs] });
@@ -151,7 +160,10 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
     sent?.();
   }
 
-  /** Sends waiting items again, from that sequence on, after a time in which another consumer sent them. */
+  /**
+   * Resumes sending from this sequence number, after another consumer has forwarded the items for a
+   * while.
+   */
   resume(sequence: number): void {
     this.#link.send({ kind: "items", sequence });
     this.flush();

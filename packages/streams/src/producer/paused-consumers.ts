@@ -2,7 +2,7 @@ import type { EncodedBatch, Lag, OutgoingQueue, TakenFrames } from "./outgoing-q
 import { SendQueue } from "./send-queue.ts";
 import { withPolicy } from "./shared-resources.ts";
 
-/** Items that paused consumers share, from the oldest that one of them lacks. */
+/** The items that paused consumers share, starting with the oldest item that any of them lacks. */
 interface SharedItems {
   readonly queue: SendQueue;
   /** Bytes of all items that were ever added. */
@@ -19,13 +19,15 @@ export interface PausableStream {
 }
 
 /**
- * Consumers of a producer that have returned no credit for a while. However many they are, an item costs the same: it
- * is added to one queue that they share, and each consumer is a position in it.
+ * The consumers of a producer that have returned no credit for a while. They share a single queue,
+ * in which each consumer is just a position, so an item costs the same however many consumers are
+ * paused.
  *
  * Invariants:
  * 1. The shared queue has all items that a paused consumer may still get.
- * 2. The figures of a paused consumer are those that a queue of its own would have.
- * 3. Consumers with the policy `disconnect` are paused only while the shared queue has room and has dropped nothing:
+ * 2. A paused consumer has the same statistics as if it had its own queue.
+ * 3. Consumers with the policy `disconnect` are paused only while the shared queue has room and has
+ * dropped nothing,
  *    so none of them is too slow.
  */
 export class PausedConsumers<Stream extends PausableStream> {
@@ -46,7 +48,7 @@ export class PausedConsumers<Stream extends PausableStream> {
     return [...this.#dropping.keys(), ...this.#disconnecting.keys()];
   }
 
-  /** One consumer of each policy: the lag policies need to look at no more. */
+  /** One consumer for each policy, which is all that the lag policies need to look at. */
   get examples(): readonly Stream[] {
     const [dropping] = this.#dropping.keys();
     const [disconnecting] = this.#disconnecting.keys();

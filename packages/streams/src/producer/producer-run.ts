@@ -2,8 +2,8 @@ import { type Clock, compareBytes, type Random, TokenBucket } from "@mosaik/prim
 import { newRunsLimit } from "../config.ts";
 
 /**
- * The current run of a producer, which numbers its items from 0. Consumers ignore the items of a run before one that
- * they know.
+ * The current run of a producer, which numbers its items from 0. Consumers ignore items from a run
+ * that is older than the latest run that they know.
  */
 export class ProducerRun {
   readonly #clock: Clock;
@@ -29,12 +29,18 @@ export class ProducerRun {
     return this.#start;
   }
 
-  /** True if a run that a consumer knows is later. It is if the clock was set back before the producer started. */
+  /**
+   * True if a consumer knows a later run. This happens if the clock was set back before the
+   * producer started.
+   */
   isBefore(known: Uint8Array): boolean {
     return compareBytes(known, this.#incarnation) > 0;
   }
 
-  /** Begins a run after one that a consumer knows. `start`: see {@link start}. False if that is not possible now. */
+  /**
+   * Starts a run that is later than the `known` run, at the sequence number `start`. Returns false
+   * if that is not possible now.
+   */
   beginAfter(known: Uint8Array, start: number): boolean {
     const later = newIncarnation(timeOf(known) + 1, this.#random);
     if (compareBytes(later, known) < 0) return false;

@@ -7,10 +7,12 @@ import type { SelectionState, Subscribe } from "../wire.ts";
 import type { EncodedBatch, NewestItem } from "./outgoing-queue.ts";
 
 /**
- * Items that some consumers of a producer want: those that match their filter, or the newest ones of each
- * key. Consumers that ask for the same share a selection, so that it is evaluated once.
+ * The items that some of a producer's consumers want: the items that match their filter, or the
+ * newest item of each key. Consumers with the same request share a selection, so it is evaluated
+ * only once.
  *
- * Invariant: every item is in exactly one batch of a selection: as an item, or in a count of skipped ones.
+ * Invariant: every item is in exactly one batch of a selection, either as an item or in a count of
+ * skipped items.
  */
 export class Selection {
   /** The filter as text for people, if there is one. */
@@ -91,7 +93,10 @@ export class Selection {
 
 const none: EncodedBatch = { frames: new Uint8Array(0), items: 0 };
 
-/** The newest item of each key, in order. Each is a copy: one that waits long keeps no others in memory. */
+/**
+ * Returns the newest item of each key, in order. Each item is copied, so that an item that waits
+ * for long does not keep its whole batch in memory.
+ */
 function newestOf(
   all: EncodedBatch | undefined,
   frames: readonly number[],
@@ -168,7 +173,10 @@ export class Selections {
   readonly #clock: Clock;
   readonly #onForget: () => void;
   readonly #byRequest = new Map<string, Selection>();
-  /** Selections whose last consumer was lost, the oldest first, each with its peer and the timer that ends it. */
+  /**
+   * The selections whose last consumer was lost, oldest first, each with its peer and its expiry
+   * timer.
+   */
   readonly #lost = new Map<Selection, { readonly peer: PeerId; readonly timer: Timer }>();
   #lastNumber = 0;
   #all: readonly Selection[] = [];

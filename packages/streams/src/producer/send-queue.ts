@@ -75,8 +75,9 @@ export class BatchWriter {
   }
 
   /**
-   * Ends a turn of the event loop, after its last batch was taken. Only a small buffer is kept for the next, while its
-   * batches wait: otherwise each of few items would need one.
+   * Ends a turn of the event loop, after its last batch was taken. A small buffer is kept for the
+   * next turn while its batches are still queued, because a quiet producer would otherwise need a
+   * buffer for each item. Large buffers are not kept.
    */
   endTurn(): void {
     this.#lastTurnBytes = this.#turnBytes;
@@ -276,8 +277,8 @@ export class SendQueue implements OutgoingQueue {
   }
 
   /**
-   * Adds the waiting items of another queue that this empty one has not had. Those that the other one does not have
-   * any more count as dropped.
+   * Copies into this empty queue the waiting items of another queue that this queue has not seen.
+   * Items that the other queue no longer has count as dropped.
    */
   copy(other: SendQueue): void {
     const dropped = Math.max(0, other.#position - this.#position);
@@ -327,7 +328,7 @@ export class SendQueue implements OutgoingQueue {
     this.#batches[this.#batches.length - 1] = { ...last, selected };
   }
 
-  /** Counts items that the filter left out, when all before them are gone. */
+  /** Counts filtered items once all items before them have left the queue. */
   #skip(items: number): void {
     this.#position += items;
     this.#filtered += items;

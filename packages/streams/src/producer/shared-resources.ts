@@ -65,7 +65,7 @@ export function withPolicy(lag: Lag, policy: LagPolicy): Lag {
   return new MemoryLag(lag, policy, undefined);
 }
 
-/** Limits that follow others, and the memory that is free. */
+/** Limits that are derived from other limits, and shrink with the free memory. */
 class MemoryLag implements Lag {
   readonly policy: LagPolicy;
   readonly itemsMax: number;
@@ -86,8 +86,8 @@ class MemoryLag implements Lag {
 }
 
 /**
- * The end of a turn of the event loop. All producers of a node send in one step then, so that their items share writes:
- * each write costs as much as a hundred items.
+ * Runs callbacks at the end of a turn of the event loop. All producers of a node send in that one
+ * step so that their items share writes, because a write costs as much as a hundred items.
  */
 export class TurnEnd {
   readonly #task: OncePerTurn;

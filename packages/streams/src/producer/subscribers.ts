@@ -62,8 +62,9 @@ export interface SubscribedProducer {
 }
 
 /**
- * The consumers of a producer, and how each gets its items: from a queue of its own, together with other paused
- * consumers, as a member of a group, or through other consumers.
+ * The consumers of a producer. Each gets its items in one of four ways: from its own queue, from
+ * the queue that paused consumers share, as a member of a group, or from another consumer in the
+ * tree.
  */
 export class Subscribers {
   /** The consumers that get each batch. The others are paused, relayed, or members of groups. */
@@ -275,7 +276,8 @@ export class Subscribers {
     for (const stream of this.direct) {
       const { policy, waiting } = stream.queue;
       stream.sendLastGap();
-      // With `latestBy`, each waiting item is all that the consumer would have got of its key.
+      // With `latestBy`, each waiting item is the only value that the consumer would have received
+      // for its key.
       const hasKeysWaiting = stream.lag?.key !== undefined && waiting.items > 0;
       const wantsWaiting = policy !== "latest" || hasKeysWaiting;
       if (wantsWaiting) stats.countLost(waiting.items);
@@ -365,7 +367,8 @@ export class Subscribers {
     const selection =
       choice && isSameVersion && isSameForm ? this.selections.join(choice) : undefined;
     const chosen = policyFor(message.lag, selection, settings);
-    // A keeper that is too slow gets the unconfirmed items when it subscribes again; dropped ones it would never get.
+    // A slow keeper that is disconnected gets the unconfirmed items when it resubscribes. It would
+    // never get dropped items.
     const policy = message.keeps && chosen === "drop-oldest" ? "disconnect" : chosen;
     const isLatest = policy === "latest";
     const lag = isLatest
@@ -458,8 +461,9 @@ export class Subscribers {
   }
 
   /**
-   * Makes sure that this run is not before one that a consumer knows. Otherwise a new run begins, and other
-   * consumers subscribe again. Returns false if that is not possible now.
+   * Makes sure that the current run is not older than a run that a consumer knows. If it is older,
+   * a new run starts and the other consumers resubscribe. Returns false if that is not possible
+   * now.
    */
   #ensureLatest(known: Uint8Array): boolean {
     const { run } = this.#producer;

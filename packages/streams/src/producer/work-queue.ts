@@ -1,6 +1,6 @@
 import { invariant, type PeerId } from "@mosaik/primitives";
 
-/** Where items of a consumer group come from. */
+/** The producer and the run that items of a consumer group come from. */
 export interface GroupItemOrigin {
   readonly producer: PeerId;
   /** Id of the producer's run. */
@@ -31,7 +31,7 @@ export interface GroupItem extends FramedItem, Linked<GroupItem> {
   unreadableFor: WeakSet<object> | undefined;
 }
 
-/** The unfinished items of one key, in order. An item without a key has a lane of its own. */
+/** The unfinished items with one key, in order. An item without a key has its own lane. */
 export interface Lane extends Linked<Lane> {
   readonly key: number | undefined;
   /** `unreadable`: ready, but only for some members. `held`: taken back from a member, and not released yet. */
@@ -118,7 +118,10 @@ export class WorkQueue {
     return (untried ?? this.#ready.first)?.first;
   }
 
-  /** Marks an item as assigned: one that {@link peek} returned, or the one after the last of its parcel. */
+  /**
+   * Marks an item as assigned. It must be the item that {@link peek} returned, or the item that
+   * follows its parcel.
+   */
   assign(item: GroupItem): void {
     const { lane } = item;
     invariant(item === (lane.lastAssigned?.next ?? lane.first), "a key is assigned in order");
@@ -156,7 +159,7 @@ export class WorkQueue {
     return count;
   }
 
-  /** Lets members have a lane that was taken back, before all others. */
+  /** Makes a lane that was taken back available again, ahead of all other lanes. */
   release(lane: Lane): void {
     if (lane.state === "held") this.#offer(lane, "first"); // otherwise its items were dropped meanwhile
   }
