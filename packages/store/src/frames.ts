@@ -5,7 +5,10 @@ import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
 export interface Frames {
   readonly frames: Uint8Array;
   readonly items: number;
-  /** Version of the stream that the items have. `undefined`: that of its definition. */
+  /**
+   * The version of the stream in which the items are encoded. `undefined` means the version of the
+   * definition.
+   */
   readonly version?: number | undefined;
 }
 

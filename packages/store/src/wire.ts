@@ -62,9 +62,10 @@ const RetainedRun = v.object({
 export const runsPerMessage = 128;
 
 /**
- * History to reader, in reply to `list`: the retained items of each run. A run that ends at 0 says that the history
- * receives its producer, and will add nothing of earlier runs. `more`: another follows. `keepers`: the keepers that the history
- * knows, itself included if it is one.
+ * History to reader, in reply to `list`: the retained items of each run. A run that ends at 0 means
+ * that the history is subscribed to its producer and will add nothing from earlier runs. `more`
+ * means that another message follows. `keepers` lists the keepers that the history knows, including
+ * itself if it has a disk.
  */
 const Holdings = v.object({
   kind: v.literal("holdings"),
@@ -160,7 +161,10 @@ const Version = v.object({
   kind: v.literal("version"),
   offsets,
   more: v.boolean(),
-  /** True if the offsets are where earlier runs were left. All of them come before a version if any has changed. */
+  /**
+   * True if the offsets say where earlier runs were left. If any of them has changed, all are sent
+   * before the version.
+   */
   isLeft: v.optional(v.literal(true)),
   /** Number of items that are known to be missing in the view. */
   missed: count(0),

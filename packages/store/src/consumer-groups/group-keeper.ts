@@ -8,18 +8,22 @@ import { type FeedingKeeper, HistoryFeed } from "./history-feed.ts";
 import { PositionsFollower } from "./positions-link.ts";
 
 /**
- * The consumer groups of one retained stream on one keeper. It feeds the groups whose members have chosen this keeper,
- * and copies the positions of the others, so that it can take over.
+ * The consumer groups of one retained stream on one keeper. It feeds the groups whose members have
+ * chosen this keeper, and copies the positions of all other groups so that it can take them over.
  *
- * It also remembers the other keepers, across restarts. A keeper that is away may have the items that are missing here,
- * so a group does not pass over missing items until that keeper has answered or is given up.
+ * It also remembers the other keepers across restarts. An absent keeper may have the items that are
+ * missing here, so a group does not skip missing items until that keeper has answered or has been
+ * given up on.
  */
 export class GroupKeeper {
   readonly #keeper: FeedingKeeper;
   readonly #groups: KeptGroups;
   readonly #feeds = new Map<string, HistoryFeed>();
   readonly #followers = new Map<PeerId, PositionsFollower>();
-  /** The keepers that are away: the timer that gives each up, and the problem that shows it while groups may wait. */
+  /**
+   * The absent keepers, each with the timer that gives up on it and the problem that the status
+   * shows in the meantime.
+   */
   readonly #absent = new Map<PeerId, { readonly timer: Timer; problem?: Disposable }>();
   readonly #trusted: TrustedServers;
   readonly #catalogListener: Disposable;
@@ -57,7 +61,10 @@ export class GroupKeeper {
     return this.#feeds.size > 0;
   }
 
-  /** Remembers keepers with a disk, also those that it has only been told of. Each has the time of its last answer. */
+  /**
+   * Remembers keepers with a disk, including those that it only knows of from other nodes. Each
+   * comes with the time of its last answer.
+   */
   learn(keepers: ReadonlyMap<PeerId, number>): void {
     if (this.#isStopped) return;
     const { environment, positions, absentKeeperMs } = this.#keeper;
@@ -81,7 +88,10 @@ export class GroupKeeper {
     for (const feed of [...this.#feeds.values()]) feed.onRetained(runs);
   }
 
-  /** Lets members finish what they have, for a moment, then disconnects them and stores the positions. Idempotent. */
+  /**
+   * Gives members a moment to finish their items, then disconnects them and stores the positions.
+   * Idempotent.
+   */
   async close(): Promise<void> {
     this.#isStopped = true;
     this.#catalogListener[Symbol.dispose]();
@@ -111,8 +121,9 @@ export class GroupKeeper {
 
   #copy(group: GroupPosition): void {
     if (this.#isStopped || !this.#keeper.positions.merge(group)) return;
-    // If the group has come further at another keeper, the queue here has items that are done. A position can also be
-    // news only because the progress here is not saved yet, and then a restart would abort handlers for nothing.
+    // If the group has advanced further at another keeper, the queue here holds finished items. But
+    // a position can also look new only because the progress here is not saved yet, and a restart
+    // would then abort handlers for nothing.
     const feed = this.#feeds.get(group.name);
     if (feed?.isBehind(positionOf(group.offsets))) feed.group.restart();
   }

@@ -5,14 +5,14 @@ import { groupLimits, producerRunsMax } from "../config.ts";
 import type { BlockLog } from "../history/block-storage.ts";
 import { compareOffsets, type Position, type RunOffset } from "../position.ts";
 
-/** How far a consumer group has come. */
+/** The progress of a consumer group. */
 export interface GroupPosition {
   readonly name: string;
-  /** One for each run that the group has read, the oldest run first. */
+  /** An offset for each run that the group has read, oldest run first. */
   readonly offsets: readonly RunOffset[];
   /** When the group last had members, in wall-clock milliseconds. */
   readonly usedAtMs: number;
-  /** The peer that has started the group, if that was at this keeper. */
+  /** The peer that started the group, if it did so at this keeper. */
   readonly founder?: PeerId | undefined;
 }
 
@@ -38,17 +38,18 @@ const Stored = v.object({
 });
 
 /**
- * What a keeper stores for the consumer groups of a stream: their positions, the other keepers that it knows of, and
- * the runs that have ended cleanly.
+ * What a keeper stores for the consumer groups of a stream: their positions, the other keepers that
+ * it knows of, and the runs that have ended cleanly.
  *
- * Invariant: an offset only moves forward. Any offset that a keeper ever reported is true, so two positions merge to the
- * later offset of each run, and a position that is lost or out of date only causes repeats. One offset for each producer
- * would not do: a keeper that has never met the others can lead a group past a run without knowing of it.
+ * Invariant: an offset only moves forward. Any offset that a keeper has ever reported is true, so
+ * two positions merge to the later offset in each run, and a lost or outdated position only causes
+ * redeliveries. A single offset per producer would not be enough, because a keeper that has never
+ * met the others can lead a group past a run without knowing of it.
  */
 export class GroupPositions {
   /** The other keepers, whether or not they are running. Call {@link save} after a change. */
   readonly keepers = new Set<PeerId>();
-  /** Those of them that are known to have a disk. Call {@link save} after a change. */
+  /** The other keepers that are known to have a disk. Call {@link save} after a change. */
   readonly durableKeepers = new Set<PeerId>();
   /** The peer ids under which this storage was used. A node without a stored key has a new one after each start. */
   #owners: readonly PeerId[] = [];
@@ -103,8 +104,8 @@ export class GroupPositions {
   }
 
   /**
-   * True if a group is known or can be added, by a `founder` or as a copy from another keeper. Forgets a group that has
-   * not been used for long, to make room.
+   * True if the group is known or can be added, either by a `founder` or as a copy from another
+   * keeper. To make room, it forgets a group that has been unused for a long time.
    */
   hasRoomFor(name: string, founder?: PeerId): boolean {
     if (this.#groups.has(name)) return true;
@@ -123,7 +124,7 @@ export class GroupPositions {
     this.save();
   }
 
-  /** True if a keeper is this storage itself, which is never away. */
+  /** True if a keeper is this very storage under one of its peer ids, and so is never away. */
   wasOwnedBy(keeper: PeerId): boolean {
     return this.#owners.includes(keeper);
   }
@@ -146,7 +147,10 @@ export class GroupPositions {
     return offset.sequence >= (this.#ends.get(runOf(offset))?.sequence ?? Infinity);
   }
 
-  /** Forgets a keeper for good. It may have had whole runs between the known ones, so no restart is safe any more. */
+  /**
+   * Forgets a keeper permanently. It may have had whole runs between the known runs, so no producer
+   * restart can be treated as free of gaps any more.
+   */
   giveUp(keeper: PeerId): void {
     this.keepers.delete(keeper);
     if (this.durableKeepers.delete(keeper)) this.#ends.clear();
@@ -233,7 +237,9 @@ export class GroupPositions {
   }
 }
 
-/** The latest offset of each producer, of offsets with the oldest run first. */
+/**
+ * Returns the latest offset of each producer. The offsets must be sorted with the oldest run first.
+ */
 export function positionOf(offsets: readonly RunOffset[]): Position {
   return new Map(offsets.map(({ producer, ...offset }) => [producer, offset]));
 }

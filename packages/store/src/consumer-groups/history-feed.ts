@@ -15,7 +15,7 @@ export interface FeedingKeeper {
   readonly positions: GroupPositions;
   /** The other nodes whose histories are trusted; `undefined` for all. */
   readonly servers: PeerPredicate | undefined;
-  /** How long a keeper that is away or silent is waited for, in milliseconds. */
+  /** How long to wait for a keeper that is away or silent, in milliseconds. */
   readonly absentKeeperMs: number;
 }
 
@@ -27,7 +27,10 @@ export class HistoryFeed implements GroupFeed {
   #reader: ReplayReader | undefined;
   /** Calls that return credit to the histories. They wait while the group has enough items. */
   #credits: (() => void)[] = [];
-  /** Where the reader has left runs. Each is saved once the group has finished the run's items. */
+  /**
+   * The offsets at which the reader left earlier runs. Each is saved once the group has finished
+   * the run's items.
+   */
   #left: RunOffset[] = [];
   #saveTimer: Timer | undefined;
   #isClosed = false;
@@ -43,7 +46,10 @@ export class HistoryFeed implements GroupFeed {
     return this.#reader !== undefined && !reaches(this.#position ?? new Map(), position);
   }
 
-  /** How far the group has come here; `undefined` before the start, and until a member has been told of all gaps. */
+  /**
+   * The group's progress at this keeper. It is `undefined` before the start, and while a gap has
+   * not been acknowledged.
+   */
   get #position(): Position | undefined {
     const unfinished = this.group.unfinished();
     if (this.#reader === undefined || unfinished === undefined) return undefined;
@@ -106,7 +112,7 @@ export class HistoryFeed implements GroupFeed {
     this.#reader?.reportOwn(runs);
   }
 
-  /** Looks again at which keepers there are. */
+  /** Checks again which keepers exist. */
   review(): void {
     this.#reader?.review();
   }

@@ -40,7 +40,10 @@ import {
 import type { RetainedRun } from "./retained-blocks.ts";
 import type { StoredHistory } from "./stored-history.ts";
 
-/** Creates the initial state for a consumer: encoded items, and the offset up to which they stand for all. */
+/**
+ * Creates the initial state for a consumer. It returns the encoded items, and the offset before
+ * which they replace all items.
+ */
 export type EncodedInitialState = (consumer: PeerId) => {
   readonly place: Offset;
   readonly items: Iterator<Uint8Array>;
@@ -166,7 +169,9 @@ export class HistoryServer {
     }
   }
 
-  /** Disconnects the readers that may read nothing any more, or no longer a source that they use. */
+  /**
+   * Disconnects the readers that have lost the right to every source, or to a source that they use.
+   */
   #review(): void {
     for (const stream of this.#streams.values()) {
       for (const [link, access] of [...stream.links]) {
@@ -484,7 +489,10 @@ class ServedReader implements LinkListener<HistoryMessage> {
   }
 }
 
-/** Items in the latest version that a reader knows; `undefined` if they cannot be converted to one. */
+/**
+ * Converts items to the latest version that a reader knows. Returns `undefined` if the reader knows
+ * no version that they can be converted to.
+ */
 function convertFrames(
   { definition, translation }: ServedStream,
   request: OpenReplay,

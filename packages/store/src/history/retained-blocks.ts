@@ -65,14 +65,17 @@ interface Run {
  * The retained items of a stream, in blocks.
  *
  * Invariants:
- * 1. The limits for items and bytes are never exceeded; after {@link RetainedBlocks.expire} neither is
- *    the one for age, by any block.
- * 2. Beyond the limits for items and bytes, the items that came first are dropped first, in blocks of at most an
- *    eighth of the limits.
- * 3. The items of a run are in order and stored once. Items that were not retained leave a gap between
- *    blocks, before the first or after the last.
- * 4. A sealed block never changes, except its times if the clock that gave them was wrong.
- * 5. An item that was retained at or after a time never counts as older than this time.
+ * 1. The limits for items and bytes are never exceeded. After {@link RetainedBlocks.expire}, no
+ * block exceeds the
+ *    age limit either.
+ * 2. When the limit for items or bytes is reached, the items that arrived first are dropped first,
+ * in blocks of at
+ *    most an eighth of the limit.
+ * 3. The items of a run are in order and stored once. Items that were not retained leave a gap
+ * between
+ *    blocks, before the first block or after the last block.
+ * 4. A sealed block never changes, except that its times are corrected if the clock was wrong.
+ * 5. An item that was retained at or after some time never counts as older than that time.
  */
 export class RetainedBlocks {
   readonly #limits: HistoryLimits;
@@ -202,20 +205,27 @@ export class RetainedBlocks {
     }
   }
 
-  /** Corrects the times of the blocks that were not restored: the clock was set by that much. */
+  /**
+   * Corrects the times of the blocks that were not restored from the storage, after the clock was
+   * adjusted by `ms`.
+   */
   shift(ms: number): void {
     for (const block of this.#blocks) block?.shift(ms);
   }
 
   /** Drops blocks that exceed the age limit. */
   expire(nowMs: number): void {
-    // Each run on its own: items that were copied from another node are older than the blocks before them.
+    // Check each run separately, because items that were copied from another node are older than
+    // the blocks before them.
     for (const { blocks } of this.#runs.values()) {
       while (blocks[0] && nowMs - blocks[0].toMs > this.#limits.ageMs) this.#drop(blocks[0]);
     }
   }
 
-  /** Removes a damaged block, which leaves gaps. Its `intact` records, which are in order, stay as blocks of their own. */
+  /**
+   * Removes a damaged block, which leaves gaps. Its `intact` records, which are in order, remain as
+   * separate blocks.
+   */
   remove(block: Block, intact: readonly PlacedRecord[] = []): void {
     const run = this.#runs.get(keyOf(block.producer, block.incarnation));
     if (run === undefined || block.isDropped) return;
@@ -544,7 +554,10 @@ export class Block {
   }
 }
 
-/** Dropped items: those before `end`, and after an earlier entry, were retained until `toMs`. */
+/**
+ * The dropped items between the previous entry and `end`. All of them were first retained at or
+ * before `toMs`.
+ */
 export interface DroppedItems {
   readonly end: number;
   readonly toMs: number;

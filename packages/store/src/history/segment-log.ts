@@ -14,7 +14,7 @@ import type {
 import { checkFormat, headerBytes, historyFormat, RecordFormat } from "./record-format.ts";
 import { type ByteRange, scanSegment } from "./segment-scan.ts";
 
-/** Where a record is: its segment, and the range of its header and frames. */
+/** The location of a record: its segment, and the byte range of its header and frames. */
 interface SegmentPlace {
   readonly segment: Segment;
   readonly from: number;
@@ -155,7 +155,8 @@ class SegmentLog implements BlockLog<SegmentPlace> {
       try {
         await file.write(segment.size, segment.format.encode(records, segment.size));
       } catch (error) {
-        // After a failed sync the system may go on showing bytes that never reach the disk.
+        // After a failed sync, the operating system may keep showing bytes that never reach the
+        // disk.
         await file.truncate(segment.size).catch(() => {}); // the first error says more
         throw error;
       }
@@ -310,7 +311,10 @@ class SegmentLog implements BlockLog<SegmentPlace> {
     await file?.close();
   }
 
-  /** Makes a change in its turn. After one has failed, only opening the log again tells what is on the disk. */
+  /**
+   * Makes a change after all earlier calls. Once a change has failed, the content of the disk is
+   * unknown until the log is reopened.
+   */
   #change<Value>(act: () => Promise<Value>): Promise<Value> {
     return this.#inOrder(async () => {
       invariant(!this.#hasFailed, "a log is not changed after a change has failed");

@@ -10,7 +10,10 @@ export interface ScannedSegment {
   readonly records: readonly { readonly header: RecordHeader; readonly at: number }[];
   /** Number of unreadable parts before `end`. */
   readonly damaged: number;
-  /** Offset from which on the file has the remains of an interrupted write; its size if there are none. */
+  /**
+   * The offset at which the remains of an interrupted write begin, or the size of the file if there
+   * are none.
+   */
   readonly end: number;
   readonly size: number;
 }

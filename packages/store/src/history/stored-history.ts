@@ -73,7 +73,7 @@ export class StoredHistory {
   #waiting: (() => void)[] = [];
   readonly #failedReads = new WeakMap<Block, number>();
   readonly #steps: ClockSteps;
-  /** The producers that were subscribed to and of which no item has been added since. */
+  /** The producers that the history has subscribed to and has not received an item from since. */
   readonly #expected = new Set<PeerId>();
   #damaged = 0;
   #hasWarnedOfSize = false;
@@ -132,8 +132,9 @@ export class StoredHistory {
   }
 
   /**
-   * The retained items of each run. With a time, also where items of that age or newer start. A run that ends at 0
-   * only says that this history receives its producer, and will add nothing of earlier runs.
+   * Returns the retained items of each run. Given `sinceMs`, it also says where the items from that
+   * time on start. A run that ends at 0 only means that this history is subscribed to its producer,
+   * and will add nothing from earlier runs.
    */
   runs(sinceMs?: number): RetainedRun[] {
     this.#expire();
@@ -230,7 +231,7 @@ export class StoredHistory {
     if (items !== this.blocks.items) this.#init.onChange();
   }
 
-  /** Without this, all items would seem too old after a clock that was behind is set. */
+  /** Without this, all items would seem too old after a slow clock is set forward. */
   #correctTimes(): void {
     const stepMs = this.#steps.take();
     if (stepMs !== 0) this.blocks.shift(stepMs);

@@ -128,7 +128,7 @@ export class HistoryClients {
     const { discovery, context } = environment;
     const catalog = discovery.catalog.value;
     const peers = new Set<PeerId>();
-    // The first node that has an item is asked for it, and this one is the nearest.
+    // A reader asks the first node that has an item, and its own node is the nearest.
     if (own && catalog.me.offers.get("stream.history")?.has(definition.id)) peers.add(context.peer);
     let isUndecided = false;
     for (const { peer } of catalog.offering("stream.history", definition.id)) {
@@ -175,14 +175,18 @@ export class HistoryClients {
     }
   }
 
-  /** Takes the keepers that a history or a producer has named, unless their histories would not be used. */
+  /**
+   * Records the keepers that a history or a producer has named, unless this reader would not use
+   * their histories.
+   */
   learnKeepers(named: readonly NamedKeeper[], from: "history" | "producer"): void {
     const { environment, servers, own } = this.#init;
     this.holdings.keepers.learn(named, this.#now(), (peer) => {
       if (peer === environment.context.peer) return own;
       const info = environment.discovery.info(peer);
-      // A keeper that is away has no entry to judge it by. Producers and histories name only keepers with the right to
-      // retain the stream, but only a history that this reader has chosen can vouch for the choice of another one.
+      // An absent keeper has no catalog entry to judge it by. Producers and histories name only
+      // keepers that have the right to retain the stream. But if this reader chooses its servers,
+      // only a history that it has chosen can vouch for another keeper.
       if (info === undefined) return servers === undefined || from === "history";
       if (servers !== undefined && servers(info) !== true) return false;
       return this.#trusted.includes(info) || this.#trusted.isUndecided(info);
@@ -254,7 +258,10 @@ export class HistoryClients {
  * received items wait for the application.
  */
 class HistoryClient implements LinkListener<HistoryMessage> {
-  /** The catalog entry of the node when the connection was made, for as long as it is not in the catalog. */
+  /**
+   * The node's catalog entry when the connection was made. It is used while the node is not in the
+   * catalog.
+   */
   readonly info: PeerInfo | undefined;
   /** True if the node has closed the link because this reader lacks a right. */
   wasRefused = false;

@@ -3,7 +3,7 @@ import type { KnownKeepers } from "@mosaik/streams/advanced";
 import type { RetainedRun } from "../history/retained-blocks.ts";
 import type { Offset } from "../position.ts";
 
-/** A node that retains items of a run, and which. */
+/** A node, and the items of one run that it retains. */
 export interface Holder extends RetainedRun {
   readonly peer: PeerId;
 }
@@ -13,7 +13,10 @@ interface HolderState {
   askedAt: number | undefined;
   /** The reported runs by producer and incarnation. A producer has none if the node only expects its items. */
   readonly runs: Map<PeerId, Map<string, RetainedRun>>;
-  /** For some producers, a run of which the node has nothing yet. It will add nothing of earlier runs. */
+  /**
+   * For some producers, a run from which the node has no items yet. The node will add nothing from
+   * earlier runs.
+   */
   readonly reached: Map<PeerId, string>;
 }
 
@@ -32,7 +35,10 @@ export class Holdings {
   /** The nodes that keep the stream on a disk, including those that have left the catalog. */
   readonly keepers: KnownKeepers;
 
-  /** True until peers have first said which nodes retain the stream, where they must be asked. */
+  /**
+   * True while peers are still being asked which nodes retain the stream, if the catalog does not
+   * already say.
+   */
   isAsking = false;
 
   constructor(keepers: KnownKeepers) {
@@ -89,8 +95,8 @@ export class Holdings {
   }
 
   /**
-   * What the known keepers have said since a time. `silentSeenAt`: when the last of those that have not answered was
-   * heard from; `undefined` if all have answered.
+   * Summarizes which known keepers have answered since a time. `silentSeenAt` is the latest time at
+   * which any of the silent keepers was heard from, or `undefined` if all have answered.
    */
   answersOfKeepers(
     since: number,
@@ -107,8 +113,9 @@ export class Holdings {
   }
 
   /**
-   * True if a node retains a producer's items and has not come as far as this item. A history only appends, so such a
-   * node may still get the item, and the others never will. With `nextRun`, the runs between the two count too.
+   * True if some node retains a producer's items and has not reached this item yet. A history only
+   * appends, so such a node may still get the item, while the other nodes never will. With
+   * `nextRun`, the runs between the two also count.
    */
   isAnyBefore(producer: PeerId, { incarnation, sequence }: Offset, nextRun?: string): boolean {
     const isPast = (run: RetainedRun): boolean =>
@@ -139,7 +146,10 @@ export class Holdings {
     return [...found].sort();
   }
 
-  /** The nodes that retain or retained items of a run. The one that failed last comes last. */
+  /**
+   * The nodes that retain or retained items of a run. The node that failed most recently comes
+   * last.
+   */
   holders(producer: PeerId, incarnation: string): Holder[] {
     const holders: Holder[] = [];
     for (const [peer, { runs }] of this.#holders) {

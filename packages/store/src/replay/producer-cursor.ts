@@ -85,8 +85,8 @@ export interface ProducerCursorInit {
 }
 
 /**
- * How long a reader waits for histories that do not answer, instead of `gapTimeoutMs`, while it holds
- * fewer bytes of live items than this.
+ * A longer timeout than `gapTimeoutMs` for histories that do not answer. It applies only while the
+ * reader holds back fewer than `heldBytes` of live items.
  */
 export interface Patience {
   readonly ms: number;
@@ -109,16 +109,20 @@ const everything = Number.MAX_SAFE_INTEGER;
 const initialStateAttempts = 3;
 
 /**
- * A reader's position in the items of one producer. Decides which items come from history, which from the
- * live subscription, and which are reported as a gap.
+ * A reader's position in the items of one producer. It decides which items come from a history,
+ * which come from the live subscription, and which are reported as a gap.
  *
  * Invariants:
- * 1. Delivery is in order: each item of a run once, or as part of a gap that covers exactly the missing
- *    items; and one run after the other. Only items of an earlier run that become known late are
- *    reported missing after later ones.
- * 2. A gap is reported only after every history was asked since the reader reached it, or has not answered
- *    within the timeout. Items are called not retained only if all have answered, known keepers that are away included.
- * 3. Live items wait until everything before them is delivered or reported missing.
+ * 1. Runs are delivered one after the other. Each item of a run is delivered once and in order, or
+ * as part of a gap
+ *    that covers exactly the missing items. Only items from an earlier run that turn up late are
+ * reported missing
+ *    after later items.
+ * 2. A gap is reported only after every history has been asked since the reader reached the gap,
+ * and has answered or
+ *    timed out. Items count as not retained only if all histories have answered, including known
+ * absent keepers.
+ * 3. Live items wait until everything before them has been delivered or reported missing.
  * 4. There is at most one request to a history at a time.
  */
 export class ProducerCursor<Source> {
@@ -128,7 +132,7 @@ export class ProducerCursor<Source> {
   readonly #patience: Patience | undefined;
   readonly #catchUpMs: number;
   readonly #keeperReturnMs: number;
-  /** Since when it has lacked confirmed items while no history was known. */
+  /** Since when the reader has lacked confirmed items without knowing of any history. */
   #lacksKeeperSince: number | undefined;
   #createdAt: number;
   /** True while the cursor waits to learn which nodes retain the stream. */
@@ -147,7 +151,7 @@ export class ProducerCursor<Source> {
   #blocked: Blocked | undefined;
   /** The sequence at which it left each earlier run. */
   readonly #left = new Map<string, number>();
-  /** The run in which it started: no item of earlier ones is wanted. */
+  /** The run in which the reader started. It wants no items from earlier runs. */
   #firstRun = "";
   /** Number of times that the reader unsubscribed because of a large gap. Each doubles the limit. */
   #unsubscribed = 0;
@@ -177,7 +181,10 @@ export class ProducerCursor<Source> {
     return last === "" ? undefined : last;
   }
 
-  /** The items of earlier runs that it has passed without knowing them. Each is returned once. */
+  /**
+   * Returns the items from earlier runs that the reader passed without knowing of them. Each gap is
+   * returned once.
+   */
   lateItems(holdings: Holdings): Gap[] {
     const next = this.#next?.incarnation ?? "";
     const gaps: Gap[] = [];
@@ -228,8 +235,9 @@ export class ProducerCursor<Source> {
   }
 
   /**
-   * Takes the live items that wait for earlier ones, when the reader ends. Takes none while a history is sending the
-   * earlier ones: a later reader can get all of them there, in order.
+   * Takes the live items that are held back, when the reader ends. It takes none while a history is
+   * sending the earlier items, because a later reader can then get all of them from that history,
+   * in order.
    */
   takeHeld(): LiveBatch<Source>[] {
     if (this.#fetch !== undefined) return [];
@@ -333,7 +341,10 @@ export class ProducerCursor<Source> {
     );
   }
 
-  /** Until when to wait for a keeper. If confirmed items are missing and no history is known, one may be restarting. */
+  /**
+   * Returns the deadline for waiting for a keeper. If confirmed items are missing and no history is
+   * known, a keeper may be restarting.
+   */
   #keeperDueAt(now: number, holdings: Holdings, readsHistory: boolean): number {
     const next = this.#next;
     const lacksItems =
@@ -427,9 +438,10 @@ export class ProducerCursor<Source> {
   }
 
   /**
-   * Until when to wait for the known keepers that have not answered since a time. If no particular item is known to be
-   * missing, the answer of one keeper is enough: otherwise the failure of either of two keepers would stop every new
-   * reader. Whatever else the absent keeper has is reported as late when it returns.
+   * Returns the deadline for the known keepers that have not answered since a time. If no
+   * particular item is known to be missing, one keeper's answer is enough, because the failure of
+   * either of two keepers would otherwise stop every new reader. Any further items that the absent
+   * keeper has are reported as late when it returns.
    */
   #keepersReturnBy(since: number, now: number, holdings: Holdings, lacksItems: boolean): number {
     const { hasAny, silentSeenAt } = holdings.answersOfKeepers(since, now);
@@ -513,7 +525,8 @@ export class ProducerCursor<Source> {
     if (start.kind !== "at" && now < returnsBy) return this.#list(now, returnsBy);
     const found =
       startInHistory(holdings, this.producer, start) ?? (live && startInLive(start, live));
-    // A keeper that has nothing of the producer yet may be about to store an earlier run than the others have.
+    // A keeper that has no items from the producer yet may be about to store an earlier run than
+    // the other keepers have.
     const caughtUpBy = this.#createdAt + this.#catchUpMs;
     if (
       start.kind !== "at" &&
@@ -544,7 +557,7 @@ export class ProducerCursor<Source> {
   }
 }
 
-/** Where a run ends, as far as those who retain it know. */
+/** Returns where a run ends, as far as the nodes that retain it know. */
 function endOf(holders: readonly Holder[]): number {
   return Math.max(0, ...holders.map(({ end }) => end));
 }

@@ -54,7 +54,7 @@ export interface ReplayReaderInit {
   readonly historyOnly?: { readonly expectedServers: Iterable<PeerId> };
   readonly sinceMs: number | undefined;
   readonly gapTimeoutMs: number;
-  /** How long a keeper that is away or silent is waited for, in milliseconds. Default: 0. */
+  /** How long to wait for a keeper that is away or silent, in milliseconds. Default: 0. */
   readonly keeperReturnMs?: number;
   readonly patience?: Patience;
   readonly subscribesFirst: boolean;
@@ -113,7 +113,8 @@ export class ReplayReader implements RawListener {
       },
     });
     if (this.#histories.review()) this.#histories.list();
-    // A producer with thousands of offers is asked about this one before it matters.
+    // If a producer has thousands of offers, this asks it about this offer before the answer is
+    // needed.
     discovery.catalog.value.offering("stream.initial-state", definition.id);
     this.#consumer = init.historyOnly
       ? undefined
@@ -193,7 +194,10 @@ export class ReplayReader implements RawListener {
     this.#holdingsChanged();
   }
 
-  /** Looks again at which nodes retain the stream. This happens by itself when the catalog changes. */
+  /**
+   * Checks again which nodes retain the stream. This happens automatically when the catalog
+   * changes.
+   */
   review(): void {
     // A keeper that is expected from now on must count before the next gap is reported.
     if (!this.#closed && this.#histories.review()) this.#histories.list();
@@ -230,7 +234,8 @@ export class ReplayReader implements RawListener {
   }
 
   onGap(): void {
-    // The sequence of the next batch shows a gap. Where none follows, a history may still have the items.
+    // The sequence number of the next batch reveals a gap. If no batch follows, a history may still
+    // have the items.
   }
 
   onUnsubscribed(source: RawSource): void {

@@ -64,8 +64,9 @@ function at(incarnation: string | undefined, sequence: number): Offset | undefin
 }
 
 /**
- * The item after the last one that any node knows to be older: a node that started later knows less. If
- * clocks differ, no item is skipped that a node retains and does not consider older.
+ * Returns the item after the last item that any node knows to be older, because a node that started
+ * later knows less. If clocks differ, it skips no item that some node retains and does not consider
+ * older.
  */
 function firstSince(
   holdings: Holdings,

@@ -3,8 +3,8 @@ import type { Directory, OpenFile } from "@mosaik/storage";
 import { openChunk, type Sha256, type StoredCheckpoint, sealChunk } from "./checkpoint-storage.ts";
 
 /**
- * A file that is replaced atomically, such as the checkpoint of a view. It has each chunk after its length (4 bytes)
- * and its hash.
+ * A file that is replaced atomically, such as the checkpoint of a view. Each chunk is preceded by
+ * its length (4 bytes) and its hash.
  */
 export class CheckpointFile implements StoredCheckpoint {
   readonly #directory: Directory;

@@ -44,7 +44,10 @@ export class Fold<Item, Value> {
     return this.#unknownTo(state).reduce((sum, { items }) => sum + items, state.missed);
   }
 
-  /** The runs that this fold has left and a state knows less of. The replay will not mention their items again. */
+  /**
+   * Returns the runs that this fold has left and that a state has seen less of. The replay will not
+   * report their items again.
+   */
   #unknownTo({ version, left = [] }: ViewState<Value>): { run: RunOffset; items: number }[] {
     const ends = new Map(left.map((run) => [run.producer + run.incarnation, run.sequence]));
     for (const [producer, at] of version) ends.set(producer + at.incarnation, at.sequence);
@@ -103,7 +106,8 @@ export class Fold<Item, Value> {
     }
     const first = this.#firstNew(producer, incarnation);
     if (first === Number.POSITIVE_INFINITY) {
-      // A state that was taken over is in a later run, and may have passed this one without knowing of it.
+      // A state that was taken over is in a later run, and may have skipped this run without
+      // knowing of it.
       const sequence =
         delivery.kind === "gap" ? (delivery.to ?? delivery.from) : delivery.sequence + 1;
       if (incarnation >= firstRunOf(this.#left))

@@ -163,7 +163,7 @@ export class FoldedView<Item, Value> extends View<Value> {
       environment: this.#environment,
       definition: this.#definition,
       servers: this.#trustedServers,
-      // Folding on from a state that lacks an entry would give that entry a wrong value.
+      // Continuing from a state that lacks an entry would give that entry a wrong value.
       onState: (state) => start(state.omitted?.size ? undefined : state),
     });
     this.#client = client;
@@ -210,7 +210,7 @@ export class FoldedView<Item, Value> extends View<Value> {
     }
   }
 
-  /** Becomes ready when the known items are folded; after some time also if there is no producer. */
+  /** Becomes ready once the known items are folded, or after a timeout if there is no producer. */
   async #setReadyWhenLive(replay: HistoryConsumer<Item>, then: () => void): Promise<void> {
     const { clock } = this.#environment.context;
     using deadline = new Deadline(clock, snapshotWaitMs);
@@ -292,9 +292,9 @@ export class FoldedView<Item, Value> extends View<Value> {
   }
 
   /**
-   * Replaces the current state by one with fewer missing items, as soon as that one contains everything that
-   * is folded here. Folding is suspended for a short time so that it can catch up. Items that the new state
-   * contains already are skipped afterwards.
+   * Replaces the current state with a state that misses fewer items, as soon as the new state
+   * contains everything that has been folded here. Folding pauses briefly so that the new state can
+   * catch up. Items that the new state already contains are skipped afterwards.
    */
   #considerState(state: ViewState<Value>): void {
     if (this.#closed || this.#fold.missedIn(state) >= this.#fold.missed) return;

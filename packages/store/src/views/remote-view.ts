@@ -78,7 +78,7 @@ export class RemoteView<Item, Value> extends View<Value> {
     this.end();
   }
 
-  /** Publishes a state. One that is older than the current state is held back for some time. */
+  /** Publishes a state. A state that is older than the current state is held back for a while. */
   #take(state: ViewState<Value>, changed: ReadonlySet<string> | "all"): void {
     if (reaches(state.version, this.version)) return this.#accept(state, changed);
     this.#isResyncDue = true;
@@ -86,7 +86,7 @@ export class RemoteView<Item, Value> extends View<Value> {
       this.#stale.state = state;
       return;
     }
-    // If the stream is quiet, the server sends nothing more, so the time must end by itself.
+    // If the stream is quiet, the server sends nothing more, so only a timer can end the wait.
     const { clock } = this.#environment.context;
     const timer = clock.after(staleServerMs, () => this.#accept(stale.state, "all"));
     const stale = { state, timer };
@@ -138,7 +138,10 @@ export class ViewClient<Value> {
   #wasRefused = false;
   #retryTimer: Timer | undefined;
   #failures = 0;
-  /** Factor for the time that a server has. Some links are slow, and all may be. */
+  /**
+   * The factor by which a server's timeout is extended. Some links are slow, and all of them may
+   * be.
+   */
   #timeoutFactor = 1;
   /** Servers that failed. They are tried after all others. */
   readonly #failed = new Set<PeerId>();

@@ -28,7 +28,10 @@ export interface ServedView {
   readonly version: Position;
   readonly left: readonly RunOffset[];
   readonly missed: number;
-  /** The data frame of an entry with its current value, or of the news that it cannot be sent. Never throws. */
+  /**
+   * Returns the data frame with an entry's current value, or a frame that says that the value
+   * cannot be sent. Never throws.
+   */
   frameOf(key: string): Uint8Array;
 }
 

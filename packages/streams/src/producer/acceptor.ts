@@ -83,7 +83,10 @@ export interface OfferedVersions {
 /** The versions that a consumer reads, see `subscribe`. */
 type RequestedVersions = Pick<Subscribe, "version" | "alsoReads">;
 
-/** The version in which a producer sends items to a consumer: the latest that both know. */
+/**
+ * Returns the version in which a producer sends items to a consumer, which is the latest version
+ * that both know. Returns `undefined` if they have no version in common.
+ */
 export function agreedVersion(
   { version, writes }: OfferedVersions,
   requested: RequestedVersions,
@@ -142,8 +145,9 @@ export class ConsumerAdmission {
   }
 
   /**
-   * The role of a consumer, or why it is refused; permanent reasons come first. `consumers`: the number of present
-   * ones. A promise while a rule has not decided: ask again then.
+   * Returns the role of a consumer, or the reason for refusing it. Permanent reasons take
+   * precedence. `consumers` is the number of current consumers. While a rule has not decided, it
+   * returns a promise, and the caller must ask again when that resolves.
    */
   decide(
     request: Subscribe,
@@ -186,8 +190,9 @@ export class ConsumerAdmission {
     const { own, rights } = this.#init;
     const consumes = peer === own || rights.mayConsume(holds);
     if (!consumes) {
-      // The producer evaluates filters and keys on the plain items, so their results would tell a keeper without keys
-      // what the items contain. As a member of a group, it could acknowledge items that nobody has handled.
+      // The producer evaluates filters and keys on the unencrypted items, so the results would
+      // reveal their content to a keeper that cannot decrypt them. As a member of a group, such a
+      // keeper could also acknowledge items that nobody has handled.
       const wantsAll = !wishes.filter && !wishes.lag && !wishes.group;
       if (!wantsAll || !rights.mayCopy(holds)) return undefined;
     }

@@ -1,6 +1,6 @@
 import { lowPriority } from "../config.ts";
 
-/** Data whose way to the consumer and back is being measured. */
+/** Data whose round trip to the consumer is being measured. */
 interface Round {
   /** Cost of what the consumer has not returned credit for. */
   left: number;
@@ -16,13 +16,16 @@ interface Measurement {
 }
 
 /**
- * Window of bulk data to one consumer: as much as keeps the connection busy, so that other streams of the connection
- * wait for little. It follows the time from sending to the return of credit, as FAST TCP does (Wei et al., 2006):
- * what takes a quarter longer than with the smallest window waits in a queue.
+ * The window of a low-priority stream to one consumer. It is just large enough to keep the
+ * connection busy, so that other streams on the connection hardly wait. Like FAST TCP (Wei et al.,
+ * 2006), it follows the time between sending data and getting its credit back. If that takes a
+ * quarter longer than with the smallest window, data is waiting in a queue.
  *
  * Invariants:
- * 1. The window is never smaller than `windowBytes` of {@link lowPriority}, unless the consumer's own window is.
- * 2. In the long run, bulk data add at most a quarter of a round trip to the delay of other data, or the time that the
+ * 1. The window is never smaller than `windowBytes` of {@link lowPriority}, unless the consumer's
+ * own window is.
+ * 2. In the long run, bulk data delays other data by at most a quarter of a round trip, or by the
+ * time that the
  *    smallest window takes.
  */
 export class BulkWindow {
