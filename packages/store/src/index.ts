@@ -39,6 +39,7 @@ export {
   defineView,
   type FoldContext,
   type ViewDefinition,
+  type ViewOptions,
   type ViewPolicy,
 } from "./views/define-view.ts";
 export type { FoldOptions } from "./views/folded-view.ts";

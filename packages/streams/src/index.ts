@@ -22,6 +22,7 @@ export type { StreamWorker, WorkerTotals } from "./consumer/worker.ts";
 export type { StreamPolicy } from "./define-stream.ts";
 export {
   defineStream,
+  type PreviousVersion,
   type StreamDefinition,
   type StreamIdentity,
   type StreamOptions,

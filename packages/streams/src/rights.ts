@@ -10,7 +10,7 @@ export type PeerRight = Right<PeerInfo>;
 /** Tells whether one peer holds a right. */
 export type Holds = (right: PeerRight) => boolean;
 
-/** The rights on a stream, with the defaults that {@link StreamPolicy} describes. */
+/** The rights on a stream, with the defaults that `StreamPolicy` describes. */
 export class StreamRights {
   /** The right to send items and initial states. */
   readonly produce: PeerRight;

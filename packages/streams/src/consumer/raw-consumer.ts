@@ -118,7 +118,7 @@ export const consumeOptions: OptionNames<ConsumeOptions> = {
   tuning: true,
 };
 
-/** Options of {@link Streams.consumeRaw}. */
+/** Options of `streams.consumeRaw()`. */
 export interface RawConsumeOptions extends ConsumeOptions {
   /**
    * Receives the encoded items. The listener must apply `filter` itself if `filters` of the source

@@ -57,7 +57,7 @@ export interface GroupFeed {
   close(): void;
 }
 
-/** Options of {@link Streams.coordinateGroups}. */
+/** Options of `streams.coordinateGroups()`. */
 export interface KeptGroupsOptions {
   /** Decides which peers may be members, in addition to `allow.consume` of the definition. */
   readonly allow: PeerRule | undefined;
