@@ -338,7 +338,4 @@ export type StreamReason =
  * - `"unreachable"`: The connection could not be established, or was lost.
  * - `"not-wanted"`: The consumer's own `peers` rule rejects the producer.
  */
-export type RefusalReason =
-  | StreamReason
-  | "unreachable"
-  | "not-wanted";
+export type RefusalReason = StreamReason | "unreachable" | "not-wanted";

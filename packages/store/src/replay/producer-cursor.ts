@@ -23,12 +23,7 @@ export interface LiveBatch<Source> extends Frames {
  *   get them.
  * - `"unreadable"`: An item could not be decoded or does not match the schema.
  */
-export type GapReason =
-  | "not-retained"
-  | "unreachable"
-  | "restart"
-  | "late"
-  | "unreadable";
+export type GapReason = "not-retained" | "unreachable" | "restart" | "late" | "unreadable";
 
 /** A range of missing items in one run of a producer. */
 export interface Gap {
