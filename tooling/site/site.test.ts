@@ -5,22 +5,27 @@ import { dirname, join, posix } from "node:path";
 import { promisify } from "node:util";
 import { gzipSync } from "node:zlib";
 import MiniSearch from "minisearch";
-import { chromium } from "playwright";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { findSerious } from "../../scripts/browser/accessibility.ts";
 import { chromiumFlags, findChromium } from "../../scripts/browser/chromium.ts";
-import { siteLink } from "./src/links.ts";
+import { targetOf } from "./src/links.ts";
+import { options, searchOptions } from "./src/search.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "mosaik-site-"));
 const pages = new Map<string, string>();
 const pathOf = (file: string): string => `/${file.replaceAll("\\", "/")}`;
+const textOf = (path: string): string => (pages.get(path) ?? "").replaceAll(/<[^>]+>/g, "");
+let buildOutput = "";
 
 beforeAll(async () => {
   const build = [join(import.meta.dirname, "src", "build.ts"), folder];
-  await promisify(execFile)(process.execPath, ["--conditions=mosaik-source", ...build]);
+  const args = ["--conditions=mosaik-source", ...build];
+  const { stdout, stderr } = await promisify(execFile)(process.execPath, args);
+  buildOutput = stdout + stderr;
   for (const file of globSync("**/*.html", { cwd: folder }))
     pages.set(pathOf(file), readFileSync(join(folder, file), "utf8"));
-});
+}, 600_000);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 test("every link in the site leads to a page, and to a heading that it has", () => {
@@ -47,16 +52,35 @@ test("every link in the site leads to a page, and to a heading that it has", () 
 });
 
 test("a page can be read without JavaScript, programs included", () => {
-  const text = (pages.get("/learn/chat.html") ?? "").replaceAll(/<[^>]+>/g, "");
+  const text = textOf("/learn/chat.html");
   expect(text).toContain("A chat in the terminal");
   expect(text).toContain("defineTopic");
   expect(text).toContain("How it works");
 });
 
-test("the names of a package have their types, options and defaults", () => {
-  const text = (pages.get("/reference/api-mosaik.html") ?? "").replaceAll(/<[^>]+>/g, "");
-  expect(text).toContain("export interface NodeOptions");
-  expect(text).toMatch(/readonly dir\?: string/);
+test("no link has a placeholder in it", () => {
+  const found = [...pages].filter(([, html]) => /href="[^"]*OWNER/.test(html));
+  expect(found.map(([path]) => path)).toEqual([]);
+});
+
+test("the list of guides has every guide", () => {
+  const guides = [...pages.keys()].filter((path) => /^\/guides\/(?!index)/.test(path));
+  const [list = ""] = /<main.*<\/main>/s.exec(pages.get("/guides/index.html") ?? "") ?? [];
+  expect(guides.filter((path) => !list.includes(`href="${path}"`))).toEqual([]);
+});
+
+test("the API reference shows a method with its signature, errors and example", () => {
+  const [, add = ""] = /id="queueadd"(.*?)<h3/s.exec(pages.get("/api/jobs.html") ?? "") ?? [];
+  expect(add).toMatch(/href="[^"]*#joboptions"/);
+  expect(add).toContain("NO_QUORUM");
+  expect(add.replaceAll(/<[^>]+>/g, "")).toContain("await mails.add(");
+  expect(textOf("/api/nodes.html")).toContain("dir?: string");
+});
+
+test("every link in a docstring is resolved", () => {
+  expect(buildOutput.split("\n").filter((line) => /warning.*link/i.test(line))).toEqual([]);
+  const api = [...pages.keys()].filter((path) => path.startsWith("/api/"));
+  expect(api.filter((path) => textOf(path).includes("{@"))).toEqual([]);
 });
 
 test("the first page loads at most 200 kB", () => {
@@ -73,58 +97,107 @@ test("the first page loads at most 200 kB", () => {
 });
 
 const executablePath = findChromium();
-test.skipIf(executablePath === undefined)(
-  "axe finds nothing serious in either theme, and no page is wider than a phone",
-  async () => {
-    const browser = await chromium.launch({
+describe.skipIf(executablePath === undefined)("in a browser", () => {
+  let browser: Browser;
+  beforeAll(async () => {
+    browser = await chromium.launch({
       args: chromiumFlags,
       ...(executablePath && { executablePath }),
     });
-    const page = await browser.newPage();
+  });
+  afterAll(() => browser.close());
+
+  async function open(path: string, options: BrowserContextOptions): Promise<Page> {
+    const page = await browser.newPage({ reducedMotion: "reduce", ...options });
+    onTestFinished(() => page.close());
     await page.route("**", (route) =>
       route.fulfill({ path: join(folder, new URL(route.request().url()).pathname) }),
     );
-    const wrong: string[] = [];
-    const kinds = ["index", "learn/chat", "understand/groups", "compare"];
-    for (const name of kinds) {
-      await page.setViewportSize({ width: 1280, height: 900 });
-      await page.goto(`http://localhost/${name}.html`);
-      for (const theme of ["light", "dark"] as const) {
-        await page.emulateMedia({ colorScheme: theme, reducedMotion: "reduce" });
-        const found = await findSerious(page, theme);
-        wrong.push(...found.map((each) => `${name}, ${theme}: ${each}`));
-      }
-      await page.setViewportSize({ width: 390, height: 844 });
-      const width = await page.evaluate(() => document.documentElement.scrollWidth);
-      if (width > 390) wrong.push(`${name} is ${width} pixels wide on a phone of 390`);
-    }
-    await browser.close();
-    expect(wrong).toEqual([]);
-  },
-);
+    await page.goto(`http://localhost${path}`);
+    return page;
+  }
 
-test.each([
-  ["leader election", /locks|keyspace/],
-  ["pub/sub", /topics/],
-  ["job queue", /job-queue|jobs/],
-  ["service discovery", /functions|presence|discovery|index/],
-])("the search finds %s", async (query, expected) => {
-  const [file = ""] = globSync("assets/chunks/@localSearchIndexroot.*.js", { cwd: folder });
-  const { default: index }: { default: string } = await import(join(folder, file));
-  const fields = ["title", "titles", "text"];
-  const search = MiniSearch.loadJSON(index, { fields, storeFields: ["title", "titles"] });
-  const found = search.search(query, { prefix: true, boost: { title: 4, text: 2, titles: 1 } });
-  expect(
-    found
-      .slice(0, 5)
-      .map(({ id }) => id)
-      .join(" "),
-  ).toMatch(expected);
+  test.each([
+    "/index.html",
+    "/guides/retries.html",
+    "/coming-from/bullmq.html",
+    "/learn/chat.html",
+    "/reference/index.html",
+    "/api/transactions.html",
+    "/compare.html",
+    "/source/examples/quickstart.ts.html",
+  ])("axe finds nothing serious in %s in either theme", { timeout: 120_000 }, async (path) => {
+    const page = await open(path, { viewport: { width: 1280, height: 900 } });
+    expect(await findSerious(page, "light")).toEqual([]);
+    await page.emulateMedia({ colorScheme: "dark" });
+    if (!path.startsWith("/source/")) await page.waitForSelector("html.dark");
+    expect(await findSerious(page, "dark")).toEqual([]);
+  });
+
+  test("no page is wider than a phone", { timeout: 300_000 }, async () => {
+    const viewport = { width: 390, height: 844 };
+    const page = await open("/index.html", { viewport, javaScriptEnabled: false });
+    const tooWide: string[] = [];
+    for (const path of pages.keys()) {
+      if (path.startsWith("/source/")) continue; // these pages wrap everywhere
+      await page.goto(`http://localhost${path}`);
+      const width = await page.evaluate(() => document.documentElement.scrollWidth);
+      if (width > viewport.width) tooWide.push(`${path}: ${width} pixels`);
+    }
+    expect(tooWide).toEqual([]);
+  });
+
+  // The options reach the browser as source text, which can break them.
+  test("the search box ranks as the search does here", { timeout: 120_000 }, async () => {
+    const page = await open("/start.html", {});
+    await page.getByRole("button", { name: "Search" }).click();
+    await page.locator("#localsearch-input").fill("cache");
+    const first = await page.locator("a.result").first().getAttribute("href");
+    expect(first).toBe(await firstResult("cache"));
+  });
 });
 
-test("links between files of the repository lead to pages of the site, others to GitHub", () => {
-  const link = (from: string, to: string) => siteLink(from, to, "https://github.com/o/mosaik");
-  expect(link("learn/chat.md", "../operations/README.md")).toBe("/operations/index.md");
-  expect(link("reference/streams.md", "../groups#timings")).toBe("/reference/groups.md#timings");
-  expect(link("start.md", "../STYLE.md")).toBe("https://github.com/o/mosaik/blob/main/STYLE.md");
+let search: MiniSearch | undefined;
+async function firstResult(query: string): Promise<string | undefined> {
+  const [file = ""] = globSync("assets/chunks/@localSearchIndexroot.*.js", { cwd: folder });
+  const { default: index }: { default: string } = await import(join(folder, file));
+  const fields = { fields: ["title", "titles", "text"], storeFields: ["title", "titles"] };
+  search ??= MiniSearch.loadJSON(index, { ...fields, ...options, searchOptions });
+  return search.search(query)[0]?.id;
+}
+
+test.each([
+  ["ttl", "guides/cache"],
+  ["transaction", "guides/transactions"],
+  ["lock", "guides/locks"],
+  ["cache", "guides/cache"],
+  ["dead letter", "guides/retries"],
+  ["cron", "guides/cron"],
+  ["workflow", "guides/workflows"],
+  ["socket.io", "guides/socket-io"],
+  ["express", "guides/express"],
+  ["next.js", "guides/nextjs"],
+  ["nestjs", "guides/nestjs"],
+  ["jest", "guides/testing"],
+  ["opentelemetry", "guides/tracing"],
+  ["backup", "operations/backup"],
+  ["leader election", "guides/locks"],
+  ["pub/sub", "guides/topics"],
+  ["job queue", "guides/jobs"],
+  ["JobOptions", "api/jobs"],
+])("the search for %s finds %s first", async (query, page) => {
+  expect((await firstResult(query))?.split("#")[0]).toBe(`/${page}.html`);
+});
+
+test("a link to a document leads to its page, and any other link to its file", () => {
+  const from = "docs/learn/chat.md";
+  expect(targetOf(from, "../operations/README.md")).toEqual({
+    page: "operations/index.md",
+    hash: "",
+  });
+  expect(targetOf(from, "../../STYLE.md#names")).toEqual({
+    page: "project/style.md",
+    hash: "#names",
+  });
+  expect(targetOf(from, "../../examples/chat.ts")).toEqual({ file: "examples/chat.ts", hash: "" });
 });

@@ -1,107 +1,112 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { defineConfig } from "vitepress";
-import { siteLink } from "../src/links.ts";
+import { pageOf } from "../src/links.ts";
+import { landingPage, layouts, siteLinks, slugify } from "../src/markdown.ts";
+import { options, searchable, searchOptions } from "../src/search.ts";
+import { comingFrom, sidebarsOf } from "../src/sidebar.ts";
+import { SourceLinks } from "../src/source-pages.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..");
-const manifest: { repository: string } = JSON.parse(
-  readFileSync(join(root, "package.json"), "utf8"),
-);
-const repository = `https://github.com/${manifest.repository.replace("github:", "")}`;
+const docs = join(root, "docs");
+const base = process.env["SITE_BASE"] ?? "/";
+const sources = new SourceLinks(root, base);
+const logo = "/logo.svg";
 
-/** Three nodes that are connected, in a colour that both themes show. */
-const icon = `data:image/svg+xml,${encodeURIComponent(
-  '<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 16 16" fill="#7a86f0" stroke="#7a86f0"><path d="M8 3 3 12h10z" fill="none"/><circle cx="8" cy="3" r="2.5"/><circle cx="3" cy="12" r="2.5"/><circle cx="13" cy="12" r="2.5"/></svg>',
-)}`;
-
-/** The pages of a folder that its README lists, in that order. */
-function pagesOf(folder: string): { text: string; link: string }[] {
-  const text = readFileSync(join(root, "docs", folder, "README.md"), "utf8");
-  const links = [...text.matchAll(/\[([^\]]+)\]\(([a-z-]+)\.md\)/g)];
-  const pages = links.map(([, title = "", name]) => ({ text: title, link: `/${folder}/${name}` }));
-  return [...new Map(pages.map((page) => [page.link, page])).values()];
-}
-
-const packages = [
-  "mosaik",
-  "streams",
-  "topics",
-  "functions",
-  "collections",
-  "jobs",
-  "keyspace",
-  "groups",
-  "store",
-  "gateway",
-];
-const more = ["discovery", "transport", "storage", "primitives", "testing", "cli"];
+const hero = {
+  name: "mosaik",
+  text: "Queues, pub/sub and shared state. No server to run.",
+  tagline:
+    "A TypeScript library for backends that have outgrown one process. Your processes find each other and replicate the data among themselves.",
+  image: { src: logo, alt: "" },
+  actions: [
+    { theme: "brand", text: "Get started", link: "/start" },
+    { theme: "alt", text: "Guides", link: "/guides/" },
+    { theme: "alt", text: "Compare", link: "/compare" },
+  ],
+};
 
 // biome-ignore lint/style/noDefaultExport: VitePress reads it
 export default defineConfig({
   title: "mosaik",
   description:
-    "Pub/sub, calls, job queues and shared data for TypeScript processes that find each other",
+    "Job queues, pub/sub, locks and shared state for TypeScript backends, without a server to run",
   srcDir: "../../docs",
-  srcExclude: ["texts/**", "reference/generated/{errors,metrics}.md"],
-  rewrites: {
-    "README.md": "index.md",
-    ":folder/README.md": ":folder/index.md",
-    "reference/generated/:page.md": "reference/:page.md",
-  },
-  base: process.env.SITE_BASE ?? "/",
+  srcExclude: ["texts/**", "reference/generated/parts/**"],
+  rewrites: (file) => pageOf(`docs/${file}`) ?? file,
+  base,
   cleanUrls: false,
-  head: [["link", { rel: "icon", href: icon }]],
+  ignoreDeadLinks: [/^\/source\//], // these pages are written at the end
+  head: [["link", { rel: "icon", href: `${base}logo.svg` }]],
   lang: "en",
+  vite: { publicDir: join(docs, "images") },
   markdown: {
+    theme: { light: "github-light-high-contrast", dark: "github-dark-default" },
     shikiSetup: (highlighter) => {
-      // by default it gives up on lines after half a second, so that a busy machine would colour them wrongly
+      // By default, Shiki gives up on a line after half a second, so a busy machine would colour it wrongly.
       const codeToHtml = highlighter.codeToHtml;
       highlighter.codeToHtml = (code, options) =>
         codeToHtml(code, { ...options, tokenizeTimeLimit: 0 });
     },
-    html: false, // comments of the code have types such as Watch<Value>
+    html: false, // docstrings mention types such as Watch<Value>
+    attrs: { disable: true }, // and end lines with objects such as { id }
+    anchor: { slugify },
     config: (md) => {
-      md.core.ruler.before("normalize", "include-marks", (state) => {
-        state.src = state.src.replaceAll(/<!-- @include-\w+(: [^>]*)? ?-->/g, "");
+      // Without HTML, comments would be shown as text.
+      md.core.ruler.before("normalize", "comments", (state) => {
+        state.src = state.src.replaceAll(/^<!--.*-->$|<!-- @include-\w+(: [^>]*)? ?-->/gm, "");
       });
-      md.core.ruler.push("site-links", ({ tokens, env }) => {
-        for (const token of tokens.flatMap(({ children }) => children ?? [])) {
-          const href = token.type === "link_open" ? token.attrGet("href") : null;
-          if (href !== null) token.attrSet("href", siteLink(env.relativePath, href, repository));
-        }
-      });
+      siteLinks(md, root, sources);
+      layouts(md);
+      landingPage(md);
     },
   },
+  transformPageData: ({ relativePath, filePath, frontmatter }) => {
+    if (relativePath === "index.md") Object.assign(frontmatter, { layout: "home", hero });
+    if (relativePath.startsWith("api/")) Object.assign(frontmatter, { pageClass: "api" });
+    // Two code blocks side by side need the room of the outline.
+    const text = filePath === "" ? "" : readFileSync(join(docs, filePath), "utf8");
+    if (/^::: compare/m.test(text)) Object.assign(frontmatter, { aside: false, pageClass: "wide" });
+  },
+  buildEnd: ({ outDir }) => sources.writePages(outDir),
   themeConfig: {
-    search: { provider: "local" },
+    logo: { src: logo, alt: "" },
+    search: {
+      provider: "local",
+      options: {
+        miniSearch: { options, searchOptions },
+        _render: (text, env, md) => md.renderAsync(searchable(env.relativePath, text), env),
+      },
+    },
     outline: [2, 3],
     nav: [
-      { text: "Start", link: "/start" },
-      { text: "Learn", link: "/learn/" },
-      { text: "Guides", link: "/guides/" },
-      { text: "Understand", link: "/understand/" },
-      { text: "Operate", link: "/operations/" },
-      { text: "Reference", link: "/reference/" },
-      { text: "Compare", link: "/compare" },
+      { text: "Guides", link: "/guides/", activeMatch: "^/(guides|understand|start)" },
+      { text: "Tutorials", link: "/learn/", activeMatch: "^/learn/" },
+      { text: "Operations", link: "/operations/", activeMatch: "^/operations/" },
+      { text: "Reference", link: "/reference/", activeMatch: "^/(reference|api)/" },
+      {
+        text: "More",
+        items: [
+          { items: comingFrom },
+          {
+            items: [
+              { text: "Guarantees", link: "/guarantees" },
+              { text: "Security", link: "/security" },
+              { text: "Compare", link: "/compare" },
+            ],
+          },
+          {
+            items: [
+              { text: "Architecture", link: "/project/architecture" },
+              { text: "Design decisions", link: "/decisions/" },
+              { text: "Contributing", link: "/project/contributing" },
+            ],
+          },
+        ],
+      },
     ],
-    sidebar: {
-      "/": [
-        { text: "Start", link: "/start" },
-        { text: "Learn", link: "/learn/", items: pagesOf("learn") },
-        { text: "Guides", link: "/guides/", items: pagesOf("guides") },
-        { text: "Understand", link: "/understand/", items: pagesOf("understand") },
-        { text: "Compare", link: "/compare" },
-      ],
-      "/operations/": [{ text: "Operate", link: "/operations/", items: pagesOf("operations") }],
-      "/decisions/": [{ text: "Decisions", link: "/decisions/", items: pagesOf("decisions") }],
-      "/reference/": [
-        { text: "Reference", link: "/reference/", items: pagesOf("reference") },
-        {
-          text: "Packages",
-          items: [...packages, ...more].map((name) => ({ text: name, link: `/reference/${name}` })),
-        },
-      ],
-    },
-    socialLinks: [{ icon: "github", link: repository }],
+    sidebar: sidebarsOf(docs),
+    socialLinks: sources.repository ? [{ icon: "github", link: sources.repository }] : [],
+    footer: { message: "Released under the MIT licence." },
   },
 });

@@ -7,5 +7,5 @@ const site = join(import.meta.dirname, "..");
 const root = join(site, "..", "..");
 const outDir = resolve(process.argv[2] ?? join(site, "dist"));
 process.chdir(root); // VitePress links Vue into node_modules there, where the pages find it
-writeReference(root);
+await writeReference(root);
 await build(site, { outDir });

@@ -1,27 +1,55 @@
-import { posix } from "node:path";
+import { existsSync } from "node:fs";
+import { join, posix } from "node:path";
 
-/**
- * The address in the site of a link between files of the repository. Documents and packages have pages; the rest
- * is on GitHub. `from`: the path of the page in the site, such as `learn/chat.md`.
- */
-export function siteLink(from: string, link: string, repository: string): string {
-  if (/^(\w+:|\/|#)/.test(link)) return link;
-  const [path = "", heading] = link.split("#");
-  const target = posix.join(posix.dirname(sourceOf(from)), path);
-  const anchor = heading === undefined ? "" : `#${heading}`;
-  const [, name] = /^packages\/([^/]+)(?:\/README\.md)?$/.exec(target) ?? [];
-  if (name !== undefined) return `/reference/${name}.md${anchor}`;
-  if (/^docs\/.*\.md$/.test(target)) {
-    return `/${target.slice("docs/".length).replace(/README\.md$/, "index.md")}${anchor}`;
+const root = join(import.meta.dirname, "..", "..", "..");
+
+/** The documents outside `docs/` that are pages of the site too, as patterns for `glob`. */
+export const projectDocuments = [
+  "{ARCHITECTURE,CONTRIBUTING,SECURITY,STYLE}.md",
+  "bench/README.md",
+  "packages/*/README.md",
+];
+
+/** The page of the site that shows a file of the repository, such as `guides/index.md`, if there is such a page. */
+export function pageOf(file: string): string | undefined {
+  const named = file.replace(/(^|\/)README\.md$/, "$1index.md");
+  if (file === "README.md") return named; // the landing page takes its place
+  if (/^docs\/.*\.md$/.test(file)) {
+    return named.slice("docs/".length).replace(/^reference\/generated\//, "");
   }
-  return `${repository}/blob/main/${target}${anchor}`;
+  const isPage = projectDocuments.some((pattern) => posix.matchesGlob(file, pattern));
+  return isPage ? `project/${named.toLowerCase()}` : undefined;
 }
 
-/** The file in the repository from which a page of the site is made. */
-export function sourceOf(page: string): string {
-  const [, name] = /^reference\/([a-z]+)\.md$/.exec(page) ?? [];
-  const isOfDocs =
-    name === undefined ||
-    ["index", "defaults", "dependencies", "errors", "metrics", "protocols"].includes(name);
-  return isOfDocs ? `docs/${page}` : `packages/${name}/README.md`;
+/** Where a link leads: to a page of the site, or to another file or folder of the repository. */
+export type Target = ({ readonly page: string } | { readonly file: string }) & {
+  /** The part from `#` on, or an empty string. */
+  readonly hash: string;
+};
+
+/**
+ * Resolves a relative link. Returns `undefined` for a URL, an absolute path or a link within the page.
+ *
+ * @param from - the file that contains the link, relative to the repository.
+ */
+export function targetOf(from: string, link: string): Target | undefined {
+  if (!isRelative(link)) return undefined;
+  const [path = "", heading] = link.split("#");
+  const file = posix.join(posix.dirname(from), path).replace(/\/$/, "");
+  const hash = heading === undefined ? "" : `#${heading}`;
+  const readme = `${file}/README.md`;
+  const page = pageOf(existsSync(join(root, readme)) ? readme : file);
+  return page === undefined ? { file, hash } : { page, hash };
+}
+
+/** Rewrites the relative links of a Markdown text that is copied from the file `from` to the file `to`. */
+export function moveLinks(text: string, from: string, to: string): string {
+  const back = posix.relative(posix.dirname(to), posix.dirname(from));
+  return text.replaceAll(/(?<=\]\()[^)\s]+(?=\))/g, (link) =>
+    isRelative(link) ? posix.join(back, link) : link,
+  );
+}
+
+function isRelative(link: string): boolean {
+  return !/^(\w+:|\/|#)/.test(link);
 }

@@ -1,49 +1,58 @@
 import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import { dirname, join } from "node:path";
 import { errorPages } from "../../../packages/cli/src/error-pages.ts";
 import { metricsByArea } from "../../../packages/operations/src/prometheus.ts";
-import { apiOf } from "./api.ts";
+import { entryPoints, pageOfEntryPoint, tasks } from "./api-tasks.ts";
+import { moveLinks, pageOf, projectDocuments } from "./links.ts";
+import { writeApi } from "./typedoc.ts";
 
-/** Writes the pages of the reference that are made from the code. */
-export function writeReference(root: string): void {
-  const folder = join(root, "docs", "reference", "generated");
-  rmSync(folder, { recursive: true, force: true });
-  mkdirSync(folder, { recursive: true });
-  const write = (name: string, text: string): void =>
-    writeFileSync(join(folder, `${name}.md`), text);
-  write("errors", errorTable());
-  write("metrics", metricTables());
-  const packages = globSync("packages/*", { cwd: root })
-    .map((path) => basename(path))
-    .sort();
-  const pages = apiOf(root, packages);
-  for (const name of packages) {
-    const readme = readFileSync(join(root, "packages", name, "README.md"), "utf8");
-    const api = pages.get(name);
-    write(
-      name,
-      api === undefined
-        ? readme
-        : `${readme}\n[All names of the package](/reference/api-${name}.md)\n`,
-    );
-    if (api !== undefined) write(`api-${name}`, api);
+const generated = "docs/reference/generated";
+
+/**
+ * Writes what the site takes from outside `docs/`: the API reference into `api/`, copies of the project's documents
+ * into `project/`, and into `parts/` the text that other pages include.
+ */
+export async function writeReference(root: string): Promise<void> {
+  rmSync(join(root, generated), { recursive: true, force: true });
+  const read = (file: string): string => readFileSync(join(root, file), "utf8");
+  const write = (name: string, text: string): void => {
+    const path = join(root, generated, name);
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, text);
+  };
+  write("parts/errors.md", errorTable());
+  write("parts/metrics.md", metricTables());
+  write("parts/api.md", apiIndex());
+  const [, whenNot = ""] = /^## When not to use it\n(.*?)^## /ms.exec(read("README.md")) ?? [];
+  write("parts/when-not-to-use-it.md", whenNot.replaceAll("](docs/", "](/"));
+  for (const path of globSync(projectDocuments, { cwd: root })) {
+    const file = path.replaceAll("\\", "/");
+    const page = `${pageOf(file)}`;
+    write(page, moveLinks(read(file), file, `${generated}/${page}`));
   }
+  await writeApi(root, join(root, generated, "api"));
+}
+
+function apiIndex(): string {
+  const byTask = tasks.map(({ title, page }) => `- [${title}](/api/${page}.md)`);
+  const byEntry = entryPoints.map((name) => `[\`${name}\`](/api/${pageOfEntryPoint(name)}.md)`);
+  return `::: cards\n\n${byTask.join("\n")}\n\n:::\n\nBy entry point: ${byEntry.join(", ")}.\n`;
 }
 
 function errorTable(): string {
   const rows = [...errorPages].map(
     ([code, { meaning, hint }]) => `| \`${code}\` | ${cell(meaning)} | ${cell(hint)} |`,
   );
-  return `| code | meaning | what to do |\n|---|---|---|\n${rows.join("\n")}\n`;
+  return `| Code | Meaning | What to do |\n|---|---|---|\n${rows.join("\n")}\n`;
 }
 
 function metricTables(): string {
   const tables = Object.entries(metricsByArea()).map(([area, metrics]) => {
     const rows = metrics.map(
       ({ name, kind, unit, help, label }) =>
-        `| \`${name}\` | ${kind} | ${unit} | ${cell(help)}${label === undefined ? "" : ` One for each ${label}.`} |`,
+        `| \`${name}\` | ${kind} | ${unit} | ${cell(help)}${label === undefined ? "" : ` It has one series for each ${label}.`} |`,
     );
-    return `## ${area}\n\n| metric | kind | unit | |\n|---|---|---|---|\n${rows.join("\n")}\n`;
+    return `## ${area}\n\n| Metric | Kind | Unit | Meaning |\n|---|---|---|---|\n${rows.join("\n")}\n`;
   });
   return tables.join("\n");
 }

@@ -1,0 +1,77 @@
+/** The modules that applications import. A name that several of them export is documented under the first. */
+export const entryPoints = [
+  "mosaik",
+  "mosaik/testing",
+  "mosaik/operations",
+  "mosaik/opentelemetry",
+  "mosaik/tickets",
+  "mosaik/zones",
+  "mosaik/advanced",
+  "@mosaik/adapters/express-rate-limit",
+  "@mosaik/adapters/express-session",
+  "@mosaik/adapters/keyv",
+  "@mosaik/adapters/socket.io",
+  "@mosaik/gateway",
+  "@mosaik/discovery/tickets/tdx",
+  "@mosaik/transport/webrtc",
+];
+
+/** The name of the page that introduces an entry point and lists its exports. */
+export function pageOfEntryPoint(name: string): string {
+  return `import-${name.replace("@", "").replaceAll(/[/.]/g, "-")}`;
+}
+
+/** A page of the API reference. */
+export interface Task {
+  readonly page: string;
+  readonly title: string;
+  /** The guide to read first, relative to `docs/`. */
+  readonly guide: string;
+  /** The source files whose declarations belong to the page, relative to `packages/`. */
+  readonly files: RegExp;
+}
+
+const task = (page: string, title: string, guide: string, files: RegExp): Task => ({
+  page,
+  title,
+  guide: `${guide}.md`,
+  files,
+});
+
+export const tasks: readonly Task[] = [
+  task("nodes", "Nodes", "guides/nodes", /^mosaik\/|^transport\/src\/node/),
+  task("jobs", "Job queues", "guides/jobs", /^jobs\/|^keyspace\/src\/kinds\/queue/),
+  task("workflows", "Workflows", "guides/workflows", /^jobs\/src\/(step|define-signal|timeline)/),
+  task("collections", "Collections", "guides/collections", /^collections\//),
+  task("transactions", "Transactions", "guides/transactions", /^keyspace\/src\/transaction/),
+  task("locks", "Locks, elections and cron", "guides/locks", /^keyspace\/src\/coordination/),
+  task("data-nodes", "Data nodes", "guides/data-nodes", /^keyspace\//),
+  task("topics", "Topics", "guides/topics", /^topics\//),
+  task("presence", "Presence", "guides/presence", /^topics\/src\/presence/),
+  task("streams", "Streams", "guides/streams", /^streams\//),
+  task("history", "History and views", "guides/history", /^store\//),
+  task("functions", "Functions (RPC)", "guides/functions", /^functions\//),
+  task("adapters", "Adapters", "guides/replace-redis", /^adapters\//),
+  task("gateway", "HTTP gateway", "guides/http-gateway", /^gateway\//),
+  task("testing", "Testing", "guides/testing", /^mosaik\/src\/testing|^testing\//),
+  task(
+    "monitoring",
+    "Health, metrics and traces",
+    "operations/monitoring",
+    /^operations\/|^mosaik\/src\/opentelemetry/,
+  ),
+  task("basics", "Errors, schemas and logging", "guides/schemas", /^primitives\//),
+  task("tickets", "Tickets", "security", /^discovery\/src\/tickets/),
+  task("discovery", "Discovery", "guides/discovery", /^discovery\//),
+  task("networking", "Networking", "guides/networking", /^transport\//),
+  task("groups", "Groups", "guides/groups", /^groups\/|^storage\//),
+  task("zones", "Zones", "guides/zones", /^zones\//),
+];
+
+/** The task of a source file, relative to `packages/`: the one whose pattern matches the longest part of the path. */
+export function taskOf(file: string): Task {
+  const lengthOf = ({ files }: Task): number => files.exec(file)?.[0].length ?? 0;
+  const found = tasks.reduce((best, each) => (lengthOf(each) > lengthOf(best) ? each : best));
+  if (lengthOf(found) === 0) throw new Error(`packages/${file} belongs to no task in api-tasks.ts`);
+  return found;
+}
