@@ -1,0 +1,31 @@
+import { createGroupKey, defineMachine, type Node } from "mosaik";
+import { z } from "zod";
+import type { Context } from "../context.ts";
+
+const Counter = defineMachine("counter", {
+  command: z.object({ add: z.number() }),
+  create: () => {
+    let total = 0;
+    return {
+      apply: ({ add }) => (total += add),
+      query: (_: "total") => total,
+      snapshot: () => [new TextEncoder().encode(String(total))],
+      restore: (chunk) => {
+        total = Number(new TextDecoder().decode(chunk));
+      },
+    };
+  },
+});
+
+async function joinAlone(node: Node) {
+  const key = createGroupKey();
+  const group = await node.groups.join({ key, machine: Counter, founders: [node.peer] });
+  await group.when.online();
+  return group;
+}
+
+export const context = {
+  Counter: () => Counter,
+  group: joinAlone,
+  key: () => createGroupKey(),
+} satisfies Context;
