@@ -1,6 +1,6 @@
 import { type RaftLimits, raftLimits } from "./raft/limits.ts";
 
-/** Timings that all members of a group share. Whole milliseconds. */
+/** The timings that all members of a group share, in whole milliseconds. */
 export type GroupTimings = Pick<
   RaftLimits,
   | "heartbeatMs"
@@ -12,8 +12,8 @@ export type GroupTimings = Pick<
 >;
 
 /**
- * The `tuning` of a group, for experts and tests. `minVoters` counts only for a new group. Each member may choose the
- * other values for itself.
+ * Limits of a group, for experts and tests. `minVoters` applies only to a new group. Each member
+ * may choose the other values for itself.
  */
 export type GroupTuning = Partial<
   Pick<
@@ -34,7 +34,10 @@ export type GroupTuning = Partial<
   >
 >;
 
-/** Timings for members anywhere. */
+/**
+ * The default timings, which suit members in different regions: a heartbeat every 500 ms, and an
+ * election after 2 to 2.5 seconds of silence.
+ */
 export const groupTimings: GroupTimings = {
   heartbeatMs: raftLimits.heartbeatMs,
   electionMinMs: raftLimits.electionMinMs,
@@ -44,7 +47,15 @@ export const groupTimings: GroupTimings = {
   promoteAfterMs: raftLimits.promoteAfterMs,
 };
 
-/** Timings for one data centre: failover in well under a second. */
+/**
+ * Timings for members in one data centre: a heartbeat every 50 ms, and an election after 300 to 450
+ * ms of silence.
+ *
+ * @example
+ * ```ts
+ * await node.groups.join({ key, machine: Counter, timings: lanTimings });
+ * ```
+ */
 export const lanTimings: GroupTimings = {
   heartbeatMs: 50,
   electionMinMs: 300,
@@ -165,9 +176,8 @@ export const stateHashesMax = 32;
 export const retryHeartbeats = 4;
 
 /**
- * Upper limit for one chunk of a machine's `snapshot`, bytes. A chunk is in memory as a whole, here
- * and where it is restored, and blocks the member while it is made: machines must split larger
- * records.
+ * The largest chunk that a machine's `snapshot` may return: 1 MiB. Split larger records, because a
+ * chunk is held in memory as a whole, and blocks the member while it is built.
  */
 export const stateChunkBytesMax: number = 1_024 * 1_024;
 /**

@@ -21,55 +21,60 @@ import {
 /** Options of {@link defineMachine}. */
 export interface MachineOptions<Command, Result, Query, Answer, Input = Command> {
   /**
-   * Version of its behaviour: raise it with every change of what a command does. **A new version without
-   * `previous` is another group, which starts empty.** Default: 1.
+   * The version of the machine's behaviour, from 0 to 65,535. Raise it whenever you change what a
+   * command does. **A new version without `previous` is a different group, which starts empty.**
+   * Default: 1.
    */
   readonly version?: number;
   /**
-   * The definition of the previous version. Members of both releases form one group: the rules of the
-   * previous version apply until all members know this one, and then all switch at the same position.
-   * Commands of the previous version must remain valid, since some may be on their way then.
+   * The definition of the previous version, for a rolling upgrade. Members of both releases form
+   * one group. They follow the previous rules until all of them know this version, and then switch
+   * at the same log position. Commands of the previous version must remain valid, because some may
+   * be in flight at the switch.
    */
   readonly previous?: PreviousMachine;
   /**
-   * Converts the chunks of a snapshot of the previous version into those that `restore` reads. Default:
-   * unchanged.
+   * Converts the chunks of a snapshot of the previous version into the chunks that this version's
+   * `restore` reads. Default: the chunks stay unchanged.
    */
   readonly migrate?: (chunks: Iterable<Uint8Array>) => Iterable<Uint8Array>;
   /**
-   * Schema of commands, applied once by the node that executes a command. Its output is what is
-   * committed, so the codec must support it. Members apply commands without the schema, so that members with
-   * different schemas stay equal.
+   * The schema of commands. Only the node that executes a command validates it, and the schema's
+   * output is committed, so the codec must support that output. Members apply commands without the
+   * schema, which keeps their states equal even if their schemas differ.
    */
   readonly command?: SchemaOption<Command, Input>;
-  /** Codec of commands. Default: superjson. */
+  /** Encodes commands for the log. Default: superjson. */
   readonly commandCodec?: Codec<Command>;
-  /** Codec of results, which are kept to answer retries. Default: superjson. */
+  /** Encodes results, which members keep in order to answer retries. Default: superjson. */
   readonly resultCodec?: Codec<Result>;
   /**
-   * True if two results are equivalent. Used to count the results that changed when two instances
-   * of a group merged. Default: their bytes are equal.
+   * Returns true if two results are equivalent. When two in-memory instances of a group merge, it
+   * is used to count the commands whose result changed. Default: compares the encoded bytes.
    */
   readonly sameResult?: (one: Result, other: Result) => boolean;
   /**
-   * Rules for the peers that may read and write the state, such as `jwtTickets()`, beside knowing the key of the group.
-   * That of `join({ allow })` applies as well. Default: all who know the key.
+   * Which of the peers that know the key may read and write the state, for example by
+   * `jwtTickets()`. The `allow` rule of `join` applies as well. Default: every peer that knows the
+   * key.
    */
   readonly allow?: GroupPolicy;
   /**
-   * True if commands that one handle is given in the same turn of the event loop may share a log position, as those of
-   * a batch do. Each still has its own result. With many commands at a time this takes less than half of the processor
-   * time. Default: false, each `execute` has a position of its own.
+   * Whether commands that a handle receives in the same turn of the event loop may share a log
+   * position. Each command still has its own result. This saves CPU time if there are many
+   * concurrent commands. Default: false, so each `execute` has its own position.
    */
   readonly sharesPositions?: boolean;
-  /** Creates a machine in its initial state, which it keeps in memory. */
+  /** Creates an in-memory machine in its initial state. */
   readonly create: () => StateMachine<Command, Result, Query, Answer>;
   /**
-   * Opens or creates a machine that keeps its state in files, for states that are larger than memory. Members whose
-   * storage has a folder use it instead of `create`. Both kinds must give the same results, fingerprints and snapshots,
-   * because they can be members of one group. It cannot be combined with `previous`.
+   * Opens or creates a machine that keeps its state in files, for a state that is larger than
+   * memory. Members whose storage has a folder call it instead of `create`. Both kinds of machine
+   * can be in one group, so they must give the same results, fingerprints and snapshots. You cannot
+   * combine `open` with `previous`.
    *
-   * If the files are damaged, it rejects with `STORAGE_FAILED` and the detail `corrupt`, and leaves no file open.
+   * If the files are damaged, it must close them and reject with `STORAGE_FAILED` and the detail
+   * `corrupt`.
    */
   readonly open?: (
     files: MachineFiles,
@@ -91,17 +96,15 @@ const machineOptions: OptionNames<MachineOptions<never, never, never, never>> = 
 };
 
 /**
- * Declares a state machine. Creates nothing yet: all members import the declaration.
+ * Defines a state machine. This starts nothing: all members import the definition and pass it to
+ * {@link Groups.join}.
  *
- * @throws `RangeError` where the name is empty or longer than 128 characters, or the version is not
- * an integer from 0 to 65535 or not above the previous one; `TypeError` where the previous one has another
- * name or codec.
+ * @throws `RangeError` if the name does not have 1 to 128 characters, or the version is not an
+ * integer from 0 to 65,535 that is higher than the previous version.
+ * @throws `TypeError` if the previous version has another name or codec, or if `open` is combined
+ * with `previous`.
  * @example
  * ```ts
- * import { defineMachine } from "@mosaik/groups";
- * import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
- * import { z } from "zod";
- *
  * const Counter = defineMachine("counter", {
  *   command: z.object({ add: z.number() }),
  *   create: () => {
@@ -109,12 +112,11 @@ const machineOptions: OptionNames<MachineOptions<never, never, never, never>> = 
  *     return {
  *       apply: ({ add }) => (total += add),
  *       query: (_: "total") => total,
- *       snapshot: () => [encodeUtf8(String(total))],
- *       restore: (chunk) => void (total = Number(decodeUtf8(chunk))),
+ *       snapshot: () => [new TextEncoder().encode(String(total))],
+ *       restore: (chunk) => void (total = Number(new TextDecoder().decode(chunk))),
  *     };
  *   },
  * });
- * console.log(Counter.create().apply({ add: 2 }, { position: 1, term: 1 })); // 2
  * ```
  */
 export function defineMachine<Command, Result, Query, Answer, Input = Command>(
@@ -154,7 +156,7 @@ export function defineMachine<Command, Result, Query, Answer, Input = Command>(
   };
 }
 
-/** The parts of an earlier definition that a later one continues. */
+/** What `previous` needs of an earlier definition. Every result of {@link defineMachine} fits. */
 export interface PreviousMachine {
   readonly name: string;
   readonly signature: string;
@@ -178,7 +180,15 @@ function checkPrevious(
   throw new TypeError(`the previous version of "${name}" must have the same name and codecs`);
 }
 
-/** A machine without state or commands: for groups that only elect a leader. */
+/**
+ * A machine without state or commands, for groups that only elect a leader.
+ *
+ * @example
+ * ```ts
+ * const election = await node.groups.join({ key, machine: noMachine, founders: [node.peer] });
+ * await election.when.isLeader();
+ * ```
+ */
 export const noMachine: MachineDefinition<never, never, never, never> = defineMachine<
   never,
   never,

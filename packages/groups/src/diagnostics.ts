@@ -103,8 +103,8 @@ const entry = v.object({
 export type GroupLogEntry = v.InferOutput<typeof entry>;
 
 /**
- * Log entries of a group from a position on, at most 64. Only the entries in memory are
- * available: the newest 12 to 16 MiB, without those that a snapshot has replaced.
+ * Reads up to 64 log entries of a group, from a given position on. Only the entries in memory are
+ * available. These are the newest 12 to 16 MiB, except for entries that a snapshot has replaced.
  */
 export const GroupLogSection = defineSection("groups.log", {
   version: 1,
@@ -114,11 +114,15 @@ export const GroupLogSection = defineSection("groups.log", {
 });
 
 /**
- * The replicated state of a group at one node, chunk by chunk. A request without `name` captures
- * the present state and returns the first chunk with the name of the capture; further requests give
- * that name. A node holds two captures at most, each until it is read or idle for a minute. The
- * rate is limited to some megabytes per second. The state of a persistent machine is first copied to a
- * file: meanwhile the answers have `isPending`, and the client asks for the first chunk again.
+ * Reads a node's copy of a group's state, chunk by chunk. {@link downloadSnapshot} does this for
+ * you.
+ *
+ * A request without `name` captures the current state, and returns the first chunk with the
+ * capture's name. Pass that name in further requests. A node holds at most two captures, each until
+ * it has been read or has been idle for a minute, and limits the rate to some megabytes per second.
+ *
+ * The state of a persistent machine is first copied to a file. Meanwhile the answers have
+ * `isPending`, and the client must ask for the first chunk again.
  */
 export const GroupSnapshotSection = defineSection("groups.snapshot", {
   version: 1,
@@ -141,8 +145,9 @@ export const GroupSnapshotSection = defineSection("groups.snapshot", {
 });
 
 /**
- * Asks the leader of a group to transfer leadership to a member, given by its id or peer id, or to
- * any able voter. Not guaranteed: {@link GroupsSection} shows the result.
+ * Asks the leader of a group to hand over to a member, given by its member id or peer id, or to any
+ * voter that can lead. The transfer is not guaranteed, so check the result in
+ * {@link GroupsSection}.
  */
 export const StepDownAction = defineAction("groups.step-down", {
   version: 1,
@@ -151,8 +156,8 @@ export const StepDownAction = defineAction("groups.step-down", {
 });
 
 /**
- * Changes settings of a group, for all of its members: those that are given. Answers with all of them.
- * Any member can be asked.
+ * Changes the given settings for all members of a group, and returns all settings. You can send it
+ * to any member.
  */
 export const ConfigureAction = defineAction("groups.configure", {
   version: 1,
@@ -161,19 +166,20 @@ export const ConfigureAction = defineAction("groups.configure", {
 });
 
 /**
- * Has a member give up its instance of a group for another one that it has met: the end of a split
- * brain. Its log is archived, not deleted.
+ * Resolves a split brain by moving a member from its instance of a group to another instance that
+ * it has met. The member's log is archived, not deleted.
  */
 export const JoinInstanceAction = defineAction("groups.join-instance", {
   version: 1,
   input: v.object({ group: text, instance: text, position: count }),
   output: v.object({
     /**
-     * `advanced`: more than `position` was committed in its instance, which would be given up unseen.
-     * `unmet`: it has not met a member of the wanted instance lately. Neither changed anything.
+     * `moved` means success. After the other two outcomes nothing has changed. `advanced` means
+     * that the member's instance has committed entries after `position`, which would be given up
+     * unseen. `unmet` means that the member has not met the wanted instance recently.
      */
     outcome: v.picklist(["moved", "advanced", "unmet"]),
-    /** The last position committed in the instance that it was in. */
+    /** The last position that was committed in the member's original instance. */
     position: count,
     /** Where its storage keeps the archived log. */
     archive: v.optional(v.pipe(v.string(), v.maxLength(4_096))),
@@ -181,8 +187,8 @@ export const JoinInstanceAction = defineAction("groups.join-instance", {
 });
 
 /**
- * Has a member continue its group alone after a permanent loss of most voters. Fails while the group
- * has a leader, or if another member in sight has more of the log.
+ * Makes a member continue its group alone after most voters are lost for good. Fails while the
+ * group has a leader, or if another reachable member has a longer log.
  */
 export const RecoverAction = defineAction("groups.recover", {
   version: 1,

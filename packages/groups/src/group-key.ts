@@ -19,8 +19,8 @@ const prefix = "mosaik-key:";
 const originBytes = 64;
 
 /**
- * The shared secret of a group. **Every node that has it can join, read and write.** Prints as
- * `[group key]`; only {@link formatGroupKey} reveals it.
+ * The shared secret of a group. **Every node that has it can join, read and write.** It prints as
+ * `[group key]`, so that it does not end up in logs. Use {@link formatGroupKey} to get its text.
  */
 export class GroupKey {
   readonly #bytes: Uint8Array;
@@ -32,10 +32,11 @@ export class GroupKey {
   }
 
   /**
-   * A key from random bytes of your own.
+   * Creates a key from your own random bytes.
    *
-   * @param origin - The {@link GroupKey.originOf} of the key that it replaces. Default: a new group.
-   * @throws `RangeError` unless there are 16 to 64 of them.
+   * @param origin - To replace the key of an existing group, that key's {@link GroupKey.originOf}.
+   * Default: the key starts a new group.
+   * @throws `RangeError` unless there are 16 to 64 bytes.
    */
   static of(bytes: Uint8Array, origin?: Uint8Array): GroupKey {
     if (bytes.byteLength < keyBytes || bytes.byteLength > 64) {
@@ -44,28 +45,39 @@ export class GroupKey {
     return new GroupKey(bytes, origin);
   }
 
-  /** The secret bytes: for deriving keys, never for sending. */
+  /** Returns the secret bytes. Use them to derive other keys, and never send them. */
   static bytesOf(key: GroupKey): Uint8Array {
     return key.#bytes;
   }
 
-  /** The bytes from which the ids of the group follow: equal for all keys that a group ever had. */
+  /**
+   * Returns the bytes from which the group's ids are derived. They are the same for all keys that a
+   * group has ever had.
+   */
   static originOf(key: GroupKey): Uint8Array {
     return key.#origin;
   }
 
-  /** Hides the key. */
+  /** Returns `[group key]` instead of the secret. */
   toString(): string {
     return "[group key]";
   }
 
-  /** Hides the key. */
+  /** Returns `[group key]` instead of the secret. */
   toJSON(): string {
     return "[group key]";
   }
 }
 
-/** A new key, from the platform's cryptographic randomness. */
+/**
+ * Creates a random 128-bit key for a new group.
+ *
+ * @example
+ * ```ts
+ * const key = createGroupKey();
+ * const secret = formatGroupKey(key); // store this text in your secret manager
+ * ```
+ */
 export function createGroupKey(): GroupKey {
   return GroupKey.of(globalThis.crypto.getRandomValues(new Uint8Array(keyBytes)));
 }
@@ -76,8 +88,14 @@ function originOf(secret: Uint8Array): Uint8Array {
 }
 
 /**
- * A new key for the same group, to replace one that others may know. Members accept both while they are
- * given `key: [next, present]`.
+ * Creates a new key for the same group, to replace a key that may have leaked.
+ * {@link JoinOptions.key} describes how to switch without downtime.
+ *
+ * @example
+ * ```ts
+ * const next = renewGroupKey(key);
+ * await node.groups.join({ key: [key, next], machine: Counter });
+ * ```
  */
 export function renewGroupKey(key: GroupKey): GroupKey {
   const bytes = globalThis.crypto.getRandomValues(new Uint8Array(keyBytes));
@@ -85,12 +103,17 @@ export function renewGroupKey(key: GroupKey): GroupKey {
 }
 
 /**
- * A key from a passphrase, stretched to make guessing expensive: takes about a tenth of a second,
- * synchronously. A random key is better: **anyone who can guess the passphrase can join the
+ * Derives a key from a passphrase. To make guessing expensive, this blocks for about a tenth of a
+ * second. Prefer {@link createGroupKey}, because **anyone who guesses the passphrase can join the
  * group.**
  *
- * @param salt - distinguishes groups with the same passphrase, for example the network's name.
- * @throws `RangeError` where the passphrase is shorter than 8 characters.
+ * @param salt - Tells apart groups that have the same passphrase. The network's name is a good
+ * choice.
+ * @throws `RangeError` if the passphrase is shorter than 8 characters.
+ * @example
+ * ```ts
+ * const key = stretchGroupKey("seven herons wade at dusk", "shop");
+ * ```
  */
 export function stretchGroupKey(passphrase: string, salt: string): GroupKey {
   if (passphrase.length < 8) throw new RangeError("a passphrase has at least 8 characters");
@@ -98,8 +121,9 @@ export function stretchGroupKey(passphrase: string, salt: string): GroupKey {
 }
 
 /**
- * The key as one line of text: `mosaik-key:` and hexadecimal digits; a renewed key has a second part
- * after a dot. Keep it secret: it lets its reader join.
+ * Returns the key as one line of text, which {@link parseGroupKey} reads. The text is `mosaik-key:`
+ * followed by hexadecimal digits, and a renewed key has a second part after a dot. Keep it secret,
+ * because anyone who reads it can join the group.
  */
 export function formatGroupKey(key: GroupKey): string {
   const [secret, origin] = [GroupKey.bytesOf(key), GroupKey.originOf(key)];
@@ -108,9 +132,15 @@ export function formatGroupKey(key: GroupKey): string {
 }
 
 /**
- * The key from the text of {@link formatGroupKey}.
+ * Reads a key from the text that {@link formatGroupKey} returned. Surrounding whitespace is
+ * ignored.
  *
- * @throws `INVALID_CONFIG`; the error does not contain the text.
+ * @throws `INVALID_CONFIG` if the text is not a complete key. The error does not contain the text.
+ * @example
+ * ```ts
+ * const text = process.env.GROUP_KEY;
+ * const key = text === undefined ? createGroupKey() : parseGroupKey(text);
+ * ```
  */
 export function parseGroupKey(text: string): GroupKey {
   const trimmed = text.trim();
@@ -146,9 +176,9 @@ export interface GroupIdentity {
 }
 
 /**
- * The ids and keys of a group.
+ * Derives the ids and keys of a group.
  *
- * @throws `RangeError` where there is no key, or they belong to different groups.
+ * @throws `RangeError` if there is no key, or the keys belong to different groups.
  */
 export function groupIdentity(agreement: GroupAgreement): GroupIdentity {
   const { signature } = agreement;

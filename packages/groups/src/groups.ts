@@ -9,203 +9,268 @@ import type { RoleName } from "./raft/node.ts";
 import type { MachineDefinition } from "./state-machine.ts";
 import type { LogStorage } from "./storage/port.ts";
 
-/** The groups service of a node. */
+/** Joins groups, which replicate a state machine. Available as `node.groups`. */
 export interface Groups extends Service {
   /**
-   * Joins a group, or bootstraps it if it does not exist yet. Joining the same group again gives
-   * another handle to the same member, which stays until its last handle is closed. Resolves when
-   * the storage is open: await `when.online()` before you rely on a leader.
+   * Joins a group, or bootstraps it if it does not exist yet. Resolves once the storage is open, so
+   * wait for `when.online()` before you rely on a leader.
    *
-   * @throws `CLOSED`, `NOT_ALLOWED`, `ALREADY_EXISTS` or `STORAGE_FAILED`;
-   * `RangeError` where an option is out of range.
+   * Joining the same group again returns another handle to the same member, which runs until its
+   * last handle is closed.
+   *
+   * @throws `NOT_ALLOWED` if this node lacks the `grant`, or the machine's `allow` refuses it.
+   * @throws `ALREADY_EXISTS` if this node has joined the group with another storage or preference.
+   * @throws `STORAGE_LOCKED` if the log is open elsewhere, or `STORAGE_FAILED` if it cannot be
+   * opened.
+   * @throws `CLOSED` if the node is closed.
+   * @throws `TypeError` if the storage is durable and `founders` is missing, or `RangeError` if an
+   * option is out of range.
+   * @example
+   * ```ts
+   * const counter = await node.groups.join({ key, machine: Counter, founders: [node.peer] });
+   * await counter.when.online();
+   * ```
    */
   join<Command, Result, Query, Answer, Input = Command>(
     options: JoinOptions<Command, Result, Query, Answer, Input>,
   ): Promise<Group<Input, Result, Query, Answer>>;
-  /** The storage of members that are given none. */
+  /** The storage that `join` uses by default. */
   readonly storage: LogStorage;
-  /** The groups that this node is in. */
+  /** The ids of the groups that this node has joined. */
   readonly joined: readonly GroupId[];
   /**
-   * True if `settled` holds for the status of every group that this node is in: another node may be
-   * stopped now. For readiness probes in a rolling restart. True without any group.
+   * True if every group of this node is {@link GroupStatus.settled | settled}, so that another node
+   * may be stopped now. Use it for readiness probes in a rolling restart. It is also true if the
+   * node is in no group.
    */
   readonly settled: boolean;
 }
 
 /**
- * The part that a member takes. `reluctant`: it runs for election only when no other member did for
- * three election timeouts. `observer`: it receives the state and never votes. `witness`: it votes
- * and keeps positions and terms, but neither commands nor state, so that a group of two members and
- * a witness survives the loss of one.
+ * The part that a member takes in its group.
+ *
+ * - `normal`: keeps the state, and can vote and lead.
+ * - `reluctant`: like `normal`, but runs for election only if no other member has done so for three
+ *   election timeouts.
+ * - `observer`: keeps the state, and never votes.
+ * - `witness`: votes, but keeps neither commands nor state. Two members and a witness survive the
+ *   loss of any one of them.
  */
 export type Preference = "normal" | "reluctant" | "observer" | "witness";
 
 /**
- * Options of `groups.join`. The group's id follows from key and machine. `founders`, `timings` and
- * `tuning.minVoters` are for a new group: later `configure` changes them, and members that have joined with
- * others use those of the group.
+ * Options of {@link Groups.join}. The key and the machine determine the group's id.
+ *
+ * `founders`, `timings` and `tuning.minVoters` apply only to a new group. A member that joins an
+ * existing group uses the group's settings, which {@link Group.configure} changes.
  */
 export interface JoinOptions<Command, Result, Query, Answer, Input = Command> {
   /**
-   * The key of the group. A list is for changing it without an interruption: the member proves the first
-   * one and accepts all. Restart all members with `[present, next]`, then with `[next, present]`, then
-   * with `next`. `renewGroupKey` creates the next one.
+   * The group's shared secret.
+   *
+   * To rotate the key without downtime, pass a list: the member authenticates with the first key
+   * and accepts all of them. Create the next key with {@link renewGroupKey}. Then restart all
+   * members with `[current, next]`, then with `[next, current]`, and finally with `next`.
    */
   readonly key: GroupKey | readonly GroupKey[];
+  /** The state machine to replicate, from {@link defineMachine}. */
   readonly machine: MachineDefinition<Command, Result, Query, Answer, Input>;
   /**
-   * Members that bootstrap the group. Ignored once the group exists.
+   * The members that bootstrap the group. Ignored once the group exists.
    *
-   * - A number `n`: any `n` members that meet. **At most `2 * n - 1` nodes may take part: with
-   * more, two halves that cannot see each other may create two groups (split brain).**
-   * - Names, each a peer id or a tag of one node: exactly these nodes, however many others there
-   * are. With one name that node bootstraps the group alone, and without `bootstrapDelayMs`: it
-   * waits for its seeds and for the members that they know, but not for nodes that mDNS may find.
+   * - A number `n`, from 1 to 7: any `n` members that meet. **With more than `2 * n - 1` nodes, two
+   *   halves that cannot see each other may create two groups (split brain).**
+   * - A list of names, each a peer id or the tag of one node: exactly these nodes, however many
+   *   others there are. A single named node bootstraps the group alone and skips
+   *   `bootstrapDelayMs`. It waits for its seeds and the members they know, but not for nodes that
+   *   mDNS may find.
    *
-   * Required with durable storage. Default in memory: 1. Groups in memory that were bootstrapped
+   * Required with durable storage. In memory the default is 1, and groups that were bootstrapped
    * apart merge when they meet.
    */
   readonly founders?: number | readonly string[];
-  /** Timings of the group. Default: `groupTimings`; `lanTimings` suits one data centre. */
+  /**
+   * The timings of a new group, in milliseconds. Use {@link lanTimings} within one data centre.
+   * Default: {@link groupTimings}.
+   */
   readonly timings?: Partial<GroupTimings>;
   /**
-   * Storage of this member's log. Memory storage forgets everything when the process stops.
-   * Default: that of the node, which is on disk if `createNode` of `mosaik` was given a `dir`, and
-   * in memory otherwise.
+   * Where this member stores its log. Default: the node's storage, which is on disk if `createNode`
+   * was given a `dir`. Otherwise it is in memory, and is lost when the process stops.
    */
   readonly storage?: LogStorage;
-  /** Default: `normal`; in a browser tab `observer`. */
+  /**
+   * Whether this member votes, leads and keeps the state. Default: `normal`, or `observer` in a
+   * browser tab.
+   */
   readonly preference?: Preference;
   /**
-   * The members that an observer receives the state from, such as the `nearest` ones. It moves to clearly better ones.
-   * Others have bonds with all members. Default: `least-busy`.
+   * Which members an observer receives the state from, such as the `nearest`. It switches if it
+   * finds clearly better members. Only observers use this option. Default: `least-busy`.
    */
   readonly prefer?: PeerPreference;
   /**
-   * A rule for peers that know the key: a group has bonds only with those that it allows. Default: all are accepted.
-   * With a rule, peers that are not in the catalog are refused.
+   * Which of the peers that know the key this member accepts. With a rule, peers that are not in
+   * the catalog are refused. Default: all are accepted.
    */
   readonly allow?: PeerRule;
   /**
-   * A grant that every member and observer needs beside the key, on nodes that have `admit` or `grants`. The group of
-   * the key space asks for `keep:data`. Default: none.
+   * A grant that every member and observer needs in addition to the key. It is checked on nodes
+   * that have `admit` or `grants`. The key space's group requires `keep:data`, for example.
+   * Default: none.
    */
   readonly grant?: Grant;
   /** Limits for experts, such as how often snapshots are taken. The defaults suit most groups. */
   readonly tuning?: GroupTuning;
 }
 
-/** A member as listed in the status. */
+/** A member, as listed in {@link GroupStatus.members}. */
 export interface GroupMember {
+  /** The member's id. A node gets a new member id if it loses its storage. */
   readonly id: MemberId;
+  /** The id of the member's node. */
   readonly peer: PeerId;
+  /** Whether the member keeps the data, or is a witness or an observer. */
   readonly kind: MemberKind;
   /** True for a voter, which counts in majorities; false for a learner. */
   readonly voting: boolean;
-  /** True if its storage outlives its process. */
+  /** True if the member's storage survives a restart of its process. */
   readonly durable: boolean;
-  /** True if this node has a bond with it, or is that member. */
+  /**
+   * True if this node has a bond (an authenticated connection) with the member, or is that member.
+   */
   readonly bonded: boolean;
   /**
-   * Peers that it has bonds with, as it last announced; empty where this node has no bond with it.
+   * The peers that the member last reported bonds with. Empty if this node has no bond with the
+   * member.
    */
   readonly bonds: readonly PeerId[];
   /**
-   * The latest version of the protocol between members that it has in common with this node;
-   * `undefined` without a bond. The lowest one holds back new features of the whole group.
+   * The latest protocol version that both the member and this node speak, or `undefined` without a
+   * bond. The lowest version among the members decides which features the group can use.
    */
   readonly version: number | undefined;
   /**
-   * The last position of its log that is durable and known to match the leader's, about one
-   * heartbeat old. Known only at the leader: `undefined` elsewhere, and until the member has
-   * answered.
+   * The last position at which the member's log is durable and known to match the leader's log. The
+   * value is about one heartbeat old. It is `undefined` unless this node is the leader and the
+   * member has answered.
    */
   readonly position: number | undefined;
-  /** Positions that it lags behind the leader's log; known where `position` is. */
+  /**
+   * How many log entries the member is behind the leader. It is `undefined` whenever `position` is.
+   */
   readonly lag: number | undefined;
 }
 
-/** A peer that violated the protocol, or a task of this node that keeps failing. */
+/**
+ * A problem that an operator should look at: a peer violated the protocol, or a task of this node
+ * keeps failing.
+ */
 export interface GroupAlarm {
+  /** The peer that caused the alarm, or this node if the problem is its own. */
   readonly peer: PeerId;
   /**
-   * What the alarm is about: the conduct of another `peer`, or this member's own `low-space`,
-   * `slow-disk`, failing `snapshots` or `data-loss`.
+   * What the alarm is about. `peer` is about the conduct of another node, and the other kinds are
+   * about this member.
    */
   readonly kind: "peer" | "low-space" | "slow-disk" | "snapshots" | "data-loss";
-  /** The violation or failure, and its consequence. */
+  /** What happened, and what follows from it. */
   readonly reason: string;
-  /** Number of occurrences. */
+  /** How many times it happened. */
   readonly count: number;
 }
 
-/** How far a member is with catching up. The phases follow each other in this order, and some may be skipped. */
+/**
+ * The progress of a member that is catching up. The phases come in the listed order, and some may
+ * be skipped.
+ */
 export interface CatchUpProgress {
   /**
-   * - `waiting`: it has found its leader and received nothing yet. The leader may be preparing a snapshot.
-   * - `download`: it downloads a snapshot.
-   * - `restore`: it loads a snapshot into the state machine.
-   * - `log`: it fetches and applies the log. `total` grows with further writes.
+   * What the member is doing:
+   *
+   * - `waiting`: it has found the leader, but has received nothing yet. The leader may be preparing
+   *   a snapshot.
+   * - `download`: it is downloading a snapshot.
+   * - `restore`: it is loading a snapshot into the state machine.
+   * - `log`: it is fetching and applying the log. `total` grows with further writes.
    */
   readonly phase: "waiting" | "download" | "restore" | "log";
-  /** The finished and the whole work of this phase: bytes for a snapshot, entries for the log, 0 while waiting. */
+  /**
+   * The finished work of this phase: bytes for a snapshot, entries for the log, and 0 while
+   * waiting.
+   */
   readonly done: number;
+  /** All work of this phase, in the same unit as `done`. */
   readonly total: number;
 }
 
 /** The state of a group as this member sees it. */
 export interface GroupStatus {
+  /** Whether this member is running, has halted because of a failure, or was closed. */
   readonly state: "running" | "halted" | "closed";
-  /** The reason for a halt; before the bootstrap, the condition that it waits for. */
+  /**
+   * Why the member has halted. Before the group is bootstrapped, what the member is waiting for.
+   */
   readonly reason: string | undefined;
   /** What halted the member: a full disk, another failure of the storage, or a failed consistency check. */
   readonly haltedBy?: "full-disk" | "storage" | "check";
+  /** This member's role in the current term. */
   readonly role: RoleName;
   /**
-   * The current term. It grows with every leader, so it can be a fencing token: a resource that has
-   * seen a later term must refuse an earlier one.
+   * The current term, which grows with every new leader. To use it as a fencing token, have your
+   * resource refuse any term lower than the highest it has seen.
    */
   readonly term: number;
+  /** The current leader, or `undefined` if this member knows of none. */
   readonly leader: MemberId | undefined;
   /**
-   * The id of this instance of the group; empty before its bootstrap. The group gets a new one when an
-   * operator restores or recovers it, and when it starts again in memory. Elections and restarts keep it.
+   * The id of this instance of the group, or an empty string before the bootstrap. It changes if an
+   * operator restores or recovers the group, or if an in-memory group starts over. Elections and
+   * restarts do not change it.
    */
   readonly instance: string;
   /**
-   * Other instances of the same group (**split brain**): an operator must choose one. At most 16.
+   * The ids of up to 16 other instances of the same group. If there are any, the group has a
+   * **split brain**, and an operator must choose which instance to keep.
    */
   readonly conflicts: readonly string[];
+  /** The voters and learners of the group. Observers are not listed. */
   readonly members: readonly GroupMember[];
   /**
-   * The version of the protocol between members that all of them have agreed on; 0 until they have. It
-   * decides which features the group uses, and never falls: members of a release without it are refused.
+   * The protocol version that all members have agreed on, or 0 until they have. It decides which
+   * features the group uses. It never decreases, and members whose release does not support it are
+   * refused.
    */
   readonly version: number;
   /**
-   * The settings that all members use, whatever their own options are: `configure` changes them. `undefined`
-   * until all members have agreed on a version of 6 or later: until then each uses its options.
+   * The settings that all members use, regardless of their own options. {@link Group.configure}
+   * changes them. They are `undefined` until the first leader has committed them, and each member
+   * uses its own options until then.
    */
   readonly settings: GroupSettings | undefined;
-  /**
-   * The last position of the local log, the last one known to be committed, and the last one
-   * applied.
-   */
+  /** The position of the last entry in the local log. */
   readonly lastIndex: number;
+  /** The last position that this member knows to be committed. */
   readonly commit: number;
+  /** The last position that this member has applied. */
   readonly applied: number;
-  /** Positions known to be committed that are not applied here yet. */
+  /** How many entries are known to be committed, but are not applied on this member yet. */
   readonly lag: number;
-  /** Peers with a bond, in order. An observer has bonds with a few members only. */
+  /**
+   * The peers that this member has a bond with, sorted. An observer has bonds with only a few
+   * members.
+   */
   readonly bonds: readonly PeerId[];
-  /** Number of observers that follow this member. */
+  /** The number of observers that follow this member. */
   readonly observers: number;
-  /** The member that an observer receives committed entries from; `undefined` at other members. */
+  /**
+   * The member that this observer receives committed entries from, or `undefined` if this member is
+   * not an observer.
+   */
   readonly source: MemberId | undefined;
   /**
-   * True if this member leads, or follows a leader, has all entries that were committed when it
-   * joined or started, and is not catching up.
+   * True if this member is ready for use. It leads or follows a leader, has all entries that were
+   * committed when it joined or started, and is not catching up.
    */
   readonly online: boolean;
   /**
@@ -214,118 +279,173 @@ export interface GroupStatus {
    */
   readonly catchUp: CatchUpProgress | undefined;
   /**
-   * True if another member may be stopped now: this one is online and has all committed entries,
-   * every voter answers, and no spare waits for a free vote. A voter that has been away for longer than
-   * `demoteAfterMs` is not waited for, so **two remaining members of three are settled, although both are needed**.
+   * True if another member may be stopped now: this member is online and has all committed entries,
+   * every voter answers, and no spare is waiting for a free vote.
+   *
+   * A voter that has been away for longer than `demoteAfterMs` is not waited for. So **two
+   * remaining members out of three are settled, although the group needs both**.
    */
   readonly settled: boolean;
   /**
-   * Peers that violated the protocol or were banned, and this node itself while it cannot take
-   * snapshots (its log then grows in memory and on disk). The latest is last, at most 16. Bonds
-   * with violators are closed; an operator should look at them.
+   * The latest 16 alarms, oldest first. They name peers that violated the protocol or were banned,
+   * whose bonds are closed. They also report this node's own problems, such as failing snapshots,
+   * which let its log grow in memory and on disk.
    */
   readonly alarms: readonly GroupAlarm[];
 }
 
-/** Options of a query. */
+/** Options of {@link Group.query}. */
 export interface QueryOptions {
   /**
-   * `weak`: reads the local state as it is. `strong`: linearizable, the state contains everything
-   * that was acknowledged anywhere before the query was made. Default: `weak`.
+   * A `weak` query reads the local state, which may be out of date. A `strong` query is
+   * linearizable: it sees every command that was acknowledged anywhere before the query began.
+   * Default: `weak`.
    */
   readonly consistency?: "weak" | "strong";
+  /** Aborts the wait of a strong query. */
   readonly signal?: AbortSignal;
 }
 
 /** The result of a query. */
 export interface Answered<Answer> {
+  /** What the machine's `query` returned. */
   readonly value: Answer;
-  /** The position of the state that was read. */
+  /** The log position of the state that was read. */
   readonly position: number;
   /**
-   * Upper bound for the age of the result: milliseconds since this member last heard its leader. 0
-   * for a strong query and at a leader, which may be behind by an election timeout before it
-   * notices that another was elected. Infinite if there was never a leader.
+   * How old the result may be: the milliseconds since this member last heard from its leader, or
+   * `Infinity` if it never has.
+   *
+   * It is 0 for a strong query. It is also 0 on a leader, although a leader can be out of date for
+   * up to an election timeout before it notices that it was replaced.
    */
   readonly staleMs: number;
 }
 
 /**
- * A handle to a group that this node has joined. Its commands are applied in the order of the
- * calls, each once, even if the leader changes.
+ * A handle to a group that this node has joined. Its commands are applied once each and in the
+ * order of the calls, even if the leader changes.
  *
- * Every call ends: without a leader it fails with `NO_QUORUM` after a few election timeouts
- * at the latest.
+ * Commands and queries do not hang. Without a leader, they fail with `NO_QUORUM` after about four
+ * election timeouts.
  */
 export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
+  /** The group's id, which is derived from the key and the machine. */
   readonly id: GroupId;
   /** The id of this member. */
   readonly me: MemberId;
+  /**
+   * The state of the group as this member sees it. Read `status.value`, or subscribe to changes.
+   */
   readonly status: Watch<GroupStatus>;
+  /** Conditions that you can wait for, such as `when.online()`. */
   readonly when: GroupConditions;
   /**
-   * Executes a command and resolves with the machine's result, once the command is durable on a
-   * majority and applied here. Aborting `signal` ends the wait, not a command that was already
-   * sent.
+   * Executes a command. Resolves with the machine's result once the command is durable on a
+   * majority of the voters and applied on this member.
    *
-   * @throws `REJECTED`, `NO_QUORUM`, `UNKNOWN_OUTCOME`, `NOT_ALLOWED`,
-   * `INVALID_VALUE`, `TOO_LARGE`, `OVERLOADED`, `UNSUPPORTED`,
-   * `STORAGE_FAILED`, `HALTED` or `CLOSED`; the reason of `signal`.
+   * Aborting `signal` ends the wait and rejects with the signal's reason, but does not withdraw a
+   * command that was already sent.
+   *
+   * @throws `REJECTED` if the machine threw. `data.reason` says why.
+   * @throws `NO_QUORUM` if there was no leader in time. The command was not applied, and you can
+   * retry.
+   * @throws `UNKNOWN_OUTCOME` if the command was sent but not confirmed. It is applied at most
+   * once, so read the state before you retry.
+   * @throws `OVERLOADED` if this handle has more than 4,096 commands or 16 MiB in flight. You can
+   * retry.
+   * @throws `INVALID_VALUE` if the command does not match the schema or codec, or `TOO_LARGE` if it
+   * is larger than about 512 KiB.
+   * @throws `NOT_ALLOWED` if `allow.write` refuses this node, or `UNSUPPORTED` on a witness.
+   * @throws `STORAGE_FAILED` or `HALTED` if the member has stopped. The command may have been
+   * applied.
+   * @throws `CLOSED` if the handle was closed before the command was sent.
+   * @example
+   * ```ts
+   * const total = await group.execute({ add: 3 });
+   * ```
    */
   execute(command: Command, options?: { readonly signal?: AbortSignal }): Promise<Result>;
   /**
-   * Executes up to 1,024 commands as one log entry: in this order, with no other command between
-   * them, and all or none committed. The machine may still reject single ones.
+   * Executes 1 to 1,024 commands as one log entry, and resolves with their results. They are
+   * applied in order with no other command between them, and either all or none are committed. This
+   * is not a transaction: if the machine rejects one command, the others still take effect.
    *
-   * @throws as `execute`; `REJECTED` where the machine rejected any, with all outcomes in
-   * `data`.
+   * @throws `REJECTED` if the machine rejected any command. `data.outcomes` has the outcome of
+   * each.
+   * @throws `RangeError` if there are no commands or too many, and the errors of
+   * {@link Group.execute}.
+   * @example
+   * ```ts
+   * const [afterFirst, afterSecond] = await group.executeMany([{ add: 3 }, { add: 4 }]);
+   * ```
    */
   executeMany(
     commands: readonly Command[],
     options?: { readonly signal?: AbortSignal },
   ): Promise<Result[]>;
   /**
-   * Checks a command without sending it.
+   * Checks that a command matches the schema and is small enough, without sending it.
    *
-   * @throws `INVALID_VALUE` or `TOO_LARGE`.
+   * @throws `INVALID_VALUE` or `TOO_LARGE`, as {@link Group.execute} would.
    */
   check(command: Command): void;
   /**
-   * Proposes a command without waiting for its result: resolves with its position once a leader has
-   * appended it. It is not committed yet. If that leader is lost, the command is proposed again and
-   * gets another position.
+   * Sends a command without waiting for its result. Resolves with its log position once a leader
+   * has appended it, which is before it is committed. If that leader is lost, the command is sent
+   * again and gets another position.
    *
-   * @throws as `execute`, except `REJECTED`.
+   * @throws The errors of {@link Group.execute}, except `REJECTED`.
+   * @example
+   * ```ts
+   * const position = await group.feed({ add: 1 });
+   * await group.when.committed(position);
+   * ```
    */
   feed(command: Command, options?: { readonly signal?: AbortSignal }): Promise<number>;
-  /** Like `feed`, with several commands in one log entry. */
+  /**
+   * Like {@link Group.feed}, but puts 1 to 1,024 commands into one log entry.
+   *
+   * @throws The errors of {@link Group.executeMany}, except `REJECTED`.
+   */
   feedMany(
     commands: readonly Command[],
     options?: { readonly signal?: AbortSignal },
   ): Promise<number>;
   /**
-   * Queries the state.
+   * Reads the state by calling the machine's `query`. By default it reads the local copy, which may
+   * be out of date.
    *
-   * @throws `HANDLER_FAILED`, `UNSUPPORTED`, `HALTED`, `CLOSED`
-   * or `OVERLOADED`; a strong query also with `NO_QUORUM`; the reason of `signal`.
+   * @throws `HANDLER_FAILED` if the machine's `query` threw, or `UNSUPPORTED` on a witness.
+   * @throws `NO_QUORUM` if a strong query found no leader in time, or `OVERLOADED` if too many are
+   * waiting.
+   * @throws `STORAGE_FAILED` or `HALTED` if the member has stopped, `CLOSED` if the handle is
+   * closed, or the reason of `signal`.
+   * @example
+   * ```ts
+   * const { value: total } = await group.query("total", { consistency: "strong" });
+   * ```
    */
   query(query: Query, options?: QueryOptions): Promise<Answered<Answer>>;
   /**
-   * Asks the leader to transfer leadership to a voter. Not guaranteed: wait for `when.leaderIs`.
+   * Asks the leader to hand over to another voter. The transfer is not guaranteed, so wait for
+   * `when.leaderIs` if you depend on it.
+   *
+   * @param to - The voter's `id` from {@link GroupStatus.members}.
    */
   transferLeadership(to: MemberId): void;
   /**
-   * Changes settings of the group, for all members and at once: its timings, `minVoters`, and `votersMax`,
-   * the number of members that vote (at first the number of founders, and 3 at least). Others stay as
-   * they are. Resolves when the change is committed.
+   * Changes the settings of all members at once, and resolves when the change is committed.
+   * Settings that you leave out stay as they are.
    *
-   * @throws `RangeError` where the group cannot work with them; `TIMEOUT`,
-   * `HALTED` or `CLOSED`; the reason of `signal`.
+   * You can change the timings, `minVoters` and `votersMax`. `votersMax` is the number of members
+   * that vote. It starts at 3, or at the number of founders if that is higher.
+   *
+   * @throws `RangeError` if the group could not work with these settings.
+   * @throws `TIMEOUT` if the change was not committed in time, `HALTED`, `CLOSED`, or the reason of
+   * `signal`.
    * @example
    * ```ts
-   * // not run: needs a group
-   * import { lanTimings } from "@mosaik/groups";
-   *
    * await group.configure({ ...lanTimings, votersMax: 5 });
    * ```
    */
@@ -334,44 +454,69 @@ export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
     options?: { readonly signal?: AbortSignal },
   ): Promise<void>;
   /**
-   * Removes this node from the group for good, after a transfer of leadership if it leads, and
-   * closes all its handles. The data in the storage stays there.
+   * Removes this node from the group for good, and closes all of its handles. A leader first hands
+   * over to another voter. The data stays in the storage.
    *
-   * @throws `NO_QUORUM` where the group would lose its majority: the
-   * member stays.
+   * @throws `NO_QUORUM` if the group would lose its majority. The member then stays in the group.
+   * @example
+   * ```ts
+   * await group.leave(); // before you retire this machine
+   * ```
    */
   leave(): Promise<void>;
   /**
-   * Closes the handle. With the last handle the member transfers leadership, gives up its vote if
-   * the others can do without it (a member without durable storage leaves the group), and stops.
-   * Idempotent.
+   * Closes the handle. Calling it again does nothing.
+   *
+   * When its last handle is closed, the member hands over leadership, gives up its vote if the
+   * others can do without it, and stops. A member without durable storage also leaves the group.
    */
   close(): Promise<void>;
 }
 
 interface Wait {
+  /** Aborts the wait. */
   readonly signal?: AbortSignal;
 }
 
-/** Conditions to wait for. Each rejects with `CLOSED` once the group is closed. */
+/**
+ * Conditions to wait for, available as {@link Group.when}. Each condition rejects with `CLOSED`
+ * once the group is closed.
+ *
+ * @example
+ * ```ts
+ * await group.when.isLeader({ signal: AbortSignal.timeout(10_000) });
+ * const fencingToken = group.status.value.term;
+ * ```
+ */
 export interface GroupConditions {
+  /** Waits until this member knows of a leader. */
   leaderElected(options?: Wait): Condition;
-  /** A leader other than the present one; without a leader, any. */
+  /** Waits for a leader other than the current leader. If there is none now, any leader counts. */
   leaderChanged(options?: Wait): Condition;
+  /** Waits until the node with this peer id is the leader. */
   leaderIs(peer: PeerId, options?: Wait): Condition;
+  /** Waits until this member is the leader. */
   isLeader(options?: Wait): Condition;
-  /** This member follows a leader. */
+  /** Waits until this member follows a leader. */
   isFollower(options?: Wait): Condition;
+  /**
+   * Waits until this member is {@link GroupStatus.online | online}: it has a leader and has caught
+   * up.
+   */
   online(options?: Wait): Condition;
   /**
-   * Another member may be stopped now: the condition for a rolling restart. See `settled` of
-   * {@link GroupStatus}.
+   * Waits until the group is {@link GroupStatus.settled | settled}, so that a rolling restart may
+   * stop the next member.
    */
   settled(options?: Wait): Condition;
+  /** Waits until this member is not online, for example because it has lost its leader. */
   offline(options?: Wait): Condition;
-  /** Everything up to a position is committed, and applied here. */
+  /** Waits until all entries up to a log position are committed, and applied on this member. */
   committed(position: number, options?: Wait): Condition;
-  /** Bonds exist with at least this many members, or with all given peers. */
+  /**
+   * Waits until this member has bonds with `atLeast` that many members, and with all of the given
+   * `peers`.
+   */
   bonded(
     what: { readonly atLeast?: number; readonly peers?: readonly PeerId[] },
     options?: Wait,

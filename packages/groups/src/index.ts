@@ -1,3 +1,13 @@
+/**
+ * Replicated state machines. The members of a group share a key, elect a leader with Raft, and
+ * apply the same commands in the same order.
+ *
+ * Describe a machine with {@link defineMachine}, create a key with {@link createGroupKey}, and pass
+ * both to {@link Groups.join}. The {@link Group} that you get executes commands and answers
+ * queries. An acknowledged command survives as long as a majority of the voters keep their disks.
+ *
+ * @module
+ */
 export {
   type GroupTimings,
   type GroupTuning,

@@ -33,21 +33,27 @@ import { GroupProtocol } from "./wire.ts";
 
 /** Options of {@link groups}. */
 export interface GroupsOptions {
-  /** Storage of members that are given none. Default: memory. */
+  /**
+   * The storage that `join` uses by default. Default: memory, which is lost when the process stops.
+   */
   readonly storage?: LogStorage;
 }
 
 const optionNames: OptionNames<GroupsOptions> = { storage: true };
 
 /**
- * Groups of nodes that share a key, elect a leader and replicate a state machine, for
- * `composeNode`.
+ * Creates the groups service, for a node that you assemble with `composeNode`. It needs the
+ * `discovery` service. A node from `createNode` already has it as `node.groups`.
  *
  * @example
  * ```ts
- * import { groups } from "@mosaik/groups";
+ * import { discovery } from "@mosaik/discovery";
+ * import { fileStorage } from "@mosaik/groups/node";
  *
- * console.log(groups().dependencies); // [ 'discovery' ]
+ * const services = {
+ *   discovery: discovery(),
+ *   groups: groups({ storage: fileStorage("./data/groups") }),
+ * };
  * ```
  */
 export function groups(

@@ -23,14 +23,26 @@ import {
 import type { MachineDefinition, StateMachine } from "./state-machine.ts";
 
 /**
- * The present state of a group at an inspected node, as the bytes of a file for
- * {@link readSnapshot}: chunk by chunk, at the rate that the node allows (at most 13 MB per second).
- * A persistent machine first copies its state to a file. Meanwhile an empty part is yielded every second.
+ * Downloads the current state of a group from an inspected node. It yields the bytes of a file for
+ * {@link readSnapshot} or {@link uploadSnapshot}, at the rate that the node allows (at most 13 MB
+ * per second).
  *
- * @throws `CORRUPT_DATA` where the chunks do not match their hash;
- * the errors of `DiagnosticsClient.read`, with `HANDLER_FAILED` where the node keeps
- * no state of the group, or two other clients are reading it; the reason of `signal`. Discard the
- * file after an error.
+ * A persistent machine first copies its state to a file, and an empty part is yielded every second
+ * meanwhile. Discard the file after any error.
+ *
+ * @throws `CORRUPT_DATA` if the chunks do not match their hash.
+ * @throws `HANDLER_FAILED` if the node does not keep the group's state, or two other clients are
+ * already reading it.
+ * @throws The other errors of `DiagnosticsClient.read`, or the reason of `signal`.
+ * @example
+ * ```ts
+ * import { writeFile } from "node:fs/promises";
+ *
+ * async function backUp(peer: typeof node.peer, path: string) {
+ *   await using inspection = await node.diagnostics.inspect(peer);
+ *   await writeFile(path, downloadSnapshot(inspection, group.id));
+ * }
+ * ```
  */
 export async function* downloadSnapshot(
   inspection: DiagnosticsClient,
@@ -86,28 +98,32 @@ const busyAttemptsMax = 10;
 type SnapshotFile = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 /**
- * Replaces the state of a group by the state in a file that {@link downloadSnapshot} wrote. **All
- * commands since that snapshot are lost.** Programs may keep writing meanwhile: commands that are
+ * Replaces the state of a group with the state in a file from {@link downloadSnapshot}. **All
+ * commands since that snapshot are lost.** Programs may keep writing meanwhile. Commands that are
  * pending at the moment of the restore fail with `UNKNOWN_OUTCOME` or `NO_QUORUM`.
  *
- * The inspected member checks the whole file, and then continues the group as a new instance. All other
- * members and observers follow by themselves as soon as they meet it. Terms and positions keep rising.
+ * The inspected member checks the whole file, and then continues the group as a new instance. The
+ * other members and observers follow by themselves as soon as they meet it. Terms and positions
+ * keep rising.
  *
- * @param inspection - a connection of an operator to a member that keeps the state.
+ * @param inspection - An operator's connection to a member that keeps the state.
  * @param options - `signal` ends the upload, but is ignored once the last part has been sent.
  * @returns The id of the new instance, once the inspected member has stored the state and uses it.
- * @throws `UNKNOWN_OUTCOME` if the member or the connection ended at the last moment: `status.instance`
- * changes if the state was replaced. After any other error the group is unchanged: `CORRUPT_DATA` if the
- * file is incomplete or damaged, `HANDLER_FAILED` if the member refuses it, for example because it is of
- * another machine, and `NOT_ALLOWED` without the grant `operate:node`.
+ * @throws `UNKNOWN_OUTCOME` if the member stopped or the connection ended at the last moment. If
+ * the state was replaced, `status.instance` changes. After any other error, the group is unchanged.
+ * @throws `CORRUPT_DATA` if the file is incomplete or damaged.
+ * @throws `HANDLER_FAILED` if the member refuses the file, for example because it belongs to
+ * another machine.
+ * @throws `NOT_ALLOWED` without the grant `operate:node`, or `UNAVAILABLE` if the connection ended
+ * earlier.
  * @example
  * ```ts
- * // not run: needs a group and a snapshot file
  * import { createReadStream } from "node:fs";
- * import { uploadSnapshot } from "@mosaik/groups";
  *
- * await using inspection = await node.diagnostics.inspect(peer);
- * await uploadSnapshot(inspection, group.id, createReadStream("monday.state"));
+ * async function restore(peer: typeof node.peer, path: string) {
+ *   await using inspection = await node.diagnostics.inspect(peer);
+ *   await uploadSnapshot(inspection, group.id, createReadStream(path));
+ * }
  * ```
  */
 export async function uploadSnapshot(
@@ -141,19 +157,20 @@ export async function uploadSnapshot(
 }
 
 /**
- * Checks that a file which {@link downloadSnapshot} wrote is complete and undamaged. It needs neither
- * a node nor the machine.
+ * Checks that a file from {@link downloadSnapshot} is complete and undamaged. It needs neither a
+ * node nor the machine.
  *
- * @returns The header of the file, with the name of the machine and the position of the state.
- * @throws `CORRUPT_DATA` if the file is not a snapshot, incomplete or damaged; `INCOMPATIBLE` if a
- * release with another file format wrote it.
+ * @returns The file's header, with the name of the machine and the log position of the state.
+ * @throws `CORRUPT_DATA` if the file is incomplete, damaged or not a snapshot.
+ * @throws `INCOMPATIBLE` if it was written by a release with another file format.
  * @example
  * ```ts
- * // not run: needs a snapshot file
  * import { createReadStream } from "node:fs";
- * import { verifySnapshot } from "@mosaik/groups";
  *
- * const { machine, position } = await verifySnapshot(createReadStream("monday.state"));
+ * async function checkBackup(path: string) {
+ *   const { machine, position } = await verifySnapshot(createReadStream(path));
+ *   console.log(`${path} has the state of ${machine} at position ${position}`);
+ * }
  * ```
  */
 export async function verifySnapshot(file: SnapshotFile): Promise<SnapshotHead> {
@@ -188,17 +205,26 @@ async function readChunks(
 /** A state that was read from a file. */
 export interface ReadSnapshot<Machine> {
   readonly head: SnapshotHead;
-  /** A machine in that state. It belongs to no group. */
+  /** A machine with that state. It belongs to no group. */
   readonly machine: Machine;
 }
 
 /**
- * Reads a file written by {@link downloadSnapshot} or `mosaik groups snapshot` into a machine, to
- * examine the state or to copy it into another group by commands.
+ * Loads a file from {@link downloadSnapshot} or `mosaik groups snapshot` into a machine outside any
+ * group. Use it to examine the state, or to copy the state into another group with commands.
  *
- * @param file - its bytes, in parts of any size, for example from `createReadStream` of `node:fs`.
- * @throws `CORRUPT_DATA` where the file is not a snapshot, is damaged or
- * incomplete, or belongs to a machine with another signature; errors of the machine's `restore`.
+ * @param file - The file's bytes in parts of any size, such as a Node.js read stream.
+ * @throws `CORRUPT_DATA` if the file is incomplete, damaged, not a snapshot, or from a machine with
+ * another signature. Errors of the machine's `restore` are passed on.
+ * @example
+ * ```ts
+ * import { createReadStream } from "node:fs";
+ *
+ * async function totalInBackup(path: string) {
+ *   const { machine } = await readSnapshot(Counter, createReadStream(path));
+ *   return machine.query("total");
+ * }
+ * ```
  */
 export async function readSnapshot<Command, Result, Query, Answer>(
   definition: MachineDefinition<Command, Result, Query, Answer>,

@@ -2,23 +2,27 @@ import type { PeerRule } from "@mosaik/discovery";
 import type { Codec, Schema } from "@mosaik/primitives";
 import type { MachineFiles, PersistentMachine } from "./persistent-machine.ts";
 
-/** The place of a command in the log: the same on every member. */
+/** Where a command is in the log. It is the same on every member. */
 export interface ApplyContext {
-  /** The position of the entry in the log. Commands of one batch share it, and others with `sharesPositions`. */
+  /**
+   * The position of the log entry. The commands of a batch share a position, and so may concurrent
+   * commands if the machine has `sharesPositions`.
+   */
   readonly position: number;
-  /** The term of the leader that accepted it. Never decreases. */
+  /** The term of the leader that accepted the command. It never decreases. */
   readonly term: number;
-  /** The client session that gave the command: `writerOf(session)` is its peer. */
+  /** The client session that sent the command. {@link writerOf} tells you its peer. */
   readonly session?: string;
 }
 
 /**
- * The state that a group replicates. Every member runs one and applies the same commands in the
- * same order.
+ * The state that a group replicates. Every member runs its own machine, and applies the same
+ * commands in the same order.
  *
- * It must be **deterministic**: changes and results follow from the state and the command alone. No
- * clock, no randomness, no I/O, no iteration order that differs between machines. A command that
- * throws is rejected on every member; changes made before the throw stay.
+ * A machine must be **deterministic**: its changes and results may depend only on the state and the
+ * command. Do not use the clock, random numbers, I/O, or an iteration order that differs between
+ * computers. If `apply` throws, the command is rejected on every member, but changes made before
+ * the throw are not undone.
  */
 export interface StateMachine<Command, Result, Query, Answer> {
   /**
@@ -29,61 +33,73 @@ export interface StateMachine<Command, Result, Query, Answer> {
   /** Answers a query without changing the state. */
   query(query: Query): Answer;
   /**
-   * The whole state as chunks of at most {@link stateChunkBytesMax} bytes, **as it is at the
-   * call**. The chunks are read later, one by one, while further commands are applied, and must not
-   * show their changes. Either make all chunks in the call (an array: for small states), or keep
-   * the state in a persistent structure and read from its present version. A generator that reads
-   * what `apply` changes is wrong: its body starts only after the call.
+   * Returns the whole state **as it is at the call**, in chunks of at most 1 MiB
+   * ({@link stateChunkBytesMax}).
    *
-   * A chunk may be reused as soon as the next one is requested. If equal states give equal chunks,
-   * a member can fetch one snapshot from several others at once.
+   * The group reads the chunks later, one by one, while it applies further commands, and the chunks
+   * must not show those changes. For a small state, return an array. For a large state, use an
+   * immutable data structure and capture its current version in the call. A generator that reads
+   * what `apply` changes is a bug, because its body only starts after the call.
+   *
+   * You may reuse a chunk's buffer as soon as the next chunk is requested. If equal states give
+   * equal chunks, a member can download one snapshot from several members at once.
    */
   snapshot(): Iterable<Uint8Array>;
   /**
-   * Loads one chunk of a `snapshot` into the state. Called on a fresh machine from `create`, once
-   * per chunk, in order, before anything else. The machine may keep the chunk. After the last chunk
-   * it replaces the current machine, which answers queries until then. If it throws, the current
-   * machine stays and the member stops.
+   * Loads one chunk of a snapshot into the state, and may keep the chunk. It is called on a fresh
+   * machine from `create`, once for each chunk, in order, and before any other method.
+   *
+   * The current machine answers queries until the last chunk is loaded, and is then replaced. If
+   * `restore` throws, the current machine stays and the member halts.
    */
   restore(chunk: Uint8Array): void;
   /**
-   * Called when this machine replaces the current one: after `restore`, or with `startsOver` when
-   * the member has moved to another instance of the group, whose positions start again.
+   * Called when this machine replaces the current machine, such as after `restore`.
+   *
+   * @param startsOver - True if the member has moved to another instance of the group, whose
+   * positions start again.
    */
   begins?(startsOver: boolean): void;
   /**
-   * Called after the last of several commands that arrived together: the place for work that is
-   * expensive per command.
+   * Called after the last of several commands that arrived together. Use it for work that is too
+   * expensive to do after every command.
    */
   settled?(): void;
   /**
-   * A hash of the state, at most a few hundred bytes: equal exactly where states are equal.
-   * Requested now and then; a member whose hash differs from the majority's stops. Without it only
-   * results are compared.
+   * Returns a hash of the state, of at most a few hundred bytes. Two hashes must be equal if and
+   * only if the states are equal. Members compare their hashes periodically, and a member halts if
+   * its hash differs from the majority's. Without this method, they compare only results.
    */
   fingerprint?(): Uint8Array;
 }
 
 /** One version of a state machine. */
 export interface MachineVersion {
+  /** The version's number. */
   readonly version: number;
+  /** The schema of this version's commands, if it has one. */
   readonly schema: Schema | undefined;
+  /** Creates a machine of this version in its initial state. */
   create(): StateMachine<never, unknown, never, unknown>;
-  /** Converts the chunks of a snapshot of the version before. */
+  /** Converts the chunks of a snapshot of the previous version for this version. */
   migrate(chunks: Iterable<Uint8Array>): Iterable<Uint8Array>;
 }
 
 /**
- * The peers that may read and write the state of a group, beside knowing its key. Each member checks the others. Peers
- * without the right to write can only be observers, and their commands are refused.
+ * Which of the peers that know a group's key may read and write its state. Each member checks the
+ * other members. A peer that may not write can only be an observer, and its commands are refused.
  */
 export interface GroupPolicy {
+  /** The peers that may read the state. Default: all. */
   readonly read?: PeerRule;
-  /** Also needs the right to read. */
+  /** The peers that may execute commands. They must also pass `read`. Default: all. */
   readonly write?: PeerRule;
 }
 
-/** The declaration of a state machine that all members import. */
+/**
+ * The definition of a state machine, which all members import. Create it with
+ * {@link defineMachine}.
+ */
 export interface MachineDefinition<
   Command = unknown,
   Result = unknown,
@@ -91,35 +107,55 @@ export interface MachineDefinition<
   Answer = unknown,
   Input = Command,
 > {
+  /** The machine's name. */
   readonly name: string;
   /** Exists only for the compiler, to carry the input type of the commands' schema. */
   "~execute"?(command: Input): void;
-  /** A part of the group's id: members with different signatures are in different groups. */
+  /**
+   * A hash of the name, the first version and the codecs. It is part of the group's id, so members
+   * with different signatures are in different groups.
+   */
   readonly signature: string;
+  /** How commands are encoded and validated. */
   readonly command: {
     readonly codec: Codec<Command>;
     readonly schema: Schema<Command> | undefined;
   };
+  /** How results are encoded and compared. */
   readonly result: {
     readonly codec: Codec<Result>;
-    /** True if two results are equivalent though their bytes may differ. */
+    /** Returns true if two results are equivalent, even if their bytes differ. */
     readonly isSame?: ((one: Result, other: Result) => boolean) | undefined;
   };
-  /** The versions of the machine, the first one first. */
+  /** The versions of the machine, oldest first. */
   readonly versions: readonly MachineVersion[];
   /** True if commands of one turn of the event loop can share a log position. */
   readonly sharesPositions?: boolean;
-  /** Rules for the peers that may read and write the state, beside knowing the key of the group. Default: all who know it. */
+  /** Which of the peers that know the key may read and write the state. Default: all of them. */
   readonly allow?: GroupPolicy;
-  /** A machine in its initial state. */
+  /** Creates a machine in its initial state. */
   create(): StateMachine<Command, Result, Query, Answer>;
-  /** Opens the machine in files. Members whose storage has a folder use it instead of `create`. */
+  /**
+   * Opens a machine that keeps its state in files. Members whose storage has a folder call it
+   * instead of `create`.
+   */
   open?(files: MachineFiles): Promise<PersistentMachine<Command, Result, Query, Answer>>;
 }
 
 const rejectionBrand = /* @__PURE__ */ Symbol.for("mosaik.rejection");
 
-/** An error for `apply` to throw: refuses the command with a reason, on every member alike. */
+/**
+ * Throw this error from `apply` to refuse a command. The command is rejected on every member, and
+ * `execute` fails with `REJECTED` and the reason in `data.reason`.
+ *
+ * @example
+ * ```ts
+ * function withdraw(balance: number, amount: number): number {
+ *   if (amount > balance) throw new Rejection("insufficient funds");
+ *   return balance - amount;
+ * }
+ * ```
+ */
 export class Rejection extends Error {
   override readonly name: string = "Rejection";
   /** The reason, cut to 1,024 characters. */

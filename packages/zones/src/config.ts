@@ -1,16 +1,20 @@
-/** Keys that a zone keeps, those of the last departures: items of a history with an older key are unreadable. */
+/**
+ * How many keys a zone keeps. Each departure adds a key, and items that were encrypted with a
+ * dropped key are unreadable.
+ */
 export const keysMax = 512;
 
-/** Zones that a node can be in at the same time. */
+/** How many zones a node can be in at the same time. */
 export const zonesMax = 64;
 
 /**
- * Time between a new key and its first use, ms, so that all members have it by then. Too short: items are lost as gaps
- * at members with slow connections. Too long: a node that left can read what it still gets hold of.
+ * The time between creating a key and using it, in milliseconds, so that all members have it by
+ * then. If it is too short, members with slow connections lose items as gaps. If it is too long, a
+ * node that has left can still read the items it intercepts.
  */
 export const switchMs = 1_000;
 
-/** Longest time for which a new coordinator waits until all members have connected to it, ms. */
+/** How long a new coordinator waits at most for all members to connect to it, in milliseconds. */
 export const takeoverMs = 5_000;
 
 /**

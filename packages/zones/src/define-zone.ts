@@ -10,21 +10,24 @@ import {
 } from "@mosaik/primitives";
 import type { StreamIdentity, StreamPolicy } from "@mosaik/streams";
 
-/** The rules of a zone. Where one is missing, all members may. */
+/** The rules of a zone. Each rule is a function that decides about a peer. */
 export interface ZoneRules {
-  /** Nodes that are members: they get the keys. By tags or, since any node can claim a tag, by tickets. */
+  /**
+   * Which nodes are members, and so receive the keys. Any node can claim any tag, so decide by
+   * tickets in production.
+   */
   readonly join: PeerRule;
-  /** Members that may produce streams. */
+  /** Which members may produce streams. Default: all members. */
   readonly produce?: PeerRule;
-  /** Members that may consume streams. */
+  /** Which members may consume streams. Default: all members. */
   readonly consume?: PeerRule;
-  /** Members that may serve functions. */
+  /** Which members may serve functions. Default: all members. */
   readonly serve?: PeerRule;
-  /** Members that may call functions. */
+  /** Which members may call functions. Default: all members. */
   readonly call?: PeerRule;
   /**
-   * Nodes that may keep the history of streams. They need not be members: then they get the encrypted items and nothing
-   * else. Default: the members that may produce.
+   * Which nodes may keep the history of streams. Nodes that are not members receive the encrypted
+   * items and nothing else. Default: the members that may produce.
    */
   readonly retain?: PeerRule;
 }
@@ -38,32 +41,35 @@ const zoneRules: OptionNames<ZoneRules> = {
   retain: true,
 };
 
-/** A zone: its name and rules, and what it makes of definitions. */
+/** The definition of a zone, which all members import. Create it with {@link defineZone}. */
 export interface ZoneDefinition {
+  /** The zone's name. */
   readonly name: string;
-  /** Hash of the name. */
+  /** A hash of the name. */
   readonly id: Digest;
+  /** The rules that were passed to {@link defineZone}. */
   readonly rules: ZoneRules;
-  /** A stream as it is in the zone, for nodes without keys: `history.retain(Trading.encrypted(Orders))`. */
+  /**
+   * Returns the zone's version of a stream for a node that does not have the keys. Such a node can
+   * store the encrypted items with `history.retain(Trading.encrypted(Orders))`.
+   */
   encrypted<Stream extends StreamIdentity>(
     stream: Stream,
   ): Omit<StreamIdentity, "partitionBy"> & { readonly codec: Pick<Codec, "id"> };
 }
 
 /**
- * Defines a zone: which nodes are members, and what they may do. It starts nothing: members import the same
- * definition, and join it.
+ * Defines a zone: which nodes are members, and what they may do. This starts nothing. Members
+ * import the same definition and pass it to {@link Zones.join}.
  *
- * @throws `RangeError` if the name is empty or longer than 128 characters.
+ * @throws `RangeError` if the name does not have 1 to 128 characters, or `TypeError` if `join` is
+ * missing or a rule is unknown.
  * @example
  * ```ts
- * import { defineZone } from "@mosaik/zones";
- *
  * const Trading = defineZone("trading", {
- *   join: ({ tags }) => tags.has("trading"), // better: jwtTickets({ issuer, class: "trading" })
+ *   join: ({ tags }) => tags.has("trading"), // in production: jwtTickets({ issuer, class: "trading" })
  *   produce: ({ tags }) => tags.has("exchange"),
  * });
- * console.log(Trading.name); // trading
  * ```
  */
 export function defineZone(name: string, rules: ZoneRules): ZoneDefinition {
@@ -94,18 +100,25 @@ export function defineZone(name: string, rules: ZoneRules): ZoneDefinition {
   };
 }
 
-/** The id of a codec whose output is encrypted for a zone: other zones, and nodes in none, have another one. */
+/**
+ * The id of a codec whose output is encrypted for a zone. It differs between zones, and from the
+ * plain codec's id.
+ */
 export function encryptedCodecId({ id }: Pick<Codec, "id">, zone: Digest): string {
   return `${id}+zone/1/${zone.slice(0, 8)}`;
 }
 
-/** A stream in a zone: both ends apply the rules of the zone in addition to its own. */
+/**
+ * The policy of a stream in a zone. Both ends apply the zone's rules in addition to the stream's
+ * rules.
+ */
 export function streamPolicy(rules: ZoneRules, own: StreamPolicy | undefined): StreamPolicy {
   const { join, produce, consume, retain } = rules;
   const producers = allRules(join, produce, own?.produce) ?? join;
   const consumers = allRules(join, consume, own?.consume) ?? join;
-  // A `retain` rule gives the items to peers that may not consume. So where only the zone or only the stream has one,
-  // the other one's rule for consumers takes its place: neither can widen what the other allows.
+  // A `retain` rule gives the items to peers that may not consume them. If only the zone or only
+  // the stream has such a rule, the other side's rule for consumers stands in, so that neither can
+  // widen what the other allows.
   const keepers =
     (retain ?? own?.retain) &&
     allRules(retain ?? allRules(join, consume), own?.retain ?? own?.consume);
@@ -117,7 +130,10 @@ export function streamPolicy(rules: ZoneRules, own: StreamPolicy | undefined): S
   };
 }
 
-/** The same for a function. */
+/**
+ * The policy of a function in a zone. Both ends apply the zone's rules in addition to the
+ * function's rules.
+ */
 export function functionPolicy(rules: ZoneRules, own: FunctionPolicy | undefined): FunctionPolicy {
   const { join, serve, call } = rules;
   return {

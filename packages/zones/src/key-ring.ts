@@ -55,9 +55,9 @@ export class KeyRing {
   }
 
   /**
-   * Encrypts bytes. `purpose` is authenticated: they can be decrypted for the same one only.
+   * Encrypts bytes. `purpose` is authenticated, so decrypting needs the same purpose.
    *
-   * @throws `NOT_ALLOWED` if the node has none.
+   * @throws `NOT_ALLOWED` if the node has no key.
    */
   encrypt(bytes: Uint8Array, purpose: string): Uint8Array {
     if (this.#current === undefined) {

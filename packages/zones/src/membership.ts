@@ -10,16 +10,17 @@ import { type ZoneLink, type ZoneMessage, ZoneProtocol } from "./wire.ts";
 const memberOffer = "zone.member";
 
 /**
- * The membership of this node in a zone: it gets the keys, or gives them out.
+ * This node's membership in a zone, in which it either receives the keys or hands them out.
  *
- * The coordinator is the member that has run for longest. It creates the keys, and all others have a link to it: when
- * one of these ends, or the zone's rule no longer allows the peer, a member has left, and the next key is made. If the
- * coordinator itself leaves, the next one goes on with the keys that it has. One that comes later and has run for longer
- * takes over, with the keys of the others.
+ * The coordinator is the member that has run the longest. It creates the keys, and every other
+ * member keeps a link to it. If a link ends, or the zone's rule no longer allows the peer, that
+ * member has left and the coordinator creates the next key. If the coordinator itself leaves, its
+ * successor continues with the keys it has. If a member with a longer uptime joins later, it takes
+ * over and receives the keys of the others.
  *
  * Invariants:
- * 1. Only peers that the rule allows get keys, and only from such peers are they taken.
- * 2. A key is used only after it was given to all that are connected.
+ * 1. Keys are given only to peers that the rule allows, and accepted only from such peers.
+ * 2. A key is used only after it was sent to all connected members.
  */
 export class ZoneMembership {
   readonly keys: KeyRing;
@@ -35,7 +36,7 @@ export class ZoneMembership {
   #coordinator: PeerId | undefined;
   /** Ends the link to the coordinator, if that is another node. */
   #unfollow: (() => void) | undefined;
-  /** Runs while the next key is not used yet. */
+  /** Runs from the creation of the next key until its first use. */
   #switching: Timer | undefined;
   /** True if a member has left since the next key was made. */
   #isStale = false;
@@ -119,7 +120,10 @@ export class ZoneMembership {
     return info !== undefined && this.#context.gate.stillAllows(info, this.#membership);
   }
 
-  /** Ends what the rule no longer allows, and follows another coordinator if there is one. */
+  /**
+   * Drops the peers that the rule no longer allows, and switches to another coordinator if there is
+   * one.
+   */
   #review(): void {
     if (this.#isClosed || !this.#discovery.joined.value) return;
     for (const [peer, link] of this.#followers)
@@ -141,14 +145,18 @@ export class ZoneMembership {
     } else if (this.keys.current !== undefined) this.#renewKey();
     else if (members.length === 1) this.#begin(this.keys.create().id);
     else {
-      // The others bring the keys that they have. None come if they cannot be reached.
+      // The other members bring the keys that they have, but we cannot wait forever for members
+      // that are unreachable.
       this.#switching = this.#context.clock.after(takeoverMs, () =>
         this.#begin(this.keys.create().id),
       );
     }
   }
 
-  /** Takes no more keys from a coordinator that is no member any more, even while its successor is unknown. */
+  /**
+   * Stops accepting keys from a coordinator that is no longer a member, even while its successor is
+   * unknown.
+   */
   #leaveRefusedCoordinator(): void {
     if (this.#coordinator === undefined || this.#isCoordinator) return;
     if (this.#isMember(this.#coordinator)) return;
@@ -167,8 +175,9 @@ export class ZoneMembership {
   }
 
   /**
-   * The members that the catalog has and the rule allows, those that have run for longest first. `undefined` while
-   * a new member asks peers for the others, or the rule has not decided about one: there is a review afterwards.
+   * The members in the catalog that the rule allows, longest uptime first. Returns `undefined`
+   * while a new member is still asking peers for the others, or while the rule has not decided
+   * about a peer. Another review follows in both cases.
    */
   #visibleMembers(): PeerEntry[] | undefined {
     const isNew = this.keys.current === undefined;
@@ -286,7 +295,7 @@ export class ZoneMembership {
   }
 }
 
-/** Orders nodes by the time for which they have run, the longest first; those that started together by their ids. */
+/** Orders nodes by uptime, longest first, and by id if they started at the same time. */
 function byAge(one: PeerEntry, other: PeerEntry): number {
   return one.version.epoch - other.version.epoch || (one.peer < other.peer ? -1 : 1);
 }

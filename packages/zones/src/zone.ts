@@ -25,8 +25,9 @@ import {
 } from "./define-zone.ts";
 import type { ZoneMembership } from "./membership.ts";
 
-/** A zone that this node is a member of. Created by `zones.join()`. */
+/** A zone that this node is a member of. {@link Zones.join} creates it. */
 export class Zone implements Disposable {
+  /** The definition that was joined. */
   readonly definition: ZoneDefinition;
   readonly #services: { readonly streams: Streams; readonly functions: Functions };
   readonly #membership: ZoneMembership;
@@ -47,9 +48,15 @@ export class Zone implements Disposable {
   }
 
   /**
-   * Produces a stream in the zone, as `streams.produce()` does: encrypted, for members that may consume.
+   * Produces a stream in the zone. It works like `node.streams.produce()`, but encrypts the items
+   * and sends them only to peers that the zone's rules allow.
    *
-   * @throws as `streams.produce()`
+   * @throws The errors of `node.streams.produce()`.
+   * @example
+   * ```ts
+   * const orders = zone.produce(Orders);
+   * orders.trySend("a book");
+   * ```
    */
   produce<Item, Input = Item>(
     stream: StreamDefinition<Item, Input>,
@@ -59,9 +66,16 @@ export class Zone implements Disposable {
   }
 
   /**
-   * Consumes a stream in the zone, as `streams.consume()` does, from members that may produce.
+   * Consumes a stream in the zone. It works like `node.streams.consume()`, but accepts items only
+   * from members that may produce, and decrypts them.
    *
-   * @throws as `streams.consume()`
+   * @throws The errors of `node.streams.consume()`.
+   * @example
+   * ```ts
+   * async function printOrders() {
+   *   for await (const order of zone.consume(Orders)) console.log(order);
+   * }
+   * ```
    */
   consume<Item>(
     stream: StreamDefinition<Item, never>,
@@ -71,9 +85,14 @@ export class Zone implements Disposable {
   }
 
   /**
-   * Serves a function to members that may call, as `functions.serve()` does.
+   * Serves a function in the zone. It works like `node.functions.serve()`, but only for members
+   * that may call.
    *
-   * @throws as `functions.serve()`
+   * @throws The errors of `node.functions.serve()`.
+   * @example
+   * ```ts
+   * zone.serve(Balance, (account) => (account === "shop" ? 42 : 0));
+   * ```
    */
   serve<
     Input,
@@ -91,9 +110,14 @@ export class Zone implements Disposable {
   }
 
   /**
-   * Calls a function on a member that may serve, as `functions.call()` does.
+   * Calls a function in the zone. It works like `node.functions.call()`, but only uses members that
+   * may serve.
    *
-   * @throws as `functions.call()`
+   * @throws The errors of `node.functions.call()`.
+   * @example
+   * ```ts
+   * const balanceOf = (account: string) => zone.call(Balance, account);
+   * ```
    */
   call<
     Input,
@@ -111,8 +135,8 @@ export class Zone implements Disposable {
   }
 
   /**
-   * The definition of a stream as it is in the zone, with its rules and the keys of this node: for services that read
-   * the history of the stream.
+   * Returns a stream's definition with the zone's rules and this node's keys. Pass it to other
+   * services, as in `history.consume(zone.stream(Orders))`.
    */
   stream<Item, Input = Item>(
     definition: StreamDefinition<Item, Input>,
@@ -123,7 +147,10 @@ export class Zone implements Disposable {
     return { ...definition, codec: encrypted, sensitive: true, allow };
   }
 
-  /** The definition of a function with the rules of the zone: the same rules each time, so that decisions are kept. */
+  /**
+   * Returns a function's definition with the zone's rules, for use with other services. Repeated
+   * calls return the same rule objects, so that cached decisions about peers stay valid.
+   */
   function<
     Input,
     Output,
@@ -141,25 +168,34 @@ export class Zone implements Disposable {
   }
 
   /**
-   * Encrypts bytes for the members of the zone, such as a value of a collection that other nodes replicate. `purpose`
-   * says what they are, and must be the same for {@link Zone.decrypt}. The result is 48 bytes longer, and another one
-   * each time.
+   * Encrypts bytes for the members of the zone, such as a collection value that other nodes
+   * replicate. The result is 48 bytes longer than the input, and differs at every call.
+   *
+   * @param purpose - A label for what the bytes are. {@link Zone.decrypt} needs the same label.
+   * @example
+   * ```ts
+   * const encrypted = zone.encrypt(new TextEncoder().encode("DE89 3704"), "accounts");
+   * const iban = new TextDecoder().decode(zone.decrypt(encrypted, "accounts"));
+   * ```
    */
   encrypt(bytes: Uint8Array, purpose: string): Uint8Array {
     return this.#membership.keys.encrypt(bytes, `value ${purpose}`);
   }
 
   /**
-   * Decrypts bytes that a member has encrypted.
+   * Decrypts bytes that any member has encrypted with {@link Zone.encrypt}.
    *
-   * @throws `NOT_ALLOWED` if this node does not have the key, or `VERIFICATION_FAILED` if the bytes were
-   * changed, or encrypted for another purpose.
+   * @throws `NOT_ALLOWED` if this node does not have the key.
+   * @throws `VERIFICATION_FAILED` if the bytes were changed, or were encrypted for another purpose.
    */
   decrypt(bytes: Uint8Array, purpose: string): Uint8Array {
     return this.#membership.keys.decrypt(bytes, `value ${purpose}`);
   }
 
-  /** Leaves the zone: the others change their key. Close what was produced, consumed and served first. Idempotent. */
+  /**
+   * Leaves the zone, after which the other members switch to a new key. Close the zone's producers,
+   * consumers and served functions first. Calling it again does nothing.
+   */
   close(): void {
     this.#onClose();
   }

@@ -18,13 +18,11 @@ import { type ZoneLink, ZoneProtocol } from "./wire.ts";
 import { Zone } from "./zone.ts";
 
 /**
- * Creates the zones service for the `services` of a node.
+ * Creates the zones service. Add it to the `services` of a node to get `node.zones`.
  *
  * @example
  * ```ts
- * import { zones } from "@mosaik/zones";
- *
- * console.log(zones().dependencies); // [ 'discovery', 'streams', 'functions' ]
+ * await using node = await createNode({ network: "bank", services: { zones: zones() } });
  * ```
  */
 export function zones(options?: Record<string, never>): ServiceFactory<Zones, ZoneServices> {
@@ -36,14 +34,14 @@ export function zones(options?: Record<string, never>): ServiceFactory<Zones, Zo
   };
 }
 
-/** The services that zones need. */
+/** The services that zones depend on. A node from `createNode` has all of them. */
 export interface ZoneServices {
   readonly discovery: Discovery;
   readonly streams: Streams;
   readonly functions: Functions;
 }
 
-/** The zones service of a node. */
+/** Joins zones. Available as `node.zones` on a node that has the {@link zones} service. */
 export class Zones implements Service {
   readonly #context: ServiceContext;
   readonly #services: ZoneServices;
@@ -57,10 +55,16 @@ export class Zones implements Service {
   }
 
   /**
-   * Joins a zone. Resolves when this node has the keys: when a member has admitted it, or at once if there is none.
-   * The log says if the zone does not admit it.
+   * Joins a zone. Resolves once this node has the keys, either from a member that admitted it or
+   * because it is the first member. If the zone does not admit this node, the call keeps waiting
+   * and logs the reason.
    *
-   * @throws `RangeError` if the node is in the zone already, or in 64 others; the reason of `signal` if it aborts.
+   * @throws `RangeError` if the node is already in this zone, or in 64 other zones.
+   * @throws The reason of `signal` if it aborts.
+   * @example
+   * ```ts
+   * const zone = await trader.zones.join(Trading, { signal: AbortSignal.timeout(10_000) });
+   * ```
    */
   async join(
     definition: ZoneDefinition,

@@ -1,53 +1,70 @@
 /**
- * Timings and limits of a group. All members share those that are not marked as local: the
- * {@link GroupSettings} by the configuration in the log, the others since they are constants.
+ * The timings and limits of a group. Each member chooses the values that are marked as local. All
+ * members share the other values, which are either {@link GroupSettings} from the log or constants.
  */
 export interface RaftLimits {
-  /** Heartbeat interval, ms. Too small: traffic; too large: slow failover. */
+  /**
+   * The interval between heartbeats, in milliseconds. A shorter interval causes more traffic, and a
+   * longer interval slows failover. Default: 500.
+   */
   readonly heartbeatMs: number;
   /**
-   * Range of the election timeout, ms, at least 3 heartbeats: a follower starts an election after
-   * this silence, chosen at random each time.
+   * The shortest election timeout, in milliseconds: at least 3 heartbeats. A follower starts an
+   * election if it has not heard from its leader for a random time between this and
+   * `electionMaxMs`. Default: 2,000.
    */
   readonly electionMinMs: number;
+  /** The longest election timeout, in milliseconds. Default: 2,500. */
   readonly electionMaxMs: number;
   /**
    * Upper limit for the factor that extends election timeouts while heartbeats arrive irregularly.
    */
   readonly timeoutFactorMax: number;
-  /** Time that a blank node looks for others before it bootstraps a group, ms. */
+  /**
+   * How long a new node looks for other members before it bootstraps a group, in milliseconds.
+   * Default: 3,000.
+   */
   readonly bootstrapDelayMs: number;
   /**
    * Number of nodes that must agree on the genesis record; with named founders the number of names.
    * Local.
    */
   readonly founders: number;
-  /** Automatic demotion and removal leave at least this many voters. */
+  /** Automatic demotions and removals leave at least this many voters. Default: 2. */
   readonly minVoters: number;
   /**
-   * Number of voters once there are enough members; others with data are spares. Each voter adds a
-   * copy and a reply per commit.
+   * How many members vote once there are enough of them, at most 7. Further members with data are
+   * spares. Each voter adds a copy and a reply to every commit. Default: 3, or the number of
+   * founders if that is higher.
    */
   readonly votersMax: number;
-  /** Upper limit for members. */
+  /** The maximum number of members. Default: 256. */
   readonly membersMax: number;
-  /** Silence after which a voter is demoted, and an in-memory member then removed, ms. */
+  /**
+   * How long a voter may be silent before it loses its vote, in milliseconds. A silent in-memory
+   * member is then removed. Default: 10,000.
+   */
   readonly demoteAfterMs: number;
   /** Silence after which one of three durable voters is demoted although no spare replaces it, ms. */
   readonly demoteThirdAfterMs: number;
   /** Silence after which a durable learner is removed, ms. */
   readonly removeAfterMs: number;
-  /** Time that a learner must have answered before it is promoted, ms: damps flapping. */
+  /**
+   * How long a learner must have been answering before it gets a vote, in milliseconds. This damps
+   * flapping. Default: 1,000.
+   */
   readonly promoteAfterMs: number;
   /**
    * Factor on this node's election timeouts; above 1 for a node with low election priority. Local.
    */
   readonly electionTimeoutFactor: number;
-  /** Entries and bytes per append. Local. */
+  /** The maximum number of entries in one append message. Default: 1,024. Local. */
   readonly appendEntriesMax: number;
+  /** The maximum size of the entries in one append message, in bytes. Local. */
   readonly appendBytesMax: number;
-  /** Appends in flight to one member: number and bytes. Local. */
+  /** The maximum number of append messages in flight to one member. Default: 64. Local. */
   readonly inflightMessagesMax: number;
+  /** The maximum size of the appends in flight to one member, in bytes. Local. */
   readonly inflightBytesMax: number;
   /** Size of a command, bytes. */
   readonly commandBytesMax: number;
@@ -67,42 +84,49 @@ export interface RaftLimits {
    */
   readonly termJumpMax: number;
   /**
-   * Distance of positions at which snapshots may be taken, so that all members have the same ones:
-   * at each multiple while the state is small compared with the log, otherwise at every second,
-   * fourth, … And number of entries kept before a snapshot for members that lag. Local.
+   * The number of entries between two snapshots. Snapshots are taken at multiples of it, so that
+   * all members have the same snapshots. If the state is large compared with the log, only every
+   * second, fourth, … multiple is used. Default: 10,000. Local.
    */
   readonly snapshotEntries: number;
+  /** How many entries before a snapshot are kept for members that lag. Default: 1,000. Local. */
   readonly snapshotTrailing: number;
   /**
    * A snapshot is due after this many bytes of log, however few entries they are. For a large state
-   * the limit grows to half of the state's size, up to `snapshotLogBytesMax`. The trailing entries
-   * may take a quarter of `snapshotLogBytes`. Local.
+   * the limit grows to half of the state's size, up to 256 MiB. The trailing entries may take a
+   * quarter of `snapshotLogBytes`. Default: 32 MiB. Local.
    */
   readonly snapshotLogBytes: number;
   readonly snapshotLogBytesMax: number;
   /**
-   * Bytes of log that stay in memory if the storage can read entries back. Members that lag by more
-   * are served from disk. Local.
+   * How many bytes of log stay in memory if the storage can read entries back. Members that lag by
+   * more are served from disk. Default: 16 MiB. Local.
    */
   readonly logMemoryBytes: number;
   /**
-   * Bytes of committed entries that may wait for the state machine. Beyond this, a follower delays
-   * its confirmations and a leader refuses proposals (backpressure). Local.
+   * How many bytes of committed entries may wait for the state machine. Beyond this, a follower
+   * delays its acknowledgements and a leader refuses proposals (backpressure). Default: 32 MiB.
+   * Local.
    */
   readonly applyBacklogBytes: number;
-  /** Time limit for a snapshot transfer without progress, ms. Local. */
+  /**
+   * How long a snapshot transfer may go without progress, in milliseconds. Default: 10,000. Local.
+   */
   readonly snapshotTimeoutMs: number;
   /**
-   * Bytes of log that are held for a member that is catching up, in addition to three times the size of
-   * the state. Local.
+   * How many bytes of log are kept for a member that is catching up, in addition to three times the
+   * size of the state. Default: 64 MiB. Local.
    */
   readonly heldLogBytes: number;
   /**
-   * The rate at which a leader always admits writes, in bytes per second, however slow a member is that is catching up.
-   * With `Infinity` it never slows them down. Local.
+   * The write rate that a leader always admits, in bytes per second, however slowly a member is
+   * catching up. `Infinity` turns throttling off. Default: 256 KiB. Local.
    */
   readonly throttledBytesPerSecondMin: number;
-  /** Lag in entries from which on a member also fetches the log from others; 0: never. Local. */
+  /**
+   * A member that is this many entries behind also fetches the log from members other than the
+   * leader. 0 turns this off. Default: 4,096. Local.
+   */
   readonly peerFetchEntries: number;
   /** Entries up to one checkpoint. */
   readonly checkpointEntriesMax: number;
@@ -128,8 +152,8 @@ export const settingNames = [
 ] as const satisfies readonly (keyof RaftLimits)[];
 
 /**
- * The settings that a group keeps in its log: all members use these, whatever their own options are.
- * `configure` changes them.
+ * The settings that a group keeps in its log. All members use them, regardless of their own
+ * options. `Group.configure` changes them.
  */
 export type GroupSettings = Pick<RaftLimits, (typeof settingNames)[number]>;
 

@@ -3,41 +3,48 @@ import type { Directory } from "@mosaik/storage";
 import type { RaftEntry, SnapshotMeta } from "../raft/log.ts";
 import type { Persist, StoredState } from "../raft/node.ts";
 
-/** A storage for the durable state of members: one log per group. */
+/**
+ * Stores the durable state of members, with one log for each group. To write your own adapter,
+ * implement this interface and test it with `logStorageSuite` from `@mosaik/groups/conformance`.
+ */
 export interface LogStorage {
   /**
-   * True if acknowledged data survives the process. If not, every start is a new incarnation, which
-   * joins as a learner (R4).
+   * True if acknowledged data survives a restart of the process. If false, the node is a new member
+   * (a new incarnation) at every start, and joins as a learner.
    */
   readonly durable: boolean;
   /**
-   * Opens the log of a group, or creates it. It can be open only once at a time.
+   * Opens or creates the log of a group. A log can be open only once at a time.
    *
-   * @throws `STORAGE_LOCKED` if it is already open; `STORAGE_FAILED` with the detail `foreign` if another
-   * node created it, `corrupt` if acknowledged data is missing or changed, `full` or `io`;
-   * `INCOMPATIBLE` if the log has an unknown format.
+   * @throws `STORAGE_LOCKED` if the log is already open.
+   * @throws `STORAGE_FAILED` with the detail `foreign` if another node created the log, `corrupt`
+   * if acknowledged data is missing or changed, or `full` or `io` if the disk fails.
+   * @throws `INCOMPATIBLE` if the log has an unknown format.
    */
   open(init: LogOpening): Promise<GroupLog>;
   /**
-   * **Deletes the log of a group**, in any condition. The node then returns with a new incarnation.
-   * For a member that has left, or whose log is `corrupt`. Does nothing if there is no log.
+   * **Deletes the log of a group**, even a damaged log. Use it after a member has left, or if its
+   * log is `corrupt`. If the node joins again, it is a new member. Does nothing if there is no log.
    *
-   * @throws `STORAGE_LOCKED` if it is open, or `STORAGE_FAILED`.
+   * @throws `STORAGE_LOCKED` if the log is open, or `STORAGE_FAILED`.
    */
   destroy(group: GroupId): Promise<void>;
   /**
-   * Sets the log of a group aside under a name that has `label` in it, and answers where it is. The next
-   * opening begins anew, under a new incarnation. **An earlier archive with this label is deleted.** Absent
-   * if a storage cannot do this: then its members cannot give their instance of a group up for another (split brain).
+   * Moves the log of a group aside under a name that contains `label`, and resolves with its new
+   * location. The next `open` creates a new log with a new incarnation. **An earlier archive with
+   * the same label is deleted.**
    *
-   * @throws `STORAGE_LOCKED` if it is open, or `STORAGE_FAILED`.
+   * Without this method, a member cannot move to another instance of its group to resolve a split
+   * brain.
+   *
+   * @throws `STORAGE_LOCKED` if the log is open, or `STORAGE_FAILED`.
    */
   archive?(group: GroupId, label: string): Promise<string>;
   /** True if an archive of the group with this label exists. A storage with `archive` should have it too. */
   hasArchive?(group: GroupId, label: string): Promise<boolean>;
   /**
-   * False if a damaged log must stay where it is, and the group cannot be joined. Otherwise it is
-   * archived, and the member gets the data from others. Default: true.
+   * Whether a damaged log is archived, so that the member can fetch the data from the others. If
+   * false, the log stays in place and the group cannot be joined. Default: true.
    */
   readonly repairs?: boolean;
 }
@@ -45,45 +52,54 @@ export interface LogStorage {
 /** Options for opening a log. */
 export interface LogOpening {
   readonly group: GroupId;
-  /** The node that opens it. A log can be opened by the node that created it only. */
+  /** The node that is opening the log. Only the node that created a log may open it. */
   readonly peer: PeerId;
-  /** The incarnation of this node if the log is new: random, 1 to 64 characters, without `#`. */
+  /**
+   * The incarnation to store if the log is new: a random string of 1 to 64 characters without `#`.
+   */
   readonly freshIncarnation: string;
 }
 
 /**
- * The changes of one Raft step, made durable with one sync, completely or not at all, in this
- * order: hard state, snapshot, `truncateFrom`, `entries`, `compactTo`.
+ * The changes of one Raft step. They must become durable atomically, with one sync, and apply in
+ * this order: hard state, snapshot, `truncateFrom`, `entries`, `compactTo`.
  */
 export interface LogBatch extends Omit<Persist, "sequence"> {
   /**
-   * True if the member has other work meanwhile, as a leader has: the write should not block the
-   * process.
+   * True if the write should not block the event loop, because the member has other work to do
+   * meanwhile, as a leader does.
    */
   readonly inBackground?: boolean;
 }
 
 /**
- * The open log of one member. Writes take effect in the order of the calls; several may be in
- * flight. Acknowledged writes are found at the next opening, or it fails with `corrupt`; others are
- * found completely or not at all.
+ * The open log of one member. Several writes may be in flight, and they take effect in the order of
+ * the calls. The next `open` must either find every acknowledged write or fail with `corrupt`. It
+ * finds an unacknowledged write completely or not at all.
  *
- * Every method rejects with a `MosaikError` whose code is `STORAGE_FAILED` and whose `detail` is:
- * `full` (the disk is full, or the quota is used up), `io` (a read, write or sync failed, so pending
- * writes may be durable or not), `corrupt` (acknowledged data is missing or damaged), `foreign` (the
- * data belongs to another node) or `closed`. A log that is open elsewhere is `STORAGE_LOCKED`.
+ * Methods reject with a `MosaikError` whose code is `STORAGE_FAILED`, and whose `detail` is one of
+ * these:
  *
- * The first failed write is final: later calls reject
- * with the same error until the log is opened again. Failed reads of a snapshot are not final.
+ * - `full`: the disk is full, or the quota is used up.
+ * - `io`: a read, write or sync failed. Pending writes may or may not be durable.
+ * - `corrupt`: acknowledged data is missing or damaged.
+ * - `foreign`: the data belongs to another node.
+ * - `closed`: the log is closed.
+ *
+ * After the first failed write, all calls reject with the same error until the log is opened again.
+ * A failed read of a snapshot does not have this effect.
  */
 export interface GroupLog {
-  /** The incarnation of the node: set when the log was created, never changed. */
+  /** The node's incarnation. It is set when the log is created, and never changes. */
   readonly incarnation: string;
-  /** The stored state found at opening, kept until the first append; `undefined` for a new log. */
+  /**
+   * The state that was found when the log was opened, or `undefined` for a new log. It is kept
+   * until the first append.
+   */
   readonly stored: StoredState | undefined;
   /**
-   * True if the log was copied or restored since it was last accepted: entries and votes that its
-   * member confirmed may be missing.
+   * True if the log was copied or restored since it was last accepted, so that it may lack entries
+   * and votes that its member acknowledged.
    */
   readonly isCopy: boolean;
   /** The folder of the log, in which a persistent machine keeps its files. Absent if the storage has no files. */
@@ -107,16 +123,15 @@ export interface GroupLog {
     | ((from: number, to: number, bytesMax: number) => Promise<readonly RaftEntry[]>)
     | undefined;
   /**
-   * Starts to stage a snapshot. It has no effect until it is installed, and is removed at the next
-   * start. At most {@link snapshotStagesMax} at once. A finished one of the same index and term is
-   * replaced.
+   * Starts writing a snapshot. The staged snapshot has no effect until it is installed, and is
+   * otherwise removed at the next start. It replaces a finished stage with the same index and term.
    *
-   * @throws RangeError where too many are open.
+   * @throws `RangeError` if {@link snapshotStagesMax} stages are already open.
    */
   stageSnapshot(meta: SnapshotMeta): SnapshotStage;
   /**
-   * Installs a finished stage and keeps the log: for a snapshot of the member's own state. Returns
-   * false, and removes the stage, if it is not newer than the current snapshot.
+   * Installs a finished stage with the member's own state, and keeps the log. If the stage is not
+   * newer than the current snapshot, removes it and resolves to false.
    */
   saveSnapshot(meta: SnapshotMeta): Promise<boolean>;
   /**
@@ -124,7 +139,10 @@ export interface GroupLog {
    * on the disk.
    */
   verify(): Promise<void>;
-  /** The folder of the log if little space is left for it. Absent where that is not known. */
+  /**
+   * Resolves with the log's folder if its disk is running out of space. Storages that cannot tell
+   * leave this method out.
+   */
   lowSpace?(): Promise<string | undefined>;
   /** Opens the current snapshot, if there is one and it is not a checkpoint. */
   openSnapshot(): Promise<SnapshotSource | undefined>;
@@ -164,14 +182,14 @@ export interface SnapshotStage {
    * concurrently; keep them few, to limit memory. `digest` is the SHA-256 of the chunk, if the caller has it.
    */
   write(chunk: Uint8Array, digest?: Uint8Array): Promise<void>;
-  /** Makes it durable, ready to be installed. */
+  /** Makes the snapshot durable, so that it can be installed. */
   finish(): Promise<void>;
   /**
    * Ends the stage without installing it or making it durable, and opens it for reading. It is removed
    * when the source is closed, or at the next start.
    */
   detach(): Promise<SnapshotSource>;
-  /** Removes it, finished or not, unless it is installed. Idempotent. */
+  /** Removes the snapshot, finished or not, unless it is installed. Idempotent. */
   discard(): Promise<void>;
 }
 
@@ -182,15 +200,16 @@ export interface SnapshotSource {
   readonly chunks: number;
   readonly bytes: number;
   /**
-   * A chunk by its index, as it was written. The caller must not change it.
+   * Reads a chunk by its index, exactly as it was written. The caller must not change the result.
    *
-   * @param into - a buffer of {@link snapshotBufferBytes}, of which the result may be a view.
-   * @throws `STORAGE_FAILED` with the detail `corrupt` if it was changed; RangeError if there is no such chunk.
+   * @param into - A buffer of 256 KiB. The result may be a view of it.
+   * @throws `STORAGE_FAILED` with the detail `corrupt` if the chunk has changed, or `RangeError` if
+   * it does not exist.
    */
   read(chunk: number, into?: Uint8Array): Promise<Uint8Array>;
   /** The SHA-256 of a chunk, if it is known without reading the chunk. */
   digestOf?(chunk: number): Uint8Array | undefined;
-  /** Releases it. Idempotent. */
+  /** Releases the snapshot. Idempotent. */
   close(): Promise<void>;
 }
 
@@ -198,10 +217,13 @@ export interface SnapshotSource {
 export const snapshotBufferBytes: number = 256 * 1_024;
 
 /**
- * Upper limit for a chunk of a snapshot, bytes: this much is in memory at a time. Larger ones are
- * refused with RangeError.
+ * The largest chunk of a stored snapshot, in bytes: just under 256 KiB. Larger chunks are refused
+ * with a `RangeError`.
  */
 export const snapshotChunkBytesMax: number = snapshotBufferBytes - 64;
 
-/** Snapshots staged at once: one taken here, one received, one in reserve. */
+/**
+ * How many snapshots can be staged at once: one that the member takes, one that it receives, and
+ * one in reserve.
+ */
 export const snapshotStagesMax = 3;

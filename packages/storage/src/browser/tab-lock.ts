@@ -1,3 +1,9 @@
+/**
+ * Locks for storage adapters in a browser. {@link takeLock} keeps two tabs or workers from opening
+ * the same data.
+ *
+ * @module
+ */
 import { MosaikError } from "@mosaik/primitives";
 
 /**
@@ -7,10 +13,10 @@ import { MosaikError } from "@mosaik/primitives";
 const lockTimeoutMs = 3_000;
 
 /**
- * Takes a lock that one tab or worker of the origin can hold, by its name. The browser frees it when
- * the tab or worker is gone. Resolves with a function that releases it.
+ * Takes a named lock that only one tab or worker of the origin can hold. Resolves with a function
+ * that releases it. The browser also releases the lock when the tab or worker is gone.
  *
- * @throws `STORAGE_LOCKED` if another tab holds it for longer than three seconds.
+ * @throws `STORAGE_LOCKED` if another tab or worker holds the lock for longer than three seconds.
  * @example
  * ```ts
  * // not run: needs a browser

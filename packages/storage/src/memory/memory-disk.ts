@@ -9,27 +9,27 @@ import {
 import type { Directory, OpenFile } from "../directory.ts";
 
 /**
- * The result of a disk call. `failed` and `full` reject it, and its data may be written or not.
- * `lost` is a sync that reports success without syncing.
+ * How a disk call ends. `done` means success. With `failed` and `full` the call rejects, and its
+ * data may or may not be written. `lost` is a sync that reports success without syncing.
  */
 export type DiskCallResult = "done" | "failed" | "full" | "lost";
 
 /** Options of a {@link MemoryDisk}. */
 export interface MemoryDiskOptions {
   /**
-   * The result for each call; the function may take its time, or crash the disk. Default: `done`.
+   * Decides how each call ends. The function may be slow, or may crash the disk. Default: every
+   * call is `done`.
    */
   readonly onCall?: (call: DiskCall) => DiskCallResult | Promise<DiskCallResult>;
-  /** Source of randomness for crashes. Default: always the same numbers. */
+  /** The random numbers that decide what a crash loses. Default: a fixed sequence. */
   readonly random?: Random;
 }
 
 const optionNames: OptionNames<MemoryDiskOptions> = { onCall: true, random: true };
 
 /**
- * An in-memory disk for tests, with directories that are named by digests. It outlives the nodes that
+ * An in-memory disk for tests, whose directories are named by digests. It outlives the nodes that
  * use it, loses unsynced data in a crash, and can simulate failures.
- *
  * @example
  * ```ts
  * import { digest } from "@mosaik/primitives";
@@ -54,12 +54,12 @@ export class MemoryDisk {
     this.#random = options.random ?? seededRandom(1);
   }
 
-  /** Number of calls so far. */
+  /** The number of calls so far. */
   get calls(): number {
     return this.#calls;
   }
 
-  /** A copy of the disk, for trying the effect of a crash. */
+  /** Returns an independent copy of the disk, on which you can try out a crash. */
   fork(options: MemoryDiskOptions = {}): MemoryDisk {
     const copy = new MemoryDisk(options);
     for (const [id, directory] of this.#directories) {
@@ -68,7 +68,9 @@ export class MemoryDisk {
     return copy;
   }
 
-  /** The same disk as another process sees it, as when two machines mount one volume. */
+  /**
+   * Returns the same disk as another process sees it, as if two machines had mounted one volume.
+   */
   share(options: MemoryDiskOptions = {}): MemoryDisk {
     const shared = new MemoryDisk(options);
     shared.#directories = this.#directories;
@@ -103,13 +105,13 @@ export class MemoryDisk {
     return [...this.#directories.values()].filter(isOwn);
   }
 
-  /** The files of a directory: name and size in bytes. */
+  /** Lists the files of a directory, with their sizes in bytes. */
   files(id: Digest): { readonly name: string; readonly bytes: number }[] {
     const files = this.#directories.get(id)?.files ?? new Map();
     return [...files].map(([name, file]) => ({ name, bytes: file.content.length }));
   }
 
-  /** Flips bits of a byte, undetected by open handles. */
+  /** Damages one byte of a file by flipping the bits in `mask`. Open handles do not notice. */
   flip(id: Digest, name: string, offset: number, mask = 0xff): void {
     this.#directories.get(id)?.files.get(name)?.flip(offset, mask);
   }
@@ -133,7 +135,11 @@ export class MemoryDisk {
     if (directory) this.#directories.set(newId, directory);
   }
 
-  /** Opens or creates a directory. @throws `STORAGE_LOCKED` */
+  /**
+   * Opens or creates a directory.
+   *
+   * @throws `STORAGE_LOCKED` if it is already open.
+   */
   open(id: Digest): Directory {
     const directory = this.#directories.get(id) ?? new MemoryDirectory();
     this.#directories.set(id, directory);
@@ -146,7 +152,11 @@ export class MemoryDisk {
     });
   }
 
-  /** Renames a closed directory, and returns its new name. @throws `STORAGE_LOCKED` */
+  /**
+   * Renames a closed directory, and returns its new name.
+   *
+   * @throws `STORAGE_LOCKED` if it is open.
+   */
   archive(id: Digest, label: string): string {
     this.#checkClosed(id);
     const archive = `${id}.${label}`;
@@ -159,7 +169,11 @@ export class MemoryDisk {
     return this.#directories.has(`${id}.${label}` as Digest); // as in `archive`
   }
 
-  /** Removes a closed directory. @throws `STORAGE_LOCKED` */
+  /**
+   * Removes a closed directory.
+   *
+   * @throws `STORAGE_LOCKED` if it is open.
+   */
   destroy(id: Digest): void {
     this.#checkClosed(id);
     this.#directories.delete(id);
@@ -341,7 +355,10 @@ function openFile(
   };
 }
 
-/** The fate of unsynced writes in a crash: all kept, none, cut off, or any subset. */
+/**
+ * What a crash does to unsynced writes. `kept` keeps all of them, `dropped` keeps none, `torn` cuts
+ * them off at some point, and `reordered` keeps any subset.
+ */
 export type CrashOutcome = "kept" | "dropped" | "torn" | "reordered";
 
 type Change =

@@ -9,9 +9,9 @@ import { NodeDirectory, syncNames } from "./node-directory.ts";
 /** Options of {@link openDirectory}. */
 export interface OpenDirectoryOptions {
   /**
-   * If true, small writes may block the process while the disk is fast: some tenths of a
-   * millisecond each, less than passing them to another thread. When the disk becomes slow, one
-   * write blocks. Default: `false`.
+   * Whether small writes may block the event loop while the disk is fast. Such a write takes a few
+   * tenths of a millisecond, which is less than handing it to another thread. If the disk becomes
+   * slow, one write still blocks before that is noticed. Default: `false`.
    */
   readonly allowBlockingWrites?: boolean;
 }
@@ -19,10 +19,11 @@ export interface OpenDirectoryOptions {
 const optionNames: OptionNames<OpenDirectoryOptions> = { allowBlockingWrites: "boolean" };
 
 /**
- * Opens or creates a directory of the file system, and locks it against other processes until it is
- * closed, also against those in other containers. The lock ends with its process.
+ * Opens or creates a directory, and locks it against other processes, including those in other
+ * containers. The lock is released when you close the directory or the process ends.
  *
- * @throws `STORAGE_LOCKED`; `STORAGE_FAILED` if it cannot be created, written or locked.
+ * @throws `STORAGE_LOCKED` if the directory is already open.
+ * @throws `STORAGE_FAILED` if it cannot be created, written or locked.
  * @example
  * ```ts
  * import { tmpdir } from "node:os";
@@ -54,8 +55,9 @@ export async function openDirectory(
 }
 
 /**
- * Creates a directory and its missing parents, and answers the highest one that it created. `mkdir` of
- * Node.js with `recursive` never ends where the system lets no directory be created, as in `/proc`.
+ * Creates a directory and its missing parents, and returns the topmost directory that it created.
+ * Node's recursive `mkdir` would never return in places that allow no new directories, such as
+ * `/proc`.
  */
 async function makeDirectory(path: string): Promise<string | undefined> {
   if (await isDirectory(path)) return undefined;
@@ -110,10 +112,10 @@ async function syncParents(path: string, top: string): Promise<void> {
 }
 
 /**
- * Deletes a directory and its files, if it exists. A crash leaves all of them or none under the
- * directory's name.
+ * Deletes a directory and its files, if it exists. After a crash, either all or none of the files
+ * are still under the directory's name.
  *
- * @throws `STORAGE_LOCKED` if it is open.
+ * @throws `STORAGE_LOCKED` if the directory is open.
  */
 export async function deleteDirectory(path: string): Promise<void> {
   const at = resolve(path);
@@ -129,10 +131,10 @@ export async function deleteDirectory(path: string): Promise<void> {
 }
 
 /**
- * Renames a directory to its name with `.label` at the end, and resolves with the new path.
- * **An earlier archive with that name is deleted**, so that archives cannot fill the disk.
+ * Renames a directory to `<path>.<label>`, and resolves with the new path. **An earlier archive
+ * with that name is deleted**, so that archives cannot fill the disk.
  *
- * @throws `STORAGE_LOCKED` if it is open.
+ * @throws `STORAGE_LOCKED` if the directory is open.
  */
 export async function archiveDirectory(path: string, label: string): Promise<string> {
   const at = resolve(path);

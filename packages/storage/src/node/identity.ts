@@ -15,7 +15,7 @@ import type { Directory } from "../directory.ts";
 import { openDirectory, unusable } from "./directories.ts";
 import { lockFile } from "./directory-lock.ts";
 
-/** Interval for noticing that the directory was removed, ms: soon enough for a person who waits. */
+/** How often to check whether the directory was removed, in milliseconds. */
 const watchEveryMs = 2_000;
 
 /** The file with the secret key: 64 hexadecimal digits, as `mosaik keygen` writes them. */
@@ -28,12 +28,14 @@ const revocationsName = "revocations";
 const fileBytesMax = 1024 * 1024;
 
 /**
- * Opens the identity of a node that is stored in a directory, or creates it. Only the owner of the
- * file can read it.
+ * Opens the node identity that is stored in a directory, or creates a new identity there. Only the
+ * key file's owner can read it.
  *
- * @param secretKey - the key that the directory must have, or that a new one gets. Default: any.
- * @throws `STORAGE_LOCKED` if another node uses the directory; `STORAGE_FAILED` with the detail `identity`
- * if the stored key is not readable or is not `secretKey`, and with `unusable` if the directory cannot hold data.
+ * @param secretKey - The key that the directory must contain, or that a new directory gets.
+ * Default: the stored key, or a new random key.
+ * @throws `STORAGE_LOCKED` if another node is using the directory.
+ * @throws `STORAGE_FAILED` with the detail `identity` if the stored key is unreadable or differs
+ * from `secretKey`, or with the detail `unusable` if the directory cannot hold data.
  * @example
  * ```ts
  * import { tmpdir } from "node:os";

@@ -4,9 +4,10 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 
 /**
- * The key that all programs of this user share on this machine: 64 hexadecimal digits in `~/.config/mosaik/local-key`,
- * which other users cannot read. The first program that needs it makes it. `undefined` where there is no such place, as
- * in a container without a writable home.
+ * Resolves with the key that all of this user's programs share on this machine, and creates it on
+ * first use. The key is 64 hexadecimal digits in `~/.config/mosaik/local-key`, which other users
+ * cannot read. Resolves to `undefined` if the key cannot be stored, as in a container without a
+ * writable home directory.
  */
 export async function localKey(): Promise<string | undefined> {
   const folder = join(homedir(), ".config", "mosaik");

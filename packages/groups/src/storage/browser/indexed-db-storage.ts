@@ -15,8 +15,8 @@ import { openWriteAheadLog } from "../write-ahead-log.ts";
 /** Options of {@link indexedDbStorage}. */
 export interface IndexedDbStorageOptions {
   /**
-   * A name that separates the storages of an origin: needed for two nodes that join the same group.
-   * Default: `mosaik`.
+   * A name that separates the storages of one origin. Two nodes that join the same group need
+   * different names. Default: `mosaik`.
    */
   readonly name?: string;
   /**
@@ -31,24 +31,26 @@ const optionNames: OptionNames<IndexedDbStorageOptions> = { name: true, persist:
 /** A {@link LogStorage} in a browser. */
 export interface IndexedDbStorage extends LogStorage {
   /**
-   * True if the browser keeps the origin's data until the user removes it. **Otherwise it may evict
-   * all of it at once**, when space gets scarce or the site is not visited for long. The member
-   * then returns as a new one, which is safe as long as a majority of the voters keep their disks.
+   * Resolves to true if the browser keeps the origin's data until the user deletes it. **Otherwise
+   * the browser may evict all of the data at once**, if space runs low or the site is not visited
+   * for a long time. The node then returns as a new member, which is safe as long as a majority of
+   * the voters keep their disks.
    */
   isPersisted(): Promise<boolean>;
 }
 
 /**
- * A durable storage in IndexedDB, one database per group, with checksums over every byte.
- * Acknowledged means committed in one transaction with strict durability: the browser reports that
- * it was flushed to the disk. Only one tab or worker of the origin can open a group's log; a second
- * one fails with `locked`.
+ * Creates a durable storage in IndexedDB, with one database for each group and checksums over every
+ * byte. A write is acknowledged once its transaction has committed with strict durability, which
+ * means that the browser has flushed it to disk. Only one tab or worker of the origin can open a
+ * group's log, and a second fails with `STORAGE_LOCKED`.
  *
- * **The browser and its user may remove everything**, see `isPersisted`: a group that must not lose
- * data needs a majority of voters elsewhere.
+ * **The browser or its user may delete all of the data** (see
+ * {@link IndexedDbStorage.isPersisted}). A group that must not lose data needs a majority of its
+ * voters elsewhere.
  *
- * @throws TypeError without IndexedDB or Web Locks: outside of browsers, and on pages that are
- * served neither by https nor from localhost.
+ * @throws `TypeError` if IndexedDB or Web Locks are missing, as they are outside browsers and on
+ * pages that are served neither over HTTPS nor from localhost.
  * @example
  * ```ts
  * // not run: needs a browser

@@ -1,3 +1,10 @@
+/**
+ * In-memory storage for the logs of groups. {@link memoryStorage} forgets everything when the
+ * process stops. In tests, give it a {@link MemoryDisk} to simulate restarts, crashes and failing
+ * disks.
+ *
+ * @module
+ */
 export {
   type CrashOutcome,
   type DiskCall,

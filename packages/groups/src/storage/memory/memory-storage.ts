@@ -9,7 +9,10 @@ import { openWriteAheadLog, SnapshotStore } from "../write-ahead-log.ts";
 
 /** Options of {@link memoryStorage}. */
 export interface MemoryStorageOptions {
-  /** An in-memory disk that keeps the log in the format of files: for tests. */
+  /**
+   * A simulated disk for tests. The log is written to it in the same format as to files. Default:
+   * none.
+   */
   readonly disk?: MemoryDisk;
   readonly tuning?: {
     /** With a `disk`, the size in bytes after which a new segment of the log starts. Default: 64 KiB. */
@@ -20,9 +23,19 @@ export interface MemoryStorageOptions {
 const optionNames: OptionNames<MemoryStorageOptions> = { disk: true, tuning: true };
 
 /**
- * An in-memory storage: **it forgets everything when the process stops.** Every start is a new
- * incarnation, which joins as a learner; if a majority restarts at once, the group's state is lost.
- * With a `disk` for tests it remembers as long as the disk does.
+ * Creates an in-memory storage, which **forgets everything when the process stops.** The node is a
+ * new member at every start, and joins as a learner. If a majority restarts at once, the group's
+ * state is lost.
+ *
+ * With a `disk`, the storage keeps its data for as long as that object exists.
+ *
+ * @example
+ * ```ts
+ * import { memoryStorage } from "@mosaik/groups/memory";
+ *
+ * // This group stays in memory, even if the node has a `dir`.
+ * await node.groups.join({ key, machine: Counter, storage: memoryStorage() });
+ * ```
  */
 export function memoryStorage(options: MemoryStorageOptions = {}): LogStorage {
   checkOptions("memoryStorage()", options, optionNames);

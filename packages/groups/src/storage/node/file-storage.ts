@@ -1,3 +1,10 @@
+/**
+ * Durable storage for the logs of groups in Node.js. `createNode({ dir })` sets up
+ * {@link fileStorage} for you, so you need this module only to assemble a node yourself, or to
+ * store one group in another place.
+ *
+ * @module
+ */
 import { existsSync } from "node:fs";
 import { statfs } from "node:fs/promises";
 import { join, resolve } from "node:path";
@@ -12,8 +19,8 @@ import { openWriteAheadLog } from "../write-ahead-log.ts";
 /** Options of {@link fileStorage}. */
 export interface FileStorageOptions {
   /**
-   * False if a damaged log must stay where it is, and the group cannot be joined until an operator
-   * has decided. Default: `true`: it is archived, and the member gets the data from others.
+   * Whether a damaged log is archived, so that the member can fetch the data from the others. If
+   * false, the log stays in place and `join` fails until an operator steps in. Default: `true`.
    */
   readonly repairs?: boolean;
   /** Settings for experts. The defaults suit most disks. */
@@ -22,14 +29,15 @@ export interface FileStorageOptions {
 
 interface FileStorageTuning {
   /**
-   * Size of a log segment after which a new one starts, bytes. Snapshots free whole segments.
-   * Default: 8 MiB. Too small: frequent new files, each with two more syncs.
+   * The size at which a new log segment starts, in bytes. Snapshots free whole segments, and each
+   * new segment costs two extra syncs. Default: 8 MiB.
    */
   readonly segmentBytesMax?: number;
   /**
-   * If true, small writes may block the process while the disk is fast: some tenths of a
-   * millisecond each, less than passing them to another thread. When the disk becomes slow, one
-   * write blocks. Default: `true`. Use `false` if the process must never wait for a disk.
+   * Whether small writes may block the event loop while the disk is fast. Such a write takes a few
+   * tenths of a millisecond, which is less than handing it to another thread. If the disk becomes
+   * slow, one write still blocks before the storage notices. Use `false` if the process must never
+   * wait for a disk. Default: `true`.
    */
   readonly allowBlockingWrites?: boolean;
 }
@@ -41,17 +49,21 @@ const tuningNames: OptionNames<FileStorageTuning> = {
 };
 
 /**
- * A durable storage in a directory, with a subdirectory per group: an append-only log with
- * checksums over every byte, and snapshots. Acknowledged means synced to the disk. Use a local
- * disk; one process at a time can open a group's log. A member whose directory was restored to an older
- * state, or copied, joins as a new one, since it has forgotten what it had confirmed.
+ * Creates a durable storage in a directory, with one subdirectory for each group. It holds
+ * snapshots and an append-only log, with checksums over every byte. Writes are synced to the disk
+ * before they are acknowledged.
  *
+ * Use a local disk. Only one process at a time can open a group's log. If the directory was copied
+ * or restored from a backup, the node joins as a new member, because it may have forgotten what it
+ * acknowledged.
+ *
+ * @param directory - The path of the directory. It is created when the first group is joined.
+ * @throws `TypeError` if an option is unknown.
  * @example
  * ```ts
  * import { fileStorage } from "@mosaik/groups/node";
  *
- * const storage = fileStorage("./data");
- * console.log(storage.durable); // true
+ * const services = { groups: groups({ storage: fileStorage("./data/groups") }) };
  * ```
  */
 export function fileStorage(directory: string, options: FileStorageOptions = {}): LogStorage {
