@@ -52,7 +52,7 @@ interface Round {
   readonly sinceMs: number;
 }
 
-/** Number of times that a node lets one with a lower id go first before it proposes itself. */
+/** How many times a node lets a node with a lower id go first before it makes its own proposal. */
 const deferralsMax = 3;
 
 /**
@@ -95,6 +95,8 @@ export class GroupBootstrap {
   startIfOnlyFounder(core: Core): void {
     if (core.namedFounders?.place !== 1 || core.limits.founders !== 1) return;
     if (core.acceptor !== undefined) return; // further attempts keep their pauses
+    // A peer that has not answered yet may belong to the group, and we would start a second
+    // instance.
     if (![...core.bonds.keys()].every((id) => this.#sightings.has(id))) return;
     if (obstacleFor(core, this.#inSight(core)) === undefined) this.#deadlineMs = core.now;
   }
@@ -110,6 +112,8 @@ export class GroupBootstrap {
     if (this.#obstacle !== undefined) return;
     const founders = others.filter(([, hello]) => isBootstrapMember(core, hello));
     const isFirst = !founders.some(([id, hello]) => hello.mayBootstrap && id < core.id);
+    // Competing proposers keep cancelling each other's ballots, so the lowest id goes first. The
+    // wait is limited, in case that node is stuck.
     if (!isFirst && this.#deferrals++ < deferralsMax) return;
     this.#deferrals = 0;
     const asked = founders.map(([id]) => id);
@@ -124,8 +128,9 @@ export class GroupBootstrap {
   }
 
   /**
-   * Ends the bootstrap, as this node belongs to a group now. It tells the nodes that may be in another instance, or may
-   * join one: they only know it without a group, and would not notice that there are two (R8).
+   * Ends the bootstrap, because this node now belongs to a group. It greets the nodes that are in
+   * another instance or may join one. They last saw this node without a group, and would not notice
+   * that there are two instances (R8).
    */
   finish(core: Core): void {
     for (const [to, kind] of core.bonds) {
@@ -141,15 +146,19 @@ export class GroupBootstrap {
       if (genesis && findMember(configuration(genesis.members), core.id)) adopt(core, genesis);
       return;
     }
+    // A node that already knows of a group must not help to found a second instance (R18).
     if (core.kind === "observer" || core.namedFounders?.place === 0 || hasJoined(core)) return;
     const { acceptor } = core;
     this.#latest = Math.max(this.#latest, ballot.number);
+    // Keep our promise to refuse earlier ballots. A later proposer relies on what we told it, and
+    // accepting an earlier record now could get two records chosen (R18).
     const granted = acceptor === undefined || !isLater(acceptor.promised, ballot);
     if (granted) {
       const accepted = step === "accept" && genesis ? { ballot, genesis } : acceptor?.accepted;
       core.acceptor = { promised: ballot, accepted };
       core.durability.hardChanged();
     }
+    // Reply once the promise is durable, or a restart could make us break it (R4).
     core.sendAfter(core.durability.hardGeneration, from, {
       kind: "bootstrap-reply",
       instance: noInstance,
@@ -167,6 +176,7 @@ export class GroupBootstrap {
     this.#latest = Math.max(this.#latest, reply.latest);
     const round = this.#round;
     const step = round?.genesis ? "accept" : "prepare";
+    // A late reply to another ballot or phase is no promise for this one (R15).
     if (!round || reply.step !== step || !isSame(reply.ballot, round.ballot)) return;
     if (!reply.granted) return this.#giveUp(core);
     round.answers.set(from, reply.accepted);
@@ -191,8 +201,8 @@ export class GroupBootstrap {
   }
 
   /**
-   * The nodes with a bond, and what each said last. Silence for a while only discounts a node without a
-   * group: one that belongs to a group still does.
+   * The bonded nodes, and what each said last. A node without a group is left out if it has been
+   * silent for a while. A node with a group is not, because silence does not end its group.
    */
   #inSight(core: Core): [MemberId, Hello][] {
     const others: [MemberId, Hello][] = [];
@@ -245,12 +255,15 @@ export class GroupBootstrap {
     const round = this.#round;
     if (!round || !core.durability.isDurable(round.generation)) return;
     const { ballot, genesis, asked, answers } = round;
+    // We have promised a later ballot meanwhile, so we may no longer accept our own.
     if (!core.acceptor || !isSame(core.acceptor.promised, ballot)) return this.#giveUp(core);
     if (!isQuorum(core, this.#identities(core, answers.keys()))) return;
     if (genesis) return this.#chosen(core, round, genesis);
     // Waits briefly for all nodes in sight, so that fewer proposals collide.
     const isEverybody = answers.size > asked.length;
     if (!isEverybody && core.now - round.sinceMs < 2 * core.limits.heartbeatMs) return;
+    // A record that any of these nodes accepted may have been chosen already. So we must propose
+    // the latest such record instead of our own, or two groups could start (R18).
     const accepted = latestOf(answers.values());
     const isOver =
       accepted !== undefined && core.isVolatile && isGone(core, accepted, answers.keys());
@@ -274,7 +287,7 @@ export class GroupBootstrap {
       members.push({ ...memberOf(core, id), kind: kindOf(id) ?? "data" });
     }
     if (members.length < core.limits.founders) return undefined;
-    // Terms are fencing tokens: that of a group which was here before must not come again.
+    // Terms are fencing tokens, so start above the terms of any earlier instance that we can see.
     const later = [...this.#sightings.values()].map(({ hello }) =>
       hello.founded ? hello.term + 1 : 0,
     );
@@ -302,8 +315,8 @@ export class GroupBootstrap {
   }
 
   /**
-   * Identities for counting a quorum: a peer or a founder's name counts once, however often it was
-   * restarted.
+   * The identities that count towards a quorum. A peer or a founder's name counts once, however
+   * often it was restarted. Otherwise one node could make a quorum with its former selves (R18).
    */
   #identities(core: Core, ids: Iterable<MemberId>): Set<string> {
     const identities = new Set<string>();
@@ -344,7 +357,7 @@ function obstacleFor(core: Core, others: readonly (readonly [MemberId, Hello])[]
 }
 
 /**
- * True if a leader of a durable group has sent something to this node: that group exists, also while
+ * True if the leader of a durable group has contacted this node. That group then exists, even while
  * none of its members can be reached.
  */
 function hasJoined({ instance, isVolatile }: Core): boolean {
@@ -360,9 +373,9 @@ function isAlive(core: Core, hello: Hello): boolean {
 }
 
 /**
- * True if another blank node has precedence in how the group is bootstrapped: durable nodes over
- * in-memory ones, names over numbers, more founders over fewer. Different names have no precedence
- * over each other.
+ * True if another new node's way of bootstrapping takes precedence over ours. Durable nodes beat
+ * in-memory nodes, names beat numbers, and more founders beat fewer. If two nodes have different
+ * names, each blocks the other.
  */
 function isOutranked(core: Core, hello: Hello): boolean {
   if (hello.isVolatile !== core.isVolatile) return core.isVolatile;
@@ -386,12 +399,12 @@ function isLater(a: Ballot, b: Ballot): boolean {
 }
 
 /**
- * True if nodes in memory may choose another record, although this one may have been chosen. Their former
- * selves do not come back, so one of these is enough:
+ * True if in-memory nodes may choose a new record, although this record may have been chosen. An
+ * in-memory member never returns after a restart, so either condition is enough:
  *
- * 1. Most of its members are nodes that have started anew since: it can never have a leader.
- * 2. None of its members is here, as after it began and left. These nodes and its members are then more
- *    than the `2 * founders - 1` that a bootstrap keeps from splitting.
+ * 1. At least half of the record's members have restarted since, so it can never have a leader.
+ * 2. None of its members is here, as when the group started and all of them left. Together with
+ * them we would be more than the `2 * founders - 1` nodes that R18 protects anyway.
  */
 function isGone(core: Core, { members }: Genesis, present: Iterable<MemberId>): boolean {
   const ids = new Map([...present].map((id) => [peerOf(id), id]));
@@ -579,13 +592,18 @@ function hasMajorityWithout(core: Core, leader: Leader, member: MemberId): boole
 export function onHello(core: Core, from: MemberId, message: Hello): void {
   const { role } = core;
   const mine = message.instance === core.instance || !message.founded;
+  // The leader has a majority without us, so nothing depends on our doubtful data. Drop it and join
+  // as a new member (R19).
   if (message.isReplaced && core.isCopy && (mine || !core.isFounded)) return core.giveUpState();
   if (message.isCopy && mine) {
+    // Tell it to drop its data only if the others are a majority. Otherwise the group may need that
+    // member's vote and log to elect anyone again (R19).
     const isReplaced = role.state === "leader" && hasMajorityWithout(core, role, from);
     if (isReplaced) return core.send(from, hello(core, true, true));
   }
   if (!core.isFounded) core.bootstrap?.met(core, from, message);
   else if (mine) core.logEnds.set(from, message); // a member that has just joined has no log yet
+  // Never answer an answer, or two nodes would greet each other forever.
   if (!message.answer && (core.isFounded || !message.founded)) core.send(from, hello(core, true));
   if (core.isFounded && message.founded && message.instance !== core.instance) {
     const { instance, isLed } = message;
@@ -601,6 +619,7 @@ export function onHello(core: Core, from: MemberId, message: Hello): void {
     kind !== "observer" &&
     !core.membership.find(from);
   if (role.state === "leader" && isRoom && joins) {
+    // A newcomer starts as a learner. With an empty log, its vote would only raise the majority.
     role.joins.set(from, { id: from, kind, voting: false, ...(isVolatile && { isVolatile }) });
   }
 }

@@ -16,12 +16,12 @@ interface Held {
 }
 
 /**
- * The order of writes and messages: a message that depends on a write is held until that is durable
+ * Orders writes and messages. A message that depends on a write is held until that write is durable
  * (R4).
  *
- * 1. One batch is in flight at a time; later changes form the next batch (group commit).
- * 2. Every change has a generation; a message waits until its generation is durable.
- * 3. `durableIndex` is the last position that is durable with its present content.
+ * 1. One batch is in flight at a time. Later changes form the next batch (group commit).
+ * 2. Every change has a generation, and a message waits until its generation is durable.
+ * 3. `durableIndex` is the last position that is durable with its current content.
  */
 export class DurabilityTracker {
   readonly #log: Log;
@@ -81,6 +81,8 @@ export class DurabilityTracker {
       this.#truncateFrom = Math.min(this.#truncateFrom ?? from, from);
       this.#unsavedFrom = from;
     }
+    // The disk still has the old entries at these positions, or is about to write them. They must
+    // not count as copies of the entries that will replace them (R4).
     this.#durableIndex = Math.min(this.#durableIndex, from - 1);
     if (this.#inFlight) this.#inFlight.lastIndex = Math.min(this.#inFlight.lastIndex, from - 1);
   }
@@ -92,6 +94,7 @@ export class DurabilityTracker {
     this.#truncateFrom = undefined;
     this.#compactTo = undefined;
     this.#unsavedFrom = meta.index + 1;
+    // The old log is gone and the snapshot is not durable yet, so nothing counts as a copy for now.
     this.#durableIndex = 0;
     if (this.#inFlight) this.#inFlight.lastIndex = 0;
   }

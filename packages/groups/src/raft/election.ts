@@ -21,12 +21,20 @@ import type { Candidate, Core } from "./state.ts";
 export function onElectionTimeout(core: Core): void {
   core.resetElectionTimer();
   core.setLeader(undefined);
+  // A learner or witness cannot lead, and a node without a group has nothing to lead.
   if (!core.isPromotable || !core.isFounded) return;
+  // If our data was restored, we may have acknowledged entries that we no longer have. Running for
+  // election is a vote for ourselves, so it needs the same proof as any other vote (R19).
   if (core.isCopy && !isLongestOfAll(core, core.log.lastTerm, core.log.lastIndex)) return;
+  // Ask first, without raising the term. If we are merely cut off, a higher term would depose a
+  // working leader when we return (R11).
   startElection(core, { pre: true, forced: false, ballotTerm: core.term + 1 });
 }
 
-/** Becomes a candidate in the next term. */
+/**
+ * Becomes a candidate in the next term. A `forced` election asks voters to ignore their current
+ * leader, as in a transfer of leadership.
+ */
 export function campaign(core: Core, forced: boolean): void {
   core.follow(core.term + 1, undefined);
   core.setLeader(undefined);
@@ -40,6 +48,8 @@ function startElection(
   core: Core,
   ballot: { readonly pre: boolean; readonly forced: boolean; readonly ballotTerm: number },
 ): void {
+  // A real request waits until our term and vote are on disk. Otherwise we could crash, forget the
+  // vote, and give it to another candidate of the same term (R4). A pre-vote promises nothing.
   const generation = ballot.pre ? 0 : core.durability.hardGeneration;
   const candidate: Candidate = {
     state: "candidate",
@@ -67,7 +77,10 @@ function startElection(
   countOwnVote(core);
 }
 
-/** Counts the own vote once it is durable. */
+/**
+ * Counts our own vote once it is durable. A lone voter would otherwise lead a term that it could
+ * forget in a crash (R4).
+ */
 export function countOwnVote(core: Core): void {
   const { role } = core;
   if (role.state !== "candidate" || role.ownCounted) return;
@@ -79,25 +92,37 @@ export function countOwnVote(core: Core): void {
 
 /** Answers a vote request. */
 export function onVoteRequest(core: Core, from: MemberId, message: VoteRequest): void {
+  // While we hear from a leader, we refuse without adopting the candidate's term. Otherwise one
+  // member with a bad link could depose the leader again and again (R11). An observer never votes
+  // (R3), and the answer to an old term tells the candidate that it is behind.
   const fresh = !message.forced && core.hasFreshLeader;
   if (core.kind === "observer" || fresh || message.term < core.term) {
     return answer(core, from, message, false);
   }
   const { lastTerm, lastIndex } = message;
+  // If our data was restored, our own log proves nothing: we may have helped to commit entries that
+  // we have lost. The candidate must then be as up to date as every voter (R19).
   if (core.isCopy && !isLongestOfAll(core, lastTerm, lastIndex)) {
     return answer(core, from, message, false);
   }
+  // Every committed entry is on a majority. Since each of those voters refuses a candidate that is
+  // behind it, a candidate that lacks such an entry cannot win and overwrite it.
   const upToDate = isUpToDate(lastTerm, lastIndex, core.log) || hasNeededLog(core, from, message);
+  // A pre-vote changes neither our term nor our vote, so several members may be granted it (R11).
   if (message.pre) return answer(core, from, message, upToDate && message.term > core.term);
   if (message.term > core.term) core.follow(message.term, undefined);
   const isFree = core.vote === undefined || core.vote === from; // one vote per term (R4)
   const granted = upToDate && isFree;
+  // End any pre-vote of our own, which would compete with the candidate that we just chose.
   if (granted) core.follow(core.term, undefined);
+  // Remember that we compared the logs. Only this candidate may now send us entries (R19).
   if (granted && core.isCopy) core.comparedTerm = core.term;
   if (granted && core.vote !== from) {
     core.vote = from;
     core.durability.hardChanged();
   }
+  // Only a granted vote delays our own election. If refusals did too, a candidate that cannot win
+  // would keep the members that can win from ever running.
   if (granted) core.resetElectionTimer();
   answer(core, from, message, granted);
 }
@@ -106,20 +131,20 @@ export function onVoteRequest(core: Core, from: MemberId, message: VoteRequest):
 type LogEnd = Pick<Log, "lastTerm" | "lastIndex">;
 
 /**
- * True if a candidate's last entry has a later term than that of a log, or the same term and an index
- * that is not lower: Raft §5.4.1.
+ * True if a candidate's log is at least as up to date as `log`: its last entry has a later term, or
+ * the same term and at least the same index (Raft §5.4.1).
  */
 function isUpToDate(lastTerm: number, lastIndex: number, log: LogEnd): boolean {
   return lastTerm > log.lastTerm || (lastTerm === log.lastTerm && lastIndex >= log.lastIndex);
 }
 
 /**
- * True if every voter has said how much of the log it has, and none has more than a candidate. A
- * member that may have forgotten entries gives its vote only then (R19). It may have forgotten voters
- * too: those in sight say that they vote.
+ * True if every voter has reported the end of its log, and no voter is ahead of the candidate. A
+ * member that may have lost entries votes only on this condition (R19).
  */
 function isLongestOfAll(core: Core, lastTerm: number, lastIndex: number): boolean {
   const voters = new Set(core.voteQuorums.flat()).add(core.id);
+  // We may have lost configuration entries too, so also count the members that say they are voters.
   for (const [member, { voting }] of core.logEnds) if (voting) voters.add(member);
   return [...voters].every((voter) => {
     const end = voter === core.id ? core.log : core.logEnds.get(voter);
@@ -128,8 +153,8 @@ function isLongestOfAll(core: Core, lastTerm: number, lastIndex: number): boolea
 }
 
 /**
- * True if no member in sight has more of the log than this one. False until all of them have said
- * how much they have.
+ * True if no reachable member has a longer log than this member. False until all of them have
+ * reported their logs.
  */
 export function hasLongestLog(core: Core): boolean {
   const { log, membership, bonds, logEnds, id: me } = core;
@@ -138,15 +163,17 @@ export function hasLongestLog(core: Core): boolean {
     if (kind !== "data" || id === me || !bonds.has(id)) return true;
     const end = logEnds.get(id);
     if (end === undefined || !isUpToDate(log.lastTerm, log.lastIndex, end)) return false;
+    // Break a tie by id, so that two members with equal logs do not both continue the group alone.
     return me < id || !isUpToDate(end.lastTerm, end.lastIndex, log);
   });
 }
 
 /**
- * True if a witness's log does not matter, because only one voter keeps data: without that voter
- * nothing is committed, from the configuration on that says so, and earlier entries are in the same
- * log. Otherwise entries of a removed member at a witness would keep the last voter with data from
- * being elected.
+ * True if this witness may vote for a candidate although its own log is longer, because the
+ * candidate is the only voter with data. Since the configuration that made it so, nothing was
+ * committed without the candidate, and all earlier entries are in its log too. Without this
+ * exception, entries that only the witness received from a removed member would block the election
+ * forever (R12).
  */
 function hasNeededLog(core: Core, from: MemberId, message: VoteRequest): boolean {
   if (core.kind !== "witness") return false;
@@ -166,16 +193,22 @@ function answer(core: Core, to: MemberId, request: VoteRequest, granted: boolean
     granted,
     ballot: request.term,
   };
+  // A real answer waits for the disk. If we crashed and forgot the vote after sending it, we could
+  // vote twice in this term and elect two leaders (R4).
   if (request.pre) core.send(to, reply);
   else core.sendAfter(core.durability.hardGeneration, to, reply);
 }
 
-/** Handles a vote reply. It counts only in the ballot that it answers, also if it is a refusal (R15). */
+/** Handles a vote reply. A grant or refusal counts only in the ballot that it answers (R15). */
 export function onVoteReply(core: Core, from: MemberId, message: VoteReply): void {
   const { role } = core;
+  // The voter is in a later term, so this ballot is out of date. Catch up, so that our next is not.
   if (!message.granted && message.term > core.term) return core.follow(message.term, undefined);
   if (role.state !== "candidate") return;
+  // A learner's or stranger's vote would make a majority that need not overlap with others (R1,
+  // R3).
   if (!core.voteQuorums.some((voters) => voters.includes(from))) return;
+  // A late grant from a pre-vote or an earlier term is no promise for this election (R15).
   if (message.ballot !== role.ballotTerm || message.pre !== role.pre) return;
   if (message.granted) role.granted.add(from);
   else role.denied.add(from);
@@ -188,20 +221,24 @@ function tally(core: Core, candidate: Candidate): void {
     else becomeLeader(core);
     return;
   }
+  // Silence is not a refusal yet, but it is never a vote (R3). Give up once refusals rule out a
+  // win.
   const mayStillWin = hasMajority(core.voteQuorums, (voter) => !candidate.denied.has(voter));
   if (!mayStillWin) core.follow(core.term, undefined);
 }
 
 /**
- * Handles a member with a later term, which it cannot leave. A leader that works otherwise moves to
- * that term by an immediate election, so that no other member needs to start one. One that asked
- * another member to lead does not: the later term is that of the election of its successor.
+ * Handles a reply from a member that is in a later term. Terms never fall, so that member would
+ * refuse all our entries from now on, and we must move to its term.
  */
 export function onLaterTerm(core: Core, from: MemberId, term: number): void {
   const { role } = core;
   const led = role.state === "leader";
+  // A removed member may have raised its term since, and must not be able to depose the leader.
   if (led && !core.membership.find(from)) return;
   const hasHandedOver = led && role.transfer?.sent === true;
   core.follow(term, undefined);
+  // A healthy leader runs again at once, which spares the group an election timeout. After a
+  // handover it does not, because the later term is its successor's election.
   if (led && !hasHandedOver && core.isPromotable) campaign(core, true);
 }

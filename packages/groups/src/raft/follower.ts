@@ -20,10 +20,16 @@ import { type Core, install } from "./state.ts";
  *    term is answered with the present one (R6, R15).
  */
 
-/** Accepts the sender as leader of its term. Returns false, after a reply, if the term is over. */
+/**
+ * Accepts the sender as the leader of its term. Returns false if that term is over or has another
+ * leader.
+ */
 function acceptsLeader(core: Core, from: MemberId, term: number): boolean {
   core.adaptiveTimeout.heardLeader(term, core.now);
+  // A deposed leader must neither change our log nor delay our election (R15).
   if (term < core.term) return false;
+  // A term has at most one leader, so a second claim is a bug or an attack. Following both would
+  // put different entries at the same position and term, which no later check could detect.
   if (term === core.term && core.leader !== undefined && core.leader !== from) {
     core.refuseMessage(from, "another member leads this term");
     return false;
@@ -46,6 +52,8 @@ function confirm(core: Core, to: MemberId, index: number): void {
     core.withheld = { to, index: Math.max(index, core.withheld?.index ?? 0) };
     return;
   }
+  // The leader counts this reply as a copy, so it waits until the entries are on disk. Otherwise a
+  // crash could leave a committed entry on less than a majority (R4).
   core.sendAfter(core.durability.generation, to, {
     kind: "append-reply",
     instance: core.instance,
@@ -63,6 +71,7 @@ export function onApplyBacklog(core: Core, isFull: boolean): void {
   if (isFull) return;
   const { withheld } = core;
   core.withheld = undefined;
+  // A new leader may have other entries at these positions, so it must not get this reply (R15).
   if (withheld && withheld.to === core.leader) confirm(core, withheld.to, withheld.index);
   core.observer?.resume(core);
 }
@@ -87,13 +96,20 @@ export function onAppend(core: Core, from: MemberId, message: Append): void {
     return refuse(core, from, prevIndex, Math.min(prevIndex, log.lastIndex));
   }
   core.sentCommit = message.commit;
+  // If we have the leader's previous entry, with the same term, the logs are equal up to there. If
+  // not, appending would leave a gap or keep a deposed leader's entries. The hint lets the leader
+  // skip whole terms instead of probing entry by entry (R6). Positions before our snapshot need no
+  // check, because they are committed.
   if (prevIndex >= log.baseIndex && log.termAt(prevIndex) !== prevTerm) {
     return refuse(core, from, prevIndex, log.lastNotAfter(prevIndex, prevTerm));
   }
   const last = prevIndex + entries.length;
   if (last >= log.baseIndex) adopt(core, entries);
+  // Confirm the end of this message, not the end of our log. Beyond it we may have entries from an
+  // old leader, which this leader would count as copies of its own (R6).
   if (message.answered) confirm(core, from, last);
-  // Only as far as the logs are known to agree (R15).
+  // For the same reason, commit only as far as the logs are known to agree. Otherwise we could
+  // apply an old leader's entry that is about to be replaced (R15).
   core.commitTo(Math.min(message.commit, Math.max(last, core.commit)));
 }
 
@@ -106,11 +122,13 @@ function adopt(core: Core, entries: readonly RaftEntry[]): void {
   core.durability.appended();
 }
 
-/** The changes that an append makes to a log: only entries with a proven difference go (R7). */
+/** Works out how an append changes a log. Only entries with a proven conflict are removed (R7). */
 function reconcile(entries: readonly RaftEntry[], log: Log): Reconciled {
   for (const [at, entry] of entries.entries()) {
     if (entry.index <= log.baseIndex) continue;
     const term = log.termAt(entry.index);
+    // Messages arrive late and twice. If we truncated at an entry that we already have, an old
+    // message could remove later entries that we have confirmed since (R7).
     if (term === entry.term) continue;
     const truncateFrom = term === undefined ? undefined : entry.index;
     return { truncateFrom, entries: at === 0 ? entries : entries.slice(at) };
@@ -132,9 +150,13 @@ function withoutData(entry: RaftEntry): RaftEntry {
 /** Handles a heartbeat and confirms its read round. */
 export function onHeartbeat(core: Core, from: MemberId, message: Heartbeat): void {
   if (acceptsLeader(core, from, message.term)) {
-    if (message.commit > core.log.lastIndex) return core.suspectState(); // it had confirmed that (R19)
+    // A heartbeat's commit index never exceeds what we have confirmed. If it is beyond our log, our
+    // disk has gone back in time, and we must stop counting as a copy (R19).
+    if (message.commit > core.log.lastIndex) return core.suspectState();
     core.commitTo(message.commit);
   } else if (message.term === core.term) return;
+  // A deposed leader gets a reply too, and learns of the later term from it. A rival in the same
+  // term gets none, because a reply would confirm its strong reads (R10).
   core.sendAfter(core.durability.hardGeneration, from, {
     kind: "heartbeat-reply",
     instance: core.instance,
@@ -149,7 +171,10 @@ export function onSnapshot(core: Core, from: MemberId, message: InstallSnapshot)
   // The sender moved to a later term while the chunks were in transit.
   if (meta.term > message.term) return;
   if (!acceptsLeader(core, from, message.term)) return refuse(core, from, meta.index, 0);
+  // A late or repeated snapshot must not take the state machine back in time.
   if (meta.index <= core.commit) return confirm(core, from, core.commit);
+  // We already have the snapshot's last entry. Installing it would discard the entries after it,
+  // which we may have confirmed (R7).
   if (core.log.termAt(meta.index) === meta.term) {
     core.commitTo(meta.index);
     return confirm(core, from, meta.index);
@@ -164,6 +189,7 @@ export function onCheckpoint(core: Core, from: MemberId, message: LogCheckpoint)
   if (!acceptsLeader(core, from, message.term)) return;
   const { fromIndex, ranges } = message;
   core.sentCommit = Math.max(core.sentCommit, ranges.at(-1)?.index ?? 0);
+  // The fetched entries must continue our log, or they would leave a gap.
   if (fromIndex < core.log.baseIndex || fromIndex > core.log.lastIndex) return;
   core.logFetch = new LogFetch(message, from);
   core.logFetch.fetch(core);
@@ -173,6 +199,8 @@ export function onCheckpoint(core: Core, from: MemberId, message: LogCheckpoint)
 function onLogFetched(core: Core, from: MemberId, entries: readonly RaftEntry[]): void {
   const last = entries.at(-1);
   if (!last || core.leader !== from) return;
+  // The leader's digests vouch for these entries. If it was replaced meanwhile, adopting them could
+  // truncate what its successor has sent us (R13).
   adopt(core, entries);
   confirm(core, from, last.index);
   core.commitTo(last.index);
@@ -246,12 +274,16 @@ export class LogFetch {
   /** Handles entries from a provider. */
   received(core: Core, from: MemberId, message: FetchReply): void {
     const range = this.#askedOf(from);
+    // Ignore a late reply for a range that was reassigned, and a duplicate.
     if (!range || message.fromIndex !== range.from + range.entries.length) return;
     range.got += rangeBytes(message.entries);
     const isFitting = range.got <= range.bytes && follows(range, message);
+    // Stop at the size that the leader announced, so that a provider cannot fill our memory (R14).
     if (message.entries.length === 0 || !isFitting) return this.#reject(core, range, from);
     range.entries.push(...message.entries);
     if (!isWhole(range)) return this.#ask(core, range, from);
+    // The provider may have a damaged disk or a conflicting log. Only the digest shows that these
+    // are the leader's entries (R13).
     if (rangeDigest(range.entries, core.hash) === range.digest) this.fetch(core);
     else this.#reject(core, range, from);
   }
@@ -314,6 +346,8 @@ export class LogFetch {
     core.logFetch = undefined;
     const entries = this.#ranges.flatMap((range) => range.entries);
     const { log } = core;
+    // Our log may have been truncated or compacted during the download, so check again that it
+    // fits.
     const rises = (log.termAt(this.#fromIndex) ?? 0) <= (entries[0]?.term ?? 0);
     const fits = this.#fromIndex >= log.baseIndex && this.#fromIndex <= log.lastIndex;
     if (rises && fits) onLogFetched(core, this.#leader, entries);
@@ -361,6 +395,8 @@ function follows(range: FetchedRange, message: FetchReply): boolean {
 export function onFetch(core: Core, from: MemberId, message: Fetch): void {
   const { log, limits } = core;
   const { fromIndex } = message;
+  // Serve only committed entries, because later entries may still be replaced (R13). A witness has
+  // no commands to serve. An empty reply makes the member ask someone else.
   const to = Math.min(message.toIndex, core.commit);
   const has = fromIndex > log.evictedIndex && fromIndex <= to && core.kind !== "witness";
   const most = Math.min(limits.fetchEntriesMax, to - fromIndex + 1);

@@ -46,16 +46,23 @@ export function becomeLeader(core: Core): void {
   core.setLeader(core.id);
   core.uncommittedBytes = 0;
   trackMembers(core, leader);
+  // A new leader does not know which of its entries are committed, and may not commit them by
+  // counting copies. This no-op commits them even if no client writes anything (R5).
   appendOwn(core, "noop", noData, undefined);
 }
 
-/** Keeps a progress for exactly the other members, including those of a pending change. */
+/**
+ * Tracks the progress of exactly the other members, including those that a pending change removes.
+ */
 function trackMembers(core: Core, leader: Leader): void {
+  // Until a change is committed, the old voters still count and it may be rolled back (R2).
   const before = core.membership.previous(core.commit)?.members ?? [];
   const tracked = new Set([...core.membership.latest.members, ...before].map(({ id }) => id));
   tracked.delete(core.id);
   for (const id of tracked) {
     if (leader.progress.has(id)) continue;
+    // Assume for two heartbeats that the member keeps up. Otherwise a witness would stand in for it
+    // right after an election, and commands would be acknowledged with a single copy (R12).
     const graceMs = 2 * core.limits.heartbeatMs - core.limits.electionMinMs;
     leader.progress.set(id, new Progress(core.log.lastIndex + 1, core.now, core.now + graceMs));
   }
@@ -81,6 +88,7 @@ export function onPropose(core: Core, id: number, commands: readonly Uint8Array[
   const { role, limits } = core;
   if (core.halted !== undefined) return core.refuse(id, "halted");
   if (role.state !== "leader" || commands.length === 0) return core.refuse(id, "not-leader");
+  // With new entries arriving, the successor might never catch up and take over.
   if (role.transfer || role.isLeaving) return core.refuse(id, "transferring");
   if (core.isBacklogFull) return core.refuse(id, "overloaded");
   let bytes = 0;
@@ -90,6 +98,8 @@ export function onPropose(core: Core, id: number, commands: readonly Uint8Array[
   }
   const pending = core.log.lastIndex - core.commit;
   const full = pending + commands.length > limits.proposalsMax;
+  // A leader that cannot commit must not fill its memory (R14). If nothing is pending we accept
+  // anyway, because a batch above the limit could otherwise never be written.
   if (pending > 0 && (full || core.uncommittedBytes + bytes > limits.uncommittedBytesMax)) {
     return core.refuse(id, "overloaded");
   }
@@ -104,28 +114,34 @@ export function onPropose(core: Core, id: number, commands: readonly Uint8Array[
 /** Handles a member's reply to an append. */
 export function onAppendReply(core: Core, from: MemberId, message: AppendReply): void {
   const { role, log } = core;
+  // A reply from an earlier term describes a log that may have been overwritten since (R15).
   if (role.state !== "leader" || message.term !== core.term) return;
   const progress = role.progress.get(from);
   if (!progress) return;
   noteContact(core, progress);
   if (message.accepted) {
+    // We never sent this position. Counting it would later commit entries without that copy (R14).
     if (message.index > log.lastIndex)
       return core.refuseMessage(from, "confirms what is not there");
     const hasCaughtUp = progress.state !== "replicate";
     progress.matched(message.index);
     progress.confirmedMs = core.now;
     advanceCommit(core);
+    // `advanceCommit` may have made us step down, which is why the role is checked again.
     if (hasCaughtUp && core.role === role && core.leaving.size > 0) reviewMembers(core, role);
     if (role.transfer?.to === from) transferLeadership(core, role);
     if (core.role === role && role.isLeaving) stepDownWhenReplaceable(core, role);
     return;
   }
   const { index, hintIndex, hintTerm } = message;
+  // With appends pipelined, one lost message causes many refusals. Ignore refusals that are out of
+  // date, or each of them would rewind the member and resend the same entries (R6).
   if (progress.state === "replicate" ? index <= progress.match : index !== progress.next - 1)
     return;
+  // The member refuses appends until its snapshot is installed. Probing would abort the transfer.
   if (progress.state === "snapshot") return;
-  // An outdated reply, or the member lost entries that it had confirmed. Probing at once could
-  // loop, so the next heartbeat does it.
+  // The reply is out of date, or the member has lost entries that it confirmed. Probing at once
+  // could loop forever, so leave it to the next heartbeat.
   if (index <= progress.match) return;
   const next = Math.min(index - 1, hintIndex); // always before the refused position
   progress.probeFrom(log.lastNotAfter(next, hintTerm) + 1);
@@ -138,12 +154,16 @@ export function onHeartbeatReply(core: Core, from: MemberId, message: HeartbeatR
   const progress = role.progress.get(from);
   if (!progress) return;
   noteContact(core, progress);
+  // The member is alive, so allow another probe in case the last probe was lost.
   progress.probing = false;
   if (progress.match >= core.log.lastIndex) progress.confirmedMs = core.now;
+  // A reply to an earlier round may have been sent before the read arrived, and so does not show
+  // that we still led at that time (R10).
   if (role.roundIndex !== undefined && message.round === role.round) {
     progress.round = message.round;
     confirmRound(core, role);
   }
+  // If the last append was lost and nothing follows it, no refusal would ever tell us (R6).
   if (progress.state === "replicate" && progress.match < core.log.lastIndex) {
     askForEnd(core, from, progress);
   }
@@ -156,14 +176,14 @@ function noteContact(core: Core, progress: Progress): void {
   progress.answered = true;
 }
 
-/**
- * Commits entries that a majority has, counting the own copy once it is durable. Only entries of the
- * own term are committed by counting (R5).
- */
+/** Commits the entries that a majority has. Our own copy counts once it is durable (R4). */
 export function advanceCommit(core: Core): void {
   const { role, log } = core;
   if (role.state !== "leader") return;
   const held = committedIndex(core, role);
+  // An entry of an earlier term can be on a majority and still be overwritten, by a candidate whose
+  // last entry has a later term. Once an entry of our own term is on a majority, no such candidate
+  // can win, and everything before that entry is committed with it (R5).
   if (held <= core.commit || log.termAt(held) !== core.term) return;
   for (let index = core.commit + 1; index <= held; index++) {
     const entry = log.at(index);
@@ -180,15 +200,17 @@ export function advanceCommit(core: Core): void {
   if (core.membership.latestIndex <= core.commit) trackMembers(core, role);
   if (core.isPromotable) {
     if (core.leaving.size > 0) confirmLeaves(core, role, [...core.leaving.keys()]);
+    // Committing the change dropped the old voters from the quorum, so more may be committed now.
     return advanceCommit(core);
   }
+  // We have committed the loss of our own vote, and must hand over.
   role.isLeaving = true;
   stepDownWhenReplaceable(core, role);
 }
 
 /**
- * Resigns after losing its own vote, once another member can lead: a witness with entries that no
- * voter with data has would elect none of them.
+ * Resigns after losing our vote, but only once a voter with data has the whole log. Otherwise a
+ * witness could be ahead of all voters with data, and would vote for none of them (R12).
  */
 function stepDownWhenReplaceable(core: Core, leader: Leader): void {
   if (successor(core, leader) !== undefined) stepDown(core, leader);
@@ -200,9 +222,7 @@ function successor(core: Core, leader: Leader): MemberId | undefined {
   return next && leader.progress.get(next)?.match === core.log.lastIndex ? next : undefined;
 }
 
-/**
- * The voter with data that has most of the log, of those that stay and answer.
- */
+/** The voter with data that has the longest log, among those that are answering and not leaving. */
 function mostAdvanced(core: Core, leader: Leader): MemberId | undefined {
   const able = [...leader.progress].filter(([id, { lastContactMs }]) => {
     const isThere = core.now - lastContactMs < core.limits.electionMinMs;
@@ -226,9 +246,8 @@ function isVoter(core: Core, id: MemberId): boolean {
 }
 
 /**
- * True if the own disk delays the group: its batch takes long, and the others are a majority
- * without this member. The limit is generous, since with slow disks everywhere no leader would
- * last.
+ * True if our disk is holding up the group: a batch is taking very long, and the others are a
+ * majority without us. The limit is generous, because no leader would last if all disks are slow.
  */
 function isHeldUp(core: Core, leader: Leader): boolean {
   const { durability, limits, now } = core;
@@ -239,7 +258,11 @@ function isHeldUp(core: Core, leader: Leader): boolean {
   return hasMajority(core.voteQuorums, isThere);
 }
 
-/** Steps down if a majority has been silent for too long; returns false then. */
+/**
+ * Steps down, and returns false, if a majority has been silent for too long. A leader that is cut
+ * off would otherwise keep accepting commands that it cannot commit. And as long as some followers
+ * still hear it, they refuse to elect anyone else (R11).
+ */
 export function checkQuorum(core: Core, leader: Leader): boolean {
   if (core.now < leader.quorumDeadlineMs) return true;
   const contactMs = (id: MemberId): number =>
@@ -260,19 +283,22 @@ export function onLeaderTick(core: Core, leader: Leader): void {
   leader.heartbeatDeadlineMs = core.now + core.limits.heartbeatMs;
   for (const [id, progress] of leader.progress) {
     const late = progress.state === "snapshot" && core.now >= progress.snapshotDeadlineMs;
+    // The transfer has stalled. Without a new probe, the member would wait for it forever.
     if (late) progress.probeFrom(progress.match + 1);
     sendHeartbeat(core, leader, id, progress);
   }
   leader.throttle.review(core, leader);
   rollBackMembers(core, leader);
+  // Silence can also allow a commit: a witness stands in for a voter that stopped keeping up (R12),
+  // and a silent set of voters leaves a pending change to the other set (R2).
   advanceCommit(core);
   if (core.role === leader && isHeldUp(core, leader)) stepDown(core, leader);
   if (core.role === leader) reviewMembers(core, leader);
 }
 
 /**
- * Starts the next membership change if one is due. Not during a transfer of leadership: the next
- * leader would lack the entry and could not be elected.
+ * Starts the next membership change if one is due. It does not during a transfer of leadership,
+ * because the successor would lack the new entry and could lose the election.
  */
 function reviewMembers(core: Core, leader: Leader): void {
   if (leader.isLeaving || leader.transfer) return;
@@ -303,12 +329,13 @@ function confirmLeaves(core: Core, leader: Leader, members: Iterable<MemberId>):
   reviewMembers(core, leader);
 }
 
-/** Handles the wish for other settings. It is repeated until they are committed. */
+/** Handles a request for other settings. The member repeats it until they are committed. */
 export function onConfigure(core: Core, settings: Partial<GroupSettings>): void {
   const { role } = core;
   if (role.state !== "leader") return;
   const wanted = { ...role.wanted, ...settings };
-  // They fit the settings that their member knew. Another one may have asked for others since.
+  // The request was valid for the settings that its sender knew, but may conflict with another
+  // member's request since then (R21).
   if (settingsProblem({ ...core.limits, ...wanted }) !== undefined) return;
   role.wanted = wanted;
   reviewMembers(core, role);
@@ -324,14 +351,15 @@ function changeMembers(core: Core, leader: Leader, next: Configuration): boolean
 function appendConfiguration(core: Core, leader: Leader, next: Configuration): void {
   appendOwn(core, "configuration", noData, next);
   trackMembers(core, leader);
-  // Members that have the entry may wait for less time than the former heartbeats take.
+  // Members use new timings as soon as they have the entry (R21). If our next heartbeat kept the
+  // old, longer interval, they could time out and start an election.
   const soonestMs = core.now + core.limits.heartbeatMs;
   leader.heartbeatDeadlineMs = Math.min(leader.heartbeatDeadlineMs, soonestMs);
 }
 
 /**
- * Rolls back a pending membership change if it is time to. This does not need a committed entry of
- * the own term, since the restored set of voters is already in use.
+ * Rolls back a pending membership change if the new voters are silent. This needs no committed
+ * entry of our own term, because the restored set of voters is already in use.
  */
 function rollBackMembers(core: Core, leader: Leader): void {
   const before = planRollback(core, leader);
@@ -340,8 +368,8 @@ function rollBackMembers(core: Core, leader: Leader): void {
 }
 
 /**
- * Starts a transfer of leadership: accepts no new commands until the other member has all entries,
- * or time is up. Without `wanted`, to the voter with most of the log.
+ * Starts a transfer of leadership. No new commands are accepted until the successor has all
+ * entries, or the time is up. Without `wanted`, the successor is the voter with the longest log.
  */
 export function onTransfer(core: Core, wanted: MemberId | undefined): void {
   const { role } = core;
@@ -356,6 +384,7 @@ export function onTransfer(core: Core, wanted: MemberId | undefined): void {
 function transferLeadership(core: Core, leader: Leader): void {
   const { transfer } = leader;
   if (!transfer || transfer.sent) return;
+  // A successor that lacks entries could be refused by the voters, leaving the group leaderless.
   if (leader.progress.get(transfer.to)?.match !== core.log.lastIndex) return;
   transfer.sent = true;
   core.send(transfer.to, { kind: "timeout-now", instance: core.instance, term: core.term });
@@ -384,13 +413,18 @@ export function onRead(core: Core, id: number, follower?: ReadFollower): void {
 }
 
 function confirmsAlone(core: Core, leader: Leader, { member, term }: ReadFollower): boolean {
+  // The request shows that the follower was in our term after the read began. But until our first
+  // entry is committed, our commit index may be behind what an earlier leader acknowledged (R10).
   if (term !== core.term || core.commit < leader.firstIndex) return false;
   return hasMajority(core.voteQuorums, (id) => id === core.id || id === member);
 }
 
 /** Starts a round of heartbeats for waiting reads, unless one is in progress. */
 export function beginRound(core: Core, leader: Leader): void {
+  // A read must not join a round in progress, whose replies may be older than the read (R10).
   if (leader.readsWaiting.length === 0 || leader.roundIndex !== undefined) return;
+  // Until our first entry is committed, our commit index may be behind what an earlier leader
+  // acknowledged, and the read would miss those writes (R10).
   if (core.commit < leader.firstIndex) return;
   leader.round++;
   leader.roundIndex = core.commit;
@@ -401,8 +435,9 @@ export function beginRound(core: Core, leader: Leader): void {
 }
 
 /**
- * Asks as many voters as a majority needs, first those that confirmed the last round in time: each
- * message costs more than the reads of a round. The others follow if the round takes long.
+ * Asks only as many voters as a majority needs, because a message costs more than the reads of a
+ * round. Voters that confirmed the last round come first. The others are asked if the round is
+ * slow.
  */
 function askVoters(core: Core, leader: Leader): void {
   const { voteQuorums, unreachable, now, limits } = core;
@@ -428,6 +463,8 @@ function askVoters(core: Core, leader: Leader): void {
 function confirmRound(core: Core, leader: Leader): void {
   const { roundIndex: index, round } = leader;
   if (index === undefined) return;
+  // We may have been replaced during a pause or partition without knowing it. A majority that still
+  // answers in our term rules out that a newer leader had committed anything (R10).
   const confirmed = hasMajority(
     core.voteQuorums,
     (id) => id === core.id || (leader.progress.get(id)?.round ?? 0) >= round,

@@ -45,14 +45,21 @@ import type { Core, Leader } from "./state.ts";
 type Proposal = readonly [next: Configuration, minVoters: number];
 type Plan = (core: Core, leader: Leader, current: Configuration) => Iterable<Proposal>;
 
-/** A closing voter is demoted only if this many voters remain: fewer do not survive a failure. */
+/**
+ * A closing voter is demoted only if this many voters remain, because fewer voters survive no
+ * failure.
+ */
 export const closingVotersMin = 3;
-/** The vote of a replaced member is removed only if this many voters remain: one alone keeps no copy. */
+/**
+ * A replaced member's vote is removed only if this many voters remain, because a lone voter has no
+ * second copy.
+ */
 const replacedVotersMin = 2;
 
 /**
- * Time for which a spare must have answered before it gets a vote only for its zone, in times of `demoteAfterMs`. Too
- * small: a member that comes and goes moves votes each time.
+ * How long a spare must have been answering before it gets a vote just to balance the zones, as a
+ * multiple of `demoteAfterMs`. If it is too small, a flapping member moves votes each time it
+ * returns.
  */
 const spreadAfterDemotions = 3;
 
@@ -77,6 +84,9 @@ export function planChange(core: Core, leader: Leader): Configuration | undefine
   ];
   for (const plan of plans) {
     for (const [next, minVoters] of plan(core, leader, current)) {
+      // If only one voter differs, any old majority overlaps any new majority, so there cannot be
+      // two leaders (R1). And a change that the new voters could not commit would only stall the
+      // group.
       const legal = isLegalChange(current, next, minVoters);
       if (legal && canDecide(core, leader, next)) return confirmedFirst(core, next);
     }
@@ -85,16 +95,19 @@ export function planChange(core: Core, leader: Leader): Configuration | undefine
 }
 
 /**
- * True if the last change is committed, and so is an entry of the leader's own term: one change is
- * made at a time (R1).
+ * True if the last change is committed, and so is an entry of the leader's own term (R1). Two
+ * pending changes could differ by two voters, and have majorities that do not overlap. The second
+ * condition rules out a pending change of an earlier leader that we never received.
  */
 export function mayChange({ commit, membership }: Core, { firstIndex }: Leader): boolean {
   return membership.latestIndex <= commit && firstIndex <= commit;
 }
 
 /**
- * Repeats the present voters in another entry if the next configuration changes them, and the log
- * may not yet show that the last change is committed.
+ * Returns `next`, unless it changes the voters while the log does not yet show that the last change
+ * is committed. It then repeats the current voters first. Otherwise a member that still counts the
+ * voters from before the last change could be elected by a majority that does not overlap with that
+ * of `next` (R1).
  */
 function confirmedFirst(core: Core, next: Configuration): Configuration {
   const { latest, isConfirmed } = core.membership;
@@ -114,7 +127,7 @@ export function planRollback(core: Core, leader: Leader): Configuration | undefi
 }
 
 /**
- * True if a majority of a configuration's voters answers at present: without one nothing would be
+ * True if a majority of a configuration's voters is answering. Without one, nothing could be
  * committed.
  */
 function canDecide(core: Core, leader: Leader, next: Configuration): boolean {
@@ -155,9 +168,13 @@ function sparesFor(
   const spares = current.members.filter(({ id, kind, voting, isVolatile }) => {
     const progress = leader.progress.get(id);
     if (!progress || voting || kind === "observer" || core.leaving.has(id)) return false;
+    // In-memory members come and go. With votes, they could take a durable group's majority away.
     if (isVolatile && !isMemoryInstance(core.instance)) return false;
+    // An entry that only two witnesses still have would look committed, but has no data (R12).
     if (kind === "witness" && hasWitness) return false;
+    // A voter that is still catching up would raise the majority without helping to reach it.
     if (!core.bonds.has(id) || !isReady(core, progress)) return false;
+    // A node that runs twice must not get two votes, because both would fail together.
     return !staying.some((voter) => peerOf(voter.id) === peerOf(id));
   });
   const neighbours = (member: Member): number => votersBeside(core, staying, member);
@@ -231,21 +248,22 @@ const demoted: Plan = function* (core, leader, current) {
 };
 
 /**
- * True if a silent member stays one of three durable voters. Its demotion would gain nothing, because two of
- * two voters are needed just as two of three are. And if one of the other two then lost its disk, the
- * member could not help to elect the survivor when it returns, so the group would need an operator.
+ * True if a silent member should stay one of three durable voters. Demoting it would gain nothing,
+ * because both other voters are needed either way. And if one of them then lost its disk, the
+ * demoted member could not help to elect the survivor, so the group would need an operator (R2).
  */
 function keepsThirdVote(core: Core, current: Configuration, progress: Progress): boolean {
   const voters = votersOf(current);
   if (voters.length !== closingVotersMin || isMemoryInstance(core.instance)) return false;
-  // An operator is making the group smaller. The voter that stays and the silent one could decide nothing.
+  // An operator is making the group smaller. The remaining voter and the silent voter would not be
+  // able to commit anything.
   if (voters.some((id) => core.leaving.get(id) === "removed")) return false;
   return core.now - progress.lastContactMs < core.limits.demoteThirdAfterMs;
 }
 
 /**
- * True for a voter in memory that cannot be reached while another member wants to leave: without its
- * vote the others remain a majority.
+ * True for an unreachable in-memory voter while another member wants to leave. Once it is demoted,
+ * the remaining voters are a majority.
  */
 function isInTheWay(core: Core, { id, isVolatile }: Member): boolean {
   return isVolatile === true && core.unreachable.has(id) && core.leaving.size > 0;
@@ -267,6 +285,7 @@ const forgotten: Plan = function* (core, leader, current) {
     core.now - (leader.progress.get(id)?.lastContactMs ?? core.now);
   const longest = [...current.members].sort((a, b) => silence(b) - silence(a));
   for (const member of longest) {
+    // A durable learner may return with its log, so it is kept for longer unless we need its place.
     const mayReturn = member.isVolatile !== true && !isFull;
     if (member.voting || silence(member) < (mayReturn ? removeAfterMs : demoteAfterMs)) continue;
     yield [withoutMember(current, member.id), minVoters];
@@ -295,8 +314,8 @@ const configured: Plan = function* (core, { wanted }, current) {
 };
 
 /**
- * Demotes one of more voters than the group wants: in the zone that has most of them, and there a witness, or the one
- * with least of the log.
+ * Demotes a voter if there are more than the group wants. It picks from the zone with the most
+ * voters, and there a witness or else the voter with the shortest log.
  */
 const surplus: Plan = function* (core, leader, current) {
   const { votersMax, minVoters } = core.limits;
@@ -320,6 +339,8 @@ function isSilent(core: Core, progress: Progress): boolean {
     progress.matchSeen = progress.match;
     progress.laggingSinceMs = core.now;
   }
+  // A member with a stuck disk still answers heartbeats, but is no more use to a quorum than a dead
+  // member.
   const stuck = core.now - progress.laggingSinceMs >= demoteAfterMs;
   return stuck || core.now - progress.lastContactMs >= demoteAfterMs;
 }

@@ -87,6 +87,8 @@ export class RaftNode {
   step(input: Input, nowMs: number): void {
     const core = this.#core;
     if (nowMs > core.now) core.now = nowMs;
+    // Check before every input, not only on ticks. After a long pause, a leader must step down
+    // before it accepts the commands that piled up.
     if (core.role.state === "leader") checkQuorum(core, core.role);
     this.#handle(input);
     if (core.hasRestored && core.role.state === "leader") announceRestore(core);
@@ -209,6 +211,7 @@ export class RaftNode {
 
   #handle(input: Input): void {
     const core = this.#core;
+    // A halted member does nothing more, but callers still need a refusal so that they do not hang.
     if (core.halted !== undefined && input.kind !== "propose" && input.kind !== "read") return;
     switch (input.kind) {
       case "tick":
@@ -248,6 +251,8 @@ export class RaftNode {
       case "continue-alone":
         return continueAlone(core, input.instance, input.snapshot);
       case "duplicate-met":
+        // Another node has used our identity, and may have confirmed entries that we do not have
+        // (R19).
         core.follow(core.term, undefined);
         return core.suspectState();
       case "zones":
@@ -273,6 +278,8 @@ export class RaftNode {
     if (core.now < core.helloDeadlineMs) return;
     core.helloDeadlineMs = core.now + core.limits.heartbeatMs;
     const lost = core.now - core.leaderContactMs > 2 * core.limits.electionMaxMs;
+    // A leader sends only to members that it knows. If we were removed while we were away, or our
+    // data is in doubt, we would never hear from it unless we speak up.
     if (lost || core.isCopy || !core.membership.find(core.id)) sayHello(core);
   }
 
@@ -282,6 +289,8 @@ export class RaftNode {
     if (kind === undefined) {
       core.bonds.delete(member);
       if (core.membership.find(member)) core.unreachable.add(member);
+      // A closed connection reveals a crashed leader much sooner than the election timeout. If only
+      // our link broke, the pre-vote fails and does no harm (R11).
       if (core.role.state !== "leader" && member === core.leader) core.hurryElection();
       core.unmetMembers.delete(member);
       core.logEnds.delete(member);
@@ -305,7 +314,9 @@ export class RaftNode {
     core.durability.release(core.sends);
     core.bootstrap?.durable(core);
     core.observer?.resume(core);
-    // With an entry of a leader that it chose, it has all that it may have confirmed before (R19).
+    // We now have a durable entry from the leader that we chose by comparing all logs. So we also
+    // have every committed entry that we may have confirmed before, and can trust our data again
+    // (R19).
     const lastTerm = core.log.termAt(core.durability.durableIndex);
     if (core.isCopy && lastTerm === core.comparedTerm && lastTerm === core.term) core.acceptCopy();
     if (core.role.state === "leader") advanceCommit(core);
@@ -330,6 +341,7 @@ export class RaftNode {
 
   #receive(from: MemberId, message: Message): void {
     const core = this.#core;
+    // Check the limits first, so that one bad message cannot exhaust our memory or the terms (R14).
     const refusal = refusalOf(core, message);
     if (refusal !== undefined) return core.refuseMessage(from, refusal);
     if (message.kind === "hello") return onHello(core, from, message);
@@ -337,6 +349,8 @@ export class RaftNode {
     if (message.kind === "bootstrap" || message.kind === "bootstrap-reply") {
       return this.#bootstrap(from, message);
     }
+    // Two instances have different entries at the same positions and terms. The log matching check
+    // could not tell them apart, so their messages must never get that far (R8).
     if (message.instance !== core.instance && !this.#joinsInstanceOf(from, message)) return;
     this.#dispatch(from, message);
   }
@@ -356,8 +370,8 @@ export class RaftNode {
   }
 
   /**
-   * True if a message of another instance is handled: one from a member, at a node that belongs to
-   * no group.
+   * True if a message from another instance should be handled. That is only so at a node that has
+   * no group yet, which then joins the sender's instance.
    */
   #joinsInstanceOf(from: MemberId, message: Message): boolean {
     const core = this.#core;
@@ -402,6 +416,9 @@ export class RaftNode {
       case "fetch-reply":
         return core.logFetch?.received(core, from, message);
       case "timeout-now":
+        // This election skips the pre-vote and deposes the leader, so only the current leader may
+        // ask for it. A late request from an earlier term would disrupt the group for nothing (R11,
+        // R15).
         if (message.term === core.term && core.leader === from && core.isPromotable) {
           campaign(core, true);
         }
@@ -415,8 +432,9 @@ export class RaftNode {
 }
 
 /**
- * True if a member whose state may be an older one handles a message: those of a leader only if it
- * voted for that one after it had compared their logs (R19).
+ * True if a member that may have lost data should handle a message. It follows only a leader that
+ * it voted for after comparing all logs. Any other leader might count on entries that the member
+ * confirmed before and no longer has (R19).
  */
 function acceptsFrom(core: Core, from: MemberId, { kind, term }: Message): boolean {
   if (kind === "vote-request" || kind === "vote-reply" || kind === "follow") return true;

@@ -38,7 +38,10 @@ export class ObserverRole {
   /** True if the source waits for a confirmation that was withheld as backpressure. */
   #isWithholding = false;
 
-  /** Removes entries that may not be committed, left from a time as a voter. */
+  /**
+   * Removes entries that may be uncommitted, left over from a time as a voter. An observer treats
+   * its whole log as committed, and would otherwise apply them.
+   */
   constructor(core: Core) {
     this.#movedMs = core.now;
     if (core.log.lastIndex > core.commit) core.truncateFrom(core.commit + 1);
@@ -115,7 +118,8 @@ export class ObserverRole {
     this.#deadlineMs = now + limits.electionMinMs;
     if (now - core.leaderContactMs > sourceTimeoutMs(core)) core.setLeader(undefined);
     const most = this.#review(core);
-    // While it works off a backlog, the source is not to blame, and another source holds no log for it.
+    // While we work off a backlog, the source is not to blame for the delay. Another source would
+    // not have kept the log for us either.
     if (core.commit >= most || this.#isWithholding || core.isBacklogFull) this.#movedMs = now;
     const isStuck = now - this.#movedMs > limits.snapshotTimeoutMs;
     const source = this.#source;
@@ -184,6 +188,8 @@ export class ObserverRole {
     for (const id of this.#candidates.keys()) {
       const less = load - this.#load(id);
       if (less < 4 + load / 4 || !this.#isUseful(core, id)) continue;
+      // All observers see the same loads. If all of them moved at once, they would overload that
+      // member.
       if (core.random.next() < less / load / 2) return this.#follow(core, id);
     }
   }
@@ -241,6 +247,7 @@ export class ObserverRole {
       if (isDue) this.#ask(core); // a message was lost
       return;
     }
+    // Committed logs never differ, so one of the two is damaged. Appending would hide that (R7).
     if (prevIndex >= log.baseIndex && log.termAt(prevIndex) !== prevTerm) {
       return core.refuseMessage(from, "its committed log contradicts the local one");
     }

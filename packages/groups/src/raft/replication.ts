@@ -99,6 +99,7 @@ export class Progress {
     if (this.snapshot !== undefined && index >= this.snapshot.index) this.installedSnapshots++;
     this.snapshot = undefined;
     if (index > this.match) this.nextCheckpoint = undefined;
+    // Replies can arrive out of order, and an old reply must not take back a confirmed position.
     this.match = Math.max(this.match, index);
     this.next = Math.max(this.next, this.match + 1);
     if (this.state === "replicate") {
@@ -122,6 +123,7 @@ export class Progress {
   probeFrom(next: number): void {
     this.#clear();
     this.state = "probe";
+    // Never go back before `match`. A stale hint would resend what the member has confirmed.
     this.next = Math.max(next, this.match + 1);
   }
 
@@ -163,8 +165,8 @@ export function replicate(core: Core, leader: Leader): void {
 }
 
 /**
- * Asks a member to confirm its log even if the window is full: if a message was lost it refuses,
- * and is probed.
+ * Asks a member to confirm the end of its log, even if the window is full. If an append was lost,
+ * the member refuses and is probed again (R6).
  */
 export function askForEnd(core: Core, to: MemberId, progress: Progress): void {
   const prevTerm = core.log.termAt(progress.next - 1);
@@ -175,12 +177,17 @@ export function askForEnd(core: Core, to: MemberId, progress: Progress): void {
 function replicateTo(core: Core, leader: Leader, to: MemberId, progress: Progress): void {
   const { limits, log } = core;
   const isWitness = core.membership.find(to)?.kind === "witness";
+  // A witness keeps no commands. If it had a position that we then lost in a crash, nobody could
+  // supply that entry, and the witness would refuse to vote for the shorter logs (R12).
   const end = isWitness ? core.durability.durableIndex : log.lastIndex;
   while (progress.hasRoom(limits.inflightMessagesMax, limits.inflightBytesMax)) {
     const prevIndex = progress.next - 1;
     const prevTerm = log.termAt(prevIndex);
+    // The entries that the member needs have been compacted away.
     if (prevTerm === undefined) return sendSnapshot(core, to, progress);
     const isNew = progress.next <= end;
+    // The commit index normally travels with entries. Send it alone if nothing is in flight, or the
+    // member would not apply the last command until the next heartbeat.
     const tells = progress.sentCommit < core.commit && progress.inflight === 0;
     if (!isNew && !tells && progress.state !== "probe") return;
     if (isNew && offerCheckpoint(core, leader, to, progress)) return;
@@ -236,6 +243,7 @@ export function onLogRead(core: Core, read: LogRead, entries: readonly RaftEntry
   for (const progress of [ofMember, feed.wake(read.member)]) {
     if (!progress?.isLoading) continue;
     progress.isLoading = false;
+    // During the read, the log may have been compacted or the member rewound. Then read again.
     progress.loaded = !isCompacted && progress.next === read.from ? entries : [];
   }
 }
@@ -275,12 +283,17 @@ export function sendHeartbeat(core: Core, leader: Leader, to: MemberId, progress
     kind: "heartbeat",
     instance: core.instance,
     term: core.term,
-    commit: Math.min(progress.match, core.commit), // as far as it has confirmed (R6)
+    // A heartbeat does not check that the logs match. Beyond `match` the member may have an old
+    // leader's entries, and a higher commit index would make it apply them (R6).
+    commit: Math.min(progress.match, core.commit),
     round: leader.round,
   });
 }
 
-/** Offers a snapshot: the same as before if the log still continues it. */
+/**
+ * Offers a snapshot. It offers the previous snapshot again if our log still continues from it,
+ * because a slow member would never finish if every newer snapshot restarted its download.
+ */
 function sendSnapshot(core: Core, to: MemberId, progress: Progress): void {
   const offered = progress.snapshot;
   const isFollowed = offered !== undefined && offered.index >= core.log.baseIndex;
@@ -296,6 +309,7 @@ function offerCheckpoint(core: Core, leader: Leader, to: MemberId, progress: Pro
   const behind = commit - progress.match;
   if (limits.peerFetchEntries === 0 || behind < limits.peerFetchEntries) return false;
   if (progress.state !== "replicate" || progress.inflight > 0) return false;
+  // Offer each checkpoint once. If the member could not fetch it, we send the entries ourselves.
   if (progress.checkpointIndex > progress.match) return false;
   if (progress.match < core.log.evictedIndex) return false; // digests are made of entries in memory
   progress.nextCheckpoint ??= { end: checkpointEnd(core, progress.match), ranges: [] };
@@ -303,6 +317,7 @@ function offerCheckpoint(core: Core, leader: Leader, to: MemberId, progress: Pro
   const providers = [...leader.progress]
     .filter(([id, other]) => {
       const recent = core.now - other.lastContactMs < limits.electionMinMs;
+      // Members serve only entries that they know to be committed (R13).
       const has = other.match >= end && other.sentCommit >= end;
       return id !== to && recent && has;
     })
@@ -375,8 +390,14 @@ function rangeEnd({ limits, log }: Core, position: number): number {
 export function committedIndex(core: Core, leader: Leader): number {
   const [latest = [], old] = core.commitQuorums;
   const held = heldBy(core, leader, latest);
+  // During a change, both sets of voters must have an entry. Then either set can continue alone if
+  // the other is lost, without losing anything that was acknowledged (R2).
   if (old && hears(core, leader, old)) return Math.min(held, heldBy(core, leader, old));
+  // The old voters are silent. The new voters may decide alone, but only by committing the change
+  // itself. Otherwise the old voters could still return and roll it back (R2).
   if (old) return held < core.membership.latestIndex ? core.commit : held;
+  // A change and its rollback are committed together. A member that took the change alone for
+  // committed would count only the new voters, which we have given up on (R2).
   const undone = core.membership.undone(core.commit);
   const isGap = undone !== undefined && held >= undone && held < core.membership.latestIndex;
   return isGap ? undone - 1 : held;
@@ -391,6 +412,8 @@ function heldBy(core: Core, leader: Leader, voters: readonly MemberId[]): number
   if (witnesses.size === 0) return held;
   const keepers = voters.filter((id) => !witnesses.has(id));
   if (keepers.length === voters.length) return held;
+  // A majority that includes a witness may have the command on one disk only, and lose it with that
+  // disk. So wait for the voters with data, as long as they keep up (R12).
   const able = keepers.filter((id) => id === core.id || keepsUp(core, leader.progress.get(id)));
   const copies = Math.min(able.length, (voters.length >> 1) + 1);
   const matches = keepers.map(matchOf).sort((a, b) => b - a);
@@ -402,7 +425,8 @@ function keepsUp(core: Core, progress: Progress | undefined): boolean {
 }
 
 /**
- * True if a majority can be reached and answered within two election timeouts, or the leader has just been elected.
+ * True if a majority of these voters is reachable and has answered within two election timeouts. A
+ * leader that was just elected gives them that long to answer.
  */
 export function hears(core: Core, leader: Leader, voters: readonly MemberId[]): boolean {
   return isMajority(voters, (id) => {

@@ -63,7 +63,10 @@ export class Core {
   /** The latest feature level of this member, and those that it has in common with bonded ones. */
   readonly level: number;
   readonly levels = new Map<MemberId, number>();
-  /** Members whose bond was lost and has not come back: they may be gone, long before silence tells. */
+  /**
+   * Members whose bond was lost and has not come back. This suggests a crash long before a timeout
+   * would.
+   */
   readonly unreachable = new Set<MemberId>();
   /** The zones of the members that are known, by peer id. */
   zones: ReadonlyMap<string, string> = new Map();
@@ -84,13 +87,22 @@ export class Core {
   isBacklogFull = false;
   /** The latest confirmation that is withheld from the leader until the backlog has room. */
   withheld: { readonly to: MemberId; readonly index: number } | undefined;
-  /** True while the stored state may be older than what this member has confirmed (R19). */
+  /**
+   * True while the stored state may be older than what this member has confirmed, because it was
+   * copied or restored (R19).
+   */
   isCopy: boolean;
-  /** The term in which it voted as a copy, for a member that has the longest log of all. */
+  /**
+   * The term in which this member, while `isCopy`, voted for the candidate with the longest log of
+   * all.
+   */
   comparedTerm: number | undefined;
   /** Named founders; absent if any node may be one. */
   readonly namedFounders: NamedFounders | undefined;
-  /** Wall clock minus monotonic clock, ms: the largest that was heard, since terms never fall. */
+  /**
+   * The wall clock minus the monotonic clock, in milliseconds. It is the largest offset seen so
+   * far, because terms must not fall if the wall clock is set back.
+   */
   wallOffsetMs = Number.NEGATIVE_INFINITY;
   readonly feed: ObserverFeed;
   now: number;
@@ -178,8 +190,8 @@ export class Core {
   }
 
   /**
-   * First term of a group that is bootstrapped now. Terms are fencing tokens: a group in memory must not
-   * start at 1 again after it was gone, so it starts at the time.
+   * The first term of a group that is bootstrapped now. Terms are fencing tokens, so an in-memory
+   * group that was lost must not start at 1 again. It starts at the current time instead.
    */
   get firstTerm(): number {
     return this.isVolatile ? Math.max(0, Math.floor(this.now + this.wallOffsetMs)) : 0;
@@ -210,22 +222,24 @@ export class Core {
   get hasFreshLeader(): boolean {
     if (this.role.state === "leader") return true;
     if (this.observer) return this.leader !== undefined; // it hears less often, and forgets a silent one
+    // With the leader's bond gone, do not protect it any longer, or we would delay the failover.
     if (this.leader === undefined || this.unreachable.has(this.leader)) return false;
     const silence = this.now - this.leaderContactMs;
     return silence < this.limits.electionMinMs * this.adaptiveTimeout.factor;
   }
 
   /**
-   * The sets of voters that commit entries: a majority of each is needed, but a silent set leaves
-   * decisions to the other.
+   * The sets of voters that commit entries. A majority of each set is needed, unless one set is
+   * silent and leaves the decision to the other (R2).
    */
   get commitQuorums(): VoterSets {
     return this.membership.voterSets(this.commit);
   }
 
   /**
-   * The sets of voters that elect this member, keep it leading and confirm its reads: a majority of
-   * any is enough.
+   * The sets of voters that elect this member, keep it leading and confirm its reads. A majority of
+   * any one set is enough, because the sets differ by one voter and so their majorities overlap
+   * (R1).
    */
   get voteQuorums(): VoterSets {
     const sets = this.membership.voterSets(this.commit);
@@ -266,8 +280,8 @@ export class Core {
   }
 
   /**
-   * Asks for votes soon, where the bond to the leader is lost: voters one after the other, so that they do not
-   * divide the votes. A leader that is heard again before that is followed on.
+   * Brings the election forward after the bond to the leader was lost. Voters take turns, so that
+   * they do not split the vote. If the leader is heard again first, nothing happens.
    */
   hurryElection(): void {
     const { heartbeatMs, electionTimeoutFactor } = this.limits;
@@ -283,6 +297,8 @@ export class Core {
     if (term <= this.term) return;
     this.term = term;
     this.vote = undefined;
+    // These belong to the old term. A held confirmation in particular could be sent after the new
+    // leader has overwritten the entries that it confirms (R6).
     this.logFetch = undefined;
     this.withheld = undefined;
     this.durability.dropHeld();
@@ -318,6 +334,9 @@ export class Core {
   /** Appends an entry to the log, and a configuration to the membership. */
   append(entry: RaftEntry): void {
     this.log.append(entry);
+    // A configuration applies as soon as it is in the log, not when it is committed. Members learn
+    // of commits at different times, and would otherwise keep counting voters that are long gone
+    // (R1).
     if (!entry.configuration) return;
     const isNew = !sameConfiguration(this.membership.latest, entry.configuration);
     this.membership.push(entry.index, entry.configuration);
@@ -342,6 +361,7 @@ export class Core {
     const before = this.commit;
     this.commit = index;
     const changed = this.membership.latestIndex;
+    // Store the commit index soon, so that after a restart we do not count the old voters again.
     if (changed > before && changed <= index) this.durability.commitMoved();
   }
 
@@ -355,7 +375,10 @@ export class Core {
     this.events.push({ kind: "message-refused", from, reason });
   }
 
-  /** Takes the stored state for an older one: this member has confirmed more than it has. */
+  /**
+   * Marks the stored state as suspect, because this member may have confirmed more than it has
+   * (R19).
+   */
   suspectState(): void {
     if (!this.isCopy) this.durability.hardChanged(); // a restart must not end the suspicion
     this.isCopy = true;
@@ -363,7 +386,7 @@ export class Core {
     this.setLeader(undefined);
   }
 
-  /** Gives up the stored state: the group has a majority without this member. */
+  /** Gives up the stored state, because the group has a majority without this member (R19). */
   giveUpState(): void {
     this.events.push({ kind: "outdated" });
     this.halt("its data is older than what it had confirmed");
@@ -408,6 +431,8 @@ export class Core {
   #loseLeadership(): void {
     if (this.role.state !== "leader") return;
     this.leaderContactMs = this.now; // it was the leader itself
+    // These reads were never confirmed. A newer leader may have committed writes that they would
+    // miss (R10).
     for (const id of [...this.role.readsInRound, ...this.role.readsWaiting]) {
       this.reads.push({ kind: "refused", id, reason: "leadership-lost" });
     }
@@ -423,7 +448,10 @@ export class Core {
     this.acceptor = hard.acceptor;
     this.joinsOnly = hard.joinsOnly === true;
     this.term = Math.max(hard.term, this.log.lastTerm, this.term);
+    // A vote belongs to one term. Keeping it in that term prevents a second vote after a restart
+    // (R4).
     this.vote = this.term === hard.term ? (hard.vote as MemberId | undefined) : undefined; // as above
+    // The first entry was chosen by the bootstrap, so it is committed whatever the hard state says.
     const genesis = this.instance === noInstance ? 0 : Math.min(1, this.log.lastIndex);
     const known = Math.min(hard.commit, this.log.lastIndex);
     this.commit = Math.max(known, this.log.baseIndex, genesis);
