@@ -9,8 +9,8 @@ import {
 } from "./state-machine.ts";
 
 /**
- * A command about the version of a state machine. `knows`: a member has the code of a version. `switch`: the
- * rules of a version apply from this position on.
+ * A command about the version of a state machine. `knows` says that a member has the code of a
+ * version. `switch` says that the rules of a version apply from this position on.
  */
 export class VersionCommand {
   readonly kind: "knows" | "switch";
@@ -24,7 +24,10 @@ export class VersionCommand {
   }
 }
 
-/** The start of such a command, and of a snapshot of a later version. No codec of structured values starts so. */
+/**
+ * The prefix of such a command, and of a snapshot of a later version. No codec of structured values
+ * produces it.
+ */
 const mark = Uint8Array.of(0xc1, 0x6d, 0x6f, 0x73, 0x61, 0x69, 0x6b, 0x76);
 
 function marked(...parts: readonly unknown[]): Uint8Array {
@@ -75,9 +78,15 @@ export class VersionedMachine<Command, Result, Query, Answer>
 {
   /** False while another machine's state is shown, until `begins` is called. */
   isShown = true;
-  /** The versions that other members have announced. Not part of the state: they repeat it to each leader. */
+  /**
+   * The versions that other members have announced. They are not part of the state, so members
+   * repeat them to each leader.
+   */
   readonly known = new Map<string, number>();
-  /** The version to which the last switch failed, since `migrate` threw: the rules stay, on all members. */
+  /**
+   * The version to which the last switch failed because `migrate` threw. All members then keep the
+   * old rules.
+   */
   failed: number | undefined;
   readonly #versions: readonly MachineVersion[];
   #at = 0;
@@ -180,8 +189,8 @@ function* inTurn(head: Uint8Array, chunks: Iterable<Uint8Array>): Generator<Uint
 }
 
 /**
- * The announcements of one member, and the decision of a leader: all members switch once every one of them
- * knows a later version.
+ * Announces which version this member knows. On the leader, it also switches the group once every
+ * member knows a later version.
  */
 export class MachineUpgrade {
   /** The term and the bonds at the last change of the status. */
@@ -197,7 +206,8 @@ export class MachineUpgrade {
   ): VersionCommand | undefined {
     const { latest, known, rules, failed } = machine;
     if (latest === rules.version) return undefined;
-    // A member without a bond may return with an earlier release. With this one, it announces itself again.
+    // A member without a bond may return with an earlier release. If it returns with this release,
+    // it announces its version again.
     for (const { id, bonded } of members) if (!bonded) known.delete(id);
     const peers = `${term} ${bonds.join()}`;
     if (peers !== this.#peers) this.#isAnnounced = false;

@@ -20,8 +20,8 @@ export interface CarryoverInit {
   readonly clock: Clock;
   readonly definition: MachineDefinition;
   /**
-   * The logs of the former member, complete: its own, preceded by those whose commands it had not
-   * carried over yet.
+   * The complete logs of the former member: first the logs whose commands it had not carried over
+   * yet, and then its own log.
    */
   readonly logs: readonly (readonly RaftEntry[])[];
   /** True if the commands of a client session are proposed again. */
@@ -31,7 +31,7 @@ export interface CarryoverInit {
   /** Wait before commands are proposed again for the first time, ms. */
   readonly retryMs: number;
   readonly isOpen: () => boolean;
-  /** True once the state of the new member may take the place of the former one's. */
+  /** True once the new member's state may replace the former member's state. */
   readonly isCurrent: () => boolean;
   readonly submit: (entries: readonly Uint8Array[]) => void;
   /** Called with the number of commands that took effect here, and a text if something was lost. */
@@ -39,10 +39,10 @@ export interface CarryoverInit {
 }
 
 /**
- * The commands of another instance's log, proposed again in their order until all have taken effect.
- * Every member that moves does this. An observer, of which there may be many, proposes only those of
- * its own clients: they must come before the later ones. Frames keep their client session and
- * sequence, so each takes effect once (Raft thesis §6.3).
+ * Proposes the commands of another instance's log again, in order, until all have taken effect
+ * (R17). Every member that moves does this. There may be many observers, so an observer proposes
+ * only its own clients' commands, which must come before their later commands. Frames keep their
+ * session and sequence number, so each takes effect once (Raft thesis §6.3).
  */
 export class Carryover {
   readonly #init: CarryoverInit;
@@ -54,7 +54,7 @@ export class Carryover {
   /** Number of retries since a frame last took effect here. */
   #vainRetries = 0;
   #applied = 0;
-  /** Number of these that gave another result than in their former instance. */
+  /** The number of commands whose result differs from their result in the former instance. */
   #different = 0;
   /** Commands that were refused, since too many client sessions had been forgotten. */
   readonly #lost = new Set<Carried>();

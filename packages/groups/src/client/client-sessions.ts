@@ -29,8 +29,8 @@ export interface PendingCommand<Result> {
 }
 
 /**
- * The answer of the leader to a request: the position of the first submitted command, or the read index. Without one
- * the leader has refused the request.
+ * The leader's answer to a request: the position of the first submitted command, or the read index.
+ * `index` is undefined if the leader refused.
  */
 export type LeaderAnswer = (index: number | undefined, refusal?: Refusal) => void;
 
@@ -52,7 +52,7 @@ export interface ClientSessionInit<Result> {
   readonly submit: (entries: readonly Uint8Array[], answered: LeaderAnswer) => void;
   /** Records the duration of applied commands, ms. */
   readonly recordDuration: (ms: number) => void;
-  /** Called when the session has got another key. */
+  /** Called when the session has a new key. */
   readonly renamed: (session: ClientSession<Result>, before: string) => void;
 }
 
@@ -88,13 +88,13 @@ export class ClientSession<Result> {
     | { readonly frame: InflightCommand<unknown>; readonly of: SharedFrame<Result> }
     | undefined;
   #key: string;
-  /** Number of times that all was sent again: answers to earlier requests do not count. */
+  /** Counts how often all pending commands were resent. Answers to earlier requests are ignored. */
   #route = 0;
   /** The route on which the leader has refused commands that are yet to be sent again. */
   #refusedRoute: number | undefined;
   /** Sends the commands of one turn of the event loop together, with one append and one sync. */
   readonly #nextFlush: OncePerTurn;
-  /** Number of times that all was sent again while the oldest command got no result. */
+  /** How often all pending commands were resent without the oldest command getting a result. */
   #vainRetries = 0;
   /** Timer for sending all pending commands again; `soon`: without the usual wait. */
   #resendTimer: { readonly timer: Timer; readonly soon: boolean } | undefined;
@@ -123,10 +123,11 @@ export class ClientSession<Result> {
   }
 
   /**
-   * Sends a command in one frame with others of the same turn of the event loop. Each has its own result.
+   * Sends a command in one frame with other commands of the same turn of the event loop. Each
+   * command has its own result.
    *
-   * @param frameBytesMax - size that the frame reaches by further commands at most.
-   * @throws as `send`.
+   * @param frameBytesMax - No command is added that would take the frame beyond this size.
+   * @throws The errors of `send`.
    */
   sendShared(command: Uint8Array, frameBytesMax: number, callbacks: PendingCommand<Result>): void {
     const { frame, of } = this.#shared ?? {};
@@ -162,7 +163,7 @@ export class ClientSession<Result> {
     return pending;
   }
 
-  /** Sends all pending commands again, since the leader or the way to it has changed. */
+  /** Resends all pending commands, because the leader or the route to it has changed. */
   routeChanged(): void {
     this.#route++;
     this.#inflight.rewind();
@@ -266,8 +267,8 @@ export class ClientSession<Result> {
   }
 
   /**
-   * Sends pending commands again if nothing happens, since they may be lost. Waits longer each time: if the group is only
-   * slow, each copy in its log makes it slower.
+   * Resends pending commands if nothing happens, because they may have been lost. The wait grows
+   * each time, because a group that is merely slow gets slower with every copy in its log.
    */
   #scheduleRetry(): void {
     if (this.#resendTimer !== undefined) return;
@@ -309,9 +310,9 @@ export class ClientSession<Result> {
   }
 
   /**
-   * Gives up all pending commands: they fail with `error`, or have an unknown outcome. The session
-   * keeps its key, and later commands name these as settled: so a copy that is still on its way is
-   * never applied after a later command.
+   * Gives up all pending commands, which fail with `error` or have an unknown outcome. The session
+   * keeps its key, and later commands mark these commands as settled. A copy that is still in
+   * flight is therefore never applied after a later command.
    */
   abandon(error?: MosaikError): void {
     this.#route++;
@@ -322,9 +323,9 @@ export class ClientSession<Result> {
   }
 
   /**
-   * Continues with the state of another member. If that lacks a confirmed command, other members may
-   * still propose it again, and later commands under the same key would make the group refuse it: so
-   * the session gets a new key.
+   * Continues with the state of another member. If that state lacks a confirmed command, other
+   * members may still propose the command again, and our later commands under the same key would
+   * make the group refuse it. The session gets a new key in that case.
    */
   resume(isKnown: (sequence: number) => boolean): void {
     const hasSent = this.#inflight.oldest?.wasSent === true;
@@ -532,8 +533,8 @@ export class InflightCommands<Callbacks> {
   }
 
   /**
-   * Adds the command of another call to a frame. Returns false if a limit is reached, or the frame was sent: what is
-   * sent again must be the same.
+   * Adds another call's command to a frame. Returns false if a limit is reached, or if the frame
+   * was already sent, because a resent frame must be identical to the original.
    */
   extend(frame: InflightCommand<unknown>, command: Uint8Array, frameBytesMax: number): boolean {
     const more = commandFrameSize([command]) - commandFrameSize([]);

@@ -15,7 +15,7 @@ import { type LeaderAnswer, noQuorum } from "./client-sessions.ts";
 
 /** A request that has no answer yet. */
 interface PendingRequest {
-  /** The member that it was sent to; absent: the local Raft node. */
+  /** The member that the request was sent to, or `undefined` for the local Raft node. */
   readonly asked: MemberId | undefined;
   readonly answered: LeaderAnswer;
 }
@@ -31,15 +31,14 @@ export interface LeaderClientInit {
 }
 
 /**
- * The client of the group's leader: sends it the requests of this node and of its observers. Where
- * this node leads, passes requests to the local Raft node. An observer sends its requests to its
- * source.
+ * Sends the requests of this node and its observers to the group's leader, which may be the local
+ * Raft node. An observer sends its requests to its source instead.
  */
 export class LeaderClient {
   readonly #init: LeaderClientInit;
   readonly #requests = new Map<number, PendingRequest>();
   #nextId = 1;
-  /** The member that requests go to; absent: none can be reached. */
+  /** The member that requests go to, or `undefined` if none can be reached. */
   #leader: MemberId | undefined;
   #term = 0;
   /** Incremented with each new bond, and its value when the leader was last set. */
@@ -56,8 +55,8 @@ export class LeaderClient {
   }
 
   /**
-   * Updates the way to the leader; an observer's is its source. True if it has changed: requests in
-   * flight may be lost, and get no reply any more.
+   * Updates the route to the leader, which for an observer is its source. Returns true if the route
+   * has changed. Requests in flight may then be lost, and will get no reply.
    */
   update(
     { leader: leads, source, term }: RaftStatus,
@@ -199,7 +198,10 @@ export interface ReadIndexQueueInit {
 interface ReadMember {
   readonly position: () => number;
   readonly isOpen: () => boolean;
-  /** Asks the leader for its read index. Without one it could not confirm that it still leads. */
+  /**
+   * Asks the leader for its read index. The index is undefined if the leader could not confirm that
+   * it still leads.
+   */
   readonly ask: (answered: (index: number | undefined) => void) => void;
 }
 

@@ -26,14 +26,19 @@ export interface Predecessor {
   readonly reads: ReadIndexQueue;
   /** Complete logs whose commands are to be proposed again, in this order. */
   readonly logs: readonly (readonly RaftEntry[])[];
-  /** Its last term: the group that it moves to must have a later one. */
+  /** The member's last term. The instance that it moves to must have a later term. */
   readonly term: number;
-  /** Its instance, and the position of its state there, which is shown until the next one has it. */
+  /**
+   * The member's instance, and the position of its state there. Handles show that state until the
+   * next member has caught up.
+   */
   readonly instance: InstanceId;
   readonly position: number;
-  /** True if another node had its identity: its log may lack what that one confirmed. */
+  /**
+   * True if another node had the same identity, so that the log may lack what that node confirmed.
+   */
   readonly hadDuplicate: boolean;
-  /** The instance to join, where an operator chose one. */
+  /** The instance to join, if an operator chose one. */
   readonly joins?: InstanceId;
 }
 
@@ -54,7 +59,9 @@ export class Departure {
     this.#hasLeft.resolve(true);
   }
 
-  /** Called after each step of the member: others may have gone, or said that they will. */
+  /**
+   * Called after each step of the member, because others may have left or announced that they will.
+   */
   review(): void {
     for (const check of this.#checks) check();
   }
@@ -102,7 +109,10 @@ export class Departure {
     );
   }
 
-  /** True if all other members have said that they are about to stop. One that cannot be reached may stay. */
+  /**
+   * True if all other members have said that they are about to stop. An unreachable member may be
+   * staying.
+   */
   get areAllLeaving(): boolean {
     const { id: me, driver, statusSource } = this.#init;
     return statusSource.watch.value.members.every(({ id }) => id === me || driver.isLeaving(id));

@@ -66,7 +66,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   onConflict: (conflict: Conflict) => void = () => {};
   /** Called when the stored data is older than what this member had confirmed. */
   onOutdated: () => void = () => {};
-  /** Called when this member has stopped, but may continue later: once `mayContinue` resolves. */
+  /** Called when this member has stopped, but may continue once `mayContinue` resolves. */
   onStopped: (cause: unknown, mayContinue: Promise<void>) => void = () => {};
   readonly reads: ReadIndexQueue;
   readonly bonds: PeerLinks;
@@ -83,12 +83,15 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   readonly #statusSource: GroupStatusSource;
   #failure: MosaikError | undefined;
   #hasStopped = false;
-  /** Failures in the constructor, which applies the first entries. They wait until there is a whole member to stop. */
+  /**
+   * Failures that happen while the constructor applies the first entries. They are deferred until
+   * the member is fully built and can be stopped.
+   */
   #earlyFailures: (() => void)[] | undefined = [];
   #isBacklogFull = false;
   /**
-   * Resolves when the commands of a replaced member have been applied here, and this state is
-   * shown.
+   * Resolves once the commands of the member that this member replaced have been applied here, so
+   * that handles can show this member's state.
    */
   readonly #settled = Promise.withResolvers<void>();
   #carryover: Carryover | undefined;
@@ -271,7 +274,8 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
         if (!init.isVolatile && kind !== "observer") post({ kind: "duplicate-met" });
       },
       mustStop: (error, mayContinue) => {
-        // The other node may not have seen yet that this one was a member, so the offer remains.
+        // Keep announcing the group, because the other node may not have seen yet that we were a
+        // member.
         const offer =
           kind === "observer"
             ? undefined
@@ -291,7 +295,9 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     return this.#settled.promise;
   }
 
-  /** True if it brought commands from another instance that have not taken effect here yet. */
+  /**
+   * True if this member brought commands from another instance that have not taken effect here yet.
+   */
   get bringsCommands(): boolean {
     return this.#carryover?.isPending === true;
   }
@@ -300,7 +306,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     return this.#statusSource.watch;
   }
 
-  /** The limits in use: those of the options, with the settings of the group. */
+  /** The limits in use: this member's options, overridden by the group's settings. */
   get limits(): RaftLimits {
     return this.#driver.status.limits;
   }
@@ -354,8 +360,8 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   }
 
   /**
-   * Stops accepting commands, and returns the data that a replacement of this member needs. Without
-   * their log, pending commands fail with `error`, or have an unknown outcome.
+   * Stops accepting commands, and returns what this member's replacement needs. If the log is not
+   * kept, pending commands fail with `error` or have an unknown outcome.
    */
   retire(keepsCommands: boolean, error?: MosaikError): Predecessor {
     const { commands, reads } = this;
@@ -429,7 +435,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   }
 
   #receive(from: MemberId, frame: Exclude<Frame, { kind: "raft" }>): void {
-    // Another instance knows nothing of this one's members and positions.
+    // Another instance has its own members and positions, so its frames mean nothing here.
     if ("instance" in frame && frame.instance !== this.#driver.status.instance) return;
     switch (frame.kind) {
       case "snapshot-offer":
@@ -469,7 +475,8 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   }
 
   /**
-   * Applied after the write has started: other members wait for the write, but not for the state.
+   * Applies entries after the write has started, because other members wait for our write but not
+   * for our state.
    */
   apply(entries: readonly RaftEntry[], snapshot: SnapshotMeta | undefined, writes: boolean): void {
     this.#queue.push(entries, snapshot, writes ? "soon" : "now");
@@ -559,7 +566,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.#suspend(new MosaikError("STORAGE_FAILED", text, { detail, cause }), Promise.resolve());
   }
 
-  /** Stops the member for a while; its sessions continue with the next one. */
+  /** Stops the member temporarily. Its sessions continue with the member that replaces it. */
   #suspend(error: MosaikError, mayContinue: Promise<void>): void {
     this.#failure = error;
     this.retire(false, error);
@@ -595,7 +602,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     if (tookMs >= slowWriteMs) this.#storageWatch.written(tookMs);
   }
 
-  /** Updates the reason against a bootstrap, until this member has the log of a group. */
+  /** Updates the reason why this node may not bootstrap a group, until it has a group's log. */
   #updateObstacle(): void {
     this.#zones.review(this.#statusSource.peers);
     if (this.#hasStopped || this.#driver.status.lastIndex > 0) return;
@@ -625,7 +632,10 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     });
   }
 
-  /** True if this observer has all entries that were committed when it joined: readers never see less. */
+  /**
+   * True once this observer has all entries that were committed when it joined. Readers never see
+   * an older state.
+   */
   get #hasStart(): boolean {
     const { startIndex } = this.#driver.status;
     return startIndex !== undefined && this.#queue.position >= startIndex;

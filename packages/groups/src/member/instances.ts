@@ -17,34 +17,39 @@ export type Conflict = Extract<RaftEvent, { kind: "instance-conflict" }>;
 export interface Mover {
   readonly id: MemberId;
   readonly status: GroupStatus;
-  /** Time without a leader after which the member may give its instance up, ms; and the present one. */
+  /**
+   * How long the member must be without a leader before it may give up its instance, and how long
+   * it has been, in milliseconds.
+   */
   readonly timeoutMs: number;
   readonly staleMs: number;
-  /** True unless it is a witness or an observer: another member may have no copy of its state. */
+  /** True unless the member is a witness or an observer. Its state may then be the only copy. */
   readonly hasState: boolean;
-  /** True if it has the whole log, and can propose commands of it again. */
+  /** True if the member has the whole log, and so can propose its commands again. */
   readonly bringsLog: boolean;
 }
 
 /**
- * Decides whether a member moves to another instance of the group, and if so, whether it takes the
- * commands of its log along. All members join an instance whose restored state replaces theirs,
- * and members without a leader join the instance that continues theirs.
- * Otherwise only in-memory groups move: the younger instance joins the older one, and members without a
- * vote follow any leader when their own is gone. None of them gives up a state that it cannot take along.
+ * Decides whether a member moves to another instance of the group. Returns `undefined` if it stays,
+ * and otherwise whether it takes the commands of its log along.
+ *
+ * All members join an instance whose restored state replaces theirs, and members without a leader
+ * join an instance that continues theirs. Apart from that, only in-memory groups move. The younger
+ * instance joins the older instance, and members without a vote follow any leader once their own is
+ * gone. In these two cases, no member gives up a state that it cannot take along.
  */
 export function movesTo({ instance, isLed }: Conflict, mover: Mover): boolean | undefined {
   const { id: me, staleMs, timeoutMs, hasState, bringsLog } = mover;
   const { members, instance: own, leader } = mover.status;
   if (!isLed || hasReplaced(own, instance)) return undefined;
-  // An operator has restored a state there. Commands that were taken along would undo that.
+  // An operator has restored a state there. Taking our commands along would undo the restore.
   if (hasReplaced(instance, own)) return false;
   const isLeaderless = leader === undefined && staleMs > timeoutMs;
   if (isSuccessor(instance, own)) {
     return isLeaderless ? isMemoryInstance(own) && bringsLog : undefined;
   }
   if (!isMemoryInstance(own) || (hasState && !bringsLog)) return undefined;
-  // An instance is younger than the one that it continues, however their ids sort.
+  // An instance is always younger than the instance that it continues, however their ids sort.
   const isOlder = instance < own || isSuccessor(own, instance);
   if (hasState && (!isMemoryInstance(instance) || isOlder)) return true;
   const votes = members.some(({ id, voting }) => voting && id === me);
@@ -62,7 +67,7 @@ interface Orphan extends Pick<Mover, "id" | "status"> {
   readonly founders: number;
 }
 
-/** The nodes that have left the network: their members in memory have ended. */
+/** Tracks the nodes that have left the network, and whose in-memory members are therefore gone. */
 export class DepartedNodes {
   readonly #discovery: Discovery;
   readonly #peers = new Set<PeerId>();
@@ -80,7 +85,8 @@ export class DepartedNodes {
     if (voters.length === 0) return false; // it has just joined and has no log yet
     if (company.hasLeader || company.nodes < founders) return false;
     const isAbsent = ({ id }: GroupMember): boolean => id !== me && !isBonded(id);
-    // It said that it stops, or its node has left the network, or is back with a new incarnation.
+    // A voter has ended if it said so, or if its node has left the network or is back as a new
+    // member.
     const hasEnded = ({ id, peer, bonded }: GroupMember): boolean =>
       bonded || isLeaving(id) || this.#peers.has(peer);
     const absent = voters.filter(isAbsent);
@@ -128,9 +134,9 @@ export function mayBeMember({ otherOffers }: DuplicateNode, announced: Digest): 
   return groups === "many" || groups?.has(announced) === true;
 }
 
-/** A watch for another node with the identity of this one, as after a machine was cloned. */
+/** Watches for another node with this node's identity, such as a clone of this machine. */
 export class DuplicateWatch implements Disposable {
-  /** True while there is one: it may have confirmed entries in the name of this member. */
+  /** True while such a node exists. It may have confirmed entries in this member's name. */
   isMet: boolean;
   readonly #init: DuplicateWatchInit;
   readonly #subscription: Disposable;
@@ -169,8 +175,8 @@ export class DuplicateWatch implements Disposable {
 }
 
 /**
- * True if this node must not act as a member, since another one with its identity runs. Both compare
- * their addresses, so one of the two goes on.
+ * True if this node must not act as a member, because another node with its identity is running.
+ * The two nodes compare their addresses, so exactly one of them continues.
  */
 function givesWay(duplicate: DuplicateNode | undefined): boolean {
   if (duplicate === undefined) return false;

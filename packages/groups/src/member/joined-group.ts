@@ -27,11 +27,14 @@ import { openStoredMachine, type StoredMachine } from "./stored-state.ts";
 // biome-ignore lint/suspicious/noExplicitAny: the machine's type follows from the group's id
 export type AnyMember = GroupNode<any, any, any, any>;
 
-/** The answer of a member that was told to join another instance of its group. */
+/** The result of asking a member to join another instance of its group. */
 export interface InstanceMove {
-  /** Unless it moved, nothing was changed: more was committed than the caller has seen, or see `unmet`. */
+  /**
+   * `advanced` means that more was committed than the caller has seen, and `unmet` that the member
+   * has not met the other instance. Nothing has changed in either case.
+   */
   readonly outcome: "moved" | "advanced" | "unmet";
-  /** The last position committed in the instance that it was in. */
+  /** The last position that was committed in the member's original instance. */
   readonly position: number;
   /** The archived log, where the storage keeps one. */
   readonly archive?: string;
@@ -84,7 +87,10 @@ export class JoinedGroup {
   readonly #problems: GroupProblems;
   #ending: Promise<void> | undefined;
   #moving: Promise<void> | undefined;
-  /** When the storage of a persistent machine failed last, and how often it had failed shortly before. */
+  /**
+   * When the storage of a persistent machine last failed, and how many failures came shortly
+   * before.
+   */
   #failedAtMs = Number.NEGATIVE_INFINITY;
   #repeatedFailures = 0;
   /** Resolves when it begins to close. */
@@ -161,11 +167,12 @@ export class JoinedGroup {
   }
 
   /**
-   * Gives up this member's instance of the group for another one, as an operator chose after a split
-   * brain. The log is archived, not deleted, and the member joins the other instance with an empty one.
+   * Moves this member to the instance that an operator chose after a split brain. Its log is
+   * archived, not deleted, and it joins the other instance with an empty log.
    *
-   * @param position - the last one that the operator has saved: nothing later is given up unseen.
-   * @throws RangeError if this member cannot move.
+   * @param position - The last position that the operator has saved. The member refuses to give up
+   * anything later.
+   * @throws `RangeError` if this member cannot move.
    */
   async joinInstance(instance: string, position: number): Promise<InstanceMove> {
     await this.#moving;
@@ -271,7 +278,10 @@ export class JoinedGroup {
     throw new MosaikError("INCOMPATIBLE", message, { detail: "format" });
   }
 
-  /** Archives a damaged log, so that this node gets the data from other members. Throws others. */
+  /**
+   * Archives a damaged log, so that this node fetches the data from other members. Rethrows any
+   * other error.
+   */
   async #setAside(cause: unknown): Promise<void> {
     const { storage, context, group } = this.#init;
     if (!isDamage(cause) || storage.archive === undefined || storage.repairs === false) throw cause;
@@ -297,8 +307,8 @@ export class JoinedGroup {
   }
 
   /**
-   * Waits until the commands that a member in memory took along from its former instance have been
-   * applied: no other process has them.
+   * Waits until the commands that an in-memory member brought from its former instance have been
+   * applied, because no other process has them.
    */
   async #settle(member: AnyMember): Promise<void> {
     if (!member.bringsCommands) return;
@@ -372,7 +382,7 @@ export class JoinedGroup {
     this.#track(this.#moveTo(member, instance as InstanceId)); // the status has an instance's id
   }
 
-  /** Opens the storage again after a failure, without data that is damaged. */
+  /** Reopens the storage after a failure, and sets damaged data aside. */
   #reopen(member: AnyMember, cause: unknown, mayContinue: Promise<void>): void {
     if (this.isEnding || this.#moving || member !== this.#present) return;
     const isRepair = isDamage(cause);
@@ -414,7 +424,10 @@ export class JoinedGroup {
     this.#moving = moving.then(over, over);
   }
 
-  /** Replaces the member by one with an empty log; answers where the log was archived. */
+  /**
+   * Replaces the member with a member that has an empty log. Returns where the old log was
+   * archived.
+   */
   async #moveTo(member: AnyMember, joins: InstanceId): Promise<string | undefined> {
     const { instance } = member.status.value;
     const predecessor = await this.#stop(member, false);
@@ -446,7 +459,7 @@ export class JoinedGroup {
     return predecessor;
   }
 
-  /** Opens the storage for the next member, with new attempts while that fails. */
+  /** Opens the storage for the next member, and retries until that works. */
   async #restart(predecessor: Predecessor, isRepair = false): Promise<void> {
     const { clock, log } = this.#init.context;
     for (let attempt = 1; !this.isEnding; attempt++) {
@@ -477,8 +490,8 @@ function hasGivenUp(member: AnyMember, durable: boolean): boolean {
 }
 
 /**
- * True if a closing member can give up its place (in memory) or its vote (durable): there is a
- * leader, or was one a moment ago, and the members that stay have a spare or enough votes.
+ * True if a closing member can give up its place (if in memory) or its vote (if durable). That
+ * needs a current or very recent leader, and a spare or enough voters among the members that stay.
  */
 function canBeSpared(member: AnyMember, durable: boolean, leaderlessMsMax: number): boolean {
   const { members, instance } = member.status.value;

@@ -68,7 +68,7 @@ export class OperatorActions {
     this.#init = init;
   }
 
-  /** Says once if the group has other settings than the options of this member. */
+  /** Logs once if the group's settings differ from this member's options. */
   compareSettings(settings: GroupSettings | undefined): void {
     const { limits, log } = this.#init;
     const others = settingNames.filter((name) => settings && settings[name] !== limits[name]);
@@ -85,7 +85,7 @@ export class OperatorActions {
   /**
    * Changes settings of the group, and waits until the change is committed.
    *
-   * @throws RangeError where the group cannot work with them; `TIMEOUT`.
+   * @throws `RangeError` if the group cannot work with them, or `TIMEOUT`.
    */
   async configure(given: Partial<GroupSettings>): Promise<void> {
     const { context, driver, status, askLeader } = this.#init;
@@ -151,10 +151,10 @@ export class OperatorActions {
   }
 
   /**
-   * Stages a state that an operator restores. Its position is beyond all that the group has had, so
-   * that nothing which waits for a position, or remembers one, confuses the two states.
+   * Stages a state that an operator is restoring. It gets a position beyond any that the group has
+   * used, so that code which waits for a position or remembers one cannot confuse the two states.
    *
-   * @throws RangeError if this member cannot lead.
+   * @throws `RangeError` if this member cannot lead.
    */
   stageState(position: number, term: number): SnapshotStage {
     const { id, kind, storage, isVolatile, driver } = this.#init;

@@ -31,7 +31,7 @@ import type { GroupProtocol } from "../wire.ts";
 
 /** Effects that the driver leaves to its owner, in the order in which they are called. */
 export interface DriverListener {
-  /** `sent` may be called, once, when the bytes are read no more. */
+  /** `sent` may be called once, when the bytes are no longer needed. */
   send(to: MemberId, frame: Uint8Array, sent?: () => void): void;
   /** Sends a member the current snapshot, then the message. */
   sendSnapshot(to: MemberId, message: InstallSnapshot): void;
@@ -85,7 +85,7 @@ export class RaftDriver {
   /** Waiters for a snapshot in a batch that is still to be written. */
   #awaited: { readonly index: number; readonly resolve: () => void }[] = [];
   #started = false;
-  /** Appends without entries that are about to be sent, one per member. */
+  /** Empty appends that are about to be sent, one per member. */
   #later = new Map<MemberId, Append>();
   /** The last message of the present step. */
   #encoded: (ReturnType<typeof encodeSharedFrame> & { readonly message: Message }) | undefined;
@@ -305,8 +305,8 @@ export class RaftDriver {
   }
 
   /**
-   * The core's clock. It stands still while the event loop is blocked: a member that could not
-   * receive does not know whether others were silent.
+   * The core's clock. It stands still while the event loop is blocked, because a member that could
+   * not receive anything does not know whether the others were silent.
    */
   #now(): number {
     const now = Math.max(this.#tickedMs, this.#init.clock.monotonic() - this.#loopDelayMs);

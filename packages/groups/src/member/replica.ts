@@ -235,7 +235,8 @@ export class Replica<Command, Result, Query, Answer> {
   }
 
   #run(bytes: Uint8Array, { index: position, term }: RaftEntry, session: string): Outcome<Result> {
-    // No schema: it was checked where the command was given, and other members may have another one.
+    // The schema was checked where the command was executed. Checking again could make members
+    // diverge, because they may have different schemas.
     const decoded = this.#definition.command.codec.decode(bytes);
     if (!decoded.ok) return rejected("the command cannot be decoded");
     try {
@@ -312,11 +313,11 @@ export function ownRecords(state: ReplicatedState<unknown>): Iterable<Uint8Array
 const comparedBytes = 64 * 1_024;
 
 /**
- * The chunks of a machine's snapshot. A generator over live state would show later changes, and
- * corrupt the state of members that restore it: so the first chunks are compared with those at the
- * call.
+ * Returns the chunks of a machine's snapshot, guarded against a common mistake. A generator over
+ * live state would show later changes, and corrupt the members that restore it. So the first chunks
+ * are compared with what they were at the call.
  *
- * @throws Error, while the chunks are read, if they have changed.
+ * @throws `Error`, while the chunks are being read, if they have changed.
  */
 function unchanging(machine: Pick<AnyMachine, "snapshot">): Iterable<Uint8Array> {
   const chunks = machine.snapshot();

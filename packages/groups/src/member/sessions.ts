@@ -30,23 +30,26 @@ export interface SessionsCapture {
   readonly records: Iterable<Uint8Array>;
 }
 
-/** The decision about a frame. `stale`: it may be a retry of a forgotten frame. */
+/** The decision about a frame. A `stale` frame may be a retry from a session that was forgotten. */
 export type Verdict = "fresh" | "duplicate" | "gap" | "stale";
 
 /**
  * The client sessions of the replicated state. They decide which frames are applied, so that each
- * takes effect once, in the order of its client, however often it is sent (Raft thesis §6.3).
+ * frame takes effect once and in its client's order, however often it is sent (Raft thesis §6.3).
  *
- * 1. A session's frames are applied in the order of their sequences, each at most once, without
- * gaps except for frames that the client gave up (`settled`).
- * 2. Frames of a forgotten session are never applied again: the position of the last forgotten one
- * is remembered, and frames of unknown sessions created before it are refused.
- * 3. The content depends on the log alone, and its size is bounded.
+ * 1. A session's frames are applied in sequence order, each at most once. The only gaps are frames
+ * that the client gave up (`settled`).
+ * 2. Frames of a forgotten session are never applied again. We remember the position of the last
+ * forgotten session, and refuse frames of unknown sessions that were created before it.
+ * 3. The content depends only on the log, and its size is bounded.
  */
 export class Sessions {
   /** Least recently used first. */
   readonly #sessions = new Map<string, Session>();
-  /** Key of the most recently used session, if known: it need not be moved. */
+  /**
+   * The key of the most recently used session, if known. That session need not be moved to the end
+   * again.
+   */
   #latest: string | undefined;
   /** Position up to which sessions may have been forgotten. */
   #horizon = 0;
@@ -57,7 +60,10 @@ export class Sessions {
     return this.#sessions.size;
   }
 
-  /** Decides about a frame at a position. A fresh one counts as applied from then on. */
+  /**
+   * Decides whether the frame at a position is applied. A fresh frame counts as applied from then
+   * on.
+   */
   admit(frame: Omit<CommandFrame, "commands">, position: number): Verdict {
     const { session: key, sequence, settled, givenAt } = frame;
     const known = this.#sessions.get(key);
@@ -111,7 +117,7 @@ export class Sessions {
     return session.answers.find((answer) => answer.sequence === sequence) ?? "forgotten";
   }
 
-  /** The present content; takes one step per session, however large its results are. */
+  /** Captures the current content. It takes one step per session, however large the results are. */
   capture(): SessionsCapture {
     const sessions = [...this.#sessions];
     for (const [, session] of sessions) session.isShared = true;

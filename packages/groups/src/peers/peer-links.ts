@@ -59,7 +59,10 @@ export interface PeerLinksInit {
 export class PeerLinks {
   readonly #init: PeerLinksInit;
   readonly #plan: BondDialer;
-  /** What a peer needs for any bond, and what it needs in order to write or to be a member. */
+  /**
+   * The rights that a peer needs for any bond, and the rights that it needs to write or to be a
+   * member.
+   */
   readonly #toRead: Right<PeerInfo>;
   readonly #toWrite: Right<PeerInfo>;
   readonly #reviews: Disposable | undefined;
@@ -79,7 +82,10 @@ export class PeerLinks {
   #revision = 0;
   /** The offer in the catalog by which others find this member. An observer has none. */
   readonly #offer: Disposable | undefined;
-  /** Members whose release is too far from this one, and how often each could not be reached for that. */
+  /**
+   * Members whose release is incompatible with ours, and how often that has prevented a bond with
+   * each.
+   */
   readonly #incompatible = new Map<PeerId, number>();
   readonly #watching: Disposable;
   /** Ends the search of an observer for better members. */
@@ -151,7 +157,9 @@ export class PeerLinks {
     this.sendEncoded(to, bytes, buffer.release);
   }
 
-  /** Like `send`, for an encoded frame, whose bytes may be shared. `sent`: as that of a link. */
+  /**
+   * Like `send`, for an encoded frame whose bytes may be shared. `sent` works as it does on a link.
+   */
   sendEncoded(to: MemberId, frame: Uint8Array, sent?: () => void): void {
     this.#byMember.get(to)?.link.sendData(frame, sent);
   }
@@ -243,8 +251,8 @@ export class PeerLinks {
   }
 
   /**
-   * Asks the gate whether a peer has a right. A rule gets the peer's catalog entry: the last one, if it has left the
-   * catalog. Its tickets are those of its connection in any case.
+   * Asks the gate whether a peer has a right. A rule is given the peer's catalog entry, or its last
+   * entry if it has left the catalog. The tickets always come from the peer's connection.
    */
   #has(right: Right<PeerInfo>, peer: PeerId, how: "allows" | "stillAllows" = "allows"): boolean {
     const { context, discovery } = this.#init;
@@ -339,7 +347,10 @@ export class PeerLinks {
     return true;
   }
 
-  /** Says once that a member is refused for its release. One that is just stopping looks alike at first. */
+  /**
+   * Logs once that a member is refused because of its release. At first, a member that is just
+   * stopping looks the same.
+   */
   #reportIncompatible(peer: PeerId, times = (this.#incompatible.get(peer) ?? 0) + 1): void {
     const before = this.#incompatible.get(peer) ?? 0;
     this.#incompatible.set(peer, times);
@@ -386,7 +397,7 @@ export class PeerLinks {
     link.close("left");
   }
 
-  /** Replaces the worst bond of an observer if a member without one is clearly better. */
+  /** Replaces an observer's worst bond if a member that it has no bond with is clearly better. */
   #preferBetter(): void {
     const { preferred } = this.#init;
     if (preferred === undefined) return;
@@ -400,7 +411,10 @@ export class PeerLinks {
     if (isClearlyBetter) this.replaceBond(worst.member);
   }
 
-  /** The score of a member, lower is better. One that was not measured is the worst. */
+  /**
+   * The score of a member, where lower is better. A member that was not measured has the worst
+   * score.
+   */
   #scoreOf(peer: PeerId): number {
     const info = this.#init.discovery.info(peer);
     return (info && this.#init.preferred?.scoreOf(info)) ?? Number.MAX_VALUE;

@@ -173,8 +173,8 @@ export interface LogRead {
 export type Refusal = "not-leader" | "transferring" | "overloaded" | "too-large" | "halted";
 
 /**
- * The leader's answer to a proposal, by its id. An accepted one can still be lost: it has taken effect
- * when its entries are in `apply` (R9).
+ * The leader's answer to a proposal, by its id. An accepted proposal can still be lost. It has
+ * taken effect only when its entries are in `apply` (R9).
  */
 export type ProposalOutcome =
   /** Appended to the log, the first command at `index`. */
@@ -213,7 +213,10 @@ export type RaftEvent =
   | { readonly kind: "left"; readonly member: MemberId }
   /** At an observer: a member could not serve as its source for long. */
   | { readonly kind: "useless-source"; readonly member: MemberId }
-  /** At the leader: writes are slowed down for a member that is catching up, or without `member` no longer. */
+  /**
+   * At the leader: writes are being slowed down for a member that is catching up. Without `member`,
+   * the throttling has ended.
+   */
   | { readonly kind: "throttled"; readonly member: MemberId | undefined }
   /** The stored state is older than what this member has confirmed: it must join as a new one. */
   | { readonly kind: "outdated" }
@@ -270,8 +273,8 @@ export interface RaftStatus {
   /** Number of observers with this member as their source. */
   readonly observers: number;
   /**
-   * An observer's source, and the position from which on it has all entries that were committed
-   * when it joined.
+   * An observer's source, and the position at which it has all entries that were committed when it
+   * joined.
    */
   readonly source: MemberId | undefined;
   readonly startIndex: number | undefined;

@@ -16,8 +16,8 @@ export interface VoteRequest extends Envelope {
   readonly kind: "vote-request";
   readonly pre: boolean;
   /**
-   * True if the leader requested this election itself: voters then ignore that it was heard
-   * recently.
+   * True if the leader itself asked for this election. Voters then vote even though they have heard
+   * from it recently.
    */
   readonly forced: boolean;
   readonly lastIndex: number;
@@ -94,18 +94,27 @@ export interface Hello extends Envelope {
   readonly answer: boolean;
   /** True if its storage forgets everything when the process stops. */
   readonly isVolatile: boolean;
-  /** Its number of founders; their names if they are named; its place among these, or 0. */
+  /**
+   * The sender's number of founders, their names if they are named, and its own place among them or
+   * 0.
+   */
   readonly founders: number;
   readonly founderNames: string;
   readonly founder: number;
   /** True if it may bootstrap a group now. */
   readonly mayBootstrap: boolean;
-  /** True if it hears a leader or is one; and true if it votes. */
+  /**
+   * `isLed` is true if the sender hears a leader or is the leader. `voting` is true if it is a
+   * voter.
+   */
   readonly isLed: boolean;
   readonly voting: boolean;
   /** True if its stored state may be older than what it has confirmed. */
   readonly isCopy: boolean;
-  /** The answer to that: the group has a majority without the receiver, which joins as a new member. */
+  /**
+   * The answer to `isCopy`: the group has a majority without the receiver, which must join as a new
+   * member.
+   */
   readonly isReplaced: boolean;
   /** The end of its log. */
   readonly lastIndex: number;

@@ -13,13 +13,15 @@ const format = `${formatPrefix}1`;
 
 /** The header of a snapshot file. */
 export interface SnapshotHead {
+  /** The id of the group that the snapshot was taken from. */
   readonly group: string;
-  /** Name and signature of the machine. */
+  /** The name of the machine. */
   readonly machine: string;
+  /** The signature of the machine. Only a machine with this signature can load the snapshot. */
   readonly signature: string;
   /** The log position of the state. */
   readonly position: number;
-  /** The term in which it was captured. */
+  /** The term in which the state was captured. */
   readonly term: number;
 }
 

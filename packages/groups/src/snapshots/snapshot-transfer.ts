@@ -40,7 +40,7 @@ export type SnapshotFrame = Extract<Frame, { kind: `snapshot-${string}` }>;
 export interface SnapshotTransferInit extends SnapshotSenderInit {
   readonly kind: MemberKind;
   readonly status: () => RaftStatus;
-  /** Called when a snapshot could not be staged: the storage takes nothing any more. */
+  /** Called when a snapshot could not be staged because the storage accepts no more writes. */
   readonly storageFailed: (error: MosaikError) => void;
 }
 
@@ -261,7 +261,10 @@ export class SnapshotSender {
     });
   }
 
-  /** Has another snapshot offered after a pause, since the cause of the failure may persist. */
+  /**
+   * Makes the leader offer another snapshot after a pause, because the cause of the failure may
+   * persist.
+   */
   #failed(to: MemberId): void {
     this.#init.clock.after(snapshotProgressMs, () => {
       if (!this.#isClosed) this.#init.post({ kind: "snapshot-failed", to });
@@ -368,7 +371,7 @@ export interface SnapshotReceiverInit
    * that it is current.
    */
   readonly install: (from: MemberId, message: InstallSnapshot) => void;
-  /** Called when a snapshot could not be staged: the storage takes nothing any more. */
+  /** Called when a snapshot could not be staged because the storage accepts no more writes. */
   readonly storageFailed: (error: MosaikError) => void;
 }
 

@@ -41,16 +41,16 @@ export interface LogBackend extends LogBackendTraits, ChunkStore {
   /** All records, in order. */
   records(): AsyncIterable<StoredLogRecord>;
   /**
-   * The numbers of the present segments, and the records of one of them, read again to verify them
-   * or to serve their entries. Absent where the storage verifies its data by itself.
+   * The numbers of the existing segments, and the records of one segment, which are read again to
+   * verify them or to serve their entries. Absent if the storage verifies its own data.
    */
   readonly segments?: readonly number[];
   recordsOf?(segment: number): Promise<readonly StoredLogRecord[]>;
   /** Removes all records, since none was ever acknowledged. Makes the first mark durable. */
   begin(mark: Uint8Array): Promise<void>;
   /**
-   * Makes the records up to `sequence` durable, which belongs to the segment that starts at
-   * `segment`, and removes those after it.
+   * Makes the records up to `sequence` durable, and removes later records. That record is in the
+   * segment that starts at `segment`.
    */
   resume(segment: number, sequence: number): Promise<void>;
   /** Appends a record durably. Its bytes are a part of a buffer that is used again afterwards. */
@@ -81,10 +81,13 @@ const snapshotStepChunks = 32;
 const markSlotBytes = 4_096;
 
 /**
- * A {@link LogBackend} in files. `log-…` are segments, named by their first record: each record
- * follows its length, and zeros follow the last one. `snapshot-…` have chunks at multiples of a
- * fixed size. `mark` has the two latest commit marks. `origin` has the time of its own creation: in a
- * copy this is another one.
+ * A {@link LogBackend} in files.
+ *
+ * - `log-…` files are segments, named after their first record. Each record is preceded by its
+ *   length, and zeros follow the last record.
+ * - `snapshot-…` files have their chunks at multiples of a fixed size.
+ * - `mark` has the two latest commit marks.
+ * - `origin` contains its own creation time, which no longer matches in a copy.
  */
 export class FileLogBackend implements LogBackend {
   readonly tears = true;

@@ -20,7 +20,7 @@ export interface LogBackendTraits {
   readonly marks: boolean;
 }
 
-/** The result of a recovery. `blank`: nothing was ever acknowledged. */
+/** The result of a recovery. `blank` means that nothing was ever acknowledged. */
 export type RecoveredLog =
   | { readonly kind: "blank" }
   | { readonly kind: "corrupt"; readonly reason: string }
@@ -36,14 +36,14 @@ export type RecoveredLog =
     };
 
 /**
- * The recovery of a log from its records.
+ * Recovers a log from its records.
  *
- * 1. The result is the last unbroken sequence of records from the start of a segment on; earlier data that it
- * depends on must be there.
- * 2. An unreadable record is ignored only if it is the last, was not acknowledged, and the backend
- * may leave partial records. Anywhere else the log is corrupt, unless a snapshot made the record
- * obsolete.
- * 3. The sequence reaches the commit mark, and matches it.
+ * 1. The result is the last unbroken sequence of records that begins at the start of a segment.
+ * Earlier data that it depends on must still be there.
+ * 2. An unreadable record is ignored only if it is the last record, was not acknowledged, and the
+ * backend may leave partial records. Anywhere else it means that the log is corrupt, unless a
+ * snapshot made the record obsolete.
+ * 3. The sequence must reach the commit mark, and match it.
  */
 export class LogRecovery {
   readonly #group: string;

@@ -205,8 +205,9 @@ class WriteAheadLog implements GroupLog {
   async #saveCheckpoint({ meta, files }: SavedCheckpoint): Promise<boolean> {
     const { snapshot, hard } = this.#manifest;
     if (meta.index < (snapshot?.meta.index ?? 0)) return false;
-    // A new member applies committed entries before it has stored which instance they are from. After a
-    // crash it would then have a state, and still take part in bootstrapping another instance.
+    // A new member applies committed entries before it has stored which instance they belong to. If
+    // it saved that state and crashed, it would have a state and yet help to bootstrap another
+    // instance.
     if ((hard?.instance ?? noInstance) === noInstance) return false;
     await this.#write({ snapshot: { meta, id: 0, chunks: 0, bytes: 0, files }, entries: [] });
     return true;
@@ -290,8 +291,8 @@ class WriteAheadLog implements GroupLog {
   }
 
   /**
-   * Removes data that the current snapshot makes obsolete. Appends are not queued behind it: to remove a large file takes
-   * long, and all members do so at the same position.
+   * Removes data that the current snapshot makes obsolete. Appends do not wait for this, because
+   * removing a large file is slow and all members do it at the same position.
    */
   #tidy(): void {
     const from = this.#manifest.neededFrom;
@@ -307,7 +308,9 @@ class WriteAheadLog implements GroupLog {
     return { sequence: this.#sequence, chain: this.#chain };
   }
 
-  /** Writes a commit mark after the records; if they are frequent, only the latest one. */
+  /**
+   * Writes a commit mark after the records. If records come quickly, only the latest gets a mark.
+   */
   #keepMark(): void {
     if (!this.#backend.marks || this.#marking) return;
     this.#marking = this.#writeMarks()
