@@ -138,8 +138,9 @@ export function formatGroupKey(key: GroupKey): string {
  * @throws `INVALID_CONFIG` if the text is not a complete key. The error does not contain the text.
  * @example
  * ```ts
- * const text = process.env.GROUP_KEY;
- * const key = text === undefined ? createGroupKey() : parseGroupKey(text);
+ * import { readFile } from "node:fs/promises";
+ *
+ * const readKey = async () => parseGroupKey(await readFile("/run/secrets/group-key", "utf8"));
  * ```
  */
 export function parseGroupKey(text: string): GroupKey {
