@@ -2,114 +2,150 @@ import type { Condition, Digest, NetworkId, PeerId, Result, Watch } from "@mosai
 import type { Service } from "@mosaik/transport";
 import type { EntryRefusal } from "./catalog/entry.ts";
 
-/** The entry of a peer: its description of itself, signed by it. */
+/**
+ * What a peer says about itself in the catalog. The peer signs its entry, so nobody else can change
+ * it.
+ */
 export interface PeerEntry {
+  /** The id of the peer. */
   readonly peer: PeerId;
+  /** The id of the peer's network. */
   readonly network: NetworkId;
-  /** The newest version replaces all others. */
+  /** The version of this entry. A newer version replaces all older versions. */
   readonly version: EntryVersion;
-  /** The time of the signature by the peer's wall clock, milliseconds. */
+  /** When the peer signed the entry by its own clock, in milliseconds since 1970. */
   readonly at: number;
-  /** Addresses of the peer, as multiaddrs without its id. At most 16. */
+  /** Up to 16 addresses of the peer, as multiaddrs without the peer id. */
   readonly addresses: readonly string[];
-  /** Tags of the peer. **Claims, not permissions:** any peer can use any tag. At most 64. */
+  /**
+   * Up to 64 tags of the peer. **Tags are claims, not permissions:** any peer can give itself any
+   * tag.
+   */
   readonly tags: ReadonlySet<string>;
   /**
-   * Offers of the peer: ids by the kind of offer, such as `stream.producer`. At most 64 of a kind and 256
-   * in all, where the peer is another one: see `more`.
+   * What the peer offers: sets of ids, by the kind of offer, such as `stream.producer`. The entry
+   * of a remote peer lists at most 64 ids of one kind and 256 ids in total. See {@link more} for
+   * the rest.
    */
   readonly offers: ReadonlyMap<string, ReadonlySet<Digest>>;
-  /** The kinds of which the peer has more offers than that. {@link Catalog.offering} asks for them. */
+  /**
+   * The kinds of offers that do not all fit into the entry. {@link Catalog.offering} asks the peer
+   * about them.
+   */
   readonly more?: ReadonlyMap<string, MoreOffers>;
-  /** Bearer tokens that prove permissions of the peer. Discovery does not read them. */
+  /**
+   * The tickets with which the peer proves its permissions. Discovery passes them on without
+   * checking them.
+   */
   readonly tickets: readonly string[];
-  /** True for a peer with a partial catalog; absent for others. */
+  /** True if the peer keeps a partial catalog. Otherwise it is absent. */
   readonly partial?: true;
 }
 
 /** The offers of one kind that do not all fit into an entry. */
 export interface MoreOffers {
-  /** The number of all. */
+  /** How many offers of this kind the peer has in total. */
   readonly count: number;
-  /** A number that changes with them while the node runs. */
+  /** A number that changes whenever these offers change while the peer runs. */
   readonly revision: number;
 }
 
-/**
- * Orders the entries of one peer: by `epoch`, then by `sequence`. A peer begins a new epoch when it
- * starts and when its clock was set: that of its wall clock, or one more than the highest epoch of its
- * own that it meets in the network. So a clock that was set back does not make a peer invisible.
- */
+/** Orders the entries of one peer, first by `epoch` and then by `sequence`. */
 export interface EntryVersion {
+  /**
+   * A peer begins a new epoch when it starts and when its clock is set. The epoch comes from its
+   * wall clock, unless the network remembers a higher epoch of this peer, in which case it is one
+   * more than that. So a peer whose clock was set back does not become invisible.
+   */
   readonly epoch: number;
+  /** Increases with each entry that the peer signs within an epoch. */
   readonly sequence: number;
 }
 
-/** An entry with measurements of this node. Predicates for peers get it. */
+/**
+ * The catalog entry of a peer, together with what this node has measured. Rules such as `allow`
+ * receive it.
+ */
 export interface PeerInfo extends PeerEntry {
-  /** Smoothed round-trip time in milliseconds, `undefined` while there is no connection. */
+  /**
+   * The smoothed round-trip time in milliseconds, or `undefined` while the peer is not connected.
+   */
   readonly rttMs: number | undefined;
   /**
-   * Round-trip time in milliseconds as network coordinates estimate it, for peers without a connection too. Half of the
-   * estimates are wrong by less than a fifth. `undefined` in the first minute of either node.
+   * The round-trip time in milliseconds, estimated from network coordinates, so it is also known
+   * for peers that are not connected. The median error is below 20%. It is `undefined` during the
+   * first minute of either node.
    */
   readonly estimatedRttMs?: number | undefined;
 }
 
-/** An immutable snapshot of the peers of the network as this node knows them. */
+/**
+ * An immutable snapshot of the peers that this node knows. Read it from `node.discovery.catalog`.
+ */
 export interface Catalog {
   /**
-   * The other peers, the local one not among them, in no particular order. A partial catalog has those that were asked
-   * for, those that are connected, and a few with the full one.
+   * The other peers by id, in no particular order. A partial catalog holds only the peers that this
+   * node has asked for, the connected peers, and a few peers that keep the full catalog.
    */
   readonly peers: ReadonlyMap<PeerId, PeerEntry>;
-  /** The entry of the local peer. */
+  /** The entry of this node. */
   readonly me: PeerEntry;
   /**
-   * The other peers that offer an id. Peers with more offers than fit into an entry are asked about it first, and so
-   * is the source of a partial catalog: the catalog changes when they have answered.
+   * Returns the other peers that offer an id. The result can be incomplete at first: this node has
+   * to ask the peers whose offers do not fit into their entries, and, if its catalog is partial, a
+   * peer with the full catalog. The catalog changes when they have answered. See
+   * {@link Discovery.isAsking}.
    */
   offering(kind: string, id: Digest): readonly PeerEntry[];
 }
 
-/** An event of a peer in the catalog. */
+/** A change in the catalog, as reported by {@link Discovery.events}. */
 export type DiscoveryEvent =
   | { readonly kind: "discovered"; readonly entry: PeerEntry }
-  /** The content of the entry changed, or its epoch. A repeated announcement is not an event. */
+  /** The content or the epoch of an entry has changed. A repeated announcement causes no event. */
   | { readonly kind: "updated"; readonly entry: PeerEntry; readonly before: PeerEntry }
   | { readonly kind: "departed"; readonly entry: PeerEntry; readonly reason: DepartureReason }
-  /** `missed` events before this one were dropped, as the reader was too slow. Read the catalog. */
+  /** The reader was too slow, and `missed` events were dropped. Read the catalog to catch up. */
   | { readonly kind: "lagged"; readonly missed: number };
 
 /**
- * The reason why a peer was removed from the catalog: it closed (`left`), it was silent for the purge
- * time, it could not be reached, or it was evicted: the catalog has no room, or is partial and no longer needs it.
+ * Why a peer was removed from the catalog:
+ *
+ * - `left`: it closed gracefully.
+ * - `expired`: it has not announced itself for too long.
+ * - `unreachable`: it could not be reached.
+ * - `evicted`: the catalog is full, or is partial and no longer needs the peer.
  */
 export type DepartureReason = "left" | "expired" | "unreachable" | "evicted";
 
-/** The wall clock of a node, compared with those of its connected peers. */
+/** How the wall clock of this node compares with the clocks of its connected peers. */
 export interface ClockStatus {
   /**
-   * Milliseconds since 1970, corrected where the clock is behind an earlier run of this node, as its peers
-   * remember it.
+   * The time in milliseconds since 1970. It is corrected if the clock is behind an earlier run of
+   * this node that its peers still remember.
    */
   readonly wallMs: number;
-  /** How far it is ahead of theirs (behind where negative), ms: the median. `undefined` without peers. */
+  /**
+   * How far this clock is ahead of the median of its peers, in milliseconds. It is negative if the
+   * clock is behind, and `undefined` without peers.
+   */
   readonly aheadMs: number | undefined;
-  /** The number of peers that it was compared with. */
+  /** The number of peers that the clock was compared with. */
   readonly compared: number;
   /**
-   * The peers whose clocks differ by more than `driftMs`, with how far they are ahead of this one, ms.
-   * The node refuses their entries, or they refuse its own.
+   * The peers whose clocks differ by more than `driftMs`, each with how far it is ahead of this
+   * node, in milliseconds. This node refuses the entries of these peers, or they refuse its entry.
    */
   readonly differing: ReadonlyMap<PeerId, number>;
 }
 
-/** Another node that runs with the secret key of this one, as a cloned machine does. */
+/**
+ * Another node that runs with the same secret key as this node, for example on a cloned machine.
+ */
 export interface DuplicateNode {
   /** The addresses of this node, as multiaddrs. */
   readonly addresses: readonly string[];
-  /** Those of the other one. */
+  /** The addresses of the other node. */
   readonly otherAddresses: readonly string[];
   /**
    * Everything that the other node was seen to offer, even if it has withdrawn it since: ids by the
@@ -118,13 +154,25 @@ export interface DuplicateNode {
   readonly otherOffers: ReadonlyMap<string, ReadonlySet<Digest> | "many">;
 }
 
-/** The discovery service of a node. */
+/**
+ * Finds the other nodes of the network and keeps a catalog of them. It is available as
+ * `node.discovery`.
+ */
 export interface Discovery extends Service {
-  /** The catalog; a new snapshot whenever the content or the epoch of an entry changes. */
+  /**
+   * The peers that this node knows. The value is a new snapshot whenever a peer joins, leaves,
+   * restarts or changes its entry.
+   *
+   * @example
+   * ```ts
+   * const { peers } = node.discovery.catalog.value;
+   * const gpuNodes = [...peers.values()].filter(({ tags }) => tags.has("gpu"));
+   * ```
+   */
   readonly catalog: Watch<Catalog>;
   /**
-   * True once this node has joined its network: it has exchanged catalogs with a peer, or has no seed
-   * but itself. Never becomes false again.
+   * True once this node has joined its network, which means that it has exchanged catalogs with a
+   * peer or has no seed other than itself. It never becomes false again.
    */
   readonly joined: Watch<boolean>;
   /**
@@ -137,80 +185,155 @@ export interface Discovery extends Service {
    * Without mDNS it is true from the start. `joined` does not wait for this, so that a lone node starts at once.
    */
   readonly searched: Watch<boolean>;
-  /** The clock of this node, compared with those of its peers. */
+  /** How the clock of this node compares with the clocks of its peers. */
   readonly clock: ClockStatus;
   /**
-   * Another running node with the same secret key; `undefined` without one. **Both fail in ways that are
-   * hard to explain:** peers connect to one or the other, and groups can lose data. Found within seconds of
-   * both being in the network, and forgotten a minute after the last sign of the other.
+   * Another running node with the same secret key, or `undefined` if there is none. **Two nodes
+   * must never share a key:** peers connect to either of them, and groups can lose data. A
+   * duplicate is detected within seconds, and is forgotten one minute after it was last seen.
    */
   readonly duplicate: Watch<DuplicateNode | undefined>;
-  /** The local entry as signed bytes, for handing to a peer. */
+  /** The entry of this node as signed bytes. Another node can pass them to {@link addEntry}. */
   readonly signedEntry: Uint8Array;
-  /** The entry and measurements of a peer; `undefined` where it is not in the catalog. */
+  /**
+   * Returns the entry and the round-trip time of a peer, or `undefined` if the peer is not in the
+   * catalog.
+   *
+   * @example
+   * ```ts
+   * const isAdmin = node.discovery.info(peer)?.tags.has("admin") ?? false;
+   * ```
+   */
   info(peer: PeerId): PeerInfo | undefined;
   /**
-   * As `info`, but a node with a partial catalog first asks for a peer that it lacks. It then follows the peer for a
-   * minute, and as long as the two are connected.
+   * Like {@link info}, but a node with a partial catalog first looks up a peer that it does not
+   * know. It then keeps that peer in its catalog for one minute, and for as long as the two are
+   * connected.
    *
-   * @throws `CLOSED` when the service closes first; the reason of `signal` when it aborts.
+   * @throws `CLOSED` if the node closes first, or the reason of `signal` if it aborts.
+   * @example
+   * ```ts
+   * const info = await node.discovery.find(peer, { signal: AbortSignal.timeout(5_000) });
+   * console.log(info?.addresses ?? "not in the network");
+   * ```
    */
   find(peer: PeerId, options?: { readonly signal?: AbortSignal }): Promise<PeerInfo | undefined>;
   /**
-   * True while `offering(kind, id)` of the catalog may lack peers, as a question about the id has no answer yet. The
-   * catalog changes when it has. Check it before concluding that no peer offers the id. Questions to peers for which
-   * `counts` returns false are left out, so that a peer whose answer does not matter cannot keep the caller waiting.
+   * True while the result of {@link Catalog.offering} may be incomplete, because a question about
+   * the id has not been answered yet. Check it before you conclude that no peer offers the id. The
+   * catalog changes when the answer arrives.
+   *
+   * @param counts - Questions to peers for which this returns false are ignored, so that a peer
+   * whose answer does not matter cannot keep you waiting. Default: all peers count.
    */
   isAsking(kind: string, id: Digest, counts?: (peer: PeerId) => boolean): boolean;
   /**
-   * Follows the events from now on. A slow reader gets a `lagged` event with the number of events it
-   * missed. Ends when `signal` aborts or the service closes.
+   * Iterates over the changes of the catalog from now on, until `signal` aborts or the node closes.
+   * A reader that falls behind gets a `lagged` event with the number of events that it missed.
+   *
+   * @example
+   * ```ts
+   * async function logDepartures() {
+   *   for await (const event of node.discovery.events()) {
+   *     if (event.kind === "departed") console.log(shortId(event.entry.peer), event.reason);
+   *   }
+   * }
+   * ```
    */
   events(options?: { readonly signal?: AbortSignal }): AsyncIterable<DiscoveryEvent>;
-  /**
-   * Conditions: `discovered` is true while at least `atLeast` (default: 1) matching peers are known. A partial catalog
-   * follows the peers with the first of `tags` from then on; without `tags`, `peers` and `atLeast` make it follow all.
-   */
+  /** Conditions that you can await. */
   readonly when: {
+    /**
+     * A condition that is true while enough matching peers are in the catalog. This node itself
+     * does not count.
+     *
+     * A partial catalog follows all peers with the first of the `tags` from then on. If you pass
+     * `peers` or an `atLeast` above 1 without `tags`, it follows every peer in the network.
+     *
+     * @throws When awaited: `CLOSED` if the node closes first, or the reason of `signal` if it
+     * aborts.
+     * @example
+     * ```ts
+     * async function waitForWorkers() {
+     *   const signal = AbortSignal.timeout(30_000);
+     *   await node.discovery.when.discovered({ tags: ["worker"], atLeast: 3, signal });
+     * }
+     * ```
+     */
     discovered(options?: {
+      /** How many peers must match. Default: 1. */
       readonly atLeast?: number;
+      /** Tags that a peer must all have. Default: none. */
       readonly tags?: readonly string[];
+      /** A further test that a peer must pass. Default: none. */
       readonly peers?: (entry: PeerEntry) => boolean;
+      /** Stops the wait when it aborts. */
       readonly signal?: AbortSignal;
     }): Condition;
   };
   /**
-   * Adds an offer to the entry of this node, until disposed of. Offers are counted: the last disposal
-   * removes the id. Changes of one turn are announced together, at once. A node can offer 65,536 ids of 16
-   * kinds.
+   * Announces that this node offers an id, until you dispose of the result. Custom services use it
+   * to find each other with {@link Catalog.offering}. If an id is offered several times, it stays
+   * until the last offer is disposed of. Changes within one turn of the event loop are announced
+   * together.
    *
-   * @throws `TOO_LARGE`.
+   * @throws `RangeError` if `kind` is not 1 to 128 bytes of printable text.
+   * @throws `TOO_LARGE` if the node would offer more than 65,536 ids or 16 kinds.
+   * @example
+   * ```ts
+   * import { digest } from "@mosaik/primitives";
+   *
+   * using offer = node.discovery.offer("shop.model", digest("shop/model", "resnet-50"));
+   * ```
    */
   offer(kind: string, id: Digest): Disposable;
   /**
-   * Adds tags.
+   * Adds tags to this node and announces them to the network.
    *
-   * @throws `RangeError` if a tag is not valid; `TOO_LARGE`.
+   * @throws `RangeError` if a tag is not 1 to 128 bytes of printable text.
+   * @throws `TOO_LARGE` if the node would have more than 64 tags, or its entry would exceed 16 KiB.
+   * @example
+   * ```ts
+   * node.discovery.addTags("gpu", "region:eu");
+   * ```
    */
   addTags(...tags: readonly string[]): void;
-  /** Removes tags; those it does not have are ignored. */
+  /**
+   * Removes tags from this node. Tags that it does not have are ignored.
+   *
+   * @example
+   * ```ts
+   * node.beforeClose(() => node.discovery.removeTags("ready"));
+   * ```
+   */
   removeTags(...tags: readonly string[]): void;
   /**
-   * Adds a bearer token to the entry, until disposed of. A node holds at most eight tickets. If there is no room for
-   * the new ticket, JWTs that have expired give up their places.
+   * Shows a ticket to all peers, until you dispose of the result. To renew a ticket, add the new
+   * ticket before the old ticket expires. A node holds at most 8 tickets, and drops its expired
+   * JWTs if it needs room.
    *
-   * @throws `RangeError` if the text cannot be a ticket; `TOO_LARGE`.
+   * @throws `RangeError` if the ticket is not 1 to 8,192 printable ASCII characters without spaces.
+   * @throws `TOO_LARGE` if there is no room for the ticket.
+   * @example
+   * ```ts
+   * const shown = node.discovery.addTicket(ticket);
+   *
+   * // Later, to stop showing it:
+   * shown[Symbol.dispose]();
+   * ```
    */
   addTicket(ticket: string): Disposable;
   /**
-   * Adds a signed entry that came in another way than gossip. Never throws: returns the reason where
-   * it is refused.
+   * Adds the {@link signedEntry} of another node to the catalog, if you have received it outside of
+   * mosaik. It never throws: if the entry is refused, the result holds the reason.
    */
   addEntry(signedEntry: Uint8Array): Result<PeerEntry, EntryRefusal>;
   /**
-   * Synchronises the catalog with that of a peer now. Where one of the two is partial, they only exchange their entries.
+   * Synchronises the catalog with the catalog of a peer now. Gossip does this by itself, so you
+   * rarely need it. If either catalog is partial, the two nodes exchange only their own entries.
    *
-   * @throws `UNAVAILABLE`; the reason of `signal` when it aborts.
+   * @throws `UNAVAILABLE` if the peer cannot be reached, `CLOSED` if the node has closed, or the
+   * reason of `signal` if it aborts.
    */
   sync(peer: PeerId, options?: { readonly signal?: AbortSignal }): Promise<void>;
 }

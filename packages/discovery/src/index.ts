@@ -1,3 +1,13 @@
+/**
+ * Finds the nodes of a network. Each node signs an entry with its addresses, tags and offers, and gossip spreads these
+ * entries into the {@link Catalog} of every other node.
+ *
+ * A node from `createNode` has this service as `node.discovery`: see {@link Discovery}. For `composeNode`, add
+ * {@link discovery} to the services.
+ *
+ * @module
+ */
+
 export type { PeerDecision, TicketHolder, TicketRule } from "@mosaik/transport";
 export type { AddressBook } from "./address-book.ts";
 export type { EntryRefusal } from "./catalog/entry.ts";

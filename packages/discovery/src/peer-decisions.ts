@@ -4,22 +4,34 @@ import { endOf } from "@mosaik/transport/advanced";
 import type { PeerInfo } from "./discovery.ts";
 
 /**
- * A rule that decides about a peer: who may produce, consume, call or join. It may answer with a promise: until it
- * resolves, and if it takes longer than 10 seconds, the peer is refused. `now` is the wall-clock time of the node,
- * milliseconds since 1970. A {@link TicketRule}, such as `jwtTickets()` makes, is one too.
+ * A rule that decides whether a peer may produce, consume, call or join. It receives the peer and
+ * the current time in milliseconds since 1970. A {@link TicketRule}, such as the result of
+ * `jwtTickets()`, is also a `PeerRule`.
  *
- * A synchronous rule is asked twice a second. An asynchronous one is asked when the peer announces itself: at once
- * after a change, such as a renewed ticket.
+ * A rule may return a promise. The peer is refused until the promise resolves, and also if that
+ * takes longer than 10 seconds. A synchronous rule is evaluated again twice a second. An
+ * asynchronous rule is evaluated again whenever the peer announces itself, which it does
+ * immediately after a change such as a renewed ticket.
+ *
+ * @example
+ * ```ts
+ * import type { PeerRule } from "mosaik";
+ *
+ * const trusted = new Set([node.peer]);
+ * const isTrusted: PeerRule = ({ peer }) => trusted.has(peer);
+ * const Audit = defineStream("audit", { schema: z.string(), allow: { consume: isTrusted } });
+ * ```
  */
 export interface PeerRule {
   (peer: PeerInfo, now: number): PeerDecision | PromiseLike<PeerDecision>;
-  /** A risk of the rule, which a node logs when it begins to use it. */
+  /** Describes a risk of this rule. A node logs it when it first uses the rule. */
   readonly warning?: string;
 }
 
 /**
- * A {@link PeerRule} that answers at once with `true` or `false`, for the places that cannot wait: conditions, and the
- * `peers` of histories and views. It is asked again when the catalog entry of the peer changes.
+ * A {@link PeerRule} that returns `true` or `false` synchronously. Conditions and the `peers`
+ * option of histories and views need this form, because they cannot wait. It is evaluated again
+ * when the peer's catalog entry changes.
  */
 export type PeerPredicate = (peer: PeerInfo) => boolean;
 
@@ -76,7 +88,10 @@ export function safePredicate(predicate: PeerPredicate, log: Pick<Logger, "error
   };
 }
 
-/** A rule that allows what all of the given ones allow, until the first of them ends; `undefined` without any. */
+/**
+ * Combines rules. The result allows a peer only while all of the rules allow it. Returns
+ * `undefined` if there are no rules.
+ */
 export function allRules(...given: readonly (PeerRule | undefined)[]): PeerRule | undefined {
   const rules = given.filter((rule) => rule !== undefined);
   if (rules.length < 2) return rules[0];

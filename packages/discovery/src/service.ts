@@ -59,7 +59,10 @@ export interface DiscoveryOptions {
    * node with the full catalog for every hundred nodes, such as the seeds. Default: `"full"`.
    */
   readonly catalog?: "full" | "partial" | undefined;
-  /** Where addresses of peers are stored, so that a restarted node finds them without its seeds. Default: nowhere. */
+  /**
+   * Stores the addresses of peers, so that a restarted node can find them without its seeds.
+   * Default: none.
+   */
   readonly addressBook?: AddressBook | undefined;
   /** Timings and limits for experts. The defaults suit most networks. */
   readonly tuning?: DiscoveryTuning | undefined;
@@ -72,23 +75,20 @@ const optionNames: OptionNames<DiscoveryOptions> = {
 };
 
 /**
- * The discovery service: finds the peers of the network and keeps a catalog of them.
+ * The discovery service for `composeNode`. It finds the peers of the network and keeps a catalog of
+ * them. A node from `createNode` already has it.
  *
- * @throws `RangeError` if a value of `tuning` is not a number above 0, or `catalog` is unknown.
+ * @throws `RangeError` if `catalog` is unknown, or a value of `tuning` is not a number above 0.
  * @example
  * ```ts
- * import { discovery } from "@mosaik/discovery";
- * import { systemClock, systemRandom } from "@mosaik/primitives/system";
- * import { composeNode } from "@mosaik/transport";
- * import { createMemoryNetwork } from "@mosaik/transport/memory";
+ * import { composeNode, discovery, libp2pTransport } from "mosaik/advanced";
  *
  * await using node = await composeNode({
- *   network: "example",
- *   tags: ["hub"],
- *   transport: createMemoryNetwork({ clock: systemClock, random: systemRandom }).transport(),
+ *   network: "shop",
+ *   transport: libp2pTransport({ listen: ["127.0.0.1:0"] }),
  *   services: { discovery: discovery() },
  * });
- * console.log([...node.discovery.catalog.value.me.tags]); // [ 'hub' ]
+ * node.discovery.catalog.subscribe(({ peers }) => console.log(`${peers.size} other nodes`));
  * ```
  */
 export function discovery(options: DiscoveryOptions = {}): ServiceFactory<Discovery> {
@@ -123,9 +123,9 @@ class RunningDiscovery implements Discovery {
   readonly #store: CatalogStore;
   readonly #replication: Replication;
   readonly #offers: OfferQueries;
-  /** The link to the source, if the catalog is partial. */
+  /** Follows a peer with the full catalog. It exists only if this node's catalog is partial. */
   readonly #watcher: CatalogWatcher | undefined;
-  /** The source of partial catalogs, if this one is full. */
+  /** Serves the peers with partial catalogs. It exists only if this node's catalog is full. */
   readonly #server: WatchServer | undefined;
   readonly #bootstrap: Bootstrap;
   readonly #clock: ClockWatch;
@@ -416,8 +416,9 @@ class RunningDiscovery implements Discovery {
   }
 
   /**
-   * After the wall clock was set, peers accept what they refused and this node accepts theirs: signs its
-   * entry anew, and asks all connected peers for their catalogs.
+   * Detects that the wall clock was set. Entries that were refused because of the old time may now
+   * be accepted, in both directions, so the node signs its entry again and asks all connected peers
+   * for their catalogs.
    */
   #checkClock(): void {
     const stepMs = this.#clock.check();
@@ -506,7 +507,7 @@ function describeCatalog(
   };
 }
 
-/** The first of some peers, as many as fit into an answer. */
+/** The longest prefix of `peers` whose entries fit into one answer. */
 function fittingPage(store: CatalogStore, peers: readonly PeerId[]): readonly PeerId[] {
   let bytes = 0;
   return peers.filter((peer) => {

@@ -153,8 +153,8 @@ export type ErrorCode =
   | "INTERNAL";
 
 /**
- * The cases that some codes tell apart in `error.detail`. The caller does the same in all cases of
- * a code; they exist so that tools can give precise advice without reading the message.
+ * The values of `error.detail` for the codes that have details. The remedy is the same for all
+ * details of a code. They exist so that tools can give precise advice without parsing the message.
  */
 interface Details {
   UNAVAILABLE:

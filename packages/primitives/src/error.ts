@@ -6,39 +6,45 @@ const brand = Symbol.for("mosaik.error");
 
 /** Options of a {@link MosaikError}. */
 export interface MosaikErrorInit<Code extends ErrorCode = ErrorCode> {
-  /** Which case of the code this is. */
+  /** A more specific reason within the code. Default: none. */
   readonly detail?: ErrorDetail<Code> | undefined;
   /** The underlying error. */
   readonly cause?: unknown;
-  /** Facts about the failure, by name. A failed send has its value here. */
+  /**
+   * Facts about the failure, by name. For example, the error of a failed send holds the value.
+   * Default: `{}`.
+   */
   readonly data?: Readonly<Record<string, unknown>>;
 }
 
 /**
- * Every failure that mosaik reports. Its `code` says what the caller can do about it: see
- * {@link ErrorCode}. Misuse, such as a wrong argument, is a `TypeError` or a `RangeError` instead,
- * and a broken invariant is an {@link InvariantError}.
+ * The class of every failure that mosaik reports. Its `code` tells you what you can do about the
+ * failure: see {@link ErrorCode}. A programming mistake, such as a wrong argument, is a `TypeError`
+ * or a `RangeError` instead, and a bug in mosaik is an {@link InvariantError}.
  *
  * @example
  * ```ts
- * import { MosaikError } from "@mosaik/primitives";
- *
- * const error = new MosaikError("OVERLOADED", "100 uploads are pending: await one of them");
- * console.log(error.retryable); // true
+ * try {
+ *   await node.connect("mosaik:cut-off");
+ * } catch (error) {
+ *   if (!(error instanceof MosaikError)) throw error;
+ *   console.log(error.code); // INVALID_CONFIG
+ *   console.log(error.retryable); // false
+ * }
  * ```
  */
 export class MosaikError<Code extends ErrorCode = ErrorCode> extends Error {
   override readonly name: string = "MosaikError";
-  /** What happened, and so what to do. Decide by this value, never by the message. */
+  /** What happened. Branch on this value, never on the message, which may change. */
   readonly code: Code;
-  /** Which case of the code this is, such as `wrong-secret`. Most errors have no detail. */
+  /** A more specific reason within the code, such as `wrong-secret`. Most errors have no detail. */
   readonly detail: ErrorDetail<Code> | undefined;
   /**
-   * True if the same call may succeed later and repeating it does no harm: for `UNAVAILABLE`,
-   * `NO_QUORUM`, `OVERLOADED` and `TIMEOUT`.
+   * True if the same call may succeed later and is safe to repeat. That is the case for
+   * `UNAVAILABLE`, `NO_QUORUM`, `OVERLOADED`, `TIMEOUT` and `CONFLICT`.
    */
   readonly retryable: boolean;
-  /** Facts about the failure, by name. */
+  /** Facts about the failure, by name. {@link ErrorCode} says which facts a code has. */
   readonly data: Readonly<Record<string, unknown>>;
 
   constructor(code: Code, message: string, init: MosaikErrorInit<NoInfer<Code>> = {}) {
@@ -61,18 +67,15 @@ export class MosaikError<Code extends ErrorCode = ErrorCode> extends Error {
 }
 
 /**
- * True if the value is a {@link MosaikError}, optionally with a certain code and detail. It
- * also recognises the errors of another installed copy of mosaik.
+ * True if the value is a {@link MosaikError}. If you pass `code` or `detail`, they must match too.
+ * It also recognises errors from another installed copy of mosaik.
  *
  * @example
  * ```ts
- * import { isMosaikError } from "@mosaik/primitives";
- *
  * function httpStatusOf(error: unknown): number {
  *   if (isMosaikError(error, "INVALID_VALUE")) return 400;
  *   return isMosaikError(error) && error.retryable ? 503 : 500;
  * }
- * console.log(httpStatusOf(new Error("a bug"))); // 500
  * ```
  */
 export function isMosaikError<Code extends ErrorCode = ErrorCode>(
@@ -135,38 +138,42 @@ function remainsOf(value: unknown): string {
   }
 }
 
-/** A broken invariant: a bug in mosaik. The part that broke stops. */
+/** Reports a bug in mosaik: something happened that must never happen. The affected part stops. */
 export class InvariantError extends Error {
   override readonly name: string = "InvariantError";
 }
 
 /**
- * Asserts an invariant, in production too.
+ * Asserts an invariant. The check also runs in production.
  *
- * @throws {@link InvariantError} where it is broken.
+ * @throws {@link InvariantError} if `holds` is false.
  */
 export function invariant(holds: boolean, rule: string): asserts holds {
   if (!holds) throw new InvariantError(`invariant broken: ${rule}`);
 }
 
-/** The outcome of an operation that can be expected to fail, such as decoding bytes of a peer. */
+/**
+ * The outcome of an operation that is expected to fail sometimes, such as decoding bytes from a
+ * peer.
+ */
 export type Result<Value, Failure = Error> =
   | { readonly ok: true; readonly value: Value }
   | { readonly ok: false; readonly error: Failure };
 
-/** A success. */
+/** Creates a successful {@link Result}. */
 export function ok<Value>(value: Value): Result<Value, never> {
   return { ok: true, value };
 }
 
-/** A failure. */
+/** Creates a failed {@link Result}. */
 export function fail<Failure>(error: Failure): Result<never, Failure> {
   return { ok: false, error };
 }
 
 /**
- * A schema of any library that implements Standard Schema: zod, valibot, arktype, effect and others. Readers
- * get values of the type `Output`, and writers give values of the type `Input`.
+ * A schema from any library that implements Standard Schema, such as zod, valibot, arktype or
+ * effect. Writers pass values of the type `Input`, and readers receive values of the type `Output`.
+ * The schema must validate synchronously.
  */
 export type Schema<Output = unknown, Input = unknown> = StandardSchemaV1<Input, Output>;
 
@@ -181,15 +188,18 @@ export type Infer<S extends StandardSchemaV1> = StandardSchemaV1.InferOutput<S>;
 
 /** The number of issues that an error lists. */
 const issuesMax = 8;
-/** Characters of an issue at most: libraries quote the value, which may come from a peer. */
+/**
+ * The maximum length of an issue, in characters. Libraries quote the value, which may come from a
+ * peer.
+ */
 const issueLengthMax = 200;
 
 /**
- * Validates a value, synchronously, and returns the output of the schema. Never throws.
+ * Validates a value synchronously, and returns the output of the schema. It never throws.
  *
- * Fails with `INVALID_VALUE`. Its `detail` is `schema` if the value does not fit (`data.issues` says
- * where and why), and `async-schema` if the schema validates asynchronously, which mosaik's ordered
- * paths cannot wait for.
+ * A failure has the code `INVALID_VALUE`. Its `detail` is `schema` if the value does not match, and
+ * `data.issues` then says where and why. It is `async-schema` if the schema validates
+ * asynchronously, which mosaik cannot wait for without reordering values.
  */
 export function validate<Output>(
   schema: StandardSchemaV1<unknown, Output>,
@@ -210,9 +220,10 @@ export function validate<Output>(
 }
 
 /**
- * Checks the type of a value that a caller gave: programs without type checks get a sentence too.
+ * Checks the type of an argument, so that a program without a type checker also gets a clear error.
  *
- * @throws `TypeError`: `NAME must be EXPECTED, got` and the type of the value, never the value itself.
+ * @throws `TypeError` if `isValid` is false. The message names the type of the value, never the
+ * value itself.
  * @example
  * ```ts
  * import { checkType } from "@mosaik/primitives";
@@ -230,9 +241,9 @@ export function checkType(name: string, expected: string, value: unknown, isVali
 }
 
 /**
- * Checks a list of texts that a caller gave. `undefined` is valid.
+ * Checks an optional list of strings that a caller passed.
  *
- * @throws `TypeError` where it is not an array of strings.
+ * @throws `TypeError` if the value is neither `undefined` nor an array of strings.
  */
 export function checkStrings(name: string, value: unknown): void {
   const isValid = Array.isArray(value) && value.every((item) => typeof item === "string");
@@ -240,9 +251,10 @@ export function checkStrings(name: string, value: unknown): void {
 }
 
 /**
- * Checks a definition that a caller gave. `factory`: the name of the function that makes such definitions.
+ * Checks a definition that a caller passed.
  *
- * @throws `TypeError` where it is not an object with a name.
+ * @param factory - The name of the function that creates such definitions, for the error message.
+ * @throws `TypeError` if the definition is not an object with a name.
  */
 export function checkDefinition(definition: unknown, factory: string): void {
   const isValid = typeof definition === "object" && definition !== null && "name" in definition;
@@ -250,9 +262,11 @@ export function checkDefinition(definition: unknown, factory: string): void {
 }
 
 /**
- * Checks the options of a definition that a caller gave, which are easily taken for the schema.
+ * Checks the schemas in the options of a definition. A common mistake is to pass the schema itself
+ * as the options.
  *
- * @throws `TypeError` where they are a schema, or have one that is not of a Standard Schema library.
+ * @throws `TypeError` if the options are a schema, or if one of the named options is not a Standard
+ * Schema.
  */
 export function checkSchemas(owner: string, options: object, names: readonly string[]): void {
   const isSchema = (value: unknown): boolean =>
@@ -295,9 +309,9 @@ function describe(issue: StandardSchemaV1.Issue): string {
 }
 
 /**
- * Checks a number that a caller gave; `name` says in the error which one it is.
+ * Checks an integer that a caller passed. `name` identifies it in the error message.
  *
- * @throws `RangeError` where it is not an integer from `min` to `max`.
+ * @throws `RangeError` if the value is not an integer from `min` to `max`.
  */
 export function checkInteger(
   name: string,

@@ -2,13 +2,16 @@ import { blake3 } from "@noble/hashes/blake3.js";
 import { sha256 as nobleSha256 } from "@noble/hashes/sha2.js";
 import { decodeHex, encodeHex, encodeUtf8 } from "./bytes.ts";
 
-/** A 32-byte BLAKE3 digest as 64 lower-case hexadecimal digits, so that it can be a Map key. */
+/**
+ * A 32-byte hash or key, written as 64 lower-case hexadecimal digits so that it can be the key of a
+ * `Map`.
+ */
 export type Digest = string & { readonly __digest: never };
 
 /**
- * The BLAKE3 digest of a domain and parts. Each is preceded by its length, so two different lists
- * never run together into the same bytes, and digests of different domains never meet.
- *
+ * Computes the BLAKE3 hash of a domain and some parts. Each input is prefixed with its length, so
+ * different lists of parts never produce the same bytes, and hashes from different domains never
+ * collide.
  * @example
  * ```ts
  * import { digest } from "@mosaik/primitives";
@@ -28,9 +31,9 @@ export function digest(domain: string, ...parts: readonly (string | Uint8Array)[
 }
 
 /**
- * The 32-byte SHA-256 of bytes, in a third of the time of {@link digest}: for large data, or where
- * other programs check it. It has no domains, so its use must say what the bytes are.
- *
+ * Computes the 32-byte SHA-256 hash of some bytes. It takes a third of the time of {@link digest},
+ * so use it for large data, or if other programs must check the hash. It has no domain, so the
+ * context must make clear what was hashed.
  * @example
  * ```ts
  * import { encodeHex, encodeUtf8, sha256 } from "@mosaik/primitives";
@@ -44,36 +47,43 @@ export function sha256(bytes: Uint8Array): Uint8Array {
 
 /** The id of a network. */
 export type NetworkId = Digest & { readonly __id: "network" };
-/** The id of a node: its Ed25519 public key. */
+/**
+ * The id of a node: its Ed25519 public key, as 64 lower-case hexadecimal digits. Read your own from
+ * `node.peer`.
+ */
 export type PeerId = Digest & { readonly __id: "peer" };
 /** The id of a stream. */
 export type StreamId = Digest & { readonly __id: "stream" };
 /** The id of a group. */
 export type GroupId = Digest & { readonly __id: "group" };
-/** The id of a network, from its name. */
+/** Derives the id of a network from its name. */
 export function networkId(name: string): NetworkId {
   return digest("mosaik/network", name) as NetworkId; // branded by its domain
 }
 
-/** The id of a stream, from its name. */
+/** Derives the id of a stream from its name. */
 export function streamId(name: string): StreamId {
   return digest("mosaik/stream", name) as StreamId; // branded by its domain
 }
 
-/** The id of a peer, from its 32-byte Ed25519 public key. */
+/**
+ * Converts a 32-byte Ed25519 public key to a peer id.
+ *
+ * @throws `RangeError` if the key does not have 32 bytes.
+ */
 export function peerId(publicKey: Uint8Array): PeerId {
   return decodeId<PeerId>(publicKey);
 }
 
-/** The 32 bytes of an id, as sent over the wire. */
+/** Converts an id to the 32 bytes that are sent over the wire. */
 export function encodeId(id: Digest): Uint8Array {
   return decodeHex(id);
 }
 
 /**
- * The id of 32 bytes from the wire.
+ * Converts 32 bytes from the wire to an id.
  *
- * @throws `RangeError` where there are not 32 of them.
+ * @throws `RangeError` if there are not exactly 32 bytes.
  */
 export function decodeId<Id extends Digest = Digest>(bytes: Uint8Array): Id {
   if (bytes.byteLength !== 32)
@@ -81,12 +91,19 @@ export function decodeId<Id extends Digest = Digest>(bytes: Uint8Array): Id {
   return encodeHex(bytes) as Id; // the caller names which id the protocol says stands here
 }
 
-/** A type guard for the text of an id: 64 lower-case hexadecimal digits. */
+/** True if the text has the form of an id: 64 lower-case hexadecimal digits. */
 export function isId(text: string): text is Digest {
   return /^[0-9a-f]{64}$/.test(text);
 }
 
-/** The first eight digits of an id, for display. */
+/**
+ * Returns the first eight digits of an id, for logs and user interfaces.
+ *
+ * @example
+ * ```ts
+ * console.log(`node ${shortId(node.peer)} has started`);
+ * ```
+ */
 export function shortId(id: Digest): string {
   return id.slice(0, 8);
 }

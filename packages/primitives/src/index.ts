@@ -1,3 +1,12 @@
+/**
+ * The types and helpers that all mosaik packages share: errors, ids, codecs, schemas, logging, metrics, watched values,
+ * and small tools for timeouts, retries and queues.
+ *
+ * `mosaik` re-exports what applications need. Import this package directly if you write a service of your own.
+ *
+ * @module
+ */
+
 export { type BackoffPolicy, backoffMs } from "./backoff.ts";
 export { BufferPool, type BufferSize, SharedBuffer } from "./buffer-pool.ts";
 export {

@@ -1,4 +1,4 @@
-/** A log with one function for each level. */
+/** A logger with one method per level. Create it with {@link createLogger}. */
 export interface Logger {
   /** Logs a failure that is not reported in another way. */
   error(message: string, facts?: LogFacts): void;
@@ -8,38 +8,38 @@ export interface Logger {
   info(message: string, facts?: LogFacts): void;
   /** Logs details for debugging. */
   debug(message: string, facts?: LogFacts): void;
-  /** The log of a part: its name follows this one's and a colon. */
+  /** Returns a logger for a component. Its name is this logger's name, a colon and `name`. */
   child(name: string): Logger;
 }
 
-/** A log whose parts can be switched on and off while it runs. */
+/** A logger whose components can be switched on and off at runtime. */
 export interface SwitchableLogger extends Logger {
   /**
-   * The names that are on, separated by commas: `*` matches any text, and `-` before a name excludes
-   * it. Assign to it to change them.
+   * The names of the enabled components, separated by commas. `*` matches any text, and a leading
+   * `-` excludes a name. Assign a new value to change them.
    */
   namespaces: string;
 }
 
-/** Facts of a log line, by name. They must not contain secrets. */
+/** The structured fields of a log line. They must not contain secrets. */
 export type LogFacts = Readonly<Record<string, unknown>>;
 
-/** The levels of a log, the most severe first. */
+/** The log levels, from the most to the least severe. */
 export type LogLevel = "error" | "warn" | "info" | "debug";
 
 /**
- * Creates a log that passes every line to a function. Use it for a logging library other than pino and winston, which a
- * node takes as they are. `name` says which part logs, such as `mosaik:discovery`, and `facts.error` is the error of a
- * line, with its stack and cause.
+ * Creates a logger that passes every line to your function. Use it to connect a logging library.
+ * You do not need it for `console`, pino or winston, which the `log` option accepts directly.
  *
+ * @param write - Called for each line. `name` is the component, such as `mosaik:discovery`. If the
+ * line is about an error, `facts.error` holds that error with its stack and cause.
+ * @param name - The prefix of all component names. Default: `"mosaik"`.
  * @example
  * ```ts
- * import { createLogger } from "@mosaik/primitives";
- *
  * const log = createLogger((level, name, message, facts) => {
  *   if (level === "error" || level === "warn") console[level](name, message, facts);
  * });
- * log.child("discovery").warn("a seed does not answer", { address: "db-1:4180" });
+ * await using node = await createNode({ network: "shop", listen: ["127.0.0.1:0"], log });
  * ```
  */
 export function createLogger(
@@ -60,7 +60,7 @@ export function createLogger(
   };
 }
 
-/** A log that discards everything. */
+/** A logger that discards everything. Pass it as the `log` option to silence a node. */
 export const silentLogger: Logger = {
   error: () => {},
   warn: () => {},

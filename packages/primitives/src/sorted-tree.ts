@@ -1,3 +1,10 @@
+/**
+ * {@link SortedTree}, a sorted map that can be cloned in constant time. State machines use it to take snapshots
+ * without pausing.
+ *
+ * @module
+ */
+
 import sorted from "sorted-btree";
 import { checkOptions, type OptionNames } from "./options.ts";
 
@@ -6,19 +13,22 @@ type Tree<Key, Value> = InstanceType<typeof sorted.default<Key, Value>>;
 // The package is CommonJS: some loaders hand out its class itself, Node what it exports.
 const TreeClass = (sorted.default ?? sorted) as typeof sorted.default;
 
-/** Part of a sorted collection. */
+/** A range of keys in a sorted collection. */
 export interface KeyRange<Key> {
-  /** The first key; itself included. */
+  /** The lowest key of the range, inclusive. Default: no lower bound. */
   readonly start?: Key | undefined;
-  /** The end; itself excluded. */
+  /** The end of the range, exclusive. Default: no upper bound. */
   readonly end?: Key | undefined;
-  /** From the last to the first. */
+  /** Iterates from the highest key to the lowest. Default: false. */
   readonly reverse?: boolean | undefined;
 }
 
 const rangeOptions: OptionNames<KeyRange<unknown>> = { start: true, end: true, reverse: "boolean" };
 
-/** A sorted map (a B+ tree) whose clones take no time: two share what neither has changed since. */
+/**
+ * A sorted map, implemented as a B+ tree. Cloning takes constant time, because clones share the
+ * nodes that neither has changed.
+ */
 export class SortedTree<Key, Value> {
   readonly #tree: Tree<Key, Value>;
   readonly #compare: (a: Key, b: Key) => number;
@@ -28,10 +38,12 @@ export class SortedTree<Key, Value> {
     this.#tree = tree ?? new TreeClass<Key, Value>(undefined, compare);
   }
 
+  /** The number of entries. */
   get size(): number {
     return this.#tree.size;
   }
 
+  /** Returns the value of a key, or `undefined` if the key is absent. */
   get(key: Key): Value | undefined {
     return this.#tree.get(key);
   }
@@ -41,54 +53,58 @@ export class SortedTree<Key, Value> {
     return (orEqual ? this.#tree.getPairOrNextLower(bound) : this.#tree.nextLowerPair(bound))?.[1];
   }
 
+  /** True if the tree has the key. */
   has(key: Key): boolean {
     return this.#tree.has(key);
   }
 
+  /** Adds an entry, or replaces the value of an existing key. */
   set(key: Key, value: Value): void {
     this.#tree.set(key, value);
   }
 
-  /** Adds an entry; `false`, and nothing happens, where there is one with this key. */
+  /** Adds an entry. If the key already exists, it changes nothing and returns `false`. */
   add(key: Key, value: Value): boolean {
     return this.#tree.set(key, value, false);
   }
 
+  /** Removes a key, and returns whether it existed. */
   delete(key: Key): boolean {
     return this.#tree.delete(key);
   }
 
+  /** Removes all entries. Clones are not affected. */
   clear(): void {
     this.#tree.clear();
   }
 
-  /** The first key. */
+  /** The lowest key, or `undefined` if the tree is empty. */
   get first(): Key | undefined {
     return this.#tree.minKey();
   }
 
-  /** The last key. */
+  /** The highest key, or `undefined` if the tree is empty. */
   get last(): Key | undefined {
     return this.#tree.maxKey();
   }
 
-  /** Another tree with the same entries; a change of one is none of the other. */
+  /** Returns a copy of the tree. Later changes to either tree do not affect the other. */
   clone(): SortedTree<Key, Value> {
     return new SortedTree(this.#compare, this.#tree.clone());
   }
 
-  /** The entries of a range, as they are at the call. */
+  /** Iterates over the entries in a range, as they were at the time of the call. */
   entries(range: KeyRange<Key> = {}): IterableIterator<[Key, Value]> {
     checkOptions("a range of keys", range, rangeOptions);
     return this.clone().scan(range);
   }
 
-  /** The keys of a range, as they are at the call. */
+  /** Iterates over the keys in a range, as they were at the time of the call. */
   keys(range?: KeyRange<Key>): IterableIterator<Key> {
     return firsts(this.entries(range));
   }
 
-  /** The values of a range of keys, as they are at the call. */
+  /** Iterates over the values in a range, as they were at the time of the call. */
   values(range?: KeyRange<Key>): IterableIterator<Value> {
     return seconds(this.entries(range));
   }

@@ -3,18 +3,35 @@ import { detached } from "./detached.ts";
 import { MosaikError } from "./error.ts";
 import { checkOptions, waitOptions } from "./options.ts";
 
-/** A value that changes over time, for readers. */
+/**
+ * A read-only value that changes over time, such as `node.status`. You can read it, subscribe to it
+ * or iterate over it.
+ */
 export interface Watch<Value> {
   /** The current value. */
   readonly value: Value;
   /**
-   * Calls `listener` after every change, not for the current value, until it is disposed of. Calls
-   * `onClose` once when the owner closes the watch, at once where it is closed.
+   * Calls `listener` after every change, until you dispose of the result. It is not called for the
+   * current value. An error that the listener throws becomes an uncaught exception.
+   *
+   * @param onClose - Called once when the watch closes, or immediately if it is already closed.
+   * @example
+   * ```ts
+   * using subscription = node.connections.subscribe((peers) => console.log(`${peers.size} connected`));
+   * ```
    */
   subscribe(listener: (value: Value) => void, onClose?: () => void): Disposable;
   /**
-   * Iterates over the current value and later ones. A slow reader misses values in between, never the
-   * latest. Ends when the owner closes the watch or `signal` aborts.
+   * Iterates over the current value and all later values, until the watch closes or `signal`
+   * aborts. A slow reader skips intermediate values, but always gets the latest value.
+   *
+   * @example
+   * ```ts
+   * for await (const { problems } of node.status.changes()) {
+   *   if (problems.length === 0) break;
+   *   console.warn(problems.map(({ message }) => message));
+   * }
+   * ```
    */
   changes(options?: { readonly signal?: AbortSignal }): AsyncIterable<Value>;
 }
@@ -25,12 +42,12 @@ interface Subscription<Value> {
 }
 
 /**
- * A {@link Watch} for its owner, who sets the value. Errors of a listener affect neither the owner nor
- * other listeners; they become uncaught errors.
+ * The writable side of a {@link Watch}. An error in a listener affects neither the owner nor the
+ * other listeners: it becomes an uncaught exception.
  */
 export class WatchSource<Value> implements Watch<Value> {
   #value: Value;
-  /** Makes the value when it is read. */
+  /** Computes the value when it is next read. See `setLater`. */
   #make: (() => Value) | undefined;
   #closed = false;
   readonly #subscriptions = new Set<Subscription<Value>>();
@@ -58,7 +75,10 @@ export class WatchSource<Value> implements Watch<Value> {
     }
   }
 
-  /** Sets a value that is made when it is read first; at once if there are listeners. */
+  /**
+   * Sets a value that is computed only when it is first read, or immediately if there are
+   * listeners.
+   */
   setLater(make: () => Value): void {
     if (this.#subscriptions.size > 0) this.set(make());
     else if (!this.#closed) this.#make = make;
@@ -122,32 +142,40 @@ function report(call: () => void): void {
 }
 
 /**
- * A condition that is or may become true. `await` waits until it is: not at all where it is true
- * already, and anew at every later `await`.
+ * A condition that you can test or await. `await` resolves as soon as the condition is true,
+ * immediately if it already is. Unlike a promise, it can become false again, and every `await`
+ * checks it anew.
+ *
+ * Awaiting rejects with `CLOSED` if the condition's owner closes first, or with the reason of its
+ * `signal` if that aborts.
  *
  * @example
  * ```ts
- * import { condition, WatchSource } from "@mosaik/primitives";
+ * const hasWorkers = node.discovery.when.discovered({ tags: ["worker"] });
  *
- * const count = new WatchSource(0);
- * const many = condition(count, (value) => value >= 3);
- * setTimeout(() => count.set(3), 5);
- * await many;
- * console.log(many.met, many.inverse().met); // true false
+ * async function reportOutage() {
+ *   await hasWorkers;
+ *   await hasWorkers.inverse();
+ *   console.warn("the last worker has left");
+ * }
  * ```
  */
 export interface Condition extends Pick<Promise<void>, "then" | "catch" | "finally"> {
-  /** True where the condition holds now. */
+  /** True if the condition holds right now. */
   readonly met: boolean;
-  /** The negated condition. */
+  /** Returns the opposite condition, which is true while this condition is false. */
   inverse(): Condition;
 }
 
 /**
- * A condition over a watched value.
+ * Creates a {@link Condition} that is true while a watched value passes a test.
  *
- * Awaiting it rejects with the reason of `signal` when that aborts first, with errors of `test`, and
- * with a MosaikError, code `CLOSED`, when the watch closes first.
+ * @throws When awaited: `CLOSED` if the watch closes first, the reason of `signal` if it aborts, or
+ * whatever `test` throws.
+ * @example
+ * ```ts
+ * await condition(node.status, ({ problems }) => problems.length === 0);
+ * ```
  */
 export function condition<Value>(
   watch: Watch<Value>,

@@ -1,3 +1,10 @@
+/**
+ * The building blocks that other mosaik packages and tools need from the transport: access control, diagnostics
+ * sections and clients, framing, and the interface that a custom transport implements. Applications rarely need them.
+ *
+ * @module
+ */
+
 // For code that issues or checks tickets, and for tests that give a service a context of their own.
 export { NodeGate } from "./access/gate.ts";
 export { checkGrants } from "./access/grants.ts";

@@ -1,3 +1,13 @@
+/**
+ * Starts nodes and connects them. {@link composeNode} builds a node from a transport and a set of services, and
+ * {@link defineProtocol} lets a service of your own exchange typed messages with its peers over encrypted,
+ * authenticated connections.
+ *
+ * Most applications call `createNode` from `mosaik` instead.
+ *
+ * @module
+ */
+
 export type { Applicant, ConfiguredGrants, Gate, Right } from "./access/gate.ts";
 export { type Grant, missingGrant } from "./access/grants.ts";
 export type { PeerDecision, TicketGrants, TicketHolder, TicketRule } from "./access/rules.ts";

@@ -4,15 +4,18 @@ import { fromBase64Url, toBase64Url } from "./base64url.ts";
 import { secretsMax } from "./config.ts";
 import { checkSecrets } from "./secrets.ts";
 
-/** An invite: all that a new node needs to join a network. */
+/** The content of an invite, which tells a new node how to join a network. */
 export interface Invite {
-  /** The network's name. */
+  /** The name of the network. */
   readonly network: string;
-  /** Addresses of running nodes. At least one. */
+  /** The addresses of 1 to 16 running nodes. */
   readonly seeds: readonly string[];
-  /** The network's secret, if the invite carries it. Several, a line each, while it is changed. */
+  /**
+   * The network's secret, if the invite includes it. During a rotation, there is one secret per
+   * line.
+   */
   readonly secret?: string | undefined;
-  /** The read key of the nodes' diagnostics, if the invite carries it. */
+  /** The key for reading the nodes' diagnostics, if the invite includes it. */
   readonly readKey?: string | undefined;
 }
 
@@ -37,16 +40,20 @@ const InviteMessage = defineMessage<Invite>("mosaik/invite", {
   }),
 });
 
-/** True for a text that begins like an invite. */
+/** True if the text begins with `mosaik:`. It does not check the rest: {@link parseInvite} does. */
 export function isInvite(text: string): boolean {
   return text.trimStart().startsWith(prefix);
 }
 
 /**
- * Formats an invite as one line of text: `mosaik:` and base64url. **Everyone who reads it has the
- * secret and the key that it carries.**
+ * Formats an invite as one line of text: `mosaik:` followed by base64url. It is not encrypted, so
+ * **anyone who reads it learns the secret and the read key that it includes.**
  *
- * @throws `TOO_LARGE`.
+ * @throws `TOO_LARGE` if the content exceeds 16 KiB.
+ * @example
+ * ```ts
+ * const invite = formatInvite({ network: "shop", seeds: ["db-1:4180", "db-2:4180"] });
+ * ```
  */
 export function formatInvite(invite: Invite): string {
   checkOptions("formatInvite()", invite, inviteNames);
@@ -55,9 +62,13 @@ export function formatInvite(invite: Invite): string {
 }
 
 /**
- * Parses the text of an invite.
+ * Parses an invite. Whitespace around it is ignored.
  *
- * @throws `INVALID_CONFIG`.
+ * @throws `INVALID_CONFIG` if the text is not a complete invite.
+ * @example
+ * ```ts
+ * const { network, seeds } = parseInvite(node.invite());
+ * ```
  */
 export function parseInvite(text: string): Invite {
   const invite = decode(text.trim());
@@ -76,9 +87,11 @@ function decode(text: string): Invite | undefined {
 }
 
 /**
- * Resolves invites among the seeds to addresses, and takes the secret and the read key that they carry.
+ * Replaces the invites among the seeds with their addresses, and extracts the secret and the read
+ * key that they include.
  *
- * @throws `INVALID_CONFIG`; `RangeError` where a secret is too short.
+ * @throws `INVALID_CONFIG` if an invite is malformed or is for another network. `RangeError` if a
+ * secret is too short.
  */
 export function resolveSeeds(init: {
   readonly network: string;

@@ -20,7 +20,7 @@ export interface CloseOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-/** A function for `node.beforeClose()`. Its signal aborts when the node no longer waits for it. */
+/** A hook for `node.beforeClose()`. Its signal aborts when the node stops waiting for it. */
 export type CloseHook = (signal: AbortSignal) => unknown;
 
 /** How a service takes part in the graceful shutdown of its node, and in hot reloads. */
@@ -51,7 +51,7 @@ interface Work {
 const optionNames: OptionNames<CloseOptions> = { timeoutMs: true };
 
 /**
- * The time limit in some close options, in milliseconds.
+ * Reads the timeout from the options of a `close()` call, in milliseconds.
  *
  * @throws `TypeError` or `RangeError` if the options are not valid.
  */

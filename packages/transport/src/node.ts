@@ -54,95 +54,117 @@ import { version } from "./version.ts";
 
 /** Options of {@link composeNode}. */
 export interface ComposeNodeOptions<M = object> {
-  /** The network's name, the same on all its nodes. */
+  /** The name of the network. Only nodes with the same name connect to each other. */
   readonly network: string;
   /**
-   * A secret that all nodes share: at least 32 hexadecimal digits, as `mosaik keygen --network-secret` generates them.
-   * Peers that cannot prove that they know it are refused. **Default: none, every peer that knows the name can join.**
+   * A secret that all nodes share, with at least 32 hexadecimal digits. Generate it with
+   * `mosaik keygen --network-secret`. Peers that cannot prove that they know it are refused.
+   * **Default: none, so every peer that knows the network's name can join.**
    *
-   * A list, or a text of several lines, is for changing it without an interruption: the node proves the
-   * first secret and accepts all of them, at most 4. Restart all nodes with `[present, next]`, then all
-   * with `[next, present]`, then all with `next`.
+   * To rotate the secret without downtime, pass a list of up to 4 secrets, or a string with one
+   * secret per line. The node presents the first secret and accepts all of them. Restart all nodes
+   * with `[current, next]`, then with `[next, current]`, and finally with `next`.
    */
   readonly secret?: string | readonly string[];
   /**
-   * Addresses of running nodes to connect to first: multiaddrs, `host:port`, `ws://` URLs, SRV names such as
-   * `_mosaik._tcp.seeds.example`, or invites. A DNS name may stand for several nodes. Default: none, this node waits
-   * for others.
+   * The addresses of running nodes to connect to first: `host:port`, `ws://` URLs, multiaddrs, SRV
+   * names such as `_mosaik._tcp.seeds.example`, or invites. A DNS name may resolve to several
+   * nodes. Default: none, so this node waits for others to connect.
    */
   readonly seeds?: readonly string[];
   /**
-   * A rule for the tickets of peers, such as `jwtTickets()`: others are refused, and a peer is disconnected within a
-   * second after its last ticket has expired. With or without a `secret`. The same on all nodes. **Default: none, every
-   * peer that knows the secret can join.**
+   * A rule that checks the tickets of peers, such as `jwtTickets()`. Peers without a valid ticket
+   * are refused, and a peer is disconnected within a second after its last ticket has expired. It
+   * works with or without a `secret`. Give all nodes the same rule. **Default: none, so every peer
+   * that knows the secret can join.**
    */
   readonly admit?: TicketRule;
   /**
-   * Grants that peers have without a ticket: by peer id, and under `"*"` for every admitted peer, such as
-   * `{ "*": ["read:collection:prices"], [db]: ["keep:data"] }`. Use it if `admit` reads no grants from tickets, and give
-   * all nodes the same. With `admit` or `grants`, peers may do only what is granted. Default: none.
+   * The grants that peers have without a ticket, by peer id. The key `"*"` applies to every
+   * admitted peer, as in `{ "*": ["read:collection:prices"], [db]: ["keep:data"]
+   * }`. Use this option if `admit` reads no grants from tickets, and give all nodes the same value.
+   * Once a node has `admit` or `grants`, peers may do only what is granted. Default: none.
    */
   readonly grants?: ConfiguredGrants;
   /**
-   * The tickets of this node, at most 8, for networks and services that ask for them. `discovery.addTicket()` adds
-   * further ones, such as a renewed one. Default: none.
+   * Up to 8 tickets that this node shows to its peers. Add a renewed ticket later with
+   * `node.discovery.addTicket()`. Default: none.
    */
   readonly tickets?: readonly string[];
   /**
-   * Peer ids of the keys that may shut out peers, revoke tickets and appoint operators, the same on all nodes. **Keep such a key off the
-   * nodes.** Default: none, so nothing can be revoked.
+   * The peer ids of the keys that may ban peers, revoke tickets and appoint operators. Give all
+   * nodes the same list. **Do not store these keys on the nodes.** Default: none, so nothing can be
+   * revoked.
    */
   readonly authorities?: readonly string[];
-  /** Revocations that the node obeys from the start, as {@link NodeHandle.revocations} has them. Default: none. */
+  /**
+   * Revocations to enforce from the start, in the form of {@link NodeHandle.revocations}. Default:
+   * none.
+   */
   readonly revocations?: readonly string[];
-  /** Tags of the node, by which other nodes can select it. Default: none. */
+  /** Labels by which other nodes can select this node, such as `"gpu"`. Default: none. */
   readonly tags?: readonly string[];
-  /** The node's 32-byte Ed25519 secret key. Default: a new one, so a new identity each time. */
+  /**
+   * The node's 32-byte Ed25519 secret key, which determines its peer id. Default: a new key at
+   * every start.
+   */
   readonly secretKey?: Uint8Array;
   /**
-   * A stored identity in place of `secretKey`, such as that of `openIdentity` in `@mosaik/storage/node`. The node
-   * closes it; close it yourself where `composeNode` fails. Default: none.
+   * A stored identity to use instead of `secretKey`, such as the result of `openIdentity()` from
+   * `@mosaik/storage/node`. The node closes the identity when it closes. If `composeNode` fails,
+   * close it yourself. Default: none.
    */
   readonly identity?: StoredIdentity;
-  /** The transport: `libp2pTransport()`, or that of a memory network. */
+  /**
+   * How the node reaches other nodes: `libp2pTransport()`, or the transport of a memory network.
+   */
   readonly transport: TransportFactory;
-  /** The services of the node, by the names that they have on it. */
+  /** The services to start. Each key becomes a property of the node. */
   readonly services: M & CheckedServices<M, keyof NodeHandle & string>;
   /**
-   * Waits until the node has joined its network, and fails with the reason if that takes longer than this, in
-   * milliseconds. A node without seeds has joined at once. Default: `composeNode` does not wait, and the node
-   * dials its seeds for ever.
+   * If set, starting waits until the node has joined its network, and fails with the reason after
+   * this many milliseconds. A node without seeds counts as joined immediately. Default: starting
+   * does not wait, and the node keeps dialling its seeds in the background.
    */
   readonly joinWithinMs?: number;
-  /** Closes the node when it aborts. */
+  /** Closes the node when it aborts. Default: none. */
   readonly signal?: AbortSignal;
   /**
-   * Called when the node has closed, to release what it used. `hasFailedHook` is true if a function of `beforeClose()`
-   * has failed. Default: nothing to release.
+   * Called after the node has closed, so that you can release what it used. `hasFailedHook` is true
+   * if a `beforeClose()` hook has failed. Default: none.
    */
   readonly onClosed?: (outcome: { readonly hasFailedHook: boolean }) => void | Promise<void>;
   /**
-   * Where the node sends traces and metrics: `openTelemetry()` of `mosaik/opentelemetry`. Default: nowhere, so the node
-   * records no spans, and only its diagnostics have its metrics.
+   * Where the node sends traces and metrics, such as `openTelemetry()` from `mosaik/opentelemetry`.
+   * Default: none, so the node records no spans, and its metrics are available only through its
+   * diagnostics.
    */
   readonly telemetry?: TelemetryFactory | undefined;
-  /** Set by `sharedNode()`: a handler or worker that is started again replaces the earlier one. Default: false. */
+  /**
+   * If true, a handler or worker that is started a second time replaces the first. `sharedNode()`
+   * sets it. Default: false.
+   */
   readonly hasHotReloads?: boolean;
-  /** Where the node logs: `console`, a logger of pino or winston, or one of `createLogger()`. Default: nowhere. */
+  /**
+   * Where the node logs: `console`, a pino or winston logger, or the result of `createLogger()`.
+   * Default: no logging.
+   */
   readonly log?: LogDestination;
   /** Settings for experts and tests. The defaults suit most networks. */
   readonly tuning?: ComposeNodeTuning;
 }
 
-/** The `tuning` of {@link composeNode}. */
+/** The `tuning` option of {@link composeNode}. */
 export interface ComposeNodeTuning {
   /** Timings and limits of connections. */
   readonly connections?: ConnectionTuning | undefined;
-  /** Time, randomness and cryptography, for simulations. Default: those of the platform. */
+  /**
+   * Replaces the clock, randomness and cryptography in simulations. Default: the platform's own.
+   */
   readonly system?: SystemPorts | undefined;
 }
 
-/** What a node uses of its platform, and a simulation replaces. */
+/** The parts of the platform that a simulation replaces. */
 interface SystemPorts {
   readonly clock?: Clock;
   readonly random?: Random;
@@ -178,101 +200,186 @@ const inviteNames: OptionNames<InviteOptions> = {
   readKey: true,
 };
 
-/** Options of {@link NodeHandle.invite}: secrets that the invite carries. Default: none. */
+/** Options of {@link NodeHandle.invite}. By default, an invite contains no secrets. */
 export interface InviteOptions {
-  /** Includes the network's secret, if it has one: **everyone who reads the invite can join.** */
+  /**
+   * Includes the network's secret, if it has one. **Anyone who reads such an invite can join.**
+   * Default: false.
+   */
   readonly withSecret?: boolean;
-  /** The key to read the diagnostics of nodes with the same `readKey`. */
+  /**
+   * Includes this key, which gives read access to the diagnostics of nodes with the same `readKey`.
+   * Default: none.
+   */
   readonly readKey?: string;
 }
 
-/** A running node without its services. */
+/** The properties and methods that every node has, whichever services it runs. */
 export interface NodeHandle {
-  /** The network's name. */
+  /** The name of the network, as given in the `network` option. */
   readonly name: string;
+  /**
+   * The id of the network, which is a hash of its name. For the id of this node, see {@link peer}.
+   */
   readonly id: NetworkId;
-  /** The id of this node. */
+  /** The id of this node: its Ed25519 public key, as 64 hexadecimal digits. */
   readonly peer: PeerId;
-  /** Addresses at which other nodes can reach this one, as multiaddrs. */
+  /**
+   * The addresses at which other nodes can reach this node, as multiaddrs. It is empty if the node
+   * only dials.
+   */
   readonly addresses: readonly string[];
-  /** The connected peers. */
+  /**
+   * The peers that this node is directly connected to, by peer id. A node does not connect to every
+   * peer in its network, so use `node.discovery.catalog` to list the nodes.
+   *
+   * @example
+   * ```ts
+   * for (const [peer, { address, rttMs }] of node.connections.value) {
+   *   console.log(`${shortId(peer)} at ${address}: ${rttMs} ms`);
+   * }
+   * ```
+   */
   readonly connections: Watch<ReadonlyMap<PeerId, ConnectionInfo>>;
-  /** The problems that keep the node from working, as in its log. */
+  /**
+   * The problems that currently keep the node from working, such as an unreachable seed. Each
+   * problem is also logged.
+   *
+   * @example
+   * ```ts
+   * node.status.subscribe(({ problems }) => {
+   *   for (const { name, message } of problems) console.warn(name, message);
+   * });
+   * ```
+   */
   readonly status: Watch<NodeStatus>;
-  /** The peers that were shut out and the tickets that were revoked, signed: one line of text each. */
+  /**
+   * The bans and ticket revocations that this node knows, each as one signed line of text. You can
+   * store them and pass them to the `revocations` option at the next start.
+   */
   readonly revocations: Watch<readonly string[]>;
   /**
-   * Shuts out a peer or revokes a ticket in the whole network: obeys a revocation of `issueRevocation()` and passes it
-   * on. Resolves with the connected peers: `false` for those that do not obey it, since they have other `authorities`.
+   * Bans a peer or revokes a ticket in the whole network. This node enforces the revocation
+   * immediately and passes it on to its peers.
    *
-   * @throws `VERIFICATION_FAILED` if it is not signed by an authority of this node. `QUOTA_EXCEEDED` if the node already
-   * keeps 1,024 bans, or as many revoked tickets: it forgets none to make room.
+   * @param revocation - The result of `issueRevocation()`, signed with the key of one of the node's
+   * `authorities`.
+   * @returns For each connected peer, whether it has confirmed the revocation. A peer with
+   * different `authorities` does not accept it.
+   * @throws `VERIFICATION_FAILED` if the revocation is for another network, or is not signed by one
+   * of the `authorities`.
+   * @throws `QUOTA_EXCEEDED` if the node already holds 1,024 bans or 1,024 revoked tickets. It
+   * never forgets a revocation to make room.
+   * @example
+   * ```ts
+   * import type { PeerId } from "mosaik";
+   * import { issueRevocation } from "mosaik/tickets";
+   *
+   * async function ban(peer: PeerId, secretKey: Uint8Array) {
+   *   const answers = await node.revoke(issueRevocation({ secretKey, network: node.name, peer }));
+   *   for (const [other, confirmed] of answers) {
+   *     if (!confirmed) console.warn(`${shortId(other)} has not confirmed the ban`);
+   *   }
+   * }
+   * ```
    */
   revoke(revocation: string): Promise<ReadonlyMap<PeerId, boolean>>;
   /**
-   * Creates an invite: one line of text that others use as a seed.
+   * Creates an invite: one line of text, beginning with `mosaik:`, that holds the network's name
+   * and up to 16 addresses of this node. Other nodes pass it in `seeds` or to {@link connect}. It
+   * contains no secret unless you ask for that.
    *
-   * @throws `INVALID_CONFIG` where this node has no address.
+   * @throws `INVALID_CONFIG` if this node has no address, because it neither listens nor uses a
+   * relay.
+   * @throws `RangeError` if `readKey` is not a generated key.
+   * @example
+   * ```ts
+   * const invite = node.invite();
+   *
+   * // Usually in another process:
+   * await using client = await createNode({ network: node.name, seeds: [invite] });
+   * ```
    */
   invite(options?: InviteOptions): string;
   /**
-   * Connects to a running node, and uses it as a further seed from now on: two networks of the same name and secret
-   * become one. Returns the id of the peer.
+   * Connects to a running node and uses it as an additional seed from now on. If the two nodes were
+   * in separate networks with the same name and secret, those networks merge. If the call fails,
+   * the address is not kept.
    *
-   * @param seed - an address or an invite, as in `seeds`.
-   * @throws `INVALID_CONFIG`; as for `joinWithinMs` if no peer answers,
-   * and then the address is not kept; the reason of `signal` when it aborts.
+   * @param seed - An address or an invite, as in the `seeds` option.
+   * @returns The id of the peer.
+   * @throws `INVALID_CONFIG` if the seed is malformed, or is an invite to another network.
+   * @throws `UNAVAILABLE` if no peer answers.
+   * @throws `WRONG_NETWORK`, `NOT_ALLOWED`, `INCOMPATIBLE` or `OVERLOADED` if the peer refuses the
+   * connection.
+   * @throws `CLOSED` if the node closes first, or the reason of `signal` if it aborts.
+   * @example
+   * ```ts
+   * const peer = await node.connect(invite, { signal: AbortSignal.timeout(5_000) });
+   * console.log(`connected to ${shortId(peer)}`);
+   * ```
    */
   connect(seed: string, options?: { readonly signal?: AbortSignal }): Promise<PeerId>;
-  /** Aborts as soon as the node begins to close. Pass it as `signal` to work that should end with the node. */
+  /**
+   * Aborts as soon as the node begins to close. Pass it as the `signal` of work that should end
+   * with the node.
+   *
+   * @example
+   * ```ts
+   * const fetchRates = () => fetch("https://example.com/rates", { signal: node.closing });
+   * ```
+   */
   readonly closing: AbortSignal;
   /**
-   * Registers a function that runs first when the node closes, while the node still works as usual. Use it to finish
-   * the requests of your own server. All such functions run at the same time, and get half of the `timeoutMs` of
-   * {@link close}; then their signal aborts. An error is logged, and the node closes all the same.
+   * Registers a hook that runs first when the node closes, while the node still works as usual. Use
+   * it to let your HTTP server finish its requests.
    *
-   * @param options - on a node of `sharedNode()`, a function with a `name` replaces the earlier one of that name, which
-   * then never runs. Default: no name, so every function runs.
-   * @returns Dispose of it to remove the function.
+   * All hooks run concurrently. They get half of the `timeoutMs` of {@link close}, and then their
+   * signal aborts. If a hook throws, the node logs the error and continues to close.
+   *
+   * @param options - On a node from `sharedNode()`, a hook with a `name` replaces the earlier hook
+   * of that name, which then never runs. Default: no name, so every hook runs.
+   * @returns A `Disposable` that removes the hook.
    * @throws `CLOSED` if the node has begun to close.
    * @example
    * ```ts
-   * import { createNode } from "mosaik";
+   * import { createServer } from "node:http";
    *
-   * const node = await createNode({ network: "shop" });
-   * const requests = new Set<Promise<unknown>>();
-   * node.beforeClose(() => Promise.allSettled(requests));
-   * await node.close();
+   * const server = createServer((request, response) => response.end("ok"));
+   * node.beforeClose(() => new Promise((resolve) => server.close(resolve)));
    * ```
    */
   beforeClose(hook: CloseHook, options?: { readonly name?: string | undefined }): Disposable;
   /**
-   * Shuts the node down gracefully, within one deadline:
+   * Shuts the node down gracefully. All steps share one deadline, `timeoutMs`, which is 25 seconds
+   * by default:
    *
-   * 1. {@link closing} aborts, and the functions of {@link beforeClose} run.
-   * 2. The node takes no more calls from other nodes, jobs, items of consumer groups or scheduled runs, and the
-   *    functions of its elections are told to stop.
-   * 3. Running handlers finish. They can still use shared data, call functions and send items. After 80 % of `timeoutMs`
-   *    their signals abort, and their jobs and items go to other nodes.
-   * 4. The node releases its locks, hands over the leadership of its groups, sends what is queued and leaves.
+   * 1. {@link closing} aborts, and the {@link beforeClose} hooks run.
+   * 2. The node stops accepting calls, jobs, consumer group items and scheduled runs, and tells its
+   * elected functions to stop.
+   * 3. Running handlers finish. They can still use shared data, call functions and send items.
+   * After 80% of `timeoutMs`, their signals abort, and their jobs and items go to other nodes.
+   * 4. The node releases its locks, hands over the leadership of its groups, sends what is queued
+   * and leaves the network.
    *
-   * It resolves as soon as that is done, and at the latest after `timeoutMs`, or a second later if a disk is still busy.
-   * Further calls wait for the first. A handler must not await it, because it waits for that handler.
+   * The promise resolves as soon as that is done, and at the latest after `timeoutMs`, or one
+   * second later if a disk is still busy. Calling `close()` again waits for the first call. Do not
+   * await it inside a handler, because it waits for that handler.
    *
-   * @throws `TypeError` or `RangeError` for a bad option; the error of a storage that fails to close.
+   * @throws `TypeError` or `RangeError` if an option is not valid.
+   * @throws The storage's error if a storage fails to close.
    * @example
    * ```ts
-   * import { createNode } from "mosaik";
-   *
-   * const node = await createNode({ network: "shop" });
-   * await node.close({ timeoutMs: 8_000 }); // `docker stop` waits for 10 seconds
+   * // `docker stop` kills the process 10 seconds after SIGTERM.
+   * process.once("SIGTERM", () => node.close({ timeoutMs: 8_000 }));
    * ```
    */
   close(options?: CloseOptions): Promise<void>;
+  /** Calls {@link close} with the default timeout, at the end of the scope of `await using`. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** A running node with its services by name. */
+/** A running node that has each of its services as a property. */
 export type NodeWith<M = object> = NodeHandle & ServicesOf<M>;
 
 const reservedNames: readonly string[] = [
@@ -292,24 +399,28 @@ const reservedNames: readonly string[] = [
 ] satisfies readonly (keyof NodeHandle)[];
 
 /**
- * Starts a node that has only the transport and the services that you name, for small pages and selective installs.
- * Most programs call `createNode` of `mosaik` instead. The transport starts first, then each service after its
- * dependencies.
+ * Starts a node with only the transport and the services that you name. Use it to keep a browser
+ * bundle small, or to install only some packages. Most applications call `createNode` from `mosaik`
+ * instead.
  *
- * @throws `TypeError` or `RangeError` if an option or the list of services is not valid; `INCOMPATIBLE`,
- * `LISTEN_FAILED` or `INVALID_CONFIG`; the error of a service that fails to start; with `joinWithinMs` also
- * `UNAVAILABLE`, `WRONG_NETWORK`, `NOT_ALLOWED` or `OVERLOADED`. Whatever had started is closed again.
+ * The transport starts first, and each service starts after its dependencies. If anything fails,
+ * whatever has started is closed again.
+ *
+ * @throws `TypeError` or `RangeError` if an option or the list of services is not valid.
+ * @throws `INCOMPATIBLE` if the runtime is too old, `LISTEN_FAILED` if the node cannot listen on an
+ * address, and `INVALID_CONFIG` if an address or an invite is malformed.
+ * @throws The service's error if a service fails to start.
+ * @throws `UNAVAILABLE`, `WRONG_NETWORK`, `NOT_ALLOWED`, `INCOMPATIBLE` or `OVERLOADED` if the node
+ * cannot join within `joinWithinMs`.
  * @example
  * ```ts
- * import { composeNode } from "@mosaik/transport";
- * import { libp2pTransport } from "@mosaik/transport/libp2p";
+ * import { composeNode, discovery, libp2pTransport, topics } from "mosaik/advanced";
  *
  * await using node = await composeNode({
- *   network: "example",
+ *   network: "chat",
  *   transport: libp2pTransport({ listen: ["127.0.0.1:0"] }),
- *   services: {},
+ *   services: { discovery: discovery(), topics: topics() },
  * });
- * console.log(node.peer.length); // 64
  * ```
  */
 export function composeNode<const M extends ServiceFactories>(
@@ -515,7 +626,10 @@ async function startNode<const M extends ServiceFactories>(
   ) as NodeWith<M>; // the services were built from M, by its names
 }
 
-/** Keeps the revocations of a running node, and reports when its storage has gone. */
+/**
+ * Stores the revocations of a running node with its identity, and reports if that storage is
+ * removed.
+ */
 function watchIdentity(
   identity: StoredIdentity,
   revocations: Watch<readonly string[]>,
@@ -625,7 +739,7 @@ export function buildOrder(
   return order;
 }
 
-/** Adds the section that says what a node is. */
+/** Adds the diagnostics section that describes the node itself. */
 export function addNodeSection(node: {
   readonly diagnostics: Diagnostics;
   readonly clock: Clock;
@@ -655,7 +769,7 @@ export function addNodeSection(node: {
   }));
 }
 
-/** Versions of the packages that the services come from, this one included. */
+/** The versions of the packages that the services come from, including this package. */
 function packagesOf(services: ServiceFactories): Map<string, string> {
   const packages = new Map([["@mosaik/transport", version]]);
   for (const { package: from } of Object.values(services)) {

@@ -13,11 +13,11 @@ import type { TicketRule } from "@mosaik/transport";
 import { base64url, createLocalJWKSet, jwtVerify } from "jose";
 import { issuerKeySet, signTicket, type TicketContent } from "./issue-ticket.ts";
 
-/** Checks evidence of one format about what a machine runs. */
+/** Verifies one format of attestation evidence, which proves what software a machine runs. */
 export interface EvidenceVerifier {
-  /** The name of the format, with which its tickets begin: `tdx`. */
+  /** The name of the format, such as `tdx`. Tickets with such evidence begin with this name. */
   readonly format: string;
-  /** A risk, which a node logs when it begins to use the verifier. */
+  /** Describes a risk of this verifier. A node logs it when it first uses the verifier. */
   readonly warning?: string;
   /**
    * Resolves with the time until which the evidence is valid for a peer. Times are in milliseconds since 1970.
@@ -30,10 +30,19 @@ export interface EvidenceVerifier {
 }
 
 /**
- * A rule that allows the peers that prove what they run. For any `allow`, and for `admit`. Peers show their
- * evidence as a ticket: `discovery.addTicket(evidenceTicket("tdx", quote))`.
+ * Creates a rule that allows the peers that prove which software they run. Use it in any `allow`
+ * option, or as `admit`. A peer shows its evidence as a ticket: see {@link evidenceTicket}.
  *
- * If a peer shows only evidence that is refused, the rule throws the reason, and the node logs it.
+ * If all the evidence of a peer is refused, the rule throws the reason, and the node logs it.
+ *
+ * @throws `TypeError` if an argument is not a verifier.
+ * @example
+ * ```ts
+ * import { attestedPeers, softwareVerifier } from "mosaik/tickets";
+ *
+ * const isAttested = attestedPeers(softwareVerifier({ issuer, measurements: ["billing-1.4"] }));
+ * const Cards = defineStream("cards", { schema: z.string(), allow: { consume: isAttested } });
+ * ```
  */
 export function attestedPeers(...verifiers: readonly EvidenceVerifier[]): TicketRule {
   for (const verifier of verifiers) {
@@ -60,7 +69,16 @@ export function attestedPeers(...verifiers: readonly EvidenceVerifier[]): Ticket
   return warnings.length === 0 ? rule : Object.assign(rule, { warning: warnings.join("; ") });
 }
 
-/** The ticket with which a peer shows evidence of a format. */
+/**
+ * Wraps attestation evidence in a ticket, so that a node can show it to its peers.
+ *
+ * @example
+ * ```ts
+ * import { evidenceTicket } from "mosaik/tickets";
+ *
+ * const showQuote = (quote: Uint8Array) => node.discovery.addTicket(evidenceTicket("tdx", quote));
+ * ```
+ */
 export function evidenceTicket(format: string, evidence: Uint8Array): string {
   return `${format}:${base64url.encode(evidence)}`;
 }
@@ -68,10 +86,18 @@ export function evidenceTicket(format: string, evidence: Uint8Array): string {
 const software = "software";
 
 /**
- * Issues evidence for development, where no machine can attest what it runs: a ticket in which the issuer claims that
- * a peer runs `measurement`, a name of your choice. It expires as other tickets do.
+ * Issues stand-in evidence for development machines, which cannot attest what they run. The result
+ * is a ticket in which the issuer claims that a peer runs `measurement`, a name of your choice. It
+ * expires after `lifetimeMs`, by default after one hour.
  *
  * @throws `RangeError` if `lifetimeMs` is not a finite number of at least 0.
+ * @example
+ * ```ts
+ * import { softwareEvidence } from "mosaik/tickets";
+ *
+ * const evidence = await softwareEvidence({ secretKey, peer: node.peer, measurement: "billing-1.4" });
+ * node.discovery.addTicket(evidence);
+ * ```
  */
 export async function softwareEvidence(
   content: Pick<TicketContent, "secretKey" | "lifetimeMs"> & {
@@ -92,13 +118,15 @@ export async function softwareEvidence(
 }
 
 /**
- * Verifies {@link softwareEvidence} of an issuer, in place of the evidence of real machines. **It proves nothing about
- * a machine**, and the node warns of it.
+ * Creates a verifier for {@link softwareEvidence}, to pass to {@link attestedPeers} during
+ * development. **Such evidence proves nothing about a machine**, so the node logs a warning.
+ *
+ * @throws `TypeError` if `measurements` is not an array of strings.
  */
 export function softwareVerifier(options: {
   /** The peer id of the issuer's key. */
   readonly issuer: PeerId;
-  /** Names of what peers may run. */
+  /** The measurements that peers are allowed to run. */
   readonly measurements: readonly string[];
 }): EvidenceVerifier {
   const names: OptionNames<typeof options> = { issuer: true, measurements: true };

@@ -12,16 +12,20 @@ import { decodeJwt } from "jose";
 
 /** The peer or ticket to revoke, and the key to sign it with. */
 export type RevocationContent = {
-  /** The secret key of an authority of the network, 32 bytes: its peer id is among the `authorities` of the nodes. */
+  /**
+   * The 32-byte secret key of an authority. Its peer id must be listed in the `authorities` option
+   * of the nodes.
+   */
   readonly secretKey: Uint8Array;
-  /** The network's name. */
+  /** The name of the network. */
   readonly network: string;
   /**
-   * The time after which the revocation ends, in milliseconds. Default: a ban never ends, and neither does the
-   * revocation of a ticket by its id. That of a JWT ends a day after the ticket expires, and a `lift` after a year.
+   * How long the revocation lasts, in milliseconds. By default, bans and revocations by ticket id
+   * never end, the revocation of a JWT ends one day after the JWT expires, and a `lift` ends after
+   * one year.
    */
   readonly lifetimeMs?: number;
-  /** True to take an earlier revocation back. Default: false. */
+  /** Undoes an earlier revocation of this peer or ticket. Default: false. */
   readonly lift?: boolean;
 } & (
   | { /** The peer to shut out. */ readonly peer: PeerId }
@@ -40,26 +44,22 @@ const contentNames: OptionNames<RevocationContent> = {
 const dayMs = 86_400_000;
 
 /**
- * Signs that a peer is shut out of a network, or a ticket no longer valid there: one line of text for `node.revoke()`.
+ * Signs a ban of a peer or the revocation of a ticket. It returns one line of text, which takes
+ * effect when you pass it to `node.revoke()` on any node.
  *
- * **A peer that knows the secret of the network can come back with a new key**, unless nodes also ask for tickets
- * (`createNode({ admit })`).
+ * **A banned peer that knows the network's secret can come back with a new key**, unless the nodes
+ * also require tickets with `createNode({ admit })`.
  *
- * @throws `TypeError` if an option is unknown, or if both or neither of `peer` and `ticket` are given.
+ * @throws `TypeError` if an option is unknown, or if both or neither of `peer` and `ticket` are
+ * given.
  * @throws `RangeError` if `lifetimeMs` is not a finite number of at least 0.
  * @example
  * ```ts
- * import { createNode } from "mosaik";
- * import { issueRevocation } from "@mosaik/discovery/tickets";
- * import { ed25519, systemRandom } from "@mosaik/primitives/system";
+ * import { issueRevocation } from "mosaik/tickets";
  *
- * const secretKey = systemRandom.bytes(32); // of the authority; `mosaik keygen` writes one to a file
- * const authorities = [ed25519.identity(secretKey).peer];
- * const network = "example";
- * await using node = await createNode({ network, authorities, listen: ["127.0.0.1:0"] });
- * const lost = ed25519.identity(systemRandom.bytes(32)).peer;
- * await node.revoke(issueRevocation({ secretKey, network, peer: lost }));
- * console.log(node.revocations.value.length); // 1
+ * // `issuer` is the peer id of `secretKey`.
+ * await using admin = await createNode({ network: "shop", authorities: [issuer], listen: [] });
+ * await admin.revoke(issueRevocation({ secretKey, network: "shop", peer }));
  * ```
  */
 export function issueRevocation(content: RevocationContent): string {
@@ -89,7 +89,10 @@ function defaultEnd(content: RevocationContent, now: number): number {
   return Math.min(Math.max(now, expiresAt) + dayMs, Number.MAX_SAFE_INTEGER);
 }
 
-/** When a ticket expires, in milliseconds since 1970; never, as far as is known, if it is not a JWT. */
+/**
+ * When a ticket expires, in milliseconds since 1970. It is `Infinity` if the ticket is not a JWT
+ * with an expiry.
+ */
 function expiryOf(ticket: string): number {
   try {
     const { exp } = decodeJwt(ticket);

@@ -19,28 +19,39 @@ import { issuerKeySet } from "./issue-ticket.ts";
 
 /** Options of {@link jwtTickets}. */
 export interface JwtTicketsOptions {
-  /** The issuer that a ticket must name (`iss`): for tickets of `issueTicket`, the peer id of its key. */
+  /**
+   * The issuer that a ticket must name in its `iss` claim. For tickets from `issueTicket()`, it is
+   * the peer id of the signing key.
+   */
   readonly issuer: string;
   /**
-   * Public keys of the issuer: a JWK set, or a function that finds the key of a ticket, such as
-   * `createRemoteJWKSet(url)` of `jose`. Default: the key that the issuer's peer id stands for.
+   * The issuer's public keys: a JWK set, or a function that finds the key for a ticket, such as
+   * `createRemoteJWKSet(url)` from `jose`. Default: the public key that the peer id in `issuer`
+   * stands for.
    *
-   * Bytes are a secret that the issuer shares with this node (HS256), at least 32: **every node that can check such
-   * tickets can issue them**, and the node warns of it.
+   * A `Uint8Array` of at least 32 bytes is a secret that the issuer shares with this node (HS256).
+   * **Every node that can check such tickets can also issue them**, so the node logs a warning.
    */
   readonly keys?: JSONWebKeySet | JWTVerifyGetKey | Uint8Array;
-  /** The audience that a ticket must name (`aud`). Default: none, and tickets that name one are refused. */
+  /**
+   * The audience that a ticket must name in its `aud` claim. Default: none, and tickets that name
+   * an audience are refused.
+   */
   readonly audience?: string;
-  /** The class that a ticket must have (`class`). Default: none, and tickets that name one are refused. */
+  /**
+   * The class that a ticket must name in its `class` claim. Default: none, and tickets that name a
+   * class are refused.
+   */
   readonly class?: string;
   /**
-   * True to accept tickets that name no peer (`sub`). **Every node of the network sees all tickets, and can use such a
-   * one as its own.** Default: false.
+   * Accepts tickets that name no peer in their `sub` claim. **Every node in the network sees all
+   * tickets, and can use such a ticket as its own.** Default: false.
    */
   readonly anyPeer?: boolean;
   /**
-   * True to accept tickets that name no network (`network`), for an identity provider that cannot add this claim.
-   * **Such a ticket is valid in every network that trusts its issuer**, so ask for an `audience`. Default: false.
+   * Accepts tickets without a `network` claim, for an identity provider that cannot add it. **Such
+   * a ticket is valid in every network that trusts its issuer**, so also set `audience`. Default:
+   * false.
    */
   readonly anyNetwork?: boolean;
 }
@@ -55,19 +66,23 @@ const optionNames: OptionNames<JwtTicketsOptions> = {
 };
 
 /**
- * A rule that allows the peers with a valid ticket until it expires: a JWT signed by an issuer with EdDSA, ES256 or
- * RS256, for this peer and this network. Use it for any `allow`, or as `createNode({ admit })`, which also makes the
- * `grants` of the tickets count. Peers show their tickets with `createNode({ tickets })` or `discovery.addTicket()`.
+ * Creates a rule that allows a peer for as long as it has a valid ticket. A valid ticket is a JWT
+ * that the issuer has signed with EdDSA, ES256 or RS256, that names this peer and this network, and
+ * that has not expired.
  *
- * @throws `TypeError` if there are no keys, and the issuer is not a peer id. `RangeError` if a shared secret has fewer
- * than 32 bytes.
+ * Use the rule in any `allow` option, or as `createNode({ admit })`, which also applies the
+ * `grants` in the tickets. Peers show their tickets with `createNode({ tickets })` or
+ * `node.discovery.addTicket()`.
+ *
+ * @throws `TypeError` if `keys` is missing and `issuer` is not a peer id.
+ * @throws `RangeError` if a shared secret has fewer than 32 bytes.
  * @example
  * ```ts
- * import { defineStream } from "mosaik";
  * import { jwtTickets } from "mosaik/tickets";
  *
- * const issuer = "d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a"; // from `mosaik id peer KEY`
- * export const Invoices = defineStream<{ cents: number }>("invoices", {
+ * // `mosaik id peer KEY` prints the `issuer` of a key.
+ * const Invoices = defineStream("invoices", {
+ *   schema: z.object({ cents: z.number() }),
  *   allow: { consume: jwtTickets({ issuer, class: "billing" }) },
  * });
  * ```

@@ -13,9 +13,10 @@ import {
 } from "./codec.ts";
 
 /**
- * Canonical CBOR (RFC 8949, section 4.2): one value, one sequence of bytes. What is signed or hashed
- * is encoded with it. Slower than msgpack. Finite numbers, texts, bytes, booleans, null, arrays and
- * plain objects, whose undefined properties are left out.
+ * A codec for canonical CBOR (RFC 8949, section 4.2), in which each value has exactly one encoding.
+ * mosaik uses it for everything that is signed or hashed. It is slower than MessagePack. It
+ * supports finite numbers, strings, bytes, booleans, `null`, arrays and plain objects, and leaves
+ * out properties that are `undefined`.
  */
 export const cborCodec: Codec = {
   id: "cbor/1",

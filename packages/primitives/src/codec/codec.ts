@@ -3,21 +3,25 @@ import { fail, isMosaikError, MosaikError, ok, type Result } from "../error.ts";
 import { binaryTypeOf, isBinary } from "./binary.ts";
 
 /**
- * A codec between values and bytes. Peers compare the ids of their codecs before they exchange data.
+ * Converts values to bytes and back. The default is {@link superjsonCodec}. Peers compare the ids
+ * of their codecs before they exchange data.
  *
- * Decoders must handle any bytes: they never throw and never change a prototype.
+ * If you write your own codec, its `decode` must handle arbitrary bytes: it must never throw and
+ * never change a prototype.
  */
 export interface Codec<Value = unknown> {
-  /** The id on the wire, with the version of the format: `superjson/1`. */
+  /** The name and version of the format, such as `superjson/1`. */
   readonly id: string;
   /**
-   * The bytes of a value.
+   * Encodes a value.
    *
-   * @throws `INVALID_VALUE`: values
-   * that would not decode are not encoded.
+   * @throws `INVALID_VALUE` if the value cannot be encoded, or could not be decoded again.
    */
   encode(value: Value): Uint8Array;
-  /** Decodes bytes. The value may refer to them: do not change them afterwards. */
+  /**
+   * Decodes bytes, or returns an `INVALID_VALUE` error. The value may share memory with the bytes,
+   * so do not change them afterwards.
+   */
   decode(bytes: Uint8Array): Result<Value, MosaikError<"INVALID_VALUE">>;
 }
 
@@ -62,8 +66,8 @@ export function isForbiddenKey(key: unknown): boolean {
 }
 
 /**
- * True where a text survives UTF-8: it has no half of a surrogate pair, and no byte-order mark at its
- * start, which decoders drop.
+ * True if a string survives UTF-8 encoding: it has no lone surrogate, and does not start with a
+ * byte-order mark, which decoders drop.
  */
 export function isExactText(text: string): boolean {
   return text.isWellFormed() && text.charCodeAt(0) !== 0xfeff;
@@ -140,8 +144,9 @@ export function throwIfBadShape(value: unknown, depthLeft: number = codecDepthMa
 }
 
 /**
- * True where JSON encodes the value exactly, and the result decodes: only JSON's own types, not too
- * deep, no forbidden key. `false` means that it is not known. A cycle counts as too deep.
+ * True if JSON encodes the value exactly and the result can be decoded: it has only JSON types, is
+ * not too deep and has no forbidden key. `false` means that this is not known. A cycle counts as
+ * too deep.
  */
 export function isPlainJson(value: unknown, depthLeft: number = codecDepthMax): boolean {
   if (typeof value === "string" || typeof value === "boolean" || value === null) return true;
@@ -162,8 +167,16 @@ export function isPlainJson(value: unknown, depthLeft: number = codecDepthMax): 
 }
 
 /**
- * Bytes as they are: no copy, no cost. Decoded bytes are a view of all that arrived with them, 16 KiB or
- * more: copy what you keep for long (`bytes.slice()`).
+ * A codec that passes a `Uint8Array` through unchanged, without copying it. Any other value is a
+ * `TypeError`.
+ *
+ * Received bytes are a view into a network buffer of 16 KiB or more. If you keep them for long,
+ * copy them with `bytes.slice()`, or they keep that whole buffer in memory.
+ *
+ * @example
+ * ```ts
+ * const Frames = defineStream("frames", { codec: rawCodec });
+ * ```
  */
 export const rawCodec: Codec<Uint8Array> = {
   id: "raw/1",
@@ -178,8 +191,14 @@ export const rawCodec: Codec<Uint8Array> = {
 };
 
 /**
- * JSON (RFC 8259). As with `JSON.stringify`, dates become strings and `undefined` is lost. Bigints, bytes,
- * and objects whose content JSON would leave out, such as maps and sets, are refused.
+ * A codec for plain JSON (RFC 8259). As with `JSON.stringify`, dates become strings and `undefined`
+ * is dropped. It refuses bigints, bytes, and objects whose content JSON would lose, such as maps
+ * and sets, with `INVALID_VALUE`.
+ *
+ * @example
+ * ```ts
+ * const Clicks = defineStream("clicks", { schema: z.object({ url: z.string() }), codec: jsonCodec });
+ * ```
  */
 export const jsonCodec: Codec = {
   id: "json/1",
@@ -217,7 +236,10 @@ function throwIfContentIsLost(value: unknown): void {
   for (const item of Object.values(value)) throwIfContentIsLost(item);
 }
 
-/** A cheap test: `false` where JSON has no forbidden key and is not too deep, `true` where it may. */
+/**
+ * A cheap test of a JSON text. It returns `false` if the text certainly has no forbidden key and is
+ * not too deep.
+ */
 export function isSuspect(text: string): boolean {
   return (
     text.includes("__proto__") ||

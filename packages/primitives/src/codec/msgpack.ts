@@ -23,8 +23,16 @@ const packr = new Packr({
 });
 
 /**
- * MessagePack: compact and the fastest typed codec. Keeps bytes, dates, `undefined` and bigints of 64
- * bits; Maps with text keys arrive as plain objects. Anything else that is not JSON's is refused.
+ * A codec for MessagePack, which is compact. Besides the JSON types, it preserves bytes, dates,
+ * `undefined` and 64-bit bigints. A `Map` with string keys arrives as a plain object. Anything else
+ * is refused with `INVALID_VALUE`.
+ *
+ * @example
+ * ```ts
+ * import { msgpackCodec } from "@mosaik/primitives/msgpack";
+ *
+ * const Readings = defineStream("readings", { schema: z.array(z.number()), codec: msgpackCodec });
+ * ```
  */
 export const msgpackCodec: Codec = {
   id: "msgpack/1",

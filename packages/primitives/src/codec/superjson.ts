@@ -18,16 +18,23 @@ import {
 } from "./codec.ts";
 
 /**
- * The default codec: JSON that also keeps dates, maps, sets, bigints, `undefined`, errors, URLs, regular
- * expressions and bytes, in the format of superjson 2.
+ * The default codec. It writes JSON in the format of superjson 2, which also preserves dates, maps,
+ * sets, bigints, `undefined`, errors, URLs, regular expressions and bytes.
  *
- * Bytes travel as bytes beside the text, wherever they are in a value: a `Uint8Array`, `Buffer`,
- * `ArrayBuffer`, `DataView` or any other typed array. They arrive with the same type and in memory of their
- * own. In a browser, a `Buffer` arrives as a `Uint8Array`.
+ * A `Uint8Array`, `Buffer`, `ArrayBuffer`, `DataView` or other typed array anywhere in a value is
+ * sent as raw bytes beside the text. It arrives with the same type and in its own memory. In a
+ * browser, a `Buffer` arrives as a `Uint8Array`.
  *
- * A value is a tree: an object that occurs twice arrives as two objects, a cycle is refused, and an instance
- * of a class arrives as a plain object with its public fields, or as the result of its `toJSON` method. An
- * object whose content is not in public fields is refused: a `Blob`, a promise or a stream, for example.
+ * Values are copied as trees, up to 64 levels deep. An object that occurs twice arrives as two
+ * objects. An instance of a class arrives as a plain object with its public fields, or as the
+ * result of its `toJSON` method. Cycles are refused with `INVALID_VALUE`, and so are objects whose
+ * content is not in public fields, such as a `Blob`, a promise or a stream.
+ *
+ * @example
+ * ```ts
+ * // Find out how many bytes a value takes before you send it.
+ * const { byteLength } = superjsonCodec.encode({ at: new Date(), tags: new Set(["new"]) });
+ * ```
  */
 export const superjsonCodec: Codec = {
   id: "superjson/1",

@@ -1,9 +1,10 @@
 import type { NetworkId, PeerId } from "@mosaik/primitives";
 
 /**
- * A rule's decision about a peer. Only `true` allows the peer, or an object whose `until` is in the future, in
- * milliseconds since 1970. What the peer was allowed ends within a second after that time, unless the rule has allowed
- * more by then. `grants` counts only in the decisions of a node's `admit` rule.
+ * What a rule returns. `true` allows the peer, and so does an object whose `until` is in the
+ * future, in milliseconds since 1970. The peer loses its access within a second after that time,
+ * unless the rule has extended it by then. `grants` has an effect only in the `admit` rule of a
+ * node.
  */
 export type PeerDecision =
   | boolean
@@ -21,25 +22,28 @@ export interface TicketGrants {
 
 /** A peer with the tickets that it shows. Revoked tickets are left out. */
 export interface TicketHolder {
+  /** The id of the peer. */
   readonly peer: PeerId;
-  /** The network in which the peer shows them. */
+  /** The id of the network in which the peer shows its tickets. */
   readonly network: NetworkId;
-  /** At most 8, of at most 8 KiB each. */
+  /** Up to 8 tickets, each of at most 8 KiB. */
   readonly tickets: readonly string[];
 }
 
-/** A rule about peers, of which it may know more than their tickets. */
+/** A rule that decides about a peer. `Peer` is what the rule is told about it. */
 export interface Rule<Peer> {
   (peer: Peer, now: number): PeerDecision | PromiseLike<PeerDecision>;
-  /** A risk of the rule, which a node logs when it begins to use it. */
+  /** Describes a risk of this rule. A node logs it when it first uses the rule. */
   readonly warning?: string;
 }
 
 /**
- * A rule that decides by a peer's tickets whether it may join the network, produce, consume or call. `jwtTickets()`
- * makes one; any other check of tickets implements the same interface. It may answer with a promise: until that
- * resolves, and if it takes longer than 10 seconds, the peer is refused. `now` is the wall-clock time of the node, in
- * milliseconds since 1970.
+ * A rule that decides from a peer's tickets whether it may join the network, produce, consume or
+ * call. `jwtTickets()` creates such a rule, and you can write your own for other kinds of tickets.
+ * It receives the peer and the current time in milliseconds since 1970.
+ *
+ * A rule may return a promise. The peer is refused until the promise resolves, and also if that
+ * takes longer than 10 seconds.
  */
 export type TicketRule = Rule<TicketHolder>;
 

@@ -8,22 +8,23 @@ import {
 import * as v from "valibot";
 import type { Grant } from "../access/grants.ts";
 
-/** A fact of an event. */
+/** The value of one field of an event. */
 export type EventFact = string | number | boolean;
 
-/** An event at a node. */
+/** Something that happened on a node, such as a new connection. */
 export interface DiagnosticEvent {
   readonly kind: "event";
-  /** The number of the event since the start of the node, from 1. */
+  /** The position of the event since the node started, beginning at 1. */
   readonly sequence: number;
-  /** Wall-clock milliseconds of the node. */
+  /** When it happened by the node's clock, in milliseconds since 1970. */
   readonly at: number;
-  /** Lower-case words: `connection.opened`. */
+  /** Lower-case words separated by dots, such as `connection.opened`. */
   readonly name: string;
+  /** The details of the event, by name. */
   readonly facts: Readonly<Record<string, EventFact>>;
 }
 
-/** A number of events that were dropped before they could be sent. */
+/** Says how many events were dropped before they could be sent. */
 export interface MissedEvents {
   readonly kind: "missed";
   readonly count: number;
@@ -31,35 +32,36 @@ export interface MissedEvents {
 
 /** Something that keeps a node, or a part of it, from working. */
 export interface NodeProblem {
-  /** Lower-case words, as of events: `seed.unreachable`, `data.removed`. */
+  /** The kind of problem, such as `seed.unreachable` or `data.removed`. */
   readonly name: string;
-  /** A sentence: what is wrong and what to do. */
+  /** A sentence that says what is wrong and what to do. */
   readonly message: string;
   /** Details, such as addresses and errors. */
   readonly facts: LogFacts;
-  /** The time when it was found, wall-clock milliseconds. */
+  /** When the problem was found, in milliseconds since 1970. */
   readonly since: number;
 }
 
-/** The health of a node, as far as it knows. */
+/** The health of a node, as the node itself sees it. Read it from `node.status`. */
 export interface NodeStatus {
-  /** The present problems, the newest last, at most 64. Each is also a line of the log. */
+  /** Up to 64 current problems, with the newest last. It is empty if the node is healthy. */
   readonly problems: readonly NodeProblem[];
 }
 
 /**
- * The diagnostics of a node, as its parts contribute to them. Costs next to nothing until a client
- * asks: sections are computed when they are read, and only the newest events are kept.
+ * Lets a service add to the diagnostics of its node. This costs almost nothing until a client asks,
+ * because sections are computed when they are read, and only the newest events are kept.
  */
 export interface Diagnostics {
   /**
-   * Adds a section. `describe` is called when a client reads it, synchronously, and no more often
-   * than its cost allows. It may return a promise if it has to wait for a disk. Such a section can be read,
-   * but not followed.
+   * Adds a section. `describe` is called when a client reads the section, less often if it is
+   * expensive. It may return a promise if it has to wait for a disk, but clients can then only read
+   * the section and cannot follow it.
    *
-   * @param grantOf - For a section with `isContent`: the grant with which a peer could get the answer to a query from
-   * the service itself. Such a peer may read it here too. Default: none, the content is for operators.
-   * @throws `RangeError` where a section of that name exists.
+   * @param grantOf - For a section with `isContent`, returns the grant that would let a peer get
+   * the same answer from the service itself. A peer with that grant may read the section too.
+   * Default: only operators may read it.
+   * @throws `RangeError` if a section of that name already exists.
    */
   addSection<Value, Query>(
     section: Section<Value, Query>,
@@ -67,9 +69,9 @@ export interface Diagnostics {
     grantOf?: (query: Query) => Grant | undefined,
   ): Disposable;
   /**
-   * Adds an action. Errors that `act` throws are sent to the client.
+   * Adds an action. If `act` throws, the error is sent to the client.
    *
-   * @throws `RangeError` where an action of that name exists.
+   * @throws `RangeError` if an action of that name already exists.
    */
   addAction<Input, Output>(
     action: Action<Input, Output>,
@@ -78,25 +80,29 @@ export interface Diagnostics {
   /** Emits an event. Use events for rare things, because only the newest 4,096 are kept. */
   emit(name: string, facts?: DiagnosticEvent["facts"]): void;
   /**
-   * Shows a problem in the `status` of the node until the result is disposed of. Add it once for each cause,
-   * not for each attempt, and log it.
+   * Shows a problem in `node.status` until you dispose of the result. Add a problem once per cause
+   * rather than once per attempt, and log it as well.
    */
   addProblem(name: string, message: string, facts?: LogFacts): Disposable;
 }
 
 /** A part of a node's diagnostics that clients can read: its name, version and schema. */
 export interface Section<Value, Query = undefined> {
-  /** Lower-case words with dots: `connections`, `shop.orders`. */
+  /** Lower-case words separated by dots, such as `connections` or `shop.orders`. */
   readonly name: string;
-  /** Raised with every change that an older reader would not understand. */
+  /** Increase it with every change that an older reader would not understand. */
   readonly version: number;
-  /** Plain data: records, arrays, texts, numbers, booleans, bytes; no `null`. */
+  /**
+   * The schema of the content. It must be plain data: objects, arrays, strings, numbers, booleans
+   * and bytes, but no `null`.
+   */
   readonly value: Schema<Value>;
-  /** The schema of queries; a section without it takes none. */
+  /** The schema of the query that a client sends when it reads the section. */
   readonly query: Schema<Query>;
   /**
-   * True if it shows what users store or send. Then it is for clients with the grant `operate:node`, and on a
-   * node that checks no grants also for programs of the same user on its machine. Default: `false`.
+   * True if the section shows application data. Only clients with the grant `operate:node` may then
+   * read it. If the node checks no grants, programs of the same user on its machine may read it
+   * too. Default: `false`.
    */
   readonly isContent?: boolean;
 }
@@ -123,17 +129,16 @@ const actionOptions: OptionNames<Omit<Action<unknown, unknown>, "name">> = {
 };
 
 /**
- * Declares a section, for the nodes that have it and the clients that read it.
+ * Defines a diagnostics section. The nodes that serve it and the clients that read it share the
+ * definition.
  *
- * @throws `RangeError` where the name is not lower-case words with dots, or the version is not an
- * integer from 1 to 65535.
+ * @throws `RangeError` if the name is not lower-case words separated by dots, or the version is not
+ * an integer from 1 to 65535.
  * @example
  * ```ts
  * import { defineSection } from "@mosaik/transport/advanced";
- * import * as v from "valibot";
  *
- * const Cache = defineSection("cache", { version: 1, value: v.object({ entries: v.number() }) });
- * console.log(Cache.name); // cache
+ * const Cache = defineSection("cache", { version: 1, value: z.object({ entries: z.number() }) });
  * ```
  */
 export function defineSection<Value>(
@@ -163,9 +168,10 @@ export function defineSection<Value>(
 }
 
 /**
- * Declares an action, for the nodes that have it and the clients that run it.
+ * Defines a diagnostics action. The nodes that serve it and the clients that run it share the
+ * definition.
  *
- * @throws as {@link defineSection}.
+ * @throws `RangeError` if the name or the version is not valid, as for {@link defineSection}.
  */
 export function defineAction<Input, Output>(
   name: string,
